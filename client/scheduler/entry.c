@@ -188,7 +188,7 @@ static bool refuse_words(const struct reading *r, const char *rule)
     return true;
 }
 
-/* Explains milliseconds, as in libraries elsewhere, weeks, and words. */
+/* Explains milliseconds, as in libraries elsewhere, words, and other spellings. */
 static int refuse_duration(const struct reading *r)
 {
     static const char rule[] = "a duration such as 30s, 5m, 1h30m or 2d";
@@ -199,11 +199,12 @@ static int refuse_duration(const struct reading *r)
         duration_format(value, instead);
         return refuse_for(r, rule, "if these are milliseconds, write", instead);
     }
-    if (value && value <= 1000 && strcmp(cstr(r) + digits, "w") == 0) {
-        (void)snprintf(instead, sizeof instead, "%ud", 7 * (unsigned)value);
-        return refuse_for(r, rule, "write", instead);
-    }
-    return refuse_words(r, rule) ? MUSTER_EINVAL : refuse(r, rule, NULL);
+    if (refuse_words(r, rule))
+        return MUSTER_EINVAL;
+    if (!duration_guess(cstr(r), &value))
+        return refuse(r, rule, NULL);
+    duration_format(value, instead);
+    return refuse_for(r, rule, "write", instead);
 }
 
 static int take_duration(const struct reading *r)

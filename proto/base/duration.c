@@ -69,8 +69,7 @@ void duration_format(uint64_t ms, char out[DURATION_TEXT_BYTES])
     }
 }
 
-/* Reads "5 minutes", "5min", "1.5h", "1h 30m" and "2w", to say how they are written here. */
-static bool read_loosely(const char *text, uint64_t *ret_ms)
+bool duration_guess(const char *text, uint64_t *ret_ms)
 {
     static const struct unit words[] = {
         {"weeks", 604800000}, {"days", 86400000}, {"hours", 3600000},
@@ -114,7 +113,7 @@ static void tell_unread(const char *text, char why[DURATION_WHY_SIZE])
                        "\"%s\" is not a duration: put a number before each unit, and use d, h, "
                        "m, s and ms in this order, as in 1h30m",
                        text);
-    else if (len < SHOWN_MAX && read_loosely(text, &ms)) {
+    else if (len < SHOWN_MAX && duration_guess(text, &ms)) {
         duration_format(ms, instead);
         (void)snprintf(why, DURATION_WHY_SIZE, "\"%s\" is not a duration: write %s", text, instead);
     } else

@@ -2,6 +2,7 @@
 #ifndef BASE_DURATION_H
 #define BASE_DURATION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define DURATION_TEXT_BYTES 32
@@ -15,5 +16,7 @@ void duration_format(uint64_t ms, char out[DURATION_TEXT_BYTES]);
  * write, in words that continue the option's or field's name: `"50d" is too long; the longest is
  * 49d17h`. */
 int duration_read(const char *text, uint64_t most, uint64_t *ret_ms, char why[DURATION_WHY_SIZE]);
+/* Reads "5 minutes", "5min", "1.5h", "1h 30m" and "2w", only to say how they are written here. */
+bool duration_guess(const char *text, uint64_t *ret_ms);
 
 #endif
