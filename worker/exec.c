@@ -327,17 +327,6 @@ static void no_file(const struct exec *x, int system_error)
     muster_run_fail(x->run, "cannot_start", text, 0);
 }
 
-/* Whether the machine has no process or descriptor left. If other commands run, there will be room
- * when one of them ends, so this is neither the job's fault nor the host's. */
-static bool must_wait(struct exec *x, int system_error)
-{
-    if (system_error == EAGAIN) /* idle reapers are processes, too */
-        idle_reapers_close(x->command->host->supervisor->reapers);
-    else if (system_error != EMFILE && system_error != ENFILE)
-        return false;
-    return pool_no_room(run_current());
-}
-
 static void could_not_start(struct exec *x, int err, int system_error)
 {
     const struct command_host *host = x->command->host;
@@ -345,13 +334,11 @@ static void could_not_start(struct exec *x, int err, int system_error)
     if (err == MUSTER_ECLOSED) {
         muster_run_release(x->run);
         host->on_orphaned(host->user);
-    } else if (must_wait(x, system_error)) {
-        muster_run_release(x->run);
-        command_put_off(x->command, strerror(system_error));
-    } else if (x->no_file)
-        no_file(x, system_error);
-    else
+    } else if (!x->no_file) {
         exec_outcome_unstarted(x->run, x->command, system_error);
+    } else if (!exec_outcome_if_put_off(x->run, x->command, system_error)) {
+        no_file(x, system_error);
+    }
 }
 
 static void conclude(struct exec *x)

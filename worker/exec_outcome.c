@@ -2,6 +2,7 @@
 #include "exec_outcome.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 
 #include "base/text.h"
 #include "exit_status.h"
+#include "pool.h"
 #include "run.h"
 #include "script.h"
 
@@ -142,10 +144,28 @@ bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *
     return stop != STOP_NONE;
 }
 
+bool exec_no_room(int system_error)
+{
+    return system_error == EAGAIN || system_error == EMFILE || system_error == ENFILE;
+}
+
+bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error)
+{
+    if (system_error == EAGAIN) /* idle reapers are processes, too */
+        idle_reapers_close(command->host->supervisor->reapers);
+    if (!exec_no_room(system_error) || !pool_no_room(run_current()))
+        return false;
+    muster_run_release(run);
+    command_put_off(command, strerror(system_error));
+    return true;
+}
+
 void exec_outcome_unstarted(muster_run_t *run, struct command *command, int system_error)
 {
     char text[160];
 
+    if (exec_outcome_if_put_off(run, command, system_error))
+        return;
     command_failed(command, true, strerror(system_error));
     snprintf(text, sizeof text, "the command could not be started: %s", strerror(system_error));
     muster_run_fail(run, "cannot_start", text, 0);

@@ -11,6 +11,8 @@
 
 /* Whether this is the wait status of a shell that could not execute its command. */
 bool exec_not_executable(int status);
+/* Whether this errno says that the machine has no process or descriptor left. */
+bool exec_no_room(int system_error);
 
 /* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
 void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);
@@ -19,7 +21,10 @@ void exec_tell_near(const muster_run_t *run, const struct command *command, cons
  * delay if the job is snoozed; 0: the job's own. */
 void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
                   const struct capture *output, const struct capture *log);
-/* No process could be created; the reason is this errno. */
+/* If there is no room and other jobs run, returns the job to the broker, and returns true. There
+ * will be room when one of them ends, so this is neither the job's fault nor the host's. */
+bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error);
+/* No process could be created; the reason is this errno. The job is put off, or else fails. */
 void exec_outcome_unstarted(muster_run_t *run, struct command *command, int system_error);
 /* If the job was asked to stop, sets the outcome for that reason, and returns true. Not for one
  * that ended in a way that counts anyway. `words` say what it did last; after a timeout they follow

@@ -14,12 +14,11 @@
 #include "handlers.h"
 #include "log_out.h"
 #include "options.h"
+#include "pipes.h"
 #include "transport.h"
 #include "worker.h"
 
 #define STATUS_ERROR 1
-#define SLOT_FDS     6u    /* descriptors of a running command */
-#define OTHER_FDS    20u   /* of the worker itself */
 #define LEAVE_MS     2000u /* time for processes that stay to end when there are no more jobs */
 
 static _Atomic(muster_worker_t *) the_worker; /* for signal handlers */

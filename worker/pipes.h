@@ -8,6 +8,8 @@
 
 #define INPUT_MAX  (64u << 20) /* a job as JSON */
 #define PIPE_CHUNK 16384u      /* read at once */
+#define SLOT_FDS   6u          /* descriptors of a running command */
+#define OTHER_FDS  20u         /* of the worker itself */
 
 /* Creates a pipe with one end for us, which does not block, and one for the command. False: errno
  * says why. */

@@ -335,9 +335,11 @@ static bool await_up(struct serving *s, uint64_t until)
     while (!quiet) {
         uint64_t now = clock_ms(), due;
 
-        if (run_stop(s->run) != STOP_NONE || now >= until || serve_child_hopeless(c))
+        if (run_stop(s->run) != STOP_NONE || now >= until)
             return false;
         due = serve_child_start(c, now) && !c->ending ? now : serve_child_due(c);
+        if (serve_child_hopeless(c))
+            return false;
         serve_child_items(c, p);
         p[ON_CANCEL] = (struct pollfd){s->cancel, POLLIN, 0};
         if (poll(p, SERVE_FDS + 1, wait_ms(due < until ? due : until, now)) < 0 && errno != EINTR)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -82,13 +83,19 @@ static void count_failure(struct serve_child *c)
     c->in_vain = !c->leaving;
     if (c->leaving)
         return;
+    if (exec_no_room(c->end.error)) {
+        c->start_ms = UINT64_MAX; /* until a job wants it; the worker needs what is left */
+        command_put_off(c->command, strerror(c->end.error));
+        return;
+    }
     serve_words_failure(c, why, sizeof why);
     command_failed(c->command, !c->end.error && exec_not_executable(c->end.status), why);
 }
 
 bool serve_child_hopeless(const struct serve_child *c)
 {
-    return !c->up && c->in_vain && atomic_load(&c->command->is_broken);
+    return !c->up && c->in_vain &&
+           (exec_no_room(c->end.error) || atomic_load(&c->command->is_broken));
 }
 
 void serve_child_wanted(struct serve_child *c, uint64_t now)

@@ -26,7 +26,7 @@ struct serve_child {
     int in, fds[SERVE_FDS]; /* -1: closed */
     uint64_t kill_ms;       /* ending: when to send SIGKILL; UINT64_MAX: never, or done */
     uint64_t closed_ms;     /* standard output is closed: when that counts as an error */
-    uint64_t start_ms;      /* when it was started; if it is down: when it may be restarted */
+    uint64_t start_ms;      /* when it was started, or may be; UINT64_MAX: when a job wants it */
     uint64_t jobs;          /* finished since it was started */
     uint32_t failures;      /* consecutive starts without a finished job */
     struct reaper_answer end;          /* how the last one ended */
@@ -45,7 +45,7 @@ int serve_child_init(struct serve_child *c, struct command *command, uint32_t nu
 void serve_child_fini(struct serve_child *c);
 
 /* Starts it if that is due; returns true if it is running. Errors are logged, and it is tried again
- * later. */
+ * later; if there was no room, only when a job wants it. */
 bool serve_child_start(struct serve_child *c, uint64_t now_ms);
 /* A job waits for it, so it is started at once, with a new count of failures. */
 void serve_child_wanted(struct serve_child *c, uint64_t now_ms);

@@ -132,6 +132,10 @@ void serve_outcome_unbegun(muster_run_t *run, const struct serve_child *c)
         muster_run_release(run);
         return;
     }
+    if (exec_no_room(c->end.error)) {
+        exec_outcome_unstarted(run, c->command, c->end.error);
+        return;
+    }
     note_exit(run, c);
     if (log.len)
         muster_run_set_log(run, log.data, log.len);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -224,7 +225,18 @@ static int start_keeper(struct serve_pool *p)
 
 /* ---- all of them ---- */
 
-static int make_program(struct serve_pool *p, struct command *command)
+/* How many processes of each command can be started before jobs want them, and still leave the
+ * worker the descriptors to connect and to run jobs. */
+static uint64_t room_for_each(size_t commands)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit))
+        return UINT64_MAX;
+    return limit.rlim_cur > OTHER_FDS ? (limit.rlim_cur - OTHER_FDS) / (SLOT_FDS * commands) : 0;
+}
+
+static int make_program(struct serve_pool *p, struct command *command, uint64_t room)
 {
     struct serve_program *program = &p->programs[p->program_count];
     int err = 0;
@@ -241,6 +253,8 @@ static int make_program(struct serve_pool *p, struct command *command)
         int failed = serve_child_init(c, command, i + 1);
         err = err ? err : failed; /* continue, so that all can be freed */
         c->program = program;
+        if (i >= room)
+            c->start_ms = UINT64_MAX;
         give(c);
     }
     return err;
@@ -265,7 +279,7 @@ int serve_pool_new(struct command *const *commands, size_t count, uint32_t slots
     if (p->programs && p->items && p->watched)
         err = p->wake_fd < 0 ? MUSTER_EIO : 0;
     for (size_t i = 0; !err && i < count; i++)
-        err = make_program(p, commands[i]);
+        err = make_program(p, commands[i], room_for_each(count));
     if (!err)
         err = start_keeper(p);
     if (err) {

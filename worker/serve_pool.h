@@ -8,8 +8,9 @@
 
 struct serve_pool;
 
-/* Starts `slots` processes of each command, without waiting for them. Returns 0, MUSTER_ENOMEM or
- * MUSTER_EIO. SIGPIPE must be ignored. */
+/* Starts `slots` processes of each command, without waiting for them; if descriptors are too few
+ * for all, the others start when jobs want them. Returns 0, MUSTER_ENOMEM or MUSTER_EIO. SIGPIPE
+ * must be ignored. */
 int serve_pool_new(struct command *const *commands, size_t count, uint32_t slots,
                    struct serve_pool **ret);
 /* Closes the standard input of the processes, so that they end by themselves, and ends them after

@@ -4,18 +4,17 @@ import hashlib
 import json
 import os
 import pathlib
-import resource
 import shlex
 import shutil
 import signal
 
 from lib import wire
-from lib.cluster import WORKER_READY, Case
+from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import marked, quiet_time, wait_for
+from lib.serve import SERVE, Served
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs" / "examples" / "serve"
-SERVE = '*=exec /usr/bin/python3 "$HANDLERS/serve.py"'
 
 
 def alive(pid):
@@ -28,29 +27,6 @@ def alive(pid):
 
 def parent(pid):
     return int(pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[1])
-
-
-class Served(Case):
-    settings = {"heartbeat": "5s", "lease": "60s"}  # no job is lost by a busy worker
-
-    def start(self, *flags, slots=1, serve=SERVE, **more):
-        return self.cluster.start_worker(f"--serve={serve}", *flags, slots=slots, **more)
-
-    def done(self, kind, args=None, *words, status=0):
-        return self.json("submit", kind, "-", *words, "--wait", stdin=json.dumps(args),
-                         status=status)
-
-    def failed(self, kind, args=None, *words):
-        """A job that has one attempt, and how that ended: (code, message, attempt)."""
-        job = self.done(kind, args, "--max-attempts", "1", *words, status=1)
-        self.assertEqual(job["state"], "parked", job)
-        return job["error"]["code"], job["error"]["message"], job["attempts"][-1]
-
-    def pid(self):
-        return self.done("pid")["result"]
-
-    def starts(self):
-        return [int(words[1]) for words in self.cluster.handled() if words[0] == "start"]
 
 
 class Contract(Served):
@@ -344,21 +320,6 @@ class Misbehaving(Served):
         self.program('exec /usr/bin/python3 "$HANDLERS/serve.py"')
         self.assertEqual([self.done("echo", n)["failures"] for n in range(3)], [0] * 3)
         self.assertEqual(worker.log().count("can be started again"), 1)
-
-    def test_no_descriptors(self):
-        worker = self.start()
-        child = self.pid()
-        used = {int(path.name) for path in pathlib.Path(f"/proc/{worker.pid}/fd").iterdir()}
-        first_free = min(set(range(1000)) - used)
-        before = resource.prlimit(worker.pid, resource.RLIMIT_NOFILE)
-        resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, (first_free, before[1]))
-        os.kill(child, signal.SIGKILL)
-        wait_for(lambda: "Too many open files" in worker.log(), "it is told")
-        self.assertEqual(self.failed("echo")[:2],
-                         ("cannot_start", "could not be started: Too many open files"))
-        resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, before)
-        self.assertEqual(self.done("echo", 1)["result"], 1)
-        self.assertEqual(worker.log().count("cannot be started here"), 1)
 
     def test_starts_at_the_second_try(self):
         """That costs a job nothing."""

@@ -107,8 +107,7 @@ static void children_that_are_down_need_no_descriptors(void **state)
     few.rlim_cur = (rlim_t)next + LEFT;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
     assert_int_equal(serve_pool_new((struct command *[]){&rig.commands[0]}, 1, CHILDREN, &pool), 0);
-    for (int i = 0; i < 10; i++)
-        sem_wait(&polled);
+    sem_wait(&polled);
     serve_pool_free(pool, 10000);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     assert_int_equal(refused, 0);

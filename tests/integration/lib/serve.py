@@ -1,0 +1,29 @@
+"""Tests with a worker whose children of --serve are handlers/serve.py."""
+import json
+
+from lib.cluster import Case
+
+SERVE = '*=exec /usr/bin/python3 "$HANDLERS/serve.py"'
+
+
+class Served(Case):
+    settings = {"heartbeat": "5s", "lease": "60s"}  # no job is lost by a busy worker
+
+    def start(self, *flags, slots=1, serve=SERVE, **more):
+        return self.cluster.start_worker(f"--serve={serve}", *flags, slots=slots, **more)
+
+    def done(self, kind, args=None, *words, status=0):
+        return self.json("submit", kind, "-", *words, "--wait", stdin=json.dumps(args),
+                         status=status)
+
+    def failed(self, kind, args=None, *words):
+        """A job that has one attempt, and how that ended: (code, message, attempt)."""
+        job = self.done(kind, args, "--max-attempts", "1", *words, status=1)
+        self.assertEqual(job["state"], "parked", job)
+        return job["error"]["code"], job["error"]["message"], job["attempts"][-1]
+
+    def pid(self):
+        return self.done("pid")["result"]
+
+    def starts(self):
+        return [int(words[1]) for words in self.cluster.handled() if words[0] == "start"]
