@@ -201,7 +201,7 @@ static int refuse_duration(const struct reading *r)
     }
     if (refuse_words(r, rule))
         return MUSTER_EINVAL;
-    if (!duration_guess(cstr(r), &value))
+    if (!duration_guess(cstr(r), &value) || value < r->row->least || value > r->row->most)
         return refuse(r, rule, NULL);
     duration_format(value, instead);
     return refuse_for(r, rule, "write", instead);

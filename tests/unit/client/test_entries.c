@@ -269,6 +269,7 @@ static const struct {
     {"{every: 5m, kind: x, data: {}}", "2:27: e: unknown field \"data\"; the nearest is \"args\""},
     {"{every: 5000, kind: x}", NO_DURATION "\"5000\"; if these are milliseconds, write \"5s\""},
     {"{every: 1w, kind: x}", NO_DURATION "\"1w\"; write \"7d\""},
+    {"{every: 0.5s, kind: x}", NO_DURATION "\"0.5s\""},
     {"{every: 1.5h, kind: x}", NO_DURATION "\"1.5h\"; write \"1h30m\""},
     {"{every: 1h 30m, kind: x}", NO_DURATION "\"1h 30m\"; write \"1h30m\""},
     {"{every: 2 hours, kind: x}", NO_DURATION "\"2 hours\"; write \"2h\""},
