@@ -66,7 +66,9 @@ void command_works(struct command *c)
 
 void command_put_off(struct command *c, const char *why)
 {
-    if (!atomic_exchange(&c->told_put_off, true))
+    uint64_t now = clock_ms(), next = atomic_load(&c->put_off_ms);
+
+    if (now >= next && atomic_compare_exchange_strong(&c->put_off_ms, &next, now + MINUTE_MS))
         command_say(c, true,
                     " cannot run more jobs at once now: %s; jobs beyond that go back to the broker",
                     why);
@@ -78,7 +80,6 @@ void command_sum_up(struct command *c)
 {
     unsigned failed = atomic_exchange(&c->attempts_failed, 0);
 
-    atomic_store(&c->told_put_off, false);
     if (failed > TOLD_MOST)
         command_say(c, true, ": %u more attempts failed", failed - TOLD_MOST);
 }

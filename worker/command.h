@@ -35,7 +35,7 @@ struct command {
     size_t number;               /* its index at the supervisor */
     atomic_uint failures;        /* failed starts since it last worked */
     atomic_bool is_broken;       /* it cannot be started here, and this was logged */
-    atomic_bool told_put_off;    /* in this minute */
+    _Atomic uint64_t put_off_ms; /* from when a lack of room is logged again */
     _Atomic uint64_t minute_ms;  /* when the current minute of failed attempts began */
     atomic_uint attempts_failed; /* in this minute */
 };

@@ -144,7 +144,7 @@ bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *
     return stop != STOP_NONE;
 }
 
-bool exec_no_room(int system_error)
+bool exec_is_shortage(int system_error)
 {
     return system_error == EAGAIN || system_error == EMFILE || system_error == ENFILE;
 }
@@ -153,7 +153,7 @@ bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int sys
 {
     if (system_error == EAGAIN) /* idle reapers are processes, too */
         idle_reapers_close(command->host->supervisor->reapers);
-    if (!exec_no_room(system_error) || !pool_no_room(run_current()))
+    if (!exec_is_shortage(system_error) || !pool_no_room(run_current()))
         return false;
     muster_run_release(run);
     command_put_off(command, strerror(system_error));

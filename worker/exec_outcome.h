@@ -12,7 +12,7 @@
 /* Whether this is the wait status of a shell that could not execute its command. */
 bool exec_not_executable(int status);
 /* Whether this errno says that the machine has no process or descriptor left. */
-bool exec_no_room(int system_error);
+bool exec_is_shortage(int system_error);
 
 /* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
 void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);

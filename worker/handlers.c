@@ -20,7 +20,6 @@ static int make_pool(struct handlers *h, const struct config *config, uint32_t s
                      size_t *places)
 {
     struct command **served = calloc(config->exec_count, sizeof *served);
-    size_t count = 0;
     int err = 0;
 
     if (!served)
@@ -29,12 +28,12 @@ static int make_pool(struct handlers *h, const struct config *config, uint32_t s
         size_t first = first_alike(config, i);
         if (!config->execs[i].serve)
             continue;
-        places[i] = first < i ? places[first] : count;
+        places[i] = first < i ? places[first] : h->served;
         if (first == i)
-            served[count++] = &h->commands[i];
+            served[h->served++] = &h->commands[i];
     }
-    if (count)
-        err = serve_pool_new(served, count, slots, &h->pool);
+    if (h->served)
+        err = serve_pool_new(served, h->served, slots, &h->pool);
     free(served);
     return err;
 }

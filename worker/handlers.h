@@ -8,7 +8,7 @@
 
 struct handlers {
     struct command *commands;
-    size_t count;
+    size_t count, served;    /* served: different commands of --serve */
     struct serve_pool *pool; /* NULL: there is no --serve */
 };
 

@@ -122,9 +122,9 @@ static void raise_descriptors(void)
     }
 }
 
-static void check_descriptors(unsigned slots)
+static void check_descriptors(unsigned slots, size_t served)
 {
-    unsigned needed = slots * SLOT_FDS + OTHER_FDS;
+    unsigned needed = slots * slot_fds(served) + OTHER_FDS;
     struct rlimit limit;
     char text[200];
 
@@ -179,10 +179,10 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         prctl(PR_SET_DUMPABLE, 0); /* the secret key must not get into core dumps */
     err = muster_worker_new(&options, &worker, why, sizeof why);
     if (!err)
-        check_descriptors((unsigned)muster_worker_slots(worker));
-    if (!err)
         err =
             handlers_init(&handlers, config, &host, (uint32_t)muster_worker_slots(worker), worker);
+    if (!err)
+        check_descriptors((unsigned)muster_worker_slots(worker), handlers.served);
     if (!err)
         err = worker_on_drain(worker, on_drain);
     if (!err)

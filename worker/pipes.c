@@ -1,9 +1,17 @@
-/* pipes.c: creating and closing pipes, and waiting. */
+/* pipes.c: counting, creating and closing pipes, and waiting. */
 #include "pipes.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <unistd.h>
+
+#define PROCESS_FDS 4u /* its three streams, and its reaper */
+#define JOB_FDS     2u
+
+unsigned slot_fds(size_t served)
+{
+    return PROCESS_FDS * (unsigned)(served ? served : 1) + JOB_FDS;
+}
 
 bool make_pipe(int *ours, int *theirs, bool we_write)
 {

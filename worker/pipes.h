@@ -4,12 +4,15 @@
 #define WORKER_PIPES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define INPUT_MAX  (64u << 20) /* a job as JSON */
 #define PIPE_CHUNK 16384u      /* read at once */
-#define SLOT_FDS   6u          /* descriptors of a running command */
-#define OTHER_FDS  20u         /* of the worker itself */
+#define OTHER_FDS  20u         /* descriptors of the worker itself */
+
+/* About how many descriptors a slot needs, with this many different commands of --serve. */
+unsigned slot_fds(size_t served);
 
 /* Creates a pipe with one end for us, which does not block, and one for the command. False: errno
  * says why. */

@@ -83,8 +83,8 @@ static void count_failure(struct serve_child *c)
     c->in_vain = !c->leaving;
     if (c->leaving)
         return;
-    if (exec_no_room(c->end.error)) {
-        c->start_ms = UINT64_MAX; /* until a job wants it; the worker needs what is left */
+    if (exec_is_shortage(c->end.error)) {
+        c->start_ms = WHEN_WANTED; /* the worker needs what is left */
         command_put_off(c->command, strerror(c->end.error));
         return;
     }
@@ -95,7 +95,7 @@ static void count_failure(struct serve_child *c)
 bool serve_child_hopeless(const struct serve_child *c)
 {
     return !c->up && c->in_vain &&
-           (exec_no_room(c->end.error) || atomic_load(&c->command->is_broken));
+           (exec_is_shortage(c->end.error) || atomic_load(&c->command->is_broken));
 }
 
 void serve_child_wanted(struct serve_child *c, uint64_t now)

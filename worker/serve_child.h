@@ -11,6 +11,8 @@
 #include "capture.h"
 #include "command.h"
 
+#define WHEN_WANTED UINT64_MAX /* as start_ms: not before a job needs it */
+
 struct serve_program;
 
 enum { SERVE_CONTROL, SERVE_OUT, SERVE_ERR, SERVE_FDS };
@@ -26,7 +28,7 @@ struct serve_child {
     int in, fds[SERVE_FDS]; /* -1: closed */
     uint64_t kill_ms;       /* ending: when to send SIGKILL; UINT64_MAX: never, or done */
     uint64_t closed_ms;     /* standard output is closed: when that counts as an error */
-    uint64_t start_ms;      /* when it was started, or may be; UINT64_MAX: when a job wants it */
+    uint64_t start_ms;      /* when it was started; if it is down: when it may be restarted */
     uint64_t jobs;          /* finished since it was started */
     uint32_t failures;      /* consecutive starts without a finished job */
     struct reaper_answer end;          /* how the last one ended */

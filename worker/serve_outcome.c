@@ -132,7 +132,7 @@ void serve_outcome_unbegun(muster_run_t *run, const struct serve_child *c)
         muster_run_release(run);
         return;
     }
-    if (exec_no_room(c->end.error)) {
+    if (exec_is_shortage(c->end.error)) {
         exec_outcome_unstarted(run, c->command, c->end.error);
         return;
     }

@@ -79,6 +79,12 @@ static void give(struct serve_child *c)
     pthread_cond_broadcast(&program->pool->given);
 }
 
+/* A job starts one at once, unless it is still ending. */
+static bool starts_sooner(const struct serve_child *a, const struct serve_child *b)
+{
+    return a->up != b->up ? b->up : serve_child_due(a) < serve_child_due(b);
+}
+
 /* Returns the one that can be started first, or NULL. */
 static struct serve_child *first_down(struct serve_program *program)
 {
@@ -86,7 +92,7 @@ static struct serve_child *first_down(struct serve_program *program)
 
     LIST_FOREACH (it, &program->down) {
         struct serve_child *c = child_of(it);
-        if (!best || serve_child_due(c) < serve_child_due(best))
+        if (!best || starts_sooner(c, best))
             best = c;
     }
     return best;
@@ -233,7 +239,7 @@ static uint64_t room_for_each(size_t commands)
 
     if (getrlimit(RLIMIT_NOFILE, &limit))
         return UINT64_MAX;
-    return limit.rlim_cur > OTHER_FDS ? (limit.rlim_cur - OTHER_FDS) / (SLOT_FDS * commands) : 0;
+    return limit.rlim_cur > OTHER_FDS ? (limit.rlim_cur - OTHER_FDS) / slot_fds(commands) : 0;
 }
 
 static int make_program(struct serve_pool *p, struct command *command, uint64_t room)
@@ -254,7 +260,7 @@ static int make_program(struct serve_pool *p, struct command *command, uint64_t 
         err = err ? err : failed; /* continue, so that all can be freed */
         c->program = program;
         if (i >= room)
-            c->start_ms = UINT64_MAX;
+            c->start_ms = WHEN_WANTED;
         give(c);
     }
     return err;

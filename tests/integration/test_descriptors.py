@@ -27,12 +27,30 @@ class FewDescriptors(Served):
 
     def check_that_jobs_wait(self, worker):
         ids = [wire.id_text(job) for job in self.cluster.client().submit("gate", [None] * 30)]
-        wait_for(lambda: any(self.json("show", job)["attempts"] for job in ids),
-                 "a job finds no room")
+        wait_for(lambda: any(attempt["outcome"] == "released" and not attempt["code"]
+                             for job in ids for attempt in self.json("show", job)["attempts"]),
+                 "a job goes back, and the host is not blamed")
         self.cluster.open_gate()
         self.muster("wait", *ids)
         self.assertEqual(self.json("stats")["failed"], 0)
         self.assertIn("cannot run more jobs at once now: Too many open files", worker.log())
+
+    def start_limited(self, limit, commands, slots):
+        flags = [f"--serve={SERVE}", *(f"--serve=k{n}{SERVE[1:]} {n}" for n in range(1, commands))]
+        command = self.cluster.worker_command(*flags, name="w", slots=slots)
+        worker = self.cluster.start("w", ["prlimit", f"--nofile={limit}", *command])
+        worker.wait_ready(WORKER_READY)
+        return worker
+
+    def test_just_enough_for_many_commands(self):
+        worker = self.start_limited(64, commands=8, slots=1)
+        wait_for(lambda: len(self.starts()) == 8, "all start before any job")
+        self.assertEqual(self.done("echo", 1)["result"], 1)
+        self.assertNotIn("warn", worker.log())
+
+    def test_the_warning_counts_the_commands(self):
+        worker = self.start_limited(64, commands=8, slots=4)
+        wait_for(lambda: "4 slots need about 156 file descriptors" in worker.log(), "it is told")
 
     def test_none_left(self):
         worker = self.start()
@@ -48,10 +66,7 @@ class FewDescriptors(Served):
 
     def test_too_few_from_the_start(self):
         """Idle children do not take those that the worker needs to connect and to run jobs."""
-        command = self.cluster.worker_command(f"--serve={SERVE}", name="w", slots=16)
-        worker = self.cluster.start("w", ["prlimit", "--nofile=50", *command])
-        worker.wait_ready(WORKER_READY)
-        self.check_that_jobs_wait(worker)
+        self.check_that_jobs_wait(self.start_limited(50, commands=1, slots=16))
 
     def test_too_few_for_the_jobs(self):
         worker = self.start_all(6)
