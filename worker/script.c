@@ -117,7 +117,7 @@ static bool is_foreign(const struct script *s, const char *behind)
 
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         foreign = foreign || ends_with(s->path, ends[i]);
-    return foreign && strncmp(s->text, "#!", 2) != 0 && runs(behind) &&
+    return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 && runs(behind) &&
            (strcasestr(behind, ": syntax error") || strstr(behind, ": not found"));
 }
 

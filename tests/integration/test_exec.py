@@ -352,13 +352,14 @@ class Files(Case):
             "env": b"#!/usr/bin/env python3\r\nprint('hello')\r\n",
             "set.sh": b"set -eu\r\necho hello\r\n",
             "marked": b"\xef\xbb\xbf#!/usr/bin/python3\nimport sys\nprint('hello')\n",
+            "marked.py": b"\xef\xbb\xbf#!/usr/bin/python3\nimport sys\nprint('hello')\n",
             "closed": b"#!/bin/sh\necho hello\n",
         }
         for name, data in files.items():
             self.write(name, data, mode=0o644 if name == "closed" else 0o755)
         self.cluster.start_worker(kinds={
             "dos.sh": "./dos.sh", "dos": "exec ./dos", "env": "exec ./env", "set.sh": "sh set.sh",
-            "marked": "./marked", "closed": 'exec "$PWD/closed" x'})
+            "marked": "./marked", "marked.py": "./marked.py", "closed": 'exec "$PWD/closed" x'})
         for name in files:
             with self.subTest(name):
                 message = self.failure(name)
