@@ -9,6 +9,7 @@
 #include "base/cond.h"
 #include "base/limits.h"
 #include "cli/refusals.h"
+#include "cli/waiting.h"
 #include "packed.h"
 
 #define QUIET_MS 1000   /* if nothing has ended for this time, the rest may have expired */
@@ -155,6 +156,7 @@ static void count_end(struct followed *f, const char *id, struct slice state, st
     enum job_state known;
     f->ended++;
     f->ended_ms = clock_ms();
+    *f->obstacle = '\0';
     if (job_state_parse(state, &known))
         return;
     f->states[known]++;
@@ -187,7 +189,32 @@ void followed_end(void *user, const struct muster_end *end)
 
 static void draw(struct followed *f)
 {
-    progress_show(f->progress, f->ended, f->ended, "jobs ended", clock_ms());
+    char line[sizeof f->obstacle + 64];
+    if (!*f->obstacle) {
+        progress_show(f->progress, f->ended, f->ended, "jobs ended", clock_ms());
+        return;
+    }
+    (void)snprintf(line, sizeof line, "%" PRIu64 " of %" PRIu64 " ended: %s", f->ended, f->jobs,
+                   f->obstacle);
+    progress_line(f->progress, line, clock_ms());
+}
+
+/* If a terminal shows no end for a while, asks why the oldest job waits. Unlocks meanwhile. */
+static void look_for_obstacle(struct followed *f, uint64_t left_ms)
+{
+    muster_reply_t *reply;
+    if (!f->progress->shown || list_empty(&f->open) || clock_ms() - f->ended_ms < QUIET_MS)
+        return;
+    uint64_t id = CONTAINER_OF(f->open.next, struct followed_state, open)->id;
+    (void)pthread_mutex_unlock(&f->lock);
+    int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
+    (void)pthread_mutex_lock(&f->lock);
+    if (!error)
+        waiting_put_obstacle(packed_first(reply), f->obstacle, sizeof f->obstacle);
+    else if (error == MUSTER_ENOBROKER)
+        cli_put_absence(f->cli, f->cli->broker, f->obstacle);
+    muster_reply_destroy(&reply);
+    draw(f);
 }
 
 /* A job that is missing twice is gone, unless its end was on its way. */
@@ -274,6 +301,8 @@ static int await_open(struct followed *f, uint64_t begun_ms)
             (void)cond_wait_until(&f->all_ended, &f->lock, clock_ms() + DRAW_MS);
         draw(f);
         if (more || clock_ms() - looked_ms >= QUIET_MS) {
+            if (!more)
+                look_for_obstacle(f, limit_ms - passed_ms);
             more = look_at_expired(f, limit_ms - passed_ms);
             looked_ms = clock_ms();
         }
@@ -307,6 +336,8 @@ static int await_duplicates(struct followed *f, uint64_t begun_ms)
 {
     const uint64_t *ids = (const uint64_t *)(const void *)f->duplicates.data;
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
+    struct waiting waiting;
+    waiting_begin(&waiting, f->cli, f->jobs);
     while (at < count) {
         size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
         uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
@@ -314,7 +345,11 @@ static int await_duplicates(struct followed *f, uint64_t begun_ms)
         if (passed_ms >= limit_ms)
             return late(f);
         uint64_t left_ms = limit_ms == MUSTER_FOREVER ? limit_ms : limit_ms - passed_ms;
-        int error = muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
+        waiting.ended = f->ended;
+        progress_clear(f->progress);
+        int error = waiting_shown(&waiting)
+                        ? waiting_for(&waiting, ids + at, some, left_ms, &reply)
+                        : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
         bool there = !some_missing && reply_body(reply).len;
         int status = 0;
@@ -339,7 +374,7 @@ static int status_of(const struct followed *f)
         return EXIT_DONE;
     return cli_error(f->cli, MUSTER_EGONE,
                      "the broker no longer has %" PRIu64 " of the jobs: they have finished and are "
-                     "not kept, or the broker was restored from a backup",
+                     "not kept, or the broker now has other data, such as a backup",
                      f->gone);
 }
 

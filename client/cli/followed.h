@@ -40,7 +40,8 @@ struct followed {
     struct list lost;          /* counted as gone, but their ends may still be reported */
     struct buf duplicates;     /* IDs of jobs whose ends only their first submitter gets */
     uint64_t printed, jobs, ended, told;
-    uint64_t ended_ms; /* when the last one ended */
+    uint64_t ended_ms;                /* when the last one ended */
+    char obstacle[CLI_ABSENCE_BYTES]; /* why none has ended since then, or "" */
     uint64_t states[JOB_STATE_COUNT];
     uint64_t gone; /* not kept by the broker, so their ends are unknown */
 };

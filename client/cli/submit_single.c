@@ -333,7 +333,7 @@ static int tell_no_end(const struct single *s, int error, const muster_reply_t *
     muster_id_format(s->ack.id, id);
     return cli_error(s->cli, error,
                      "the broker no longer has job %s: it has finished and is not kept, or the "
-                     "broker was restored from a backup",
+                     "broker now has other data, such as a backup",
                      id);
 }
 

@@ -157,6 +157,25 @@ static bool is_away(struct slice job)
     return slice_is(packed_text(packed_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
 }
 
+/* It will not run unless somebody does something. */
+static bool is_stuck(struct slice job)
+{
+    struct slice reason = packed_text(packed_value(job, "waits"), "reason");
+    return slice_is(reason, "no_worker") || slice_is(reason, "paused");
+}
+
+void waiting_put_obstacle(struct slice job, char *text, size_t size)
+{
+    char next[64];
+    *text = '\0';
+    if (is_stuck(job)) {
+        put_reason(job, text, size);
+    } else if (waits_for_retry(job)) {
+        put_next(job, next, sizeof next);
+        (void)snprintf(text, size, "%.*s failed%s", SLICE_FMT(packed_text(job, "id")), next);
+    }
+}
+
 static void look_at_all(struct waiting *w, struct packed_list jobs)
 {
     uint64_t ended = w->ended, running = 0, failed = 0, waiting = 0;
@@ -164,13 +183,12 @@ static void look_at_all(struct waiting *w, struct packed_list jobs)
     struct slice job;
     while (packed_list_next(&jobs, &job)) {
         enum job_state state = packed_job_state(job);
-        struct slice reason = packed_text(packed_value(job, "waits"), "reason");
         bool retried = waits_for_retry(job);
         ended += state >= JOB_COMPLETED && !is_away(job);
         running += state == JOB_RUNNING;
         failed += retried;
         waiting += state < JOB_RUNNING && !retried;
-        if (!*why && (slice_is(reason, "no_worker") || slice_is(reason, "paused")))
+        if (!*why && is_stuck(job))
             put_reason(job, why, sizeof why);
     }
     (void)snprintf(line, sizeof line,

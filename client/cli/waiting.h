@@ -29,6 +29,8 @@ bool waiting_looks(const struct waiting *w);
 void waiting_look(struct waiting *w, const muster_reply_t *reply);
 /* Removes redrawn lines from the screen. */
 void waiting_end(struct waiting *w);
+/* Writes what keeps a job from running, in a few words; "" if it runs, or waits for its turn. */
+void waiting_put_obstacle(struct slice job, char *text, size_t size);
 /* Like muster_wait(), but reports meanwhile. */
 int waiting_for(struct waiting *w, const uint64_t *ids, size_t count, uint64_t timeout_ms,
                 muster_reply_t **ret_reply);

@@ -282,6 +282,25 @@ class ManyJobs(Case):
                          (0, "2 submitted, 0 duplicates, 0 refused, 2 completed\n"))
         self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
+    def test_why_a_file_of_them_waits(self):
+        """Also when the command is repeated, and all its jobs are duplicates."""
+        path = self.cluster.folder / "jobs"
+        path.write_text('{"kind": "typo"}\n' * 2)
+        words = ("submit", "--file", path, "--wait", "--idempotency-key=k", "--backoff=fixed:1h")
+        first = Terminal(self.cluster, *words, columns=200)
+        first.wait_for("0 of 2 ended: no worker handles typo in queue default")
+        again = Terminal(self.cluster, *words, columns=200)
+        again.wait_for("0 of 2 ended, .* 2 waiting: no worker handles typo")
+        self.cluster.broker.kill()
+        for terminal in (first, again):
+            terminal.wait_for("no broker answers")
+        self.cluster.start_broker()
+        self.cluster.start_worker(kinds={"typo": '[ "$MUSTER_ATTEMPT" = 2 ]'})
+        first.wait_for(r"0 of 2 ended: \w+ failed; next attempt in")
+        again.wait_for("2 to be retried")
+        self.muster("retry", "--all")
+        self.assertEqual([terminal.end()[0] for terminal in (first, again)], [0, 0])
+
 
 class WithAKey(KeyCase):
     people = {"someone": ("client", "default")}

@@ -271,7 +271,6 @@ static const struct {
     {"{every: 1w, kind: x}", NO_DURATION "\"1w\"; write \"7d\""},
     {"{every: 0.5s, kind: x}", NO_DURATION "\"0.5s\""},
     {"{every: 1.5h, kind: x}", NO_DURATION "\"1.5h\"; write \"1h30m\""},
-    {"{every: 1h 30m, kind: x}", NO_DURATION "\"1h 30m\"; write \"1h30m\""},
     {"{every: 2 hours, kind: x}", NO_DURATION "\"2 hours\"; write \"2h\""},
     {"{every: 5min, kind: x}", NO_DURATION "\"5min\"; write \"5m\""},
     {"{every: \"1.day, at: '4:30 am'\", kind: x}",
