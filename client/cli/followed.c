@@ -287,6 +287,7 @@ static bool look_at_expired(struct followed *f, uint64_t left_ms)
 
 static int late(const struct followed *f)
 {
+    progress_clear(f->progress);
     return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not ended",
                      f->jobs - f->ended, f->jobs);
 }

@@ -282,6 +282,14 @@ class ManyJobs(Case):
                          (0, "2 submitted, 0 duplicates, 0 refused, 2 completed\n"))
         self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
+    def test_the_time_for_a_file_is_over(self):
+        """The message does not continue the line that was drawn."""
+        path = self.cluster.folder / "jobs"
+        path.write_text('{"kind": "typo"}\n')
+        terminal = Terminal(self.cluster, "submit", "--file", path, "--wait", "--timeout=5s")
+        terminal.end()
+        self.assertIn("\r\x1b[Kmuster: 1 of 1 jobs have not ended", terminal.text)
+
     def test_why_a_file_of_them_waits(self):
         """Also when the command is repeated, and all its jobs are duplicates."""
         path = self.cluster.folder / "jobs"
