@@ -21,8 +21,8 @@ void exec_tell_near(const muster_run_t *run, const struct command *command, cons
  * delay if the job is snoozed; 0: the job's own. */
 void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
                   const struct capture *output, const struct capture *log);
-/* If there is no room and other jobs run, returns the job to the broker, and returns true. There
- * will be room when one of them ends, so this is neither the job's fault nor the host's. */
+/* Gives the job back to the broker if processes or descriptors have run out while other jobs are
+ * running: those will free some, so it is not a failure. Returns true if the job was given back. */
 bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error);
 /* No process could be created; the reason is this errno. The job is put off, or else fails. */
 void exec_outcome_unstarted(muster_run_t *run, struct command *command, int system_error);

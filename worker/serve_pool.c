@@ -79,7 +79,7 @@ static void give(struct serve_child *c)
     pthread_cond_broadcast(&program->pool->given);
 }
 
-/* A job starts one at once, unless it is still ending. */
+/* A process that is down can be started at once; one that is still ending must exit first. */
 static bool starts_sooner(const struct serve_child *a, const struct serve_child *b)
 {
     return a->up != b->up ? b->up : serve_child_due(a) < serve_child_due(b);

@@ -188,7 +188,7 @@ static bool refuse_words(const struct reading *r, const char *rule)
     return true;
 }
 
-/* Explains milliseconds, as in libraries elsewhere, words, and other spellings. */
+/* Suggests the right form for a bare number of milliseconds, for words, and for "1.5h" or "2w". */
 static int refuse_duration(const struct reading *r)
 {
     static const char rule[] = "a duration such as 30s, 5m, 1h30m or 2d";
