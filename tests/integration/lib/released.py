@@ -1,5 +1,5 @@
-"""The programs of the last release, built from the repository's history, to test them with today's.
-"""
+"""The programs of the releases, built from the repository's history, to test them with today's."""
+import fcntl
 import functools
 import os
 import pathlib
@@ -8,7 +8,8 @@ import sys
 
 from lib.programs import bin_folder
 
-COMMIT = "5a34b7d"
+FIRST = "5a34b7d"
+SECOND = "baa2499"  # the first with PostgreSQL and muster web
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -20,20 +21,27 @@ def call(*command, **more):
     return done.stdout
 
 
+def unpack(commit, folder):
+    archive = subprocess.run(["git", "-C", SOURCE, "archive", commit], capture_output=True,
+                             check=False)
+    if archive.returncode:
+        print(f"skipped: the repository's history has no {commit}")
+        sys.exit(77)
+    call("tar", "-xC", folder, input=archive.stdout)
+
+
 @functools.lru_cache
-def released():
-    """Returns the folder of its source; the build is in `build`."""
-    folder = bin_folder().parent / "released"
+def released(commit=FIRST):
+    """Returns the folder of its source; the programs are in `build/bin`."""
+    folder = bin_folder().parent / "released" / commit
     build = folder / "build"
-    if not build.exists():  # also after an interrupted unpacking
-        folder.mkdir(exist_ok=True)
-        archive = subprocess.run(["git", "-C", SOURCE, "archive", COMMIT], capture_output=True,
-                                 check=False)
-        if archive.returncode:
-            print(f"skipped: the repository's history has no {COMMIT}")
-            sys.exit(77)
-        call("tar", "-xC", folder, input=archive.stdout)
-    call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
-         "-DMUSTER_TESTS=OFF")
-    call("ninja", "-C", build, f"-j{os.cpu_count()}", "programs", "muster")
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may want it at once
+        if not build.exists():  # also after an interrupted unpacking
+            unpack(commit, folder)
+        # Without optimization it builds in a third of the time.
+        call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
+             "-DMUSTER_TESTS=OFF")
+        call("ninja", "-C", build, f"-j{os.cpu_count()}", "programs", "muster")
     return folder
