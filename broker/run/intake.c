@@ -9,6 +9,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "run/drops.h"
 #include "run/intake_submit.h"
 #include "run/log.h"
@@ -20,10 +21,15 @@
 #define AGAIN_MS  1000  /* pause after an error of the database */
 #define WHOLE_MS  60000 /* between two reads from the first row, to find rows that were skipped */
 #define REST      10    /* pause after such a read, as a multiple of its duration */
+#define COUNT_MS  1000  /* between two counts of the rows */
+#define HANGS_MS  3000  /* after so long without an answer, jobs count as not being taken */
+#define HELD_MS   1000  /* so do jobs that the core refuses for at least this long */
+#define LINES_MAX 10    /* refusals that are logged one by one between two counts */
 
 struct submit {
     struct blob *frame;
-    uint32_t first, count; /* of x->ids and x->outcomes */
+    char kind[NAME_MAX_BYTES + 1]; /* for the log */
+    uint32_t first, count;         /* of x->ids and x->outcomes */
     int error;
     uint32_t retry_ms; /* 0: it can never be taken */
     char why[WHY_BYTES];
@@ -31,8 +37,13 @@ struct submit {
 
 struct intake {
     pthread_t thread;
-    pthread_mutex_t lock; /* guards `left` and `stop` */
+    pthread_mutex_t lock; /* guards the members up to `stop` */
     pthread_cond_t answered;
+    struct inbox_counts counts;
+    uint64_t counted_ms;
+    uint64_t asking_ms;  /* since when the thread has been using the database; 0: it is not */
+    uint64_t stopped_ms; /* since when jobs have not been taken; 0: they are */
+    char why[SERVING_WHY_BYTES];
     uint32_t left; /* SUBMITs without an answer; until it is 0, the loop owns what follows */
     bool stop;
     int given_fd, stop_fd;
@@ -44,15 +55,96 @@ struct intake {
     struct inbox *inbox;
     struct draft draft;
     bool alone;        /* one job per SUBMIT, to find out which one is refused */
-    bool well;         /* the last read had no error */
     bool found;        /* the last read found rows, so there may be more */
     bool asleep;       /* muster.submit() has to wake the thread */
     uint64_t since_ms; /* when the last job arrived, or `asleep` changed */
     uint64_t whole_ms; /* when to read from the first row again */
     uint64_t began_ms; /* when the current read from the first row began; 0: there is none */
+    uint64_t count_ms; /* when to count the rows again */
+    uint64_t refusals; /* since the last count */
+    uint64_t held_ms;  /* when the core last refused jobs for now; 0: they have been taken */
+    char held_why[WHY_BYTES];
 };
 
+/* ---- status ---- */
+
+/* Call with the lock held. */
+static void note_stopped(struct intake *x, uint64_t since_ms, const char *why)
+{
+    snprintf(x->why, sizeof x->why, "%s", why);
+    if (x->stopped_ms)
+        return;
+    x->stopped_ms = since_ms;
+    log_write(LEVEL_WARN, "cannot take jobs from SQL; trying again each second",
+              LOG_FIELDS(log_text("reason", why)));
+}
+
+/* `why` is NULL if jobs are being taken. */
+static void report(struct intake *x, const char *why)
+{
+    pthread_mutex_lock(&x->lock);
+    x->asking_ms = 0;
+    if (why) {
+        note_stopped(x, clock_ms(), why);
+    } else if (x->stopped_ms) {
+        log_write(LEVEL_INFO, "taking jobs from SQL again",
+                  LOG_FIELDS(log_number("stopped_ms", clock_ms() - x->stopped_ms)));
+        x->stopped_ms = 0;
+        x->why[0] = '\0';
+    }
+    pthread_mutex_unlock(&x->lock);
+}
+
+struct intake_status intake_status(struct intake *x)
+{
+    struct intake_status s = {0};
+    if (!x)
+        return s;
+    pthread_mutex_lock(&x->lock);
+    uint64_t now_ms = clock_ms();
+    if (x->asking_ms && now_ms - x->asking_ms > HANGS_MS)
+        note_stopped(x, x->asking_ms, "PostgreSQL does not answer");
+    if (x->stopped_ms)
+        s.stopped_ms = now_ms > x->stopped_ms ? now_ms - x->stopped_ms : 1;
+    memcpy(s.why, x->why, sizeof s.why);
+    s.waiting = x->counts.waiting;
+    s.oldest_ms = s.waiting ? x->counts.oldest_ms + (now_ms - x->counted_ms) : 0;
+    s.refused = x->counts.refused;
+    pthread_mutex_unlock(&x->lock);
+    return s;
+}
+
+static int count_if_due(struct intake *x, uint64_t now_ms)
+{
+    struct inbox_counts counts;
+    if (now_ms < x->count_ms)
+        return 0;
+    if (x->refusals > LINES_MAX)
+        log_write(LEVEL_WARN, "more jobs from SQL were refused; see muster.inbox",
+                  LOG_FIELDS(log_number("count", x->refusals - LINES_MAX)));
+    x->refusals = 0;
+    int error = inbox_count(x->inbox, x->held_ms != 0, &counts);
+    if (error)
+        return error;
+    x->count_ms = now_ms + COUNT_MS + REST * (clock_ms() - now_ms);
+    pthread_mutex_lock(&x->lock);
+    x->counts = counts;
+    x->counted_ms = clock_ms();
+    pthread_mutex_unlock(&x->lock);
+    return 0;
+}
+
 /* ---- reading ---- */
+
+static int refuse_row(struct intake *x, uint64_t id, struct slice kind, const char *why)
+{
+    int error = inbox_refuse(x->inbox, id, why);
+    if (!error && ++x->refusals <= LINES_MAX)
+        log_write(LEVEL_WARN, "a job from SQL was refused; it stays in muster.inbox",
+                  LOG_FIELDS(log_number("id", id), {.key = "kind", .text = kind},
+                             log_text("reason", why)));
+    return error;
+}
 
 static int end_submit(struct intake *x)
 {
@@ -61,6 +153,7 @@ static int end_submit(struct intake *x)
     struct submit *s = &x->submits[x->count];
     *s = (struct submit){.count = x->draft.count};
     s->first = (uint32_t)(x->ids.len / 8) - s->count;
+    snprintf(s->kind, sizeof s->kind, "%.*s", SLICE_FMT(buf_slice(&x->draft.kind)));
     s->frame = draft_end(&x->draft);
     x->count += s->frame != NULL;
     return s->frame ? 0 : MUSTER_ENOMEM;
@@ -80,7 +173,7 @@ static int take_row(void *user, const struct inbox_row *row)
             error = draft_add(&x->draft, row, why, sizeof why);
     }
     if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
-        return inbox_refuse(x->inbox, row->id, why);
+        return refuse_row(x, row->id, row->kind, why);
     return error ? error : buf_u64(&x->ids, row->id);
 }
 
@@ -88,36 +181,47 @@ static int take_row(void *user, const struct inbox_row *row)
 static bool hand_over(struct intake *x)
 {
     pthread_mutex_lock(&x->lock);
+    x->asking_ms = 0;
     x->left = x->count;
     if (x->left)
         (void)eventfd_write(x->given_fd, 1);
     while (x->left && !x->stop)
         pthread_cond_wait(&x->answered, &x->lock);
+    x->asking_ms = clock_ms();
     bool stop = x->stop;
     pthread_mutex_unlock(&x->lock);
     return !stop;
 }
 
-static int refuse(struct intake *x, uint32_t at, const char *why)
+static int refuse(struct intake *x, const struct submit *s, uint32_t at, const char *why)
 {
-    return inbox_refuse(x->inbox, slice_u64_at(buf_slice(&x->ids), at), why);
+    return refuse_row(x, slice_u64_at(buf_slice(&x->ids), at), slice_str(s->kind), why);
 }
 
-/* Jobs refused for now are tried again when all rows are read again. *ret_alone: one of several
- * jobs can never be accepted. */
+/* Jobs refused for now are tried again when all rows are read again. */
+static void hold(struct intake *x, const struct submit *s)
+{
+    uint64_t now_ms = clock_ms(), again_ms = now_ms + s->retry_ms;
+    x->whole_ms = again_ms < x->whole_ms ? again_ms : x->whole_ms;
+    if (s->retry_ms < HELD_MS)
+        return;
+    x->held_ms = now_ms;
+    memcpy(x->held_why, s->why, sizeof x->held_why);
+}
+
+/* *ret_alone: one of several jobs can never be accepted. */
 static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
 {
-    uint64_t again_ms = clock_ms() + s->retry_ms;
     int error = 0;
     if (s->error && s->retry_ms)
-        x->whole_ms = again_ms < x->whole_ms ? again_ms : x->whole_ms;
+        hold(x, s);
     else if (s->error && s->count > 1)
         *ret_alone = true;
     else if (s->error)
-        error = refuse(x, s->first, s->why);
+        error = refuse(x, s, s->first, s->why);
     for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++)
         if (x->outcomes[i] == SUBMIT_CONFLICT)
-            error = refuse(x, i, "another job of this queue has the same idempotency key");
+            error = refuse(x, s, i, "another job of this queue has the same idempotency key");
     return error;
 }
 
@@ -168,6 +272,8 @@ static void end_whole(struct intake *x, uint64_t now_ms)
     uint64_t rested_ms = now_ms + REST * (now_ms - x->began_ms);
     if (x->began_ms && x->whole_ms < rested_ms)
         x->whole_ms = rested_ms;
+    if (x->held_ms < x->began_ms)
+        x->held_ms = 0;
     x->began_ms = 0;
 }
 
@@ -186,20 +292,19 @@ static int sleep_or_wake(struct intake *x, uint64_t now_ms, int *ret_wait_ms)
     return changes ? inbox_sleep(x->inbox, asleep) : 0;
 }
 
-static bool stopped(struct intake *x)
+/* Returns false if the thread has to stop. */
+static bool begin_round(struct intake *x)
 {
     pthread_mutex_lock(&x->lock);
+    x->asking_ms = clock_ms();
     bool stop = x->stop;
     pthread_mutex_unlock(&x->lock);
-    return stop;
+    return !stop;
 }
 
 static void start_over(struct intake *x, int error)
 {
-    const char *why = error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox);
-    if (x->well)
-        log_write(LEVEL_WARN, "cannot take jobs from SQL; trying again each second",
-                  LOG_FIELDS(log_text("reason", why)));
+    report(x, error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
     x->found = false;
     x->began_ms = x->whole_ms = 0;
 }
@@ -207,9 +312,11 @@ static void start_over(struct intake *x, int error)
 static void *run(void *arg)
 {
     struct intake *x = arg;
-    while (!stopped(x)) {
+    while (begin_round(x)) {
         int wait_ms = AGAIN_MS;
         int error = begin_if_due(x, clock_ms());
+        if (!error)
+            error = count_if_due(x, clock_ms());
         if (!error)
             error = look(x);
         if (!error && !x->found)
@@ -218,7 +325,8 @@ static void *run(void *arg)
             error = sleep_or_wake(x, clock_ms(), &wait_ms);
         if (error)
             start_over(x, error);
-        x->well = !error;
+        else
+            report(x, x->held_ms ? x->held_why : NULL);
         if (wait_ms)
             inbox_wait(x->inbox, x->stop_fd, wait_ms);
     }
@@ -318,7 +426,7 @@ int intake_start(struct intake **ret, const char *address, uint32_t shard, struc
     pthread_cond_init(&x->answered, NULL);
     buf_init(&x->ids, sizeof(uint64_t) * INBOX_ROWS);
     draft_init(&x->draft);
-    x->well = x->asleep = true;
+    x->asleep = true;
     x->since_ms = clock_ms();
     x->given_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     x->stop_fd = eventfd(0, EFD_CLOEXEC);

@@ -91,6 +91,12 @@ int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
     return MUSTER_ENOTFOUND;
 }
 
+int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+{
+    (void)i, (void)skipped_too, (void)ret;
+    return MUSTER_ENOTFOUND;
+}
+
 int inbox_sleep(struct inbox *i, bool asleep)
 {
     (void)i, (void)asleep;

@@ -17,11 +17,18 @@
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
 #define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */
 #define XID_BYTES      24
+#define QUERY_BYTES    768
+#define NOTHING_SEEN   "1:1:" /* a snapshot from before all transactions */
+
+/* `since` may be any time, even an infinite one. */
+#define AGE_MS "(1000 * date_part('epoch', now() - least(now(), greatest(since, 'epoch'))))::int8"
 
 struct place {
     char tx[XID_BYTES];
     uint64_t id;
 };
+
+static const struct place first_place = {.tx = "0"};
 
 struct inbox {
     struct db db;
@@ -70,11 +77,12 @@ static int connect(struct inbox *i)
     bool new;
     int error = db_connect(&i->db, i->address, name, &new);
     /* The table is often empty and then full, so its statistics are outdated. Commits need no sync,
-     * because everything can be written again. */
+     * because everything can be written again. Waiting for a lock would hide the reason. */
     if (!error && new)
         error = db_run(&i->db,
                        "SET enable_seqscan = off; SET enable_bitmapscan = off;"
-                       " SET synchronous_commit = off; LISTEN muster_inbox_%u",
+                       " SET synchronous_commit = off; SET lock_timeout = '1s';"
+                       " LISTEN muster_inbox_%u",
                        i->shard);
     return error;
 }
@@ -89,7 +97,7 @@ int inbox_begin(struct inbox *i)
 {
     int error = connect(i);
     i->looks = false;
-    return error ? error : keep(&i->done, "1:1:");
+    return error ? error : keep(&i->done, NOTHING_SEEN);
 }
 
 /* ---- reading ---- */
@@ -112,14 +120,15 @@ static int begin_look(struct inbox *i)
     int error =
         db_rows(&i->db, &rows, NULL,
                 "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
-                " WHERE shard IS NULL AND refused IS NULL) SELECT pg_current_snapshot()",
+                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox WHERE shard IS NULL AND"
+                " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
                 i->shard);
     if (error)
         return error;
     error = keep(&i->seen, PQgetvalue(rows, 0, 0));
     PQclear(rows);
     i->looks = true;
-    i->at = i->before = (struct place){.tx = "0"};
+    i->at = i->before = first_place;
     return error;
 }
 
@@ -153,29 +162,57 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
     return error;
 }
 
+/* Writes a query for the rows after `at` that the snapshot $1 did not see. */
+static void select_new(const struct inbox *i, const struct place *at, int limit,
+                       char ret[QUERY_BYTES])
+{
+    snprintf(ret, QUERY_BYTES,
+             "SELECT r.* FROM"
+             " (SELECT x AS low, x AS high FROM pg_snapshot_xip($1::pg_snapshot) x UNION ALL SELECT"
+             "  greatest(pg_snapshot_xmax($1::pg_snapshot), '%s'), '18446744073709551615') span,"
+             " LATERAL (SELECT * FROM muster.inbox WHERE shard = %u AND refused IS NULL AND"
+             "  (tx, id) > (low, CASE WHEN low = '%s' THEN %llu ELSE 0 END) AND tx <= high"
+             "  ORDER BY tx, id LIMIT %d) r WHERE high >= '%s' ORDER BY tx, id LIMIT %d",
+             at->tx, i->shard, at->tx, (unsigned long long)at->id, limit, at->tx, limit);
+}
+
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
+    char new[QUERY_BYTES];
     int error = i->looks ? 0 : begin_look(i);
-    if (!error)
-        error = db_rows(
-            &i->db, &rows, (const char *)i->done.data,
-            "SELECT id, tx, kind, args, key, options, waited FROM"
-            " (SELECT r.*, greatest(0, floor(extract(epoch FROM now() - since)))::int8 AS waited,"
-            "  sum(octet_length(args)) OVER (ORDER BY tx, id) - octet_length(args) AS bytes FROM"
-            "  (SELECT x AS low, x AS high FROM pg_snapshot_xip($1::pg_snapshot) x UNION ALL SELECT"
-            "   greatest(pg_snapshot_xmax($1::pg_snapshot), '%s'), '18446744073709551615') span,"
-            "  LATERAL (SELECT * FROM muster.inbox WHERE shard = %u AND refused IS NULL AND"
-            "   (tx, id) > (low, CASE WHEN low = '%s' THEN %llu ELSE 0 END) AND tx <= high"
-            "   ORDER BY tx, id LIMIT %d) r WHERE high >= '%s'"
-            "  ORDER BY tx, id LIMIT %d) r WHERE bytes < %d ORDER BY tx, id",
-            i->at.tx, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS, i->at.tx,
-            INBOX_ROWS, ROWS_BYTES);
+    if (error)
+        return error;
+    select_new(i, &i->at, INBOX_ROWS, new);
+    error = db_rows(&i->db, &rows, (const char *)i->done.data,
+                    "SELECT id, tx, kind, args, key, options, " AGE_MS " / 1000 FROM (SELECT r.*,"
+                    " sum(octet_length(args)) OVER (ORDER BY tx, id) - octet_length(args) AS bytes"
+                    " FROM (%s) r) r WHERE bytes < %d ORDER BY tx, id",
+                    new, ROWS_BYTES);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);
     PQclear(rows);
     return error;
+}
+
+int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+{
+    PGresult *rows;
+    char new[QUERY_BYTES];
+    select_new(i, skipped_too || !i->looks ? &first_place : &i->at, INBOX_COUNT_MAX, new);
+    int error = db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
+                        "SELECT count(*), max(" AGE_MS "), (SELECT count(*) FROM (SELECT FROM"
+                        " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
+                        " FROM (%s) r",
+                        i->shard, INBOX_COUNT_MAX, new);
+    if (error)
+        return error;
+    *ret = (struct inbox_counts){.waiting = number_at(rows, 0, 0),
+                                 .oldest_ms = number_at(rows, 0, 1),
+                                 .refused = number_at(rows, 0, 2)};
+    PQclear(rows);
+    return 0;
 }
 
 void inbox_step_back(struct inbox *i)
@@ -186,7 +223,9 @@ void inbox_step_back(struct inbox *i)
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
 {
     return db_send(&i->db, slice_str(why), NULL,
-                   "UPDATE muster.inbox SET refused = $1 WHERE id = %llu", (unsigned long long)id);
+                   "UPDATE muster.inbox SET refused = $1 WHERE id ="
+                   " (SELECT id FROM muster.inbox WHERE id = %llu FOR UPDATE SKIP LOCKED)",
+                   (unsigned long long)id);
 }
 
 /* ---- waiting ---- */

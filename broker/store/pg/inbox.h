@@ -15,7 +15,13 @@ struct inbox_row {
     uint64_t waited_ms;                    /* since its transaction began, in whole seconds */
 };
 
-#define INBOX_ROWS 1000 /* maximum number per read */
+#define INBOX_ROWS      1000  /* maximum number per read */
+#define INBOX_COUNT_MAX 10000 /* counting stops here, so that it stays cheap */
+
+struct inbox_counts {
+    uint64_t waiting, refused;
+    uint64_t oldest_ms; /* age of the oldest waiting row */
+};
 
 typedef int inbox_row_fn(void *user, const struct inbox_row *row);
 
@@ -35,8 +41,12 @@ int inbox_begin(struct inbox *i) MUSTER_MUSTCHECK;
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user) MUSTER_MUSTCHECK;
 /* Makes the next read return the same rows as the last one. */
 void inbox_step_back(struct inbox *i);
-/* Keeps the row with the reason, and never reads it again. */
+/* Keeps the row with the reason, and never reads it again. A row that somebody has locked is left
+ * as it is. */
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK;
+/* Rows that were read and skipped count as waiting only with `skipped_too`, which is slow while an
+ * old transaction keeps deleted rows in the table. */
+int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret) MUSTER_MUSTCHECK;
 
 /* Sets whether muster.submit() has to notify inbox_wait(). */
 int inbox_sleep(struct inbox *i, bool asleep) MUSTER_MUSTCHECK;

@@ -27,6 +27,7 @@ struct inbox {
 };
 
 static atomic_int refused;
+static atomic_bool hangs;
 
 struct inbox *inbox_new(const char *address, uint32_t shard, struct serving *serving)
 {
@@ -79,6 +80,16 @@ int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
     return 0;
 }
 
+int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+{
+    (void)i;
+    (void)skipped_too;
+    while (hangs)
+        (void)poll(NULL, 0, 1);
+    *ret = (struct inbox_counts){.waiting = 1, .oldest_ms = 5000, .refused = 2};
+    return 0;
+}
+
 int inbox_sleep(struct inbox *i, bool asleep)
 {
     (void)i;
@@ -119,6 +130,30 @@ static void memory_is_short_once(void **state)
     assert_int_equal(refused, 0);
     assert_int_equal(failures_left, 0);
     assert_int_equal(ready, 1);
+}
+
+static void a_hanging_statement_is_reported(void **state)
+{
+    static struct serving serving;
+    struct intake *intake = NULL;
+    struct intake_status during = {0};
+    (void)state;
+    hangs = true;
+    assert_int_equal(intake_start(&intake, "", 1, &serving), 0);
+    for (int i = 0; i < 1000 && !during.stopped_ms; i++) {
+        (void)poll(NULL, 0, 10);
+        during = intake_status(intake);
+    }
+    hangs = false;
+    struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
+    (void)poll(&given, 1, 10000);
+    struct intake_status after = intake_status(intake);
+    intake_stop(&intake);
+    assert_true(during.stopped_ms >= 2000);
+    assert_non_null(strstr(during.why, "does not answer"));
+    assert_int_equal(after.waiting, 1);
+    assert_int_equal(after.refused, 2);
+    assert_in_range(after.oldest_ms, 5000, 25000);
 }
 
 /* Without a descriptor, its thread could not be woken or stopped. */
@@ -204,6 +239,7 @@ int main(void)
         cmocka_unit_test(large_floats_are_floats),
         cmocka_unit_test(no_meta_is_asked_for),
         cmocka_unit_test(memory_is_short_once),
+        cmocka_unit_test(a_hanging_statement_is_reported),
         cmocka_unit_test(no_descriptor_is_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
