@@ -199,6 +199,7 @@ struct op {
             uint64_t created_ms, due_ms, delay_ms;
             struct slice arg_lengths, args; /* COL32 and bytes, in a blob that the batch holds */
             struct slice key_lengths, keys; /* empty: no idempotency keys */
+            bool temporary_keys;            /* as in SUBMIT */
             /* no run from before the broker's start can still be going on */
             bool settled;
             uint8_t session[SESSION_ID_BYTES];

@@ -104,7 +104,7 @@ struct event {
             struct slice queue, kind;
             struct asked asked;
             uint64_t at_ms; /* 0: now */
-            bool notify;
+            bool notify, temporary_keys;
             uint32_t count;
             struct slice arg_lengths, args, key_lengths, keys;
             struct blob *frame;

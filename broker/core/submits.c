@@ -171,6 +171,7 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.args = e->submit.args;
     op->submit.key_lengths = e->submit.key_lengths;
     op->submit.keys = e->submit.keys;
+    op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
     op->owner = note;
     if (c) {

@@ -74,6 +74,7 @@ int take_submit(struct request *r)
     event->submit.args = submit->args;
     event->submit.key_lengths = submit->key_lengths;
     event->submit.keys = submit->keys;
+    event->submit.temporary_keys = submit->temporary_keys != 0;
     event->submit.frame = r->frame;
     int error = check_template(r, submit);
     if (!error)

@@ -5,6 +5,8 @@
  * from which this applies, once the runs from before that epoch are settled; 0: immediately. */
 #include "store/inner.h"
 
+#define TEMPORARY_AGE_MS 600000
+
 static struct slice key_of(struct key *k, struct slice queue, struct slice key)
 {
     k->len = 0;
@@ -42,7 +44,8 @@ static int put(struct store *s, struct slice key, const struct key_record *r)
     return row_put(s, &e, TABLE_KEY, key, PUT_SET);
 }
 
-int key_is_over(struct store *s, const struct key_record *r, bool *ret)
+/* Whether the row is old, and its job is gone. */
+static int has_expired(struct store *s, const struct key_record *r, bool *ret)
 {
     struct key k;
     struct slice job;
@@ -54,15 +57,37 @@ int key_is_over(struct store *s, const struct key_record *r, bool *ret)
     return error && !*ret ? store_failed(s, error) : 0;
 }
 
+int key_is_over(struct store *s, struct slice key, const struct key_record *r, bool *ret)
+{
+    struct key k;
+    struct key_record freed;
+    int error = has_expired(s, r, ret);
+    if (error || !*ret || slice_eq(key, key_freed(&k, r->id)))
+        return error;
+    error = get(s, key_slice(&k), &freed);
+    if (!error)
+        *ret = freed.hash == 0; /* otherwise the cancelled job may still be running */
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
 static int is_free(struct store *s, const struct key_record *r, bool settled, bool *ret)
 {
     struct key k;
     struct key_record freed;
     int error = get(s, key_freed(&k, r->id), &freed);
     if (error == MUSTER_ENOTFOUND)
-        return key_is_over(s, r, ret);
+        return has_expired(s, r, ret);
     *ret = !error && (freed.hash == 0 || (settled && freed.hash <= s->epoch));
     return error;
+}
+
+/* A temporary key is backdated so that only its own time is left of the usual age. Its row is then
+ * like any other, and older programs read it correctly. */
+static uint64_t created_ms(const struct store *s, const struct claim *c)
+{
+    uint64_t age_ms = s->options.key_age_ms;
+    uint64_t back_ms = c->temporary && age_ms > TEMPORARY_AGE_MS ? age_ms - TEMPORARY_AGE_MS : 0;
+    return s->now_ms > back_ms ? s->now_ms - back_ms : 0;
 }
 
 int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint64_t *ret_id)
@@ -83,7 +108,8 @@ int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint
     }
     *ret_outcome = SUBMIT_NEW;
     *ret_id = c->id;
-    return put(s, key, &(struct key_record){.id = c->id, .hash = c->hash, .created_ms = s->now_ms});
+    r = (struct key_record){.id = c->id, .hash = c->hash, .created_ms = created_ms(s, c)};
+    return put(s, key, &r);
 }
 
 int key_holder(struct store *s, struct slice queue, struct slice key, uint64_t *ret_id)

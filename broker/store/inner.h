@@ -210,8 +210,8 @@ int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
 
 struct claim {
     struct slice queue, key;
-    uint64_t id, hash; /* of the job and its content */
-    bool settled;      /* as in OP_SUBMIT */
+    uint64_t id, hash;       /* of the job and its content */
+    bool settled, temporary; /* as in OP_SUBMIT */
 };
 /* *ret_outcome is an enum submit_outcome; *ret_id is the job that holds the key. */
 int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome,
@@ -222,9 +222,10 @@ int key_holder(struct store *s, struct slice queue, struct slice key,
 /* Frees the key, if any, of a job that a user cancelled or deleted. If the job still `runs`, the
  * key is blocked until OP_STOPPED. */
 int key_free(struct store *s, const struct job_head *head, bool runs) MUSTER_MUSTCHECK;
-/* Whether the key is old enough to be deleted: keys last at least a day and as long as their
- * job. */
-int key_is_over(struct store *s, const struct key_record *r, bool *ret) MUSTER_MUSTCHECK;
+/* Whether a row of the table can be deleted. A key lasts a day, or 10 minutes if it is temporary,
+ * and as long as its job exists or runs. */
+int key_is_over(struct store *s, struct slice key, const struct key_record *r,
+                bool *ret) MUSTER_MUSTCHECK;
 
 /* ---- schedules.c: definitions and states ---- */
 

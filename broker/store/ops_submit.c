@@ -182,7 +182,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
                                 .key = key,
                                 .id = id,
                                 .hash = body_hash(lane, args),
-                                .settled = op->submit.settled};
+                                .settled = op->submit.settled,
+                                .temporary = op->submit.temporary_keys};
         int error = key_claim(s, &c, outcome, &op->submit.ids[index]);
         *ret_new = *outcome == SUBMIT_NEW;
         if (error || !*ret_new)

@@ -46,7 +46,8 @@ struct client_record {
 };
 
 struct key_record {
-    uint64_t id, hash, created_ms;
+    uint64_t id, hash;
+    uint64_t created_ms; /* backdated for a temporary key (claim.c) */
 };
 
 struct parked_record {

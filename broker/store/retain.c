@@ -108,7 +108,7 @@ static int look_at_key(struct store *s, struct cursor *c, bool *ret_gone)
     struct key_record r;
     if (!frame_open(TABLE_KEY, c->key, c->value, &d) || !key_decode(&d, &r))
         return store_damaged(s, TABLE_KEY, c->key);
-    return key_is_over(s, &r, ret_gone);
+    return key_is_over(s, c->key, &r, ret_gone);
 }
 
 static void copy_key(struct key *to, struct slice from)

@@ -1,7 +1,10 @@
 /* test_keys.c: who holds an idempotency key, after whatever end its job had. */
+#include <stdio.h>
+
 #include "fixture.h"
 
-#define DAY_MS 86400000ull
+#define MINUTE_MS 60000ull
+#define DAY_MS    86400000ull
 
 static struct op *submit(struct fixture *fx, const char *key, const char *args)
 {
@@ -176,12 +179,121 @@ static void a_day_is_a_day(void **state)
     assert_int_equal(claim(fx, "k"), SUBMIT_NEW);
 }
 
+static uint64_t temporary(struct fixture *fx, const char *key)
+{
+    struct op *op = submit(fx, key, "a");
+    op->submit.temporary_keys = true;
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_NEW);
+    return op->submit.first_id;
+}
+
+/* A commit that writes, and so sweeps. */
+static void sweep(struct fixture *fx)
+{
+    fx_submit(fx, 1, 1, "plain");
+    fx_commit(fx);
+}
+
+static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t ended = temporary(fx, "ended"), slow = temporary(fx, "slow");
+    uint64_t chosen = first(fx, "chosen");
+    end(fx, ended, JOB_COMPLETED, false);
+    end(fx, chosen, JOB_COMPLETED, false);
+    submit(fx, "chosen", "a")->submit.temporary_keys = true; /* a duplicate changes nothing */
+    fx_commit(fx);
+    fx_reopen(fx);
+    fx_verify(fx);
+    fx->wall_ms += 10 * MINUTE_MS;
+    sweep(fx);
+    assert_int_equal(claim(fx, "ended"), SUBMIT_DUPLICATE);
+    fx->wall_ms += 1;
+    assert_int_equal(claim(fx, "ended"), SUBMIT_NEW);
+    assert_int_equal(claim(fx, "chosen"), SUBMIT_DUPLICATE);
+    fx->wall_ms += 2 * DAY_MS;
+    sweep(fx);
+    assert_int_equal(claim(fx, "slow"), SUBMIT_DUPLICATE);
+    end(fx, slow, JOB_COMPLETED, false);
+    assert_int_equal(claim(fx, "slow"), SUBMIT_NEW);
+}
+
+static void a_temporary_key_is_freed_like_any_other(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t waiting = temporary(fx, "waiting"), running = temporary(fx, "running");
+    end(fx, waiting, JOB_CANCELLED, true);
+    assert_int_equal(claim(fx, "waiting"), SUBMIT_NEW);
+    fx->wall_ms += 60 * MINUTE_MS;
+    end(fx, running, JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    sweep(fx);
+    assert_int_equal(claim(fx, "running"), SUBMIT_DUPLICATE);
+    fx_op(fx, OP_STOPPED)->stopped.id = running;
+    assert_int_equal(claim(fx, "running"), SUBMIT_NEW);
+}
+
+/* Nobody ever said that the run has stopped. */
+static void a_blocked_key_goes_after_a_day(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    end(fx, temporary(fx, "k"), JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    fx->wall_ms += DAY_MS + 1;
+    sweep(fx);
+    assert_int_equal(fx_rows(fx, TABLE_KEY), 0);
+}
+
+enum { PER_MINUTE = 100 };
+
+/* Submits a minute's jobs with keys in no order, or in rising order, and completes them. */
+static void busy_minute(struct fixture *fx, uint32_t minute, bool rising)
+{
+    char texts[PER_MINUTE][16];
+    const char *keys[PER_MINUTE];
+    for (uint32_t i = 0; i < PER_MINUTE; i++) {
+        uint32_t n = minute * PER_MINUTE + i;
+        snprintf(texts[i], sizeof texts[i], "%08x", rising ? n : n * 2654435761u);
+        keys[i] = texts[i];
+    }
+    struct op *op = fx_submit(fx, 1, PER_MINUTE, "a");
+    fx_keys(fx, op, keys);
+    op->submit.temporary_keys = true;
+    uint64_t first_id = op->submit.first_id;
+    for (uint64_t i = 0; i < PER_MINUTE; i++)
+        end(fx, first_id + (i << SHARD_BITS), JOB_COMPLETED, false);
+    fx_commit(fx);
+    fx->wall_ms += MINUTE_MS;
+}
+
+static void temporary_keys_go_as_fast_as_they_come(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    for (uint32_t minute = 0; minute < 120; minute++) {
+        busy_minute(fx, minute, minute >= 60);
+        assert_in_range(fx_rows(fx, TABLE_KEY), (minute < 10 ? minute : 10) * PER_MINUTE,
+                        23 * PER_MINUTE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        BOTH(an_end_by_hand_frees_the_key),     BOTH(another_body_may_take_a_freed_key),
-        BOTH(a_run_that_goes_on_keeps_the_key), BOTH(a_restart_keeps_the_key_until_all_is_settled),
-        BOTH(a_freed_key_stays_free),           BOTH(a_day_is_a_day),
+        BOTH(an_end_by_hand_frees_the_key),
+        BOTH(another_body_may_take_a_freed_key),
+        BOTH(a_run_that_goes_on_keeps_the_key),
+        BOTH(a_restart_keeps_the_key_until_all_is_settled),
+        BOTH(a_freed_key_stays_free),
+        BOTH(a_day_is_a_day),
+        BOTH(a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job),
+        BOTH(a_temporary_key_is_freed_like_any_other),
+        BOTH(a_blocked_key_goes_after_a_day),
+        BOTH(temporary_keys_go_as_fast_as_they_come),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
