@@ -37,8 +37,9 @@ static inline uint32_t job_refs_run(const struct job_refs *refs, uint32_t at)
 
 struct event {
     enum event_type type;
-    uint64_t now_ms;  /* monotonic */
-    uint64_t wall_ms; /* Unix ms */
+    uint64_t now_ms;    /* monotonic */
+    uint64_t wall_ms;   /* Unix ms */
+    uint64_t waited_ms; /* how long the broker has waited for its database since the last event */
     route_t route;
     uint64_t request;            /* request number of the message */
     const struct access *access; /* rights of the sender; NULL: the broker itself */
