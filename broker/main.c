@@ -10,6 +10,7 @@
 #include "run/broker.h"
 #include "run/offline.h"
 #include "run/options.h"
+#include "run/probe.h"
 #include "run/resources.h"
 #include "run/start.h"
 
@@ -51,11 +52,11 @@ static int run(const struct config *config)
         perror("musterd: cannot handle signals");
         return EXIT_STORE;
     }
-    int status = start_broker(config, signal_fd);
+    int status = start_broker(config, signal_fd, false);
     while (status == EXIT_HANDOVER) {
         struct pollfd signals = {.fd = signal_fd, .events = POLLIN};
         (void)poll(&signals, 1, GIVE_WAY_MS);
-        status = start_broker(config, signal_fd);
+        status = start_broker(config, signal_fd, true);
     }
     return status;
 }
@@ -77,6 +78,8 @@ int main(int argc, char **argv)
         status = offline_restore(&config);
     else if (verdict == OPTIONS_MIGRATE)
         status = offline_migrate(config.store);
+    else if (verdict == OPTIONS_PROBE)
+        status = probe_run(config.data);
     config_fini(&config);
     return status;
 }

@@ -3,7 +3,10 @@
 
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "client.h"
+
+#define UNREADY_MS 10000 /* enough to try its other addresses and come back */
 
 const char *brokers_at(muster_client_t *handle, size_t index)
 {
@@ -25,6 +28,16 @@ bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_in
         *ret_info = c->routes[index].broker;
     client_unlock(c);
     return there;
+}
+
+bool brokers_unready(muster_client_t *handle, size_t index)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return false;
+    uint64_t said_ms = index < c->route_count ? c->routes[index].unready_ms : 0;
+    client_unlock(c);
+    return said_ms && clock_ms() < said_ms + UNREADY_MS;
 }
 
 int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,

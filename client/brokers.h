@@ -10,6 +10,8 @@
 const char *brokers_at(muster_client_t *handle, size_t index);
 /* Fills in what that broker says about itself; returns false if it does not answer now. */
 bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
+/* Whether it has recently said that it accepts no clients now. It still answers STATS then. */
+bool brokers_unready(muster_client_t *handle, size_t index);
 /* Asks that broker, and waits. Returns 0 or the REPLY's error. *ret_reply may be NULL; the caller
  * destroys it. */
 int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,

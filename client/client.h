@@ -73,6 +73,7 @@ struct route {
     struct muster_broker_info broker;
     bool welcomed, connected;
     bool unready;        /* the broker answers, but accepts no clients now */
+    uint64_t unready_ms; /* when it last said so; 0: not since its last WELCOME */
     int failed;          /* the broker refuses this client */
     int absent;          /* why the handshake fails: MUSTER_EDENIED, MUSTER_EHANDSHAKE; or 0 */
     char why[512];       /* for people: why it is not connected or puts submits off, or "" */

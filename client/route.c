@@ -122,6 +122,9 @@ static void on_put_off(struct route *r, const struct client_action *a)
 {
     copy_text(r->put_off, sizeof r->put_off, a->text);
     show_trouble(r);
+    client_lock(r->client);
+    r->unready_ms = clock_ms();
+    client_unlock(r->client);
 }
 
 static void on_ended(struct route *r, const struct client_action *a)
@@ -165,6 +168,7 @@ static void on_welcomed(struct route *r, const struct client_action *a)
     copy_text(r->broker.feed, sizeof r->broker.feed, m->feed);
     copy_text(r->broker.broker_version, sizeof r->broker.broker_version, m->broker);
     r->welcomed = r->connected = true;
+    r->unready_ms = 0;
     c->welcomed = true;
     c->max_payload = UINT32_MAX;
     for (size_t i = 0; i < c->route_count; i++)

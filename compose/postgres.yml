@@ -9,6 +9,12 @@ x-store: &store
   MUSTERD_STORE: postgresql://muster@postgres/muster
   PGPASSWORD: ${MUSTER_DB_PASSWORD:-muster}
 
+# Either broker may be the standby, whose ports are closed.
+x-alive: &alive
+  test: [CMD, musterd, --probe]
+  interval: 3s
+  start_period: 30s
+
 services:
   postgres:
     image: postgres:15
@@ -32,6 +38,7 @@ services:
   broker:
     environment:
       <<: [*store, *brokers]
+    healthcheck: *alive
     depends_on:
       migrate: {condition: service_completed_successfully}
 
@@ -60,6 +67,7 @@ services:
     volumes:
       - standby:/var/lib/muster
       - broker-keys:/keys:ro
+    healthcheck: *alive
 
   worker: {environment: *brokers}
   scheduler: {environment: *brokers}

@@ -176,7 +176,6 @@ static void begin_step(struct core *core)
 static void skip_time(struct core *core, uint64_t late_ms)
 {
     core->skipped_ms += late_ms;
-    core->stats.clock_shifts++;
     uint64_t now = core_serving_ms(core), least = core->options.heartbeat_ms * 3;
     uint64_t oldest =
         now + least > core->options.lease_ms ? now + least - core->options.lease_ms : 0;
@@ -199,8 +198,11 @@ static void set_time(struct core *core, const struct event *event)
     core->wall_ms = event->wall_ms;
     if (leapt)
         clients_keep(core);
-    if (core->asked_ms != UINT64_MAX && core->now_ms > due + LATE_MS)
-        skip_time(core, core->now_ms - due);
+    if (core->asked_ms == UINT64_MAX || core->now_ms <= due + LATE_MS)
+        return;
+    skip_time(core, core->now_ms - due);
+    if (core->now_ms > due + LATE_MS + event->waited_ms)
+        core->stats.clock_shifts++;
 }
 
 void core_step(struct core *core, const struct event *event)

@@ -13,6 +13,7 @@ add_library(
   drops.c
   endpoint.c
   handover.c
+  health_report.c
   intake.c
   intake_submit.c
   jobs_frame.c
@@ -21,6 +22,8 @@ add_library(
   loop.c
   offline.c
   options.c
+  pair.c
+  probe.c
   reply.c
   reply_schedules.c
   resources.c

@@ -22,7 +22,8 @@ struct greeting {
 };
 
 struct away {
-    bool told; /* the problem has been reported */
+    bool told;        /* the problem has been reported */
+    uint64_t over_ms; /* when the last one ended */
     char reason[SERVING_WHY_BYTES + 64];
     struct msg msg; /* the last one received */
     struct buf frame, body;
@@ -65,14 +66,21 @@ void away_look(struct broker *b)
     if (wrong && !a->told)
         log_write(LEVEL_WARN, "the database cannot be used: the broker waits for it",
                   LOG_FIELDS(log_text("reason", why)));
-    if (!wrong && a->told)
+    if (!wrong && a->told) {
         log_write(LEVEL_INFO, "the database can be used again", LOG_NO_FIELDS);
+        a->over_ms = clock_ms();
+    }
     a->told = wrong;
 }
 
 const char *away_reason(const struct broker *b)
 {
     return b->away->told ? b->away->reason : NULL;
+}
+
+uint64_t away_over_ms(const struct broker *b)
+{
+    return b->away->told ? 0 : clock_ms() - b->away->over_ms;
 }
 
 /* ---- answers ---- */

@@ -22,5 +22,7 @@ bool away_takes(struct broker *b, struct blob *frame);
 void away_answer(struct broker *b);
 /* Returns what is wrong, for the broker's health; NULL: nothing. */
 const char *away_reason(const struct broker *b);
+/* Returns how long ago, in ms, the database was last reported as away. */
+uint64_t away_over_ms(const struct broker *b);
 
 #endif

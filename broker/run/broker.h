@@ -9,6 +9,7 @@
 #include "net/router.h"
 #include "run/config.h"
 #include "run/jobs_frame.h"
+#include "run/pair.h"
 #include "run/store_thread.h"
 #include "run/translate.h"
 #include "store/serving.h"
@@ -29,6 +30,8 @@ struct broker {
     struct sql_views *sql_views; /* sql_views.h; may be NULL */
     uint64_t epoch;
     struct serving serving; /* whether this broker serves; others may share the store */
+    struct pair pair;
+    uint64_t waited_ms; /* for the database, since the core's last step */
     int signal_fd;
 
     struct curve_identity identity; /* its own key, if keys are used */

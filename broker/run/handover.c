@@ -7,10 +7,14 @@
 
 static void answer_handover(struct broker *b, const struct action *a)
 {
+    struct standbys standbys = serving_standbys(&b->serving);
     buf_reset(&b->body);
-    if (serving_standbys(&b->serving).count == 0) {
+    if (!standbys_ready(&standbys)) {
         apply_reply(b, a->route, a->request, MUSTER_ENOTFOUND,
-                    "no standby is there to take over; start another musterd with the same store");
+                    standbys.count
+                        ? "the standby lags behind and cannot take over; check its host and its log"
+                        : "no standby is there to take over; start another musterd with the same "
+                          "store");
         return;
     }
     apply_reply(b, a->route, a->request, 0, NULL);

@@ -17,6 +17,7 @@
 #include "run/backup_task.h"
 #include "run/drops.h"
 #include "run/intake.h"
+#include "run/probe.h"
 #include "run/resources.h"
 #include "run/sql_views.h"
 
@@ -55,6 +56,8 @@ void loop_step(struct broker *b, struct event *event)
 {
     event->now_ms = b->now_ms;
     event->wall_ms = b->wall_ms;
+    event->waited_ms = b->waited_ms;
+    b->waited_ms = 0;
     core_step(b->core, event);
     apply_actions(b);
 }
@@ -239,6 +242,7 @@ bool loop_speaks(struct broker *b)
         return true;
     uint64_t since_ms = clock_ms();
     while (!serving_now(&b->serving) && b->exit_code == EXIT_NOT_YET) {
+        uint64_t before_ms = clock_ms();
         if (poll(&signals, 1, SILENT_MS) > 0)
             read_signals(b);
         if (clock_ms() - since_ms > BLINK_MS)
@@ -254,7 +258,9 @@ bool loop_speaks(struct broker *b)
             b->exit_code = EXIT_STORE;
         }
         read_clocks(b);
-        notify_alive(b->now_ms);
+        if (b->now_ms - before_ms < SECOND_MS) /* otherwise the process was suspended */
+            b->waited_ms += b->now_ms - before_ms;
+        probe_alive(b->config->data, PROBE_WAITING, b->now_ms);
     }
     return serving_now(&b->serving);
 }
@@ -354,7 +360,8 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TURN);
     flush_feed(b);
     drops_report(b);
-    notify_alive(b->now_ms);
+    probe_alive(b->config->data, away_reason(b) ? PROBE_WAITING : PROBE_SERVING, b->now_ms);
+    pair_look(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
         loop_stop(b, EXIT_HANDOVER);
 }

@@ -23,6 +23,7 @@ enum {
     CODE_COMPACT = 'm',
     CODE_RESTORE = 'r',
     CODE_MIGRATE = 'g',
+    CODE_PROBE = 'p',
     CODE_VERSION = 'V',
     CODE_HELP = 'h'
 };
@@ -31,7 +32,7 @@ enum {
 struct flags {
     const char *file, *check, *restore;
     const char *values[SETTINGS_MAX]; /* by setting; NULL: not given */
-    bool verify, compact, migrate, version, help;
+    bool verify, compact, migrate, probe, version, help;
 };
 
 static int complain(const char *what)
@@ -49,6 +50,7 @@ static void fill_table(struct option *table)
         {"compact", no_argument, NULL, CODE_COMPACT},
         {"restore", required_argument, NULL, CODE_RESTORE},
         {"migrate", no_argument, NULL, CODE_MIGRATE},
+        {"probe", no_argument, NULL, CODE_PROBE},
         {"version", no_argument, NULL, CODE_VERSION},
         {"help", no_argument, NULL, CODE_HELP},
         {NULL, 0, NULL, 0},
@@ -118,6 +120,9 @@ static int take_flag(struct flags *flags, int code)
     case CODE_MIGRATE:
         flags->migrate = true;
         return 0;
+    case CODE_PROBE:
+        flags->probe = true;
+        return 0;
     case CODE_VERSION:
         flags->version = true;
         return 0;
@@ -132,7 +137,7 @@ static int take_flag(struct flags *flags, int code)
 
 static int read_flags(struct flags *flags, int argc, char **argv)
 {
-    struct option table[SETTINGS_MAX + 8];
+    struct option table[SETTINGS_MAX + 10];
     fill_table(table);
     opterr = 0;
     optind = 1;
@@ -176,6 +181,9 @@ static void print_help(void)
         "database,\n"
         "                         and exit\n"
         "  --migrate              prepare the database of --store for this version, and exit\n"
+        "  --probe                exit with 0 if the broker of the data directory is alive, even "
+        "as\n"
+        "                         a standby, and otherwise with 1\n"
         "  --version              print the version and exit\n"
         "  --help                 print this help and exit\n\n"
         "Settings. Each is also an environment variable (MUSTERD_LEASE) and a key in the file\n"
@@ -244,8 +252,8 @@ static int check_keys(const struct config *c)
 static int check_task(const struct config *c, const struct flags *flags)
 {
     int offline = flags->verify + flags->compact;
-    if (offline + flags->migrate + (flags->restore != NULL) > 1)
-        return complain("use only one of --verify, --compact, --restore and --migrate");
+    if (offline + flags->migrate + flags->probe + (flags->restore != NULL) > 1)
+        return complain("use only one of --verify, --compact, --restore, --migrate and --probe");
     if (flags->migrate && !c->store)
         return complain("--migrate prepares a database: say which with --store");
     if (offline && c->store)
@@ -284,6 +292,8 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     if (check_task(c, &flags))
         return OPTIONS_WRONG;
     c->restore = flags.restore;
+    if (flags.probe)
+        return OPTIONS_PROBE;
     if (flags.migrate)
         return OPTIONS_MIGRATE;
     if (flags.verify || flags.compact)

@@ -10,6 +10,7 @@ enum options_verdict {
     OPTIONS_COMPACT, /* compact the data file in c->data */
     OPTIONS_RESTORE, /* restore c->restore into c->data */
     OPTIONS_MIGRATE, /* prepare the database of c->store */
+    OPTIONS_PROBE,   /* check whether the broker of c->data is alive */
     OPTIONS_DONE,    /* --help, --version or --check-config is done: exit with 0 */
     OPTIONS_WRONG    /* the error has been printed: exit with 2 */
 };

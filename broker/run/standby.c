@@ -11,6 +11,7 @@
 #include "base/notify.h"
 #include "run/away.h"
 #include "run/log.h"
+#include "run/probe.h"
 
 #define LOOK_MS   250   /* between checks of the database's state */
 #define EXTEND_MS 10000 /* between two requests for more time to start */
@@ -26,6 +27,14 @@ static void read_signals(int signal_fd)
     }
 }
 
+static enum probe_state state_of(const struct broker *b)
+{
+    if (away_reason(b))
+        return PROBE_WAITING;
+    return b->serving.stood_by && b->serving.until_ms == SERVING_ALWAYS ? PROBE_STANDBY
+                                                                        : PROBE_STARTING;
+}
+
 static void *run(void *arg)
 {
     struct standby *s = arg;
@@ -39,7 +48,7 @@ static void *run(void *arg)
         }
         read_signals(s->broker->signal_fd);
         away_look(s->broker);
-        notify_alive(clock_ms());
+        probe_alive(s->broker->config->data, state_of(s->broker), clock_ms());
     }
     return NULL;
 }

@@ -8,7 +8,7 @@
 #include "run/broker.h"
 
 /* A thread that handles signals while the main thread waits: SIGTERM and SIGINT end the process at
- * once. It also serves the watchdog, and logs problems with the database. */
+ * once. It also gives signs of life, and logs problems with the database. */
 struct standby {
     struct broker *broker;
     int stop_fd;

@@ -305,6 +305,20 @@ static void say_ready(const struct broker *b)
                          log_text("backend", backend), log_text("feed", feed_endpoint(b->feed))));
 }
 
+static void say_shared(const struct broker *b, bool handed_over)
+{
+    if (!b->config->store)
+        return;
+    if (b->serving.stood_by)
+        log_write(LEVEL_WARN, "took over from another broker",
+                  LOG_FIELDS(log_number("shard", b->config->shard)));
+    else if (handed_over)
+        log_write(LEVEL_WARN, "no standby took over, so this broker serves again", LOG_NO_FIELDS);
+    log_write(LEVEL_INFO,
+              "disk_free_bytes is about the broker's own disk; monitor the database's disk as well",
+              LOG_FIELDS(log_text("data", b->config->data)));
+}
+
 static void distrust_copy(const struct config *c)
 {
     pg_distrust_copy(c->data);
@@ -348,7 +362,7 @@ static int close_all(struct parts *p, int status)
     return status;
 }
 
-int start_broker(const struct config *config, int signal_fd)
+int start_broker(const struct config *config, int signal_fd, bool handed_over)
 {
     struct parts *p = calloc(1, sizeof *p);
     if (!p)
@@ -365,6 +379,7 @@ int start_broker(const struct config *config, int signal_fd)
     buf_init(&b->body, REPLY_MAX);
     int status = await_store(p, config);
     b->epoch = p->boot.epoch;
+    b->pair.expected = handed_over || b->serving.stood_by;
     if (status == EXIT_NOT_YET)
         status = open_sockets(p, config);
     if (status == EXIT_NOT_YET)
@@ -372,6 +387,7 @@ int start_broker(const struct config *config, int signal_fd)
     if (status == EXIT_NOT_YET) {
         resources_init(b);
         say_ready(b);
+        say_shared(b, handed_over);
         status = loop_run(b);
         notify_state("STOPPING=1");
     }

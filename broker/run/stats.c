@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "run/away.h"
+#include "run/health_report.h"
 #include "run/pairs.h"
 #include "run/reply.h"
 #include "run/resources.h"
@@ -101,6 +101,16 @@ static void put_figures(struct buf *out, const struct figure *figures, size_t co
     }
 }
 
+/* nil if it is unknown. */
+static void put_seconds(struct buf *out, const char *key, bool known, uint64_t ms)
+{
+    wire_cstr(out, key);
+    if (known)
+        wire_float(out, (double)ms / 1000);
+    else
+        wire_nil(out);
+}
+
 #define TOTALS (TOTAL_FIGURES + 2)
 
 /* NULL while the store hangs, since only it knows them. */
@@ -108,11 +118,7 @@ static void put_totals(struct buf *out, const struct totals *t)
 {
     const struct queue_view *oldest = t ? t->oldest : NULL;
     put_figures(out, total_figures, TOTAL_FIGURES, t);
-    wire_cstr(out, "oldest_ready_s");
-    if (t)
-        wire_float(out, oldest ? (double)oldest->oldest_ready_ms / 1000 : 0);
-    else
-        wire_nil(out);
+    put_seconds(out, "oldest_ready_s", t != NULL, oldest ? oldest->oldest_ready_ms : 0);
     put_text(out, "oldest_ready_queue", oldest ? oldest->info.name : SLICE_EMPTY);
 }
 
@@ -139,48 +145,50 @@ static uint64_t refused(const struct broker *b)
     return total;
 }
 
-static void put_reason(struct buf *out, const char *code, const char *text)
+/* nil: without PostgreSQL there are no standbys. */
+static void put_standbys(struct buf *out, struct broker *b)
 {
-    wire_map(out, 2);
-    put_text(out, "code", slice_str(code));
-    put_text(out, "text", slice_str(text));
-}
-
-static void put_health(struct buf *out, const struct broker *b)
-{
-    struct health health;
-    const char *away = away_reason(b);
-    core_get_health(b->core, &health);
-    wire_cstr(out, "health");
-    wire_map(out, 2);
-    put_bool(out, "healthy", health.count == 0 && !away);
-    wire_cstr(out, "reasons");
-    wire_array(out, health.count + (away != NULL));
-    if (away)
-        put_reason(out, "database_away", away);
-    for (uint32_t i = 0; i < health.count; i++)
-        put_reason(out, health.reasons[i].code, health.reasons[i].text);
-}
-
-/* null: without PostgreSQL there are no standbys. */
-static void put_standbys(struct buf *out, struct serving *serving)
-{
+    struct standbys all = serving_standbys(&b->serving);
+    uint64_t lag_ms = 0;
+    for (uint32_t i = 0; i < all.count; i++)
+        lag_ms = all.list[i].lag_ms > lag_ms ? all.list[i].lag_ms : lag_ms;
+    put_seconds(out, "standby_lag_s", all.count > 0, lag_ms);
     wire_cstr(out, "standbys");
-    if (serving->until_ms == SERVING_ALWAYS) {
+    if (b->config->store)
+        wire_array(out, standbys_ready(&all));
+    else
+        wire_nil(out);
+    for (uint32_t i = 0; i < all.count; i++)
+        if (standby_is_ready(&all.list[i]))
+            wire_cstr(out, all.list[i].name);
+    wire_cstr(out, "took_over");
+    if (b->config->store)
+        wire_bool(out, b->serving.stood_by);
+    else
+        wire_nil(out);
+}
+
+/* While no jobs are taken, the inbox may not be readable: then a count of 0 says nothing. */
+static void put_sql_jobs(struct buf *out, const struct broker *b, const struct intake_status *s)
+{
+    wire_cstr(out, "sql_jobs");
+    if (!b->intake) {
         wire_nil(out);
         return;
     }
-    struct standbys standbys = serving_standbys(serving);
-    wire_array(out, standbys.count);
-    for (uint32_t i = 0; i < standbys.count; i++)
-        wire_cstr(out, standbys.hosts[i]);
+    wire_map(out, 4);
+    put_seconds(out, "stopped_s", true, s->stopped_ms);
+    put_known(out, "waiting", s->waiting || !s->stopped_ms, s->waiting);
+    put_seconds(out, "oldest_s", s->waiting || !s->stopped_ms, s->oldest_ms);
+    put_known(out, "refused", s->refused || !s->stopped_ms, s->refused);
 }
 
-#define PROCESS_FIGURES 13
+#define PROCESS_FIGURES 16
 
 static void put_process(struct buf *out, struct broker *b, const struct core_stats *stats)
 {
     char time[TIME_TEXT_BYTES], host[HOST_NAME_MAX + 1] = "";
+    struct intake_status intake = intake_status(b->intake);
     time_format(b->wall_ms, time);
     (void)gethostname(host, sizeof host - 1);
     put_text(out, "topic", slice_str("broker.stats"));
@@ -189,9 +197,11 @@ static void put_process(struct buf *out, struct broker *b, const struct core_sta
     put_number(out, "shard", b->config->shard);
     put_number(out, "epoch", b->epoch);
     put_text(out, "host", slice_str(host));
-    put_standbys(out, &b->serving);
+    put_standbys(out, b);
     put_float(out, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    put_health(out, b);
+    wire_cstr(out, "health");
+    health_report(out, b, &intake);
+    put_sql_jobs(out, b, &intake);
     put_number(out, "rss_anon_bytes", resources_memory());
     put_number(out, "frames_dropped", dropped(b));
     put_number(out, "frames_refused", refused(b));

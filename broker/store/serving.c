@@ -1,7 +1,15 @@
-/* serving.c: keeps what is wrong with the database. */
+/* serving.c: keeps what is wrong with the database, and counts the standbys. */
 #include "store/serving.h"
 
 #include <stdio.h>
+
+uint32_t standbys_ready(const struct standbys *all)
+{
+    uint32_t ready = 0;
+    for (uint32_t i = 0; i < all->count; i++)
+        ready += standby_is_ready(&all->list[i]);
+    return ready;
+}
 
 void serving_note(struct serving *s, enum serving_part part, const char *why)
 {

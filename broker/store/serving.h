@@ -16,18 +16,34 @@
 /* Each connection reports its own problems. */
 enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 
-/* Hosts of the standby brokers. */
-#define STANDBYS_MAX  8
-#define STANDBY_BYTES 40
+#define STANDBYS_MAX    8
+#define STANDBY_BYTES   40
+#define STANDBY_LAGS_MS 3000
+
+/* The standby brokers, by host. */
 struct standbys {
     uint32_t count;
-    char hosts[STANDBYS_MAX][STANDBY_BYTES];
+    struct standby_host {
+        char name[STANDBY_BYTES];
+        uint64_t lag_ms; /* since it last had the whole log and asked for the lock */
+        bool has_room;   /* on its own disk, with a margin */
+    } list[STANDBYS_MAX];
 };
+
+static inline bool standby_is_ready(const struct standby_host *standby)
+{
+    return standby->lag_ms < STANDBY_LAGS_MS;
+}
+
+/* Returns how many are ready to take over. */
+uint32_t standbys_ready(const struct standbys *all);
 
 /* Written by the store's threads, read by the loop. */
 struct serving {
     _Atomic uint64_t until_ms; /* CLOCK_BOOTTIME, which includes the machine's sleep */
     atomic_bool over;          /* another broker serves, and this one has to stop */
+    atomic_bool stood_by;      /* this one has had to wait for another broker */
+    atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
     /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no
      * longer waits for its database. 0: it is not shutting down. */
     _Atomic uint64_t ends_ms;

@@ -34,6 +34,19 @@ static void print_reasons(const json_t *reasons)
     }
 }
 
+/* On standard error, so that the output of a healthy broker is a single word. */
+static void print_warnings(const struct cli *cli, const json_t *warnings)
+{
+    size_t index;
+    json_t *warning;
+    json_array_foreach(warnings, index, warning)
+    {
+        const char *code = json_string_value(json_object_get(warning, "code"));
+        const char *text = json_string_value(json_object_get(warning, "text"));
+        cli_remark(cli, "warning: %s: %s", code ? code : "?", text ? text : "?");
+    }
+}
+
 static int tell(const struct cli *cli, const json_t *health)
 {
     bool healthy = json_is_true(json_object_get(health, "healthy"));
@@ -46,6 +59,8 @@ static int tell(const struct cli *cli, const json_t *health)
     } else {
         print_reasons(json_object_get(health, "reasons"));
     }
+    if (!cli->json)
+        print_warnings(cli, json_object_get(health, "warnings"));
     return healthy ? EXIT_DONE : EXIT_JOBS;
 }
 
@@ -74,7 +89,7 @@ const struct cli_command cmd_health = {
     .run = run_health,
     .details =
         "Prints \"healthy\", or a line for each problem: dispatch_stalled, store_stalled,\n"
-        "commit_slow, disk_reserve, clock_jumped or database_away. Exit status 0: healthy;\n"
-        "1: not; 4: no broker answered. For a container: HEALTHCHECK CMD muster --timeout 2s\n"
-        "health",
+        "commit_slow, disk_reserve, clock_jumped, database_away or sql_jobs_stopped. Warnings,\n"
+        "such as no_standby, go to standard error. Exit status 0: healthy; 1: not; 4: no broker\n"
+        "answered. A standby does not answer: check it on its host with musterd --probe.",
 };

@@ -158,7 +158,7 @@ const struct cli_command cmd_stats = {
     .run = run_stats,
     .details =
         "docs/operations.md says which of them to watch. To follow them, use muster monitor\n"
-        "broker.stats.",
+        "broker.stats. disk_free_bytes is about the broker's own disk, not PostgreSQL's.",
 };
 const struct cli_command cmd_pause = {
     .min_args = 1,

@@ -1,4 +1,4 @@
-/* metrics.c: GET /metrics: asks all connected brokers, and reports the answers that arrive in
+/* metrics.c: GET /metrics: asks all brokers that are up, and reports the answers that arrive in
  * time. */
 #include <stdlib.h>
 
@@ -93,6 +93,15 @@ static void late(struct pending *p, int error)
     answer(s);
 }
 
+/* Returns how many of the questions this broker can answer. */
+static size_t answerable(muster_client_t *client, size_t broker)
+{
+    struct muster_broker_info info;
+    if (brokers_info(client, broker, &info))
+        return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first one has schedules */
+    return brokers_unready(client, broker) ? METRICS_STATS + 1 : 0;
+}
+
 /* Brokers that do not answer are reported as down. */
 static void ask_broker(struct scrape *s, size_t broker)
 {
@@ -100,7 +109,7 @@ static void ask_broker(struct scrape *s, size_t broker)
     struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->owed.cursor.at};
     struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(),
                                      ask_first(&schedules)};
-    size_t count = broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first one has schedules */
+    size_t count = answerable(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;
     for (size_t i = 0; i < count; i++) {
         struct part *part = &s->parts[broker * METRICS_ASKS + i];
@@ -128,7 +137,6 @@ static void be_in_time(struct scrape *s)
 void web_metrics(struct request *r)
 {
     struct muster_client_status status;
-    struct muster_broker_info info;
     if (!reach_all(r, "these figures are"))
         return;
     int error = muster_client_status(r->web->client, &status);
@@ -143,8 +151,7 @@ void web_metrics(struct request *r)
     pending_add(&s->pending, r, 0);
     be_in_time(s);
     for (size_t i = 0; i < s->brokers; i++)
-        if (brokers_info(r->web->client, i, &info))
-            ask_broker(s, i);
+        ask_broker(s, i);
     if (s->open == 0) {
         pending_remove(&s->pending);
         answer(s);

@@ -204,6 +204,14 @@ static uint32_t open_array(struct slice array, struct wire_reader *ret)
     return wire_read(ret, &token) || token.kind != WIRE_ARRAY ? 0 : token.count;
 }
 
+static void write_length(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct wire_reader r = {find(g->list->map, m->where)};
+    struct wire_token token;
+    if (!wire_read(&r, &token) && token.kind == WIRE_ARRAY)
+        put_line(p, m, g, token.count);
+}
+
 static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
 {
     struct wire_reader r;
@@ -212,7 +220,7 @@ static void write_reasons(struct page *p, const struct metric *m, const struct g
          left > 0 && !wire_skip(&r, &reason); left--) {
         begin_line(p, m, "", g);
         put(p->out, ",");
-        put_label(p->out, "reason", packed_text(reason, "code"));
+        put_label(p->out, m->labels, packed_text(reason, "code"));
         end_line(p, 1);
     }
 }

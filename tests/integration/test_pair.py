@@ -79,7 +79,8 @@ class Pair(PairCase):
                 ((self.first, self.second), (self.second, self.first)), 1):
             wait_for(lambda: self.json("brokers")[0]["standbys"] == [host], "a standby")
             began = quiet_time()
-            self.muster("brokers", "handover")
+            self.assertEqual(self.muster("brokers", "handover").out,
+                             f"{socket.gethostname()} has taken over\n")
             takes_over.wait_ready(READY, turn)
             self.assertLess(quiet_time() - began, 1)
             ends.wait_ready(STANDBY, turn)

@@ -4,6 +4,7 @@ import signal
 import time
 
 from test_pair import PairCase
+from test_pair_health import Told
 from test_postgres import STANDBY, WORK, Shared
 
 from lib.cluster import READY
@@ -135,6 +136,26 @@ class Away(Shared):
             self.is_put_off()
             other.stdin.close()
             self.goes_on()
+
+
+class Monitored(Told, PairCase):
+    def test_the_broker_is_not_blamed(self):
+        self.postgres.stop()
+        wait_for(lambda: "cannot serve now" in self.ask("GET", "/readyz").body, self.web.log)
+        metrics = self.metrics()
+        self.assertEqual((metrics["up"], metrics["unhealthy_reason database_away"]), (1, 1))
+        for data in (self.cluster.data, self.cluster.folder / "second"):
+            wait_for(lambda data=data: self.probe(data) == (0, "waiting for its database\n"), data)
+        self.postgres.start()
+        self.submit("later", "--timeout=60s")
+        stats = self.json("stats")
+        self.assertEqual((stats["clock_shifts"], stats["health"]["reasons"]), (0, []))
+        self.second.kill()
+        self.first.signal(signal.SIGSTOP)
+        until = time.monotonic() + 2.5
+        wait_for(lambda: time.monotonic() > until, "time")
+        self.first.signal(signal.SIGCONT)
+        wait_for(lambda: self.metrics().get("clock_shifts_total"), "a real suspension counts")
 
 
 class FailOver(Shared):

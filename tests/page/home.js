@@ -77,10 +77,12 @@ await browse(process.argv[2], async (page, more) => {
     const both = await more();
     const told = (shard, host, code) => `data: ${JSON.stringify({ topic: "broker.stats", shard,
         host, epoch: 1, time: new Date(), ready: 0, running: 0, scheduled: 0, parked: 0, workers: 1,
-        health: { healthy: false, reasons: [{ code, text: "look at it" }] } })}\n\n`;
+        health: { healthy: false, reasons: [{ code, text: "look at it" }],
+            warnings: [{ code: "no_standby", text: "start one" }] } })}\n\n`;
     await both.route("**/v1/events?*", route => route.fulfill({ contentType: "text/event-stream",
         body: told(7, "host-a", "disk_reserve") + told(8, "host-b", "clock_jumped") }));
     await open(both, process.argv[2]);
     await both.getByRole("row", { name: /disk is full.*host-a: look at it/ }).waitFor();
     await both.getByRole("row", { name: /clock jumped.*host-b: look at it/ }).waitFor();
+    await both.getByRole("row", { name: /standby is gone.*host-b: start one/ }).waitFor();
 }, { expected: /ERR_FAILED/ });

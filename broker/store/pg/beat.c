@@ -45,26 +45,28 @@ static int beat(struct beat *b)
                   b->shard, (unsigned long long)b->epoch);
 }
 
-static int add_standby(void *user, uint64_t epoch, uint64_t number, struct slice host)
+static int add_standby(void *user, uint64_t lag_ms, uint64_t has_room, struct slice host)
 {
     struct standbys *found = user;
-    (void)epoch;
-    (void)number;
-    if (found->count < STANDBYS_MAX)
-        (void)snprintf(found->hosts[found->count++], STANDBY_BYTES, "%.*s", SLICE_FMT(host));
+    struct standby_host *standby = &found->list[found->count++];
+    *standby = (struct standby_host){.lag_ms = lag_ms, .has_room = has_room};
+    (void)snprintf(standby->name, sizeof standby->name, "%.*s", SLICE_FMT(host));
     return 0;
 }
 
-/* Finds the brokers that are waiting to take over. */
+/* Finds the brokers that are waiting to take over. A standby that keeps up uses its two connections
+ * in turn, many times a second, so the one that has waited longer shows its lag. */
 static void look_for_standbys(struct beat *b)
 {
     struct standbys found = {0};
-    if (db_each(
-            &b->db, add_standby, &found,
-            "SELECT DISTINCT 0::int8, 0::int8, convert_to(split_part(application_name, ' at ', 2),"
-            " 'UTF8') FROM pg_stat_activity WHERE datname = current_database()"
-            " AND starts_with(application_name, '" STANDBY_NAME "')",
-            b->shard))
+    if (db_each(&b->db, add_standby, &found,
+                "SELECT greatest(0, 1000 * extract(epoch FROM now() - min(state_change)))::int8,"
+                " bool_and(starts_with(application_name, '" STANDBY_NAME "'))::int::int8,"
+                " convert_to(split_part(application_name, ' at ', 2), 'UTF8')"
+                " FROM pg_stat_activity WHERE datname = current_database()"
+                " AND application_name LIKE ANY (ARRAY['" STANDBY_NAME "%%', '" NO_ROOM_NAME "%%'])"
+                " GROUP BY 3 ORDER BY 3 LIMIT %d",
+                b->shard, b->shard, b->shard, STANDBYS_MAX))
         return;
     (void)pthread_mutex_lock(&b->serving->lock);
     b->serving->standbys = found;
@@ -112,6 +114,7 @@ int beat_start(struct beat *b)
     if (error)
         return error;
     b->pid = PQbackendPID(b->db.conn);
+    look_for_standbys(b);
     b->serving->over = false;
     b->serving->until_ms = sent_ms + SPEAK_MS;
     b->runs = pthread_create(&b->thread, NULL, run, b) == 0;

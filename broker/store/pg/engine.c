@@ -147,8 +147,11 @@ static uint64_t pg_spread(struct engine *e, uint64_t places)
 /* Without its reserve, PostgreSQL's disk has no room for new jobs. */
 static int pg_room(struct engine *e, uint64_t need, struct room *ret)
 {
+    struct pg_engine *p = pg_of(e);
     int error = passed(e, engine_room(e->copy, need, ret));
-    if (pg_of(e)->snapshots.reserve >= RESERVE_LEAVING)
+    p->log.db.serving->disk_full = !error && ret->free < need + p->copy.options.disk_reserve &&
+                                   !takeover_has_room(&p->copy, DISK_FULL_BYTES);
+    if (p->snapshots.reserve >= RESERVE_LEAVING)
         ret->free = 0;
     return error;
 }

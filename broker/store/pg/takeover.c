@@ -26,6 +26,23 @@ static int asked(struct standby *s, int error)
     return error;
 }
 
+bool takeover_has_room(const struct copy *c, uint64_t bytes)
+{
+    return folder_disk(c->directory).free >= c->options.disk_reserve + bytes;
+}
+
+/* Tells the serving broker whether this one has room. */
+static int show_room(struct standby *s)
+{
+    char name[DB_NAME_BYTES];
+    uint32_t shard = s->options->shard;
+    int host_at =
+        snprintf(name, sizeof name,
+                 takeover_has_room(s->copy, DISK_ROOM_BYTES) ? STANDBY_NAME : NO_ROOM_NAME, shard);
+    snprintf(name + host_at, sizeof name - (size_t)host_at, "%s", s->log->name + host_at);
+    return strcmp(name, s->lock->name) == 0 ? 0 : db_rename(s->lock, name);
+}
+
 /* Ends the connections of a silent broker, since they may hold locks, including the shard's. */
 static int end_silent(struct standby *s, uint64_t beat)
 {
@@ -42,6 +59,13 @@ static int end_silent(struct standby *s, uint64_t beat)
                   s->options->shard);
 }
 
+static int wait_for_other(struct standby *s, uint64_t beat)
+{
+    s->options->serving->stood_by = true;
+    int error = show_room(s);
+    return error ? error : end_silent(s, beat);
+}
+
 /* *ret_epoch is 0 while another broker serves. Raising the epoch waits for a commit in progress. */
 static int try(struct standby *s, uint64_t *ret_epoch)
 {
@@ -54,7 +78,7 @@ static int try(struct standby *s, uint64_t *ret_epoch)
     if (!error && found[0])
         error = db_ask(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
     else if (!error)
-        error = end_silent(s, found[1]);
+        error = wait_for_other(s, found[1]);
     return error || found[0] ? asked(s, error) : copy_follow(s->copy, s->log, shard);
 }
 

@@ -6,9 +6,19 @@
 #include "store/pg/pg.h"
 
 /* Names of the connections of serving and waiting brokers in the database; the latter are followed
- * by the host. */
+ * by the host. A standby whose disk is nearly full gives one of its connections NO_ROOM_NAME, which
+ * is as long as STANDBY_NAME, so that PostgreSQL cuts a long host name alike in both. */
 #define SERVING_NAME "musterd serving shard %u"
 #define STANDBY_NAME "musterd standby shard %u at "
+#define NO_ROOM_NAME "musterd no-room shard %u at "
+
+/* Free bytes beyond the reserve. A serving broker's disk can only count as full below the first,
+ * and a standby has room above the second: so no broker hands over to one that would hand back. */
+#define DISK_FULL_BYTES (32ull << 20)
+#define DISK_ROOM_BYTES (64ull << 20)
+
+/* Whether the filesystem of the copy has `bytes` free beyond the reserve. */
+bool takeover_has_room(const struct copy *c, uint64_t bytes);
 
 /* Applies the log through `log` while another broker serves, and takes over when that stops or
  * falls silent. Then `lock` holds the shard's lock, and no other broker can commit any more. The

@@ -38,12 +38,22 @@ const TITLES = /** @type {Record<string, string>} */ ({
     disk_reserve: "The broker's disk is full",
     clock_jumped: "The broker's clock jumped",
     database_away: "The broker cannot use its database",
+    sql_jobs_stopped: "Jobs from SQL are not being taken",
+    sql_jobs_wait: "Jobs from SQL are waiting",
+    sql_jobs_refused: "Jobs from SQL were refused",
+    no_standby: "The standby is gone",
+    standby_lags: "The standby lags behind",
+    standby_disk_low: "The standby's disk is nearly full",
+    took_over: "A standby has taken over",
 });
 
-/** @returns {Item[]} */
-const health = () => (store.stats?.health.reasons ?? []).map(({ code, text, host }) =>
-    ({ key: `${code} ${host}`, state: "lost", title: TITLES[code] ?? code, since: null,
+/** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
+const ofFindings = (state, findings = []) => findings.map(({ code, text, host }) =>
+    ({ key: `${code} ${host}`, state, title: TITLES[code] ?? code, since: null,
         text: `${host ? `${host}: ` : ""}${text}.`, to: link("") }));
+
+const health = () => [...ofFindings("lost", store.stats?.health.reasons),
+    ...ofFindings("suspect", store.stats?.health.warnings)];
 
 /** The oldest ready job tells why its queue waits. @param {Queue} queue */
 const whyWaits = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });

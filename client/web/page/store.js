@@ -157,6 +157,8 @@ function together(newest) {
     const sum = { ...newest, workers: Math.max(...all.map(one => one.workers)), health: {
         healthy: all.every(one => one.health.healthy),
         reasons: all.flatMap(({ host, health }) => health.reasons.map(one => ({ ...one, host }))),
+        warnings: all.flatMap(({ host, health }) =>
+            (health.warnings ?? []).map(one => ({ ...one, host }))),
     } };
     for (const key of /** @type {const} */ (["ready", "running", "scheduled", "parked", "failed"]))
         sum[key] = all.some(one => one[key] === null) ? /** @type {any} */ (null)

@@ -18,11 +18,18 @@ groups:
           summary: the broker {{ $labels.broker }} is down or hangs
 
       - alert: MusterUnhealthy
-        expr: muster_unhealthy_reason == 1
+        expr: muster_unhealthy_reason{reason!~"database_away|sql_jobs_stopped"} == 1 # these have their own alerts
         for: 20s
         labels: {severity: page}
         annotations:
           summary: "the broker {{ $labels.broker }} is unhealthy: {{ $labels.reason }}"
+
+      - alert: MusterDatabaseAway
+        expr: muster_unhealthy_reason{reason="database_away"} == 1
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: the broker {{ $labels.broker }} is up, but cannot use its database; muster health says why
 
       - alert: MusterJobsWait
         expr: muster_queue_oldest_ready_seconds > 300 # or what your jobs can tolerate
@@ -81,10 +88,10 @@ groups:
           summary: the disk of {{ $labels.broker }} needs {{ $value | humanizeDuration }} for a commit
 
       - alert: MusterDiskLow
-        expr: muster_disk_free_bytes < 4 * 64 * 1024 * 1024 # 4 times disk-reserve
+        expr: muster_disk_free_bytes < 4 * 64 * 1024 * 1024 # 4 times disk-reserve; PostgreSQL's disk needs an alert of its own
         labels: {severity: page}
         annotations:
-          summary: "the disk of {{ $labels.broker }} has {{ $value | humanize1024 }}B left; new jobs will soon be refused"
+          summary: "the broker {{ $labels.broker }} has {{ $value | humanize1024 }}B left on its own disk; new jobs will soon be refused"
 
       - alert: MusterWorkersLost
         expr: increase(muster_workers_lost_total[10m]) > 0
@@ -129,3 +136,53 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: a client or worker of {{ $labels.broker }} speaks another protocol or version, or lacks a permission
+
+  # Only brokers with PostgreSQL have these figures.
+  - name: muster-postgresql
+    rules:
+      # Delete this one if you run a single broker on purpose.
+      - alert: MusterNoStandby
+        expr: muster_standbys == 0 unless muster_standby_lag_seconds
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: the broker {{ $labels.broker }} has no standby that could take over
+
+      - alert: MusterStandbyLags
+        expr: muster_standby_lag_seconds >= 3
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: a standby of {{ $labels.broker }} is {{ $value | humanizeDuration }} behind and cannot take over
+
+      - alert: MusterStandbyDiskLow
+        expr: muster_warning{warning="standby_disk_low"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: the standby of {{ $labels.broker }} has almost no space left on its own disk
+
+      - alert: MusterTookOver
+        expr: muster_warning{warning="took_over"} == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: a standby of {{ $labels.broker }} has taken over; unless that was planned, check the other host
+
+      - alert: MusterSqlJobsStopped
+        expr: muster_unhealthy_reason{reason="sql_jobs_stopped"} == 1
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: the broker {{ $labels.broker }} is not taking jobs from SQL; muster health says why
+
+      - alert: MusterSqlJobsWait
+        expr: muster_sql_jobs_oldest_seconds > 60 unless on (instance, broker) muster_unhealthy_reason{reason="database_away"}
+        labels: {severity: page}
+        annotations:
+          summary: a job from SQL has been waiting for {{ $labels.broker }} for {{ $value | humanizeDuration }}
+
+      - alert: MusterSqlJobsRefused
+        expr: muster_sql_jobs{state="refused"} > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} jobs from SQL were refused by {{ $labels.broker }}; the reasons are in muster.inbox"

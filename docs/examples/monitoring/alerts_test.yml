@@ -93,7 +93,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, broker: bad}
             exp_annotations:
-              summary: "the disk of bad has 128MiB left; new jobs will soon be refused"
+              summary: "the broker bad has 128MiB left on its own disk; new jobs will soon be refused"
       - alertname: MusterWorkersLost
         eval_time: 12m
         exp_alerts:
@@ -177,3 +177,72 @@ tests:
           - exp_labels: {severity: ticket, queue: late}
             exp_annotations:
               summary: jobs in queue late run much longer than usual; check the services they use
+
+  # Brokers with PostgreSQL.
+  - interval: 10s
+    input_series:
+      - {series: 'muster_unhealthy_reason{broker="away",reason="database_away"}', values: "1x20"}
+      - {series: 'muster_sql_jobs_oldest_seconds{broker="away"}', values: "90x20"}
+      - {series: 'muster_standbys{broker="alone"}', values: "0x20"}
+      - {series: 'muster_standbys{broker="bad"}', values: "0x20"}
+      - {series: 'muster_standbys{broker="good"}', values: "1x20"}
+      - {series: 'muster_standby_lag_seconds{broker="bad"}', values: "45x20"}
+      - {series: 'muster_standby_lag_seconds{broker="good"}', values: "0.05x20"}
+      - {series: 'muster_warning{broker="bad",warning="standby_disk_low"}', values: "1x20"}
+      - {series: 'muster_warning{broker="alone",warning="took_over"}', values: "1x20"}
+      - {series: 'muster_unhealthy_reason{broker="bad",reason="sql_jobs_stopped"}', values: "1x20"}
+      - {series: 'muster_sql_jobs_oldest_seconds{broker="bad"}', values: "90x20"}
+      - {series: 'muster_sql_jobs_oldest_seconds{broker="good"}', values: "1x20"}
+      - {series: 'muster_sql_jobs{broker="bad",state="refused"}', values: "2x20"}
+      - {series: 'muster_sql_jobs{broker="good",state="refused"}', values: "0x20"}
+      - {series: 'muster_sql_jobs{broker="good",state="waiting"}', values: "50x20"}
+    alert_rule_test:
+      - {alertname: MusterUnhealthy, eval_time: 2m} # each problem raises one alert
+      - alertname: MusterDatabaseAway
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page, broker: away, reason: database_away}
+            exp_annotations:
+              summary: the broker away is up, but cannot use its database; muster health says why
+      - alertname: MusterNoStandby
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: alone}
+            exp_annotations:
+              summary: the broker alone has no standby that could take over
+      - alertname: MusterStandbyLags
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: bad}
+            exp_annotations:
+              summary: a standby of bad is 45s behind and cannot take over
+      - alertname: MusterStandbyDiskLow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: bad, warning: standby_disk_low}
+            exp_annotations:
+              summary: the standby of bad has almost no space left on its own disk
+      - alertname: MusterTookOver
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: alone, warning: took_over}
+            exp_annotations:
+              summary: a standby of alone has taken over; unless that was planned, check the other host
+      - alertname: MusterSqlJobsStopped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page, broker: bad, reason: sql_jobs_stopped}
+            exp_annotations:
+              summary: the broker bad is not taking jobs from SQL; muster health says why
+      - alertname: MusterSqlJobsWait
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page, broker: bad}
+            exp_annotations:
+              summary: a job from SQL has been waiting for bad for 1m 30s
+      - alertname: MusterSqlJobsRefused
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: bad, state: refused}
+            exp_annotations:
+              summary: 2 jobs from SQL were refused by bad; the reasons are in muster.inbox

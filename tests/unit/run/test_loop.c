@@ -42,7 +42,7 @@ static void a_reload_waits_for_the_next_turn(void **state)
     close(file);
     harness_start(&h, &options, &hooks, NULL);
     assert_int_equal(pipe2(fds, O_CLOEXEC | O_NONBLOCK), 0);
-    struct config config = {.keys = path};
+    struct config config = {.keys = path, .data = ""};
     b = (struct broker){.config = &config,
                         .core = h.core,
                         .keys = read_keys(path),

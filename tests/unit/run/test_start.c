@@ -33,7 +33,7 @@ static int start_with(const struct config *config, rlim_t descriptors)
             write(fds[1], &end, sizeof end) != (ssize_t)sizeof end ||
             setrlimit(RLIMIT_NOFILE, &limit))
             _exit(EXIT_USAGE);
-        _exit(start_broker(config, fds[0]));
+        _exit(start_broker(config, fds[0], false));
     }
     int status;
     assert_int_equal(waitpid(pid, &status, 0), pid);

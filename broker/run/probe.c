@@ -1,0 +1,82 @@
+/* probe.c: the sign of life is a read lock on a range of the data directory: its offset is the
+ * time, and its length the state. Unlike a file, it needs no disk space and ends with the process.
+ */
+#include "run/probe.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/notify.h"
+
+#define SIGN_MS   200 /* between two signs of life */
+#define SILENT_MS 5000
+
+#define EXIT_ALIVE     0
+#define EXIT_NOT_ALIVE 1 /* as Docker's HEALTHCHECK expects it */
+#define EXIT_UNKNOWN   2
+
+static const char *const state_names[PROBE_END] = {
+    [PROBE_STARTING] = "starting",
+    [PROBE_STANDBY] = "standby",
+    [PROBE_SERVING] = "serving",
+    [PROBE_WAITING] = "waiting for its database",
+};
+
+static int open_directory(const char *data)
+{
+    return open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+void probe_alive(const char *data, enum probe_state state, uint64_t now_ms)
+{
+    static int fd = -1; /* stays open, also across a handover */
+    static uint64_t signed_ms;
+    notify_alive(now_ms);
+    if (now_ms < signed_ms + SIGN_MS)
+        return;
+    signed_ms = now_ms;
+    if (fd < 0)
+        fd = open_directory(data); /* the store may not have created it yet */
+    struct flock sign = {.l_type = F_RDLCK, .l_start = (off_t)now_ms, .l_len = state};
+    struct flock older = {.l_type = F_UNLCK, .l_len = (off_t)now_ms};
+    if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &sign) == 0)
+        (void)fcntl(fd, F_OFD_SETLK, &older);
+}
+
+/* Returns 0 or an errno. ret->l_type is F_UNLCK if there is no sign. */
+static int read_sign(const char *data, struct flock *ret)
+{
+    *ret = (struct flock){.l_type = F_WRLCK};
+    int fd = open_directory(data);
+    int error = fd < 0 || fcntl(fd, F_OFD_GETLK, ret) ? errno : 0;
+    if (fd >= 0)
+        close(fd);
+    return error;
+}
+
+int probe_run(const char *data)
+{
+    struct flock sign;
+    int error = read_sign(data, &sign);
+    if (error && error != ENOENT) {
+        fprintf(stderr, "musterd: cannot probe %s: %s; run this as the broker's user\n", data,
+                strerror(error));
+        return EXIT_UNKNOWN;
+    }
+    if (error || sign.l_type == F_UNLCK || sign.l_len < PROBE_STARTING || sign.l_len >= PROBE_END) {
+        fprintf(stderr, "musterd: no broker is running with the data directory %s\n", data);
+        return EXIT_NOT_ALIVE;
+    }
+    int64_t silent_ms = (int64_t)clock_ms() - sign.l_start;
+    if (silent_ms >= SILENT_MS) {
+        fprintf(stderr, "musterd: the broker of %s has given no sign of life for %lld s\n", data,
+                (long long)silent_ms / 1000);
+        return EXIT_NOT_ALIVE;
+    }
+    puts(state_names[sign.l_len]);
+    return EXIT_ALIVE;
+}

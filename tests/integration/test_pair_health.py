@@ -1,0 +1,171 @@
+"""What an operator is told about a pair of brokers and about jobs from SQL: by muster health,
+/v1/stats, /metrics, the log, musterd --probe and muster brokers handover."""
+import os
+import pathlib
+import re
+import signal
+import socket
+import subprocess
+import unittest
+
+from test_pair import PairCase
+from test_postgres import STANDBY, Shared
+
+from lib.cluster import READY
+from lib.main import main
+from lib.programs import wait_for
+from lib.web import WebCase
+
+HOST = socket.gethostname()
+UNSHARE = ["unshare", "-m" if os.geteuid() == 0 else "-Urm"]
+SMALL_DISK = 'mount -t tmpfs -o size="$0" none "$1" && fallocate -l "$2" "$1/other" && shift 2'
+
+
+def can_mount():
+    return subprocess.run([*UNSHARE, "mount", "-t", "tmpfs", "none", "/mnt"], check=False,
+                          capture_output=True).returncode == 0
+
+
+class Told(WebCase):
+    def metrics(self):
+        """{name, or name and label: value}, without the prefix."""
+        lines = re.findall(r'^muster_(\w+){broker="[^"]*"(?:,\w+="([^"]*)")?} (.+)$',
+                           self.get("/metrics").body, re.M)
+        return {f"{name} {label}".strip(): float(value) for name, label, value in lines}
+
+    def wait_warning(self, code):
+        """A warning is told everywhere, and leaves the broker healthy."""
+        wait_for(lambda: f"warning {code}" in self.metrics(), self.metrics)
+        health = self.muster("health")
+        self.assertEqual(health.out, "healthy\n")
+        self.assertIn(f"warning: {code}: ", health.err)
+        self.assertIn(code, [one["code"] for one in self.get("/v1/stats")["health"]["warnings"]])
+
+    def probe(self, data):
+        status, out, err = self.musterd("--probe", f"--data={data}")
+        return status, out + err
+
+
+class Standby(Told, PairCase):
+    def setUp(self):
+        super().setUp()
+        self.second_data = self.cluster.folder / "second"
+        wait_for(lambda: self.metrics().get("standbys") == 1, self.metrics)
+
+    def test_it_hangs_and_dies(self):
+        self.assertEqual(self.muster("health").err, "")
+        wait_for(lambda: self.probe(self.second_data) == (0, "standby\n"), "a sign of life")
+        self.assertEqual(self.probe(self.cluster.data), (0, "serving\n"))
+        self.second.signal(signal.SIGSTOP)
+        self.assertIn(f"{HOST} serves again, because the standby lags",
+                      self.muster("brokers", "handover", status=3).err)
+        self.assertIn("no standby took over", self.first.log())
+
+        self.wait_warning("standby_lags")
+        self.assertEqual(self.metrics()["standbys"], 0)
+        self.assertGreater(self.metrics()["standby_lag_seconds"], 3)
+        self.assertIn("the standby lags behind", self.first.log())
+        self.assertIn("lags behind and cannot", self.muster("brokers", "handover", status=3).err)
+        wait_for(lambda: "no sign of life" in self.probe(self.second_data)[1], "silence")
+        self.assertEqual(self.probe(self.second_data)[0], 1)
+
+        self.second.kill()
+        self.wait_warning("no_standby")
+        self.assertIn("there is no standby", self.first.log())
+        self.assertNotIn("standby_lag_seconds", self.metrics())
+        self.assertEqual(self.metrics()["took_over"], 0)
+        self.assertEqual(self.probe(self.second_data), (
+            1, f"musterd: no broker is running with the data directory {self.second_data}\n"))
+
+        self.stand_by("second", **self.second_at)
+        wait_for(lambda: self.muster("health").err == "", "no warning")
+
+    def test_it_takes_over(self):
+        self.take_over()
+        self.wait_warning("took_over")
+        self.assertEqual(self.metrics()["took_over"], 1)
+        self.assertIn("took over from another broker", self.second.log())
+
+    def test_handover_with_little_time(self):
+        """With one address, nobody can be expected to answer; with both, somebody has to."""
+        alone = self.muster(f"--broker={self.first_at['frontend']}", "--timeout=700ms", "brokers",
+                            "handover")
+        self.assertEqual((alone.out, "name both" in alone.err), ("", True), alone.err)
+        wait_for(lambda: self.metrics().get("standbys") == self.metrics().get("took_over") == 1,
+                 self.metrics)
+        self.first.signal(signal.SIGSTOP)
+        self.addCleanup(self.first.kill)
+        self.assertIn("no broker serves yet",
+                      self.muster("--timeout=700ms", "brokers", "handover", status=6).err)
+
+
+class OwnRole(Shared):
+    """A single broker whose role is no superuser, so that limits and grants count."""
+
+    def setUp(self):
+        super().setUp()
+        self.postgres.sql("CREATE ROLE plain LOGIN CONNECTION LIMIT 2;"
+                          "GRANT USAGE ON SCHEMA muster TO plain;"
+                          "GRANT ALL ON ALL TABLES IN SCHEMA muster TO plain", self.database)
+        self.cluster.start_broker(store=self.cluster.settings["store"].replace("muster@", "plain@"))
+
+
+class FromSql(Told, OwnRole):
+    def sql(self, text):
+        return self.postgres.sql(text, self.database)
+
+    def wait_stopped(self, why):
+        wait_for(lambda: why in self.cluster.muster("health").out, self.cluster.broker.log)
+        self.assertIn("sql_jobs_stopped: ", self.muster("health", status=1).out)
+        self.assertEqual(self.metrics()["unhealthy_reason sql_jobs_stopped"], 1)
+        self.assertGreaterEqual(self.metrics()["sql_jobs_stopped_seconds"], 3)
+
+    def test_stopped_waiting_and_refused(self):
+        self.wait_stopped("too many connections")
+        self.assertIn("too many connections", self.cluster.broker.log())
+        self.assertNotIn("sql_jobs waiting", self.metrics())  # unknown, which is not 0
+        self.sql("REVOKE ALL ON muster.inbox FROM plain; ALTER ROLE plain CONNECTION LIMIT -1")
+        self.wait_stopped("permission denied")
+        self.sql("GRANT ALL ON muster.inbox TO plain")
+        wait_for(lambda: self.metrics()["healthy"], self.metrics)
+        self.assertEqual(self.muster("health").err, "")  # it never had a standby
+        self.assertEqual(self.metrics()["standbys"], 0)
+
+        for amount in (10, 20):
+            self.sql(f"SELECT muster.submit('invoice', '{amount}', idempotency_key => 'a')")
+        self.wait_warning("sql_jobs_refused")
+        self.assertEqual(self.metrics()["sql_jobs refused"], 1)
+
+
+@unittest.skipUnless(can_mount(), "needs a mount namespace (unshare)")
+class FullDisk(Shared):
+    def start_on_disk(self, name, size, filled):
+        data = self.cluster.folder / name
+        data.mkdir()
+        program = self.cluster.start(name, [
+            *UNSHARE, "sh", "-c", f'{SMALL_DISK} && exec "$@"', size, data, filled,
+            *self.cluster.broker_command(data=data, disk_reserve="4MiB")])
+        return program, pathlib.Path(f"/proc/{program.pid}/root{data}/other")
+
+    def test_a_standby_with_room_takes_over(self):
+        self.cluster.start_broker().stop()  # chooses the ports
+        first, _ = self.start_on_disk("first", "8m", "4m")
+        first.wait_ready(READY)
+        submit = self.cluster.start_muster("submit", "submit", "work", "--timeout=60s")
+        wait_for(lambda: "the broker's own disk is full" in first.log(), first.log)
+        self.postgres.sql("SELECT muster.submit('work');"
+                          "UPDATE muster.inbox SET since = since - interval '2 min'", self.database)
+        second, other = self.start_on_disk("second", "80m", "20m")
+        second.wait_ready(STANDBY)
+        wait_for(lambda: "standby_disk_low" in self.muster("health", status=1).err, first.log)
+        self.assertIn("sql_jobs_wait", self.muster("health", status=1).err)
+        self.assertGreater(self.json("stats")["sql_jobs"]["oldest_s"], 120)
+        self.assertNotIn("handing over", first.log())
+        other.unlink()
+        self.assertEqual(submit.wait(), 0, submit.log())
+        second.wait_ready(READY)
+        first.wait_ready(STANDBY)
+
+
+if __name__ == "__main__":
+    main()
