@@ -60,7 +60,7 @@ static void find_warnings(struct findings *f, const struct broker *b,
             intake->oldest_ms / 1000);
     if (intake->refused)
         add(f, "sql_jobs_refused",
-            "%" PRIu64 " %s refused: the column `refused` of muster.inbox says why",
+            "%" PRIu64 " %s refused: muster.inbox has the reason",
             intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 

@@ -40,6 +40,11 @@ export const store = {
     events: /** @type {FeedEvent[]} */ ([]),    // of workers, since the page was opened
 };
 
+/** Why the broker cannot use its database, or "". It answers nothing but its figures then.
+ * @param {typeof store} from */
+export const databaseAway = from =>
+    from.stats?.health.reasons.find(one => one.code === "database_away")?.text ?? "";
+
 /** Kinds of jobs that the page has come across. @type {Set<string>} */
 export const kinds = new Set();
 
