@@ -30,6 +30,7 @@ add_library(
   base/strmap.c
   base/timestamp.c
   base/traceparent.c
+  base/wire_read.c
   base/words.c)
 target_include_directories(muster_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(muster_base PUBLIC muster_flags)
@@ -48,7 +49,6 @@ add_library(
   wire.c
   wire_check.c
   wire_decode.c
-  wire_read.c
   wire_table.c)
 target_link_libraries(muster_proto PUBLIC muster_base PkgConfig::JANSSON PRIVATE PkgConfig::MSGPACK)
 

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/wire_read.h"
 #include "msg.h"
 
 /* Returns 0, MUSTER_EPROTO, MUSTER_EVERSION, MUSTER_EUNKNOWN_TYPE, MUSTER_EUNKNOWN_FIELD or
@@ -35,48 +36,7 @@ int wire_encode_schedule(struct buf *out, const struct msg_schedule *schedule) M
 /* Iterates over a decoded STRS: start with *cursor = 0; returns false at the end. */
 bool strs_next(const struct strs *strs, size_t *cursor, struct slice *ret);
 
-/* ---- one value: for bodies, args and results ---- */
-
-/* Returns 0 if `bytes` are exactly one valid msgpack value, nested at most 32 levels deep and
- * without ext types; otherwise MUSTER_EPROTO. */
-int wire_value_check(struct slice bytes) MUSTER_MUSTCHECK;
-/* The same for a reply body, which contains such values a few levels deeper. */
-int wire_answer_check(struct slice bytes) MUSTER_MUSTCHECK;
-
-/* A pull reader for untrusted msgpack. Every call checks how much is left. */
-enum wire_kind {
-    WIRE_NIL,
-    WIRE_BOOL,
-    WIRE_UINT,
-    WIRE_INT,
-    WIRE_FLOAT,
-    WIRE_STR,
-    WIRE_BIN,
-    WIRE_ARRAY,
-    WIRE_MAP
-};
-
-struct wire_token {
-    enum wire_kind kind;
-    union {
-        bool boolean;
-        uint64_t uint; /* WIRE_UINT: not negative */
-        int64_t sint;  /* WIRE_INT: negative */
-        double real;
-        struct slice bytes; /* STR, BIN */
-        uint32_t count;     /* ARRAY: entries that follow; MAP: pairs */
-    };
-};
-
-struct wire_reader {
-    struct slice left;
-};
-
-/* Returns 0, or MUSTER_EPROTO at the end and for anything malformed. The entries of containers are
- * returned by the following calls. */
-int wire_read(struct wire_reader *r, struct wire_token *ret) MUSTER_MUSTCHECK;
-/* Skips one whole value or reply body, and returns its bytes; `ret_bytes` may be NULL. */
-int wire_skip(struct wire_reader *r, struct slice *ret_bytes) MUSTER_MUSTCHECK;
+/* ---- writing one value: for bodies, args and results ---- */
 
 /* These append to a buf, which keeps the first error. */
 void wire_nil(struct buf *out);

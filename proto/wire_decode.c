@@ -272,3 +272,23 @@ int wire_decode_schedule(struct slice bytes, struct msg_schedule *ret, char *why
     const struct wire_desc *desc = &wire_descs[WIRE_NESTED_SCHEDULE];
     return decode_nested(desc, bytes, ret, &(struct wire_why){desc->name, why, why_size});
 }
+
+/* For a STRS to be encoded, the cursor counts entries. */
+bool strs_next(const struct strs *strs, size_t *cursor, struct slice *ret)
+{
+    if (strs->items) {
+        if (*cursor >= strs->count)
+            return false;
+        *ret = strs->items[(*cursor)++];
+        return true;
+    }
+    if (*cursor >= strs->raw.len)
+        return false;
+    struct wire_reader r = {slice_of(strs->raw.data + *cursor, strs->raw.len - *cursor)};
+    struct wire_token token;
+    if (wire_read(&r, &token) || token.kind != WIRE_STR)
+        return false;
+    *cursor = strs->raw.len - r.left.len;
+    *ret = token.bytes;
+    return true;
+}

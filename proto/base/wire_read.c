@@ -1,6 +1,8 @@
 /* wire_read.c: the pull reader for untrusted msgpack. It allocates nothing, and trusts no length
  * before comparing it with the rest. */
-#include "wire.h"
+#include "base/wire_read.h"
+
+#include "base/limits.h"
 
 /* Of a reply body, which contains args and results. */
 #define ANSWER_DEPTH_MAX (VALUE_DEPTH_MAX + 4)
@@ -197,24 +199,4 @@ int wire_value_check(struct slice bytes)
 int wire_answer_check(struct slice bytes)
 {
     return check(bytes, ANSWER_DEPTH_MAX);
-}
-
-/* For a STRS to be encoded, the cursor counts entries. */
-bool strs_next(const struct strs *strs, size_t *cursor, struct slice *ret)
-{
-    if (strs->items) {
-        if (*cursor >= strs->count)
-            return false;
-        *ret = strs->items[(*cursor)++];
-        return true;
-    }
-    if (*cursor >= strs->raw.len)
-        return false;
-    struct wire_reader r = {slice_of(strs->raw.data + *cursor, strs->raw.len - *cursor)};
-    struct wire_token token;
-    if (wire_read(&r, &token) || token.kind != WIRE_STR)
-        return false;
-    *cursor = strs->raw.len - r.left.len;
-    *ret = token.bytes;
-    return true;
 }
