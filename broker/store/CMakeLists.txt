@@ -46,6 +46,7 @@ add_library(
   store_lmdb.c
   store_lmdb_room.c
   store_mem.c
+  value_hash.c
   verify.c
   verify_job.c
   verify_schedule.c)

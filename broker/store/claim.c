@@ -4,6 +4,7 @@
  * same table (empty queue name, job's id) marks the key as free. Its `hash` is the broker epoch
  * from which this applies, once the runs from before that epoch are settled; 0: immediately. */
 #include "store/inner.h"
+#include "store/value_hash.h"
 
 #define TEMPORARY_AGE_MS 600000
 
@@ -90,6 +91,16 @@ static uint64_t created_ms(const struct store *s, const struct claim *c)
     return s->now_ms > back_ms ? s->now_ms - back_ms : 0;
 }
 
+static uint64_t body_hash(const struct claim *c)
+{
+    uint64_t parts[3] = {hash_bytes(c->queue), hash_bytes(c->kind), hash_bytes(c->args)};
+    uint8_t bytes[sizeof(parts)];
+    struct enc e = {bytes};
+    for (int i = 0; i < 3; i++)
+        enc_u64(&e, parts[i]);
+    return hash_bytes(slice_of(bytes, sizeof(bytes)));
+}
+
 int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint64_t *ret_id)
 {
     struct key k;
@@ -101,15 +112,19 @@ int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint
         error = is_free(s, &r, c->settled, &free);
     if (error && error != MUSTER_ENOTFOUND)
         return error;
+    struct key_record own = {.id = c->id, .hash = body_hash(c), .created_ms = created_ms(s, c)};
+    bool same_bytes = !free && r.hash == own.hash;
+    if (!same_bytes && value_hash(c->args, hash_bytes(c->kind), &own.value_hash))
+        return store_nomem(s);
     if (!free) {
-        *ret_outcome = r.hash == c->hash ? SUBMIT_DUPLICATE : SUBMIT_CONFLICT;
+        bool same = same_bytes || (r.value_hash && r.value_hash == own.value_hash);
+        *ret_outcome = same ? SUBMIT_DUPLICATE : SUBMIT_CONFLICT;
         *ret_id = r.id;
         return 0;
     }
     *ret_outcome = SUBMIT_NEW;
     *ret_id = c->id;
-    r = (struct key_record){.id = c->id, .hash = c->hash, .created_ms = created_ms(s, c)};
-    return put(s, key, &r);
+    return put(s, key, &own);
 }
 
 int key_holder(struct store *s, struct slice queue, struct slice key, uint64_t *ret_id)

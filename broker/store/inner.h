@@ -209,8 +209,8 @@ int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
 /* ---- claim.c: idempotency keys ---- */
 
 struct claim {
-    struct slice queue, key;
-    uint64_t id, hash;       /* of the job and its content */
+    struct slice queue, key, kind, args;
+    uint64_t id;
     bool settled, temporary; /* as in OP_SUBMIT */
 };
 /* *ret_outcome is an enum submit_outcome; *ret_id is the job that holds the key. */

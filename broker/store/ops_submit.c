@@ -126,16 +126,6 @@ static int submit_plain(struct store *s, struct op *op, struct lane *lane, struc
     return error;
 }
 
-static uint64_t body_hash(const struct lane *lane, struct slice args)
-{
-    uint64_t parts[3] = {hash_bytes(lane->queue_name), hash_bytes(lane->kind), hash_bytes(args)};
-    uint8_t bytes[sizeof(parts)];
-    struct enc e = {bytes};
-    for (int i = 0; i < 3; i++)
-        enc_u64(&e, parts[i]);
-    return hash_bytes(slice_of(bytes, sizeof(bytes)));
-}
-
 /* Stores one job of a SUBMIT that has keys or a time, or comes from a schedule. A ready job with an
  * empty key is still a plain job. */
 static int put_one(struct store *s, const struct op *op, struct lane *lane, uint64_t id, bool keyed,
@@ -181,7 +171,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
         const struct claim c = {.queue = lane->queue_name,
                                 .key = key,
                                 .id = id,
-                                .hash = body_hash(lane, args),
+                                .kind = lane->kind,
+                                .args = args,
                                 .settled = op->submit.settled,
                                 .temporary = op->submit.temporary_keys};
         int error = key_claim(s, &c, outcome, &op->submit.ids[index]);

@@ -318,6 +318,8 @@ void key_encode(struct enc *e, const struct key_record *r)
     enc_u64(e, r->id);
     enc_u64(e, r->hash);
     enc_var(e, r->created_ms);
+    if (r->value_hash)
+        enc_u64(e, r->value_hash);
 }
 
 bool key_decode(struct dec *d, struct key_record *ret)
@@ -325,6 +327,7 @@ bool key_decode(struct dec *d, struct key_record *ret)
     ret->id = dec_u64(d);
     ret->hash = dec_u64(d);
     ret->created_ms = dec_var(d);
+    ret->value_hash = d->at != d->end ? dec_u64(d) : 0;
     return !d->bad;
 }
 

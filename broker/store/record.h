@@ -46,8 +46,11 @@ struct client_record {
 };
 
 struct key_record {
-    uint64_t id, hash;
+    uint64_t id;
+    uint64_t hash;       /* of queue, kind and the bytes of the args */
     uint64_t created_ms; /* backdated for a temporary key (claim.c) */
+    /* of kind and the value of the args; 0: none. Older programs ignore it, and write none. */
+    uint64_t value_hash;
 };
 
 struct parked_record {

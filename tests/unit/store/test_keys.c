@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "fixture.h"
+#include "store/value_hash.h"
 
 #define MINUTE_MS 60000ull
 #define DAY_MS    86400000ull
@@ -281,6 +282,33 @@ static void temporary_keys_go_as_fast_as_they_come(void **state)
     }
 }
 
+static uint64_t hash_of(struct slice value)
+{
+    uint64_t hash;
+    assert_int_equal(value_hash(value, 1, &hash), 0);
+    return hash;
+}
+
+/* They are on disk. */
+static void value_hashes_never_change(void **state)
+{
+    (void)state;
+    /* {"a": [null, true, 1, -1, 1.5], bin "b": {1: 2, 1: 3}} */
+    static const char value[] = "\x82\xa1\x61\x95\xc0\xc3\x01\xff\xca\x3f\xc0\x00\x00"
+                                "\xc4\x01\x62\x82\x01\x02\x01\x03";
+    assert_int_equal(hash_of(slice_of(value, sizeof value - 1)), 0xfb395f30681b0bfe);
+}
+
+static void what_is_no_value_is_hashed_as_bytes(void **state)
+{
+    (void)state;
+    static uint8_t deep[1 << 20];
+    memset(deep, 0x91, sizeof deep);
+    assert_int_not_equal(hash_of(slice_of(deep, sizeof deep)), hash_of(slice_of(deep, 1000)));
+    assert_int_not_equal(hash_of(slice_str("\x01\x02")), hash_of(slice_str("\x01\x03")));
+    assert_int_not_equal(hash_of(slice_str("\xdf\xff\xff\xff\xff")), hash_of(SLICE_EMPTY));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +322,8 @@ int main(void)
         BOTH(a_temporary_key_is_freed_like_any_other),
         BOTH(a_blocked_key_goes_after_a_day),
         BOTH(temporary_keys_go_as_fast_as_they_come),
+        cmocka_unit_test(value_hashes_never_change),
+        cmocka_unit_test(what_is_no_value_is_hashed_as_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,172 @@
+"""The same idempotency key with args that are written differently: a duplicate if their value is
+the same, and otherwise a conflict."""
+import itertools
+import json
+import struct
+
+import msgpack
+
+from lib.cluster import Case, Cluster
+from lib.main import main
+from lib.released import FIRST, SECOND, released
+from lib.web import WebCase
+
+NEW, DUPLICATE, CONFLICT = range(3)
+
+
+def nested(inner, depth=31):
+    for level in range(depth):
+        inner = f'{{"long": {level}, "k": {inner}}}' if level % 2 else f"[{inner}]"
+    return inner
+
+
+SAME_JSON = [
+    ('{"order": 7, "to": "Ada"}', '{"to":"Ada","order":7}'),
+    ('[{"bb": {"yy": 1, "x": [2]}, "a": null}]', '[{"a": null, "bb": {"x": [2], "yy": 1}}]'),
+    (nested('{"bb": 1, "a": 2}'), nested('{"a": 2, "bb": 1}')),
+    ('{"é": "\\u00e4", "": true}', '{"": true, "\\u00e9": "ä"}'),
+    ("1.0", "1"), ("1e2", "100"), ("-1E+2", "-100"), ("1.50", "1.5"), ("-0.0", "0"),
+    ("1e-7", "0.0000001"), ("1e19", "10000000000000000000"), ("1e30", "10e29"),
+    ("-9223372036854775808.0", "-9223372036854775808"),
+]
+OTHER_JSON = [
+    ('{"a": 1, "b": 2}', '{"a": 2, "b": 1}'),
+    ('{"a": "b"}', '{"b": "a"}'),
+    ('{"a": "a", "b": "b"}', '{"a": "b", "b": "a"}'),
+    ('{"a": {"x": 1}, "b": {"x": 2}}', '{"a": {"x": 2}, "b": {"x": 1}}'),
+    ('{"a": {"b": 1}, "c": 2}', '{"a": {"b": 1, "c": 2}}'),
+    ('{"a": 1}', '{"a": 1, "b": null}'),
+    ('{"a": 1}', '["a", 1]'),
+    (nested('{"a": 1}'), nested('{"a": 2}')),
+    ("[1, 2]", "[2, 1]"), ("[[1], 2]", "[[1, 2]]"), ('["ab", "c"]', '["a", "bc"]'),
+    ("[]", "{}"), ("[0]", "[0, 0]"), ("null", "false"), ("0", "false"), ("1", "true"),
+    ("1", '"1"'), ("1", "1.5"), ("-1", "-1.5"), ("-1", "18446744073709551615"),
+    ("9007199254740993", "9007199254740992.0"),
+    ("18446744073709551615", "18446744073709551616.0"),
+]
+
+
+def raw_map(pairs):
+    """Can repeat keys, and has a longer header than necessary."""
+    return struct.pack(">BI", 0xdf, len(pairs)) + b"".join(
+        msgpack.packb(part) for pair in pairs for part in pair)
+
+
+MANY = [(n, n % 7) for n in range(50_000)]
+SAME_PACKED = [
+    *((b"\x07", bytes.fromhex(other)) for other in ("cc07", "d10007", "cf0000000000000007")),
+    (b"\xff", bytes.fromhex("d2ffffffff")),
+    (struct.pack(">Bf", 0xca, 1.5), msgpack.packb(1.5)),
+    (b"\xa1a", b"\xda\x00\x01a"), (b"\xc4\x01a", b"\xc5\x00\x01a"),
+    (b"\x91\x01", b"\xdc\x00\x01\x01"),
+    (msgpack.packb({"a": float("nan"), 1: b""}), raw_map([(1, b""), ("a", float("nan"))])),
+    (b"\x82\x01\x02\x01\x03", raw_map([(1, 2), (1, 3)])),
+    (raw_map(MANY), raw_map(MANY[::-1])),
+]
+OTHER_PACKED = [
+    (b"\xa1a", b"\xc4\x01a"),
+    (struct.pack(">Bf", 0xca, 0.1), msgpack.packb(0.1)),
+    (msgpack.packb(float("inf")), msgpack.packb(float("-inf"))),
+    (raw_map([("a", 1), ("b", 0), ("a", 2)]), raw_map([("a", 2), ("b", 0), ("a", 1)])),
+    (raw_map([("a", 1), ("a", 1)]), raw_map([("b", 2), ("b", 2)])),
+    (raw_map([(0, 9), *MANY]), raw_map([*MANY, (0, 9)])),
+    (raw_map(MANY), raw_map([*MANY[:-1], (49_999, 9)])),
+]
+
+
+def cases(same, other):
+    """Yields a key, the first args, the second args, and the outcome of the second."""
+    rows = [(*pair, DUPLICATE) for pair in same] + [(*pair, CONFLICT) for pair in other]
+    for number, row in enumerate(rows):
+        yield (f"key-{number}", *row)
+
+
+def line(key, args):
+    return f'{{"kind": "k", "idempotency_key": "{key}", "args": {args}}}\n'
+
+
+def by_message(client, key, args, kind="k"):
+    client.send_raw(client.submit_message(kind, [args], keys=[key]))
+    answer = client.expect("SUBMIT_ACK")
+    return answer.outcomes[0] if answer.outcomes else NEW
+
+
+class Ways(WebCase):
+    def by_flag(self, key, args):
+        answer = self.cluster.muster("--json", "submit", "--idempotency-key", key, "--", "k", args)
+        if answer.status:
+            self.assertEqual(answer.error()["code"], "key_conflict")
+            return CONFLICT
+        return DUPLICATE if answer.json().get("duplicate") else NEW
+
+    def by_file(self, key, args):
+        answer = self.cluster.muster("--json", "submit", "--file=-", stdin=line(key, args))
+        if answer.status:
+            self.assertIn("key_conflict", answer.err)
+            return CONFLICT
+        return DUPLICATE if answer.json()["duplicates"] else NEW
+
+    def by_post(self, key, args):
+        status = self.ask("POST", "/v1/jobs", line(key, args).encode()).status
+        return {201: NEW, 200: DUPLICATE, 422: CONFLICT}[status]
+
+    def by_bulk(self, key, args):
+        told = json.loads(self.ask("POST", "/v1/jobs/bulk", line(key, args).encode()).body)
+        if "error" in told:
+            self.assertEqual(told["error"]["code"], "key_conflict")
+            return CONFLICT
+        return DUPLICATE if told["duplicate"] else NEW
+
+    def test_json(self):
+        """The ways take turns. Only a flag can carry the deepest args."""
+        ways = itertools.cycle(itertools.product(
+            (self.by_flag, self.by_file, self.by_post, self.by_bulk), repeat=2))
+        for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
+            one, other = (self.by_flag, self.by_flag) if "long" in first else next(ways)
+            with self.subTest(first=first, second=second, ways=(one.__name__, other.__name__)):
+                self.assertEqual((one(key, first), other(key, second)), (NEW, outcome))
+
+    def test_msgpack(self):
+        client = self.cluster.client()
+        for key, first, second, outcome in cases(SAME_PACKED, OTHER_PACKED):
+            with self.subTest(first=first[:40], second=second[:40]):
+                self.assertEqual([by_message(client, key, args) for args in (first, second, first)],
+                                 [NEW, outcome, DUPLICATE])
+                self.assertEqual(by_message(client, key, second, kind="other"), CONFLICT)
+
+
+class OfRelease(Cluster):
+    commit = None  # today's
+
+    def placed(self, name, command):
+        program = released(self.commit) / "build/bin/musterd" if self.commit else command[0]
+        return [program, *command[1:]]
+
+
+class Releases(Case):
+    broker_first = False
+
+    def make_cluster(self):
+        return OfRelease()
+
+    def outcomes(self, commit, *submits):
+        self.cluster.commit = commit
+        broker = self.cluster.start_broker()
+        client = self.cluster.client()
+        found = [by_message(client, key, args) for key, args in submits]
+        broker.stop()
+        return found
+
+    def test_keys_match_after_an_upgrade_and_a_downgrade(self):
+        args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
+        for commit in (FIRST, SECOND):
+            for writer, reader in ((commit, None), (None, commit)):
+                with self.subTest(writer=writer, reader=reader):
+                    key = f"{writer} to {reader}"
+                    self.assertEqual(self.outcomes(writer, (key, args)), [NEW])
+                    self.assertEqual(self.outcomes(reader, (key, args), (key, other)),
+                                     [DUPLICATE, CONFLICT])
+
+
+if __name__ == "__main__":
+    main()
