@@ -75,7 +75,11 @@ static int no_such_key(const struct cli *cli, const char *key)
 {
     int status = search_whole(cli);
     return status ? status
-                  : cli_error(cli, MUSTER_ENOTFOUND, "no job has the idempotency key \"%s\"", key);
+                  : cli_error(
+                        cli, MUSTER_ENOTFOUND,
+                        "no job has the idempotency key \"%s\"; a finished job keeps its key for "
+                        "24 hours after the submit, or for 10 minutes if the key was generated",
+                        key);
 }
 
 static int show_by_key(struct cli *cli, const struct show_values *v)
