@@ -10,8 +10,9 @@ struct new_job {
     const char *kind;
     struct slice args; /* one msgpack value; without data, an empty map */
     struct job_options options;
-    bool nonblocking; /* return MUSTER_EFULL instead of waiting for room */
-    bool awaited;     /* a thread waits for its acknowledgement */
+    bool temporary_key; /* as temporary_keys in SUBMIT */
+    bool nonblocking;   /* return MUSTER_EFULL instead of waiting for room */
+    bool awaited;       /* a thread waits for its acknowledgement */
     muster_ack_fn *on_ack;
     muster_end_fn *on_end;
     void *user;

@@ -52,8 +52,8 @@ void outbox_fini(struct outbox *o)
 
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
-    return t->notify == (job->on_end != NULL) && strcmp(t->kind, job->kind) == 0 &&
-           job_options_equal(&t->options, &job->options);
+    return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
+           strcmp(t->kind, job->kind) == 0 && job_options_equal(&t->options, &job->options);
 }
 
 /* Checks what the jobs of a batch have in common, once per batch. */
@@ -65,6 +65,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     job_options_copy(&t->options, &job->options, t->texts);
     memcpy(t->kind, job->kind, strlen(job->kind) + 1);
     t->notify = job->on_end != NULL;
+    t->temporary_keys = job->temporary_key;
     return 0;
 }
 
@@ -391,6 +392,7 @@ void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg
     m->kind = slice_str(t->kind);
     m->count = b->count;
     m->notify = t->notify;
+    m->temporary_keys = t->temporary_keys;
     job_options_encode(&t->options, m);
     m->arg_lengths = buf_slice(&b->arg_lengths);
     m->args = buf_slice(&b->args);

@@ -24,7 +24,7 @@
 /* What all jobs of a batch have in common. */
 struct outbox_template {
     struct job_options options;
-    bool notify;
+    bool notify, temporary_keys;
     char kind[NAME_MAX_BYTES + 1];
     char texts[JOB_OPTIONS_TEXT_BYTES]; /* of the options */
 };

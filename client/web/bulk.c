@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "admission.h"
+#include "args.h"
 #include "asking.h"
 #include "base/clock.h"
 #include "client.h"
@@ -64,6 +65,7 @@ struct bulk {
     struct buf texts;         /* each ends with NUL; the first one is empty */
     struct line_keys keys;
     char key[KEY_MAX_BYTES + 1];
+    bool temporary_keys;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
 };
@@ -216,6 +218,7 @@ static int take_job(struct bulk *b, struct slice text)
         error = MUSTER_EDENIED;
     if (!error) {
         add_key(b, &line->job, key);
+        line->job.temporary_key = b->temporary_keys;
         line->job.on_ack = on_ack;
         line->job.user = e;
         error = submit_send(b->web, &line->job);
@@ -401,7 +404,8 @@ void web_bulk(struct request *r)
         problem(r, MUSTER_EBUSY, "%d uploads of jobs are under way", BULKS_MAX);
         return;
     }
-    if (!submit_key(r, KEY_MAX_BYTES - LINE_KEY_PLACE_BYTES, b->key)) {
+    if (!submit_key(r, KEY_MAX_BYTES - LINE_KEY_PLACE_BYTES, b->key) ||
+        !arg_flag(r, "temporary_key", &b->temporary_keys)) {
         free(b);
         return;
     }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "args.h"
 #include "asking.h"
 #include "base/clock.h"
 #include "client.h"
@@ -129,13 +130,16 @@ bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
     if (!text)
         return true;
     bool quoted = len >= 2 && text[0] == '"' && text[len - 1] == '"';
-    len -= quoted ? 2 : 0;
-    if (len == 0 || len > most) {
+    const char *at = text + quoted, *end = text + len - quoted;
+    for (len = 0; at < end && len < most; at++) {
+        at += quoted && *at == '\\' && at + 1 < end && strchr("\\\"", at[1]); /* RFC 8941 */
+        ret[len++] = *at;
+    }
+    ret[len] = '\0';
+    if (len == 0 || at < end) {
         problem(r, MUSTER_EINVAL, "Idempotency-Key must have 1 to %zu bytes", most);
         return false;
     }
-    memcpy(ret, text + quoted, len);
-    ret[len] = '\0';
     if (!job_option_set(&any, JOB_OPTION_idempotency_key, ret, why))
         return true;
     problem(r, MUSTER_EINVAL, "Idempotency-Key: %s", why);
@@ -200,7 +204,7 @@ static bool read_job(struct request *r)
     else if (!reach_submit(r, &line->job, why, sizeof why))
         problem(r, MUSTER_EDENIED, "%s", why);
     else
-        return take_key(r, line);
+        return take_key(r, line) && arg_flag(r, "temporary_key", &line->job.temporary_key);
     return false;
 }
 

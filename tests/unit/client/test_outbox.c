@@ -425,6 +425,16 @@ static void test_each_option_parts_batches(void **state)
     }
 }
 
+static void test_temporary_keys_have_their_own_batch(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct new_job job = {.kind = "k", .options = job_options_unsaid, .temporary_key = i % 2};
+        assert_int_equal(outbox_add(&box, &job), 0);
+    }
+    assert_int_equal(box.open_count, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -443,6 +453,7 @@ int main(void)
         TEST(test_zero_is_said_where_it_is_not_the_default),
         TEST(test_own_value_is_said),
         TEST(test_each_option_parts_batches),
+        TEST(test_temporary_keys_have_their_own_batch),
     };
     return cmocka_run_group_tests_name("outbox", tests, NULL, NULL);
 }
