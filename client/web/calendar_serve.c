@@ -2,7 +2,6 @@
  * time to time and on request; only one reading runs at a time. */
 #include "calendar_serve.h"
 
-#include <czmq.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,7 +14,6 @@
 #include "scheduler/seen.h"
 #include "subscriber.h"
 
-#define TICK_MS   100
 #define AGAIN_MS  1000    /* after a failure */
 #define REST_MS   600000  /* between readings without a request */
 #define WHOLE_MS  3600000 /* between complete readings of a ledger */
@@ -40,7 +38,6 @@ struct calendar_keeper {
     uint64_t before_ms, now_ms;   /* where to continue; on the broker's clock */
     unsigned pages;
     struct list waiting; /* struct waiter */
-    int timer;
 };
 
 /* Waits for a reading that starts after the request. */
@@ -331,12 +328,9 @@ void web_calendar(struct request *r)
 
 /* ---- with the loop ---- */
 
-static int on_tick(zloop_t *loop, int timer, void *user)
+void calendar_tick(struct web *w, uint64_t now_ms)
 {
-    struct calendar_keeper *k = user;
-    uint64_t now_ms = clock_ms();
-    (void)loop;
-    (void)timer;
+    struct calendar_keeper *k = w->calendar;
     subscriber_tick(&k->subscriber, k->web);
     if (k->question && now_ms >= k->until_ms) {
         int error = client_stop_asking(k->web->client, k->question);
@@ -345,7 +339,6 @@ static int on_tick(zloop_t *loop, int timer, void *user)
     } else if (!k->question && now_ms >= k->next_ms) {
         begin(k);
     }
-    return web_turn(k->web);
 }
 
 static void load(struct calendar_keeper *k)
@@ -371,8 +364,7 @@ int calendar_begin_keeping(struct web *w)
     k->subscriber.told = on_event;
     k->subscriber.missed = on_missed;
     load(k);
-    k->timer = zloop_timer(w->loop, TICK_MS, 0, on_tick, k);
-    return k->timer < 0 ? MUSTER_EIO : 0;
+    return 0;
 }
 
 void calendar_end_keeping(struct web *w)

@@ -1,7 +1,6 @@
 /* events.c: GET /v1/events: the feed's events for HTTP clients. */
 #include "events.h"
 
-#include <czmq.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +16,6 @@
 #include "whose.h"
 #include "wire.h"
 
-#define TICK_MS        200
 #define BEGIN_MS       1000 /* maximum wait for the feed to be live before the stream starts */
 #define NOWHERE        UINT64_MAX
 #define TEXT_MAX_BYTES (1u << 20)
@@ -305,12 +303,9 @@ static void refuse_readers(struct events *e)
     }
 }
 
-static int on_tick(zloop_t *loop, int timer, void *user)
+void events_tick(struct web *w, uint64_t now_ms)
 {
-    struct events *e = user;
-    uint64_t now_ms = clock_ms();
-    (void)loop;
-    (void)timer;
+    struct events *e = w->events;
     feed_tick(e->feed, now_ms);
     follows_tick(e->follows, now_ms);
     whose_tick(e, now_ms);
@@ -322,7 +317,6 @@ static int on_tick(zloop_t *loop, int timer, void *user)
             begin(r);
     }
     stream_tick(&e->streams, now_ms);
-    return web_turn(e->web);
 }
 
 static uint64_t mark(void *user)
@@ -346,9 +340,7 @@ int events_begin(struct web *w)
     struct feed_options options = {.web = w, .user = e, .on_events = on_events, .mark = mark};
     int error = ring_init(&e->ring, w->options.events_bytes);
     error = error ? error : follows_new(e, &e->follows);
-    error = error ? error : feed_new(&options, &e->feed);
-    e->timer = error ? -1 : zloop_timer(w->loop, TICK_MS, 0, on_tick, e);
-    return error ? error : e->timer < 0 ? MUSTER_EIO : 0;
+    return error ? error : feed_new(&options, &e->feed);
 }
 
 void events_end(struct web *w)

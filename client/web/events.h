@@ -17,11 +17,11 @@ struct events {
     struct list waiting; /* struct reader: waiting for the feed to be live */
     struct list unknown; /* whose.c */
     char start[17];      /* identifies this process: each has its own event numbers */
-    int timer;
 };
 
 /* Call with a running loop. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
 int events_begin(struct web *w) MUSTER_MUSTCHECK;
+void events_tick(struct web *w, uint64_t now_ms);
 /* Call before the loop ends. Open streams then remain silent until they are closed. */
 void events_end(struct web *w);
 

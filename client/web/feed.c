@@ -9,7 +9,6 @@
  * clients. */
 #include "feed.h"
 
-#include <czmq.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -253,30 +252,39 @@ static bool on_message(void *user, struct slice topic, const struct msg *message
 
 static void step(struct line *l, uint64_t now_ms);
 
-static int on_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
+static bool has_item(const struct line *l, const zmq_pollitem_t *item)
 {
-    struct line *l = user;
-    (void)loop;
-    (void)item;
-    (void)feed_receive(&l->conn, FRAMES_A_TURN, on_message, l);
-    step(l, clock_ms());
-    return web_turn(l->feed->options.web);
+    for (int i = 0; i < l->item_count; i++)
+        if (l->items[i].socket == item->socket && l->items[i].fd == item->fd)
+            return true;
+    return false;
+}
+
+void feed_read(struct feed *f, const zmq_pollitem_t *item)
+{
+    for (struct line *l = f->lines; l < f->lines + f->line_count; l++) {
+        if (!has_item(l, item))
+            continue;
+        (void)feed_receive(&l->conn, FRAMES_A_TURN, on_message, l);
+        step(l, clock_ms());
+        return;
+    }
 }
 
 /* Makes the loop poll the connection's current descriptors. */
 static void poll_items(struct line *l)
 {
-    zloop_t *loop = l->feed->options.web->loop;
+    struct web *w = l->feed->options.web;
     zmq_pollitem_t items[CONN_ITEMS] = {{0}};
     int count = conn_items(&l->conn, items);
     if (count == l->item_count && memcmp(items, l->items, sizeof items) == 0)
         return;
     for (int i = 0; i < l->item_count; i++)
-        zloop_poller_end(loop, &l->items[i]);
+        web_unwatch_feed(w, &l->items[i]);
     memcpy(l->items, items, sizeof items);
     l->item_count = count;
     for (int i = 0; i < count; i++)
-        (void)zloop_poller(loop, &l->items[i], on_readable, l);
+        web_watch_feed(w, &l->items[i]);
 }
 
 static void hang_up(struct line *l, uint64_t now_ms)

@@ -2,7 +2,6 @@
  * watching. Readers are answered from memory, even while no broker is available. */
 #include "history_serve.h"
 
-#include <czmq.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -16,7 +15,6 @@
 #include "routes.h"
 #include "wire.h"
 
-#define TICK_MS  500
 #define TEXT_MAX ((size_t)64 << 20)
 
 struct history_keeper {
@@ -26,7 +24,6 @@ struct history_keeper {
     struct question *question; /* NULL: none in progress */
     uint64_t until_ms;         /* deadline for its answer */
     uint64_t step;             /* the latest one with a sample */
-    int timer;
 };
 
 static const struct {
@@ -94,18 +91,15 @@ static void ask(struct history_keeper *k)
         k->question = NULL;
 }
 
-static int on_tick(zloop_t *loop, int timer, void *user)
+void history_tick(struct web *w, uint64_t now_ms)
 {
-    struct history_keeper *k = user;
-    (void)loop;
-    (void)timer;
-    if (k->question && clock_ms() >= k->until_ms) {
+    struct history_keeper *k = w->history;
+    if (k->question && now_ms >= k->until_ms) {
         (void)client_stop_asking(k->web->client, k->question);
         k->question = NULL;
     }
     if (!k->question && clock_wall_ms() / 1000 / history_spans[0].step_s != k->step && is_open(k))
         ask(k);
-    return 0;
 }
 
 static void open_file(struct history_keeper *k)
@@ -127,8 +121,7 @@ int history_begin(struct web *w)
     if (error)
         return error;
     open_file(k);
-    k->timer = zloop_timer(w->loop, TICK_MS, 0, on_tick, k);
-    return k->timer < 0 ? MUSTER_EIO : 0;
+    return 0;
 }
 
 void history_end(struct web *w)

@@ -5,6 +5,7 @@
 #include "web.h"
 
 int history_begin(struct web *w) MUSTER_MUSTCHECK;
+void history_tick(struct web *w, uint64_t now_ms);
 void history_end(struct web *w);
 
 #endif

@@ -1,4 +1,7 @@
-/* loop.c: the only thread: czmq's loop waits for clients, answers from brokers, and signals. */
+/* loop.c: the only thread: czmq's loop waits for clients, answers from brokers, and signals.
+ *
+ * czmq may still call a timer that was ended in the same pass. So no other file uses czmq, and all
+ * timers and pollers refer only to `struct web`, which outlives the loop. */
 #include <czmq.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,13 +19,15 @@
 #include "roster_serve.h"
 #include "web.h"
 
-#define TICK_MS         250
+#define TICK_MS         100
+#define HURRY_MS        10
 #define END_MS          10000 /* for open requests, after SIGTERM */
 #define FIRST_ANSWER_MS 1000  /* available brokers answer within this time */
 
 static int on_again(zloop_t *loop, int timer, void *user);
 
-int web_turn(struct web *w)
+/* Runs the HTTP server, since requests may have been answered or streams woken. */
+static int web_turn(struct web *w)
 {
     if (http_run(w->http) && w->turn_timer < 0)
         w->turn_timer = zloop_timer(w->loop, 0, 1, on_again, w);
@@ -76,18 +81,71 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
     return web_turn(w);
 }
 
-static int on_tick(zloop_t *loop, int timer, void *user)
+static int on_feed(zloop_t *loop, zmq_pollitem_t *item, void *user)
 {
     struct web *w = user;
-    uint64_t now_ms = clock_ms();
+    (void)loop;
+    feed_read(w->events->feed, item);
+    return web_turn(w);
+}
+
+void web_watch_feed(struct web *w, zmq_pollitem_t *item)
+{
+    (void)zloop_poller(w->loop, item, on_feed, w);
+}
+
+void web_unwatch_feed(struct web *w, zmq_pollitem_t *item)
+{
+    zloop_poller_end(w->loop, item);
+}
+
+static int on_hurry(zloop_t *loop, int timer, void *user)
+{
+    struct web *w = user;
+    uint64_t now_ms = clock_ms(), until_ms = w->hurry_ms;
     (void)loop;
     (void)timer;
+    w->hurry_ms = 0;
+    if (now_ms < until_ms)
+        web_hurry(w, until_ms);
+    pending_tick(w, now_ms);
+    return web_turn(w);
+}
+
+void web_hurry(struct web *w, uint64_t until_ms)
+{
+    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_hurry, w) >= 0;
+    if (set && until_ms > w->hurry_ms)
+        w->hurry_ms = until_ms;
+}
+
+static void requests_tick(struct web *w, uint64_t now_ms)
+{
     notify_alive(now_ms);
     room_again(w); /* a broker may be available again */
     pending_tick(w, now_ms);
     http_tick(w->http, now_ms);
     admission_review(w);
-    return w->ending && now_ms >= w->end_ms ? -1 : web_turn(w);
+}
+
+static const struct {
+    void (*tick)(struct web *w, uint64_t now_ms);
+    unsigned every_ms; /* a multiple of TICK_MS */
+} periodic[] = {
+    {roster_tick, 1000}, {calendar_tick, 100}, {events_tick, 200},
+    {history_tick, 500}, {requests_tick, 200},
+};
+
+static int on_tick(zloop_t *loop, int timer, void *user)
+{
+    struct web *w = user;
+    (void)loop;
+    (void)timer;
+    w->ticks++;
+    for (size_t i = 0; i < sizeof periodic / sizeof periodic[0]; i++)
+        if (w->ticks * TICK_MS % periodic[i].every_ms == 0)
+            periodic[i].tick(w, clock_ms());
+    return w->ending && clock_ms() >= w->end_ms ? -1 : web_turn(w);
 }
 
 static int watch(struct web *w, int fd, zloop_fn *handler)

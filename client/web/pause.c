@@ -1,7 +1,5 @@
-/* pause.c: uses a timer of the loop, and a pending for the timeout. */
+/* pause.c: a pause is a pending with a short deadline. */
 #include "pause.h"
-
-#include <czmq.h>
 
 #include "base/clock.h"
 #include "web.h"
@@ -9,22 +7,13 @@
 #define MIN_MS 10
 #define MAX_MS 200
 
-static int on_timer(zloop_t *loop, int timer, void *user)
-{
-    struct pause *p = user;
-    struct web *w = p->pending.request->web;
-    (void)loop;
-    (void)timer;
-    pending_remove(&p->pending);
-    p->again(p->pending.request); /* the request may no longer exist afterwards */
-    return web_turn(w);
-}
-
 static void late(struct pending *pending, int error)
 {
     struct pause *p = CONTAINER_OF(pending, struct pause, pending);
-    (void)zloop_timer_end(pending->request->web->loop, p->timer);
-    p->over(pending->request, error ? error : MUSTER_EBUSY);
+    if (error)
+        p->over(pending->request, error);
+    else
+        p->again(pending->request);
 }
 
 void pause_moved(struct pause *p)
@@ -40,11 +29,12 @@ void pause_wait(struct pause *p, struct request *r)
         p->ms = MAX_MS;
     if (!p->until_ms)
         p->until_ms = now_ms + r->web->options.timeout_ms;
-    p->timer = now_ms < p->until_ms ? zloop_timer(r->web->loop, (size_t)p->ms, 1, on_timer, p) : -1;
-    if (p->timer < 0) {
+    if (now_ms >= p->until_ms) {
         p->over(r, MUSTER_EBUSY);
         return;
     }
     p->pending.late = late;
     pending_add(&p->pending, r, 0);
+    p->pending.until_ms = now_ms + p->ms;
+    web_hurry(r->web, p->pending.until_ms);
 }

@@ -7,7 +7,6 @@
 struct pause {
     struct pending pending;
     uint64_t ms, until_ms; /* the last pause; the limit for all of them, 0: there was none */
-    int timer;
     void (*again)(struct request *r); /* set by the caller, like `over` */
     /* --timeout has passed, or this server is shutting down (MUSTER_ESHUTDOWN). */
     void (*over)(struct request *r, int error);

@@ -3,7 +3,6 @@
  * past. */
 #include "roster_serve.h"
 
-#include <czmq.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +16,6 @@
 #include "subscriber.h"
 #include "wire.h"
 
-#define TICK_MS 1000
 
 struct roster_keeper {
     struct web *web;
@@ -26,7 +24,6 @@ struct roster_keeper {
     struct question *question; /* NULL: none in progress */
     uint64_t until_ms;         /* deadline for its answer */
     uint64_t step;             /* the latest one with a question */
-    int timer;
 };
 
 /* ---- how busy workers are ---- */
@@ -84,14 +81,12 @@ static void on_event(struct subscriber *e, const json_t *event)
 
 /* ---- with the loop ---- */
 
-static int on_tick(zloop_t *loop, int timer, void *user)
+void roster_tick(struct web *w, uint64_t now_ms)
 {
-    struct roster_keeper *k = user;
+    struct roster_keeper *k = w->roster;
     uint64_t step = clock_wall_ms() / 1000 / ROSTER_STEP_S;
-    (void)loop;
-    (void)timer;
     subscriber_tick(&k->subscriber, k->web);
-    if (k->question && clock_ms() >= k->until_ms) {
+    if (k->question && now_ms >= k->until_ms) {
         (void)client_stop_asking(k->web->client, k->question);
         k->question = NULL;
     }
@@ -99,7 +94,6 @@ static int on_tick(zloop_t *loop, int timer, void *user)
         k->step = step;
         ask(k);
     }
-    return 0;
 }
 
 int roster_begin_keeping(struct web *w)
@@ -110,9 +104,7 @@ int roster_begin_keeping(struct web *w)
     k->web = w;
     subscriber_init(&k->subscriber, "worker.");
     k->subscriber.told = on_event; /* no on_missed: the samples cover gaps */
-    int error = roster_init(&k->roster);
-    k->timer = error ? -1 : zloop_timer(w->loop, TICK_MS, 0, on_tick, k);
-    return error ? error : k->timer < 0 ? MUSTER_EIO : 0;
+    return roster_init(&k->roster);
 }
 
 void roster_end_keeping(struct web *w)

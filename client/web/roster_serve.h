@@ -6,8 +6,9 @@
 
 struct roster_keeper;
 
-/* Creates w->roster. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
+/* Creates w->roster. Returns 0 or MUSTER_ENOMEM. */
 int roster_begin_keeping(struct web *w) MUSTER_MUSTCHECK;
+void roster_tick(struct web *w, uint64_t now_ms);
 void roster_end_keeping(struct web *w);
 
 #endif

@@ -11,6 +11,8 @@
 #include "options.h"
 #include "owed.h"
 
+struct zmq_pollitem_t;
+
 /* Kinds of questions with large answers: see asking.c. */
 enum { TURNS_PAGES, TURNS_JOBS, TURNS_KINDS };
 struct turns {
@@ -24,7 +26,7 @@ struct web {
     struct quota refusals;   /* lines of the log */
     muster_client_t *client; /* own_loop: callbacks run in the loop */
     struct http *http;
-    struct _zloop_t *loop;            /* czmq's */
+    struct _zloop_t *loop;            /* czmq's; only for loop.c */
     struct zones *zones;              /* for schedules */
     struct roster_keeper *roster;     /* roster_serve.h */
     struct calendar_keeper *calendar; /* calendar_serve.h */
@@ -37,6 +39,8 @@ struct web {
     struct events *events;          /* events.h */
     struct history_keeper *history; /* history_serve.h */
     int turn_timer;                 /* runs the server again immediately; -1: not set */
+    uint64_t hurry_ms; /* see web_hurry(); 0: its timer is not set */
+    uint64_t ticks; /* since the start */
     bool ending;                    /* SIGTERM was received */
     uint64_t end_ms;                /* then, open requests are dropped */
     struct owed owed;               /* for /metrics */
@@ -45,8 +49,10 @@ struct web {
 /* Serves until SIGTERM or SIGINT. Returns 0, or the error that prevented the start, with `why`. */
 int web_run(struct web *w, int signal_fd, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
-/* Runs the HTTP server. Handlers of the loop return its result after they have answered requests or
- * woken streams. */
-int web_turn(struct web *w);
+/* Until this time, deadlines of pending requests are checked every 10 ms instead of every 200. */
+void web_hurry(struct web *w, uint64_t until_ms);
+/* Starts and stops calling feed_read() when this item is readable. */
+void web_watch_feed(struct web *w, struct zmq_pollitem_t *item);
+void web_unwatch_feed(struct web *w, struct zmq_pollitem_t *item);
 
 #endif

@@ -38,7 +38,7 @@ LIBRARIES = {
     "lmdb.h": r"broker/store/store_lmdb[a-z_]*\.[ch]",
     "yaml.h": r"proto/yaml_tree\.c",
     "microhttpd.h": r"client/web/http\.c",
-    "czmq.h": r"client/web/.*",
+    "czmq.h": r"client/web/loop\.c",
     "zmq.h": r"proto/(conn|curve|handshake|transport)\.[ch]|broker/(net|run)/.*|broker/main\.c|"
              r"worker/.*|client/.*",
 }
