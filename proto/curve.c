@@ -164,15 +164,12 @@ static bool add_server_key(struct curve_client *to, struct slice text)
 /* KEY, or KEY,KEY... */
 static bool take_server_keys(const char *given, struct curve_client *ret)
 {
+    struct slice key;
     ret->server_count = 0;
-    for (const char *at = given;; at++) {
-        size_t len = strcspn(at, ",");
-        if (!add_server_key(ret, slice_of(at, len)))
+    while (item_take(&given, &key))
+        if (!add_server_key(ret, key))
             return false;
-        at += len;
-        if (!*at)
-            return true;
-    }
+    return true;
 }
 
 static bool only_digits(struct slice word)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/un.h>
 
+#include "base/words.h"
+
 bool host_port_split(const char *endpoint, struct host_port *ret)
 {
     const char *source = endpoint + 6, *colon = strrchr(endpoint, ':'),
@@ -31,12 +33,10 @@ bool host_port_split(const char *endpoint, struct host_port *ret)
 
 bool hosts_next(const char **rest, char ret[ONE_HOST_BYTES])
 {
-    const char *text = *rest;
-    if (!text)
+    struct slice host;
+    if (!item_take(rest, &host))
         return false;
-    size_t len = strcspn(text, ",");
-    *rest = text[len] ? text + len + 1 : NULL;
-    (void)snprintf(ret, ONE_HOST_BYTES, "tcp://%.*s", (int)len, text);
+    (void)snprintf(ret, ONE_HOST_BYTES, "tcp://%.*s", SLICE_FMT(host));
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "endpoint_form.h"
 
 static int refuse(char *why, size_t why_size, const char *what)
@@ -13,16 +14,35 @@ static int refuse(char *why, size_t why_size, const char *what)
     return MUSTER_EINVAL;
 }
 
+static bool begins_with(struct slice text, const char *scheme)
+{
+    return text.len >= strlen(scheme) && memcmp(text.data, scheme, strlen(scheme)) == 0;
+}
+
 /* Returns the length up to the comma before another endpoint. */
 static size_t length_of_first(const char *text)
 {
-    const char *comma = strchr(text, ',');
-    while (comma && strncmp(comma, ",tcp://", 7) != 0 && strncmp(comma, ",ipc://", 7) != 0)
-        comma = strchr(comma + 1, ',');
-    return comma ? (size_t)(comma - text) : strlen(text);
+    struct slice item;
+    for (const char *comma = text; (comma = strchr(comma, ',')); comma++) {
+        const char *rest = comma + 1;
+        if (item_take(&rest, &item) && (begins_with(item, "tcp://") || begins_with(item, "ipc://")))
+            return (size_t)(comma - text);
+    }
+    return strlen(text);
 }
 
-static int add_one(struct endpoints *e, const char *text, size_t len, char *why, size_t why_size)
+/* Removes the blanks around its hosts, so that a broker has one name however it was written. */
+static void join_hosts(char *endpoint)
+{
+    struct slice host;
+    char *to = endpoint;
+    for (const char *rest = endpoint; item_take(&rest, &host); *to++ = rest ? ',' : '\0') {
+        memmove(to, host.data, host.len);
+        to += host.len;
+    }
+}
+
+static int add_one(struct endpoints *e, struct slice text, char *why, size_t why_size)
 {
     if (e->count == ENDPOINTS_MAX)
         return refuse(why, why_size, "more than 256 brokers");
@@ -30,10 +50,12 @@ static int add_one(struct endpoints *e, const char *text, size_t len, char *why,
     if (!grown)
         return MUSTER_ENOMEM;
     e->list = grown;
-    char *one = grown[e->count] = strndup(text, len);
+    char *one = grown[e->count] = slice_dup(text);
     if (!one)
         return MUSTER_ENOMEM;
     e->count++;
+    if (begins_with(text, "tcp://"))
+        join_hosts(one);
     return endpoint_to_connect(one, why, why_size);
 }
 
@@ -41,7 +63,7 @@ int endpoints_add(struct endpoints *e, const char *text, char *why, size_t why_s
 {
     for (;; text++) {
         size_t len = length_of_first(text);
-        int error = add_one(e, text, len, why, why_size);
+        int error = add_one(e, blanks_trim(slice_of(text, len)), why, why_size);
         text += len;
         if (error || !*text)
             return error;

@@ -9,17 +9,17 @@
 
 #include "base/nearest.h"
 #include "base/text.h"
+#include "base/words.h"
 
 static const char *const format_names[] = {"text", "json", NULL};
 static const char *const level_names[] = {"error", "warn", "info", "debug", NULL};
-static const char *const switch_names[] = {"false", "true", NULL};
 
 /* ---- values ---- */
 
 struct value_kind {
     const char *name, *rule;
     int (*parse)(const char *text, uint64_t *ret); /* NULL: a text, or one of several names */
-    void (*format)(uint64_t value, char *out, size_t out_size);
+    void (*format)(uint64_t value, char *out, size_t out_size); /* NULL: it has no limits */
     const char *const *names;
 };
 
@@ -33,6 +33,15 @@ static int number_parse(const char *text, uint64_t *ret)
     if (*end || errno)
         return MUSTER_EINVAL;
     *ret = value;
+    return 0;
+}
+
+static int switch_parse(const char *text, uint64_t *ret)
+{
+    bool on;
+    if (!switch_read(slice_str(text), &on))
+        return MUSTER_EINVAL;
+    *ret = on;
     return 0;
 }
 
@@ -59,9 +68,10 @@ static const struct value_kind kinds[] = {
     [SETTING_NUMBER] = {"NUMBER", "a whole number", number_parse, number_format, NULL},
     [SETTING_FORMAT] = {"FORMAT", "text or json", NULL, NULL, format_names},
     [SETTING_LEVEL] = {"LEVEL", "error, warn, info or debug", NULL, NULL, level_names},
-    [SETTING_SWITCH] = {"true|false", "true or false", NULL, NULL, switch_names},
+    [SETTING_SWITCH] = {"true|false", "true or false", switch_parse, NULL, NULL},
     [SETTING_ENDPOINTS] = {.name = "ENDPOINT"},
     [SETTING_QUEUES] = {.name = "NAME[:WEIGHT]"},
+    [SETTING_KEYS] = {.name = "KEY,..."},
     [SETTING_COMMANDS] = {.name = "KIND=COMMAND"},
 };
 
@@ -129,7 +139,7 @@ static int set_number(uint64_t *field, const struct setting *row, const char *te
         tell_unread(row, text, why, why_size);
         return MUSTER_EINVAL;
     }
-    if (value < row->least || value > row->most) {
+    if (kind->format && (value < row->least || value > row->most)) {
         bool low = value < row->least;
         char limit[DURATION_TEXT_BYTES];
         kind->format(low ? row->least : row->most, limit, sizeof limit);

@@ -25,6 +25,7 @@ enum setting_kind {
     /* may be repeated, or be a list; the program itself stores them */
     SETTING_ENDPOINTS,
     SETTING_QUEUES,
+    SETTING_KEYS,
     SETTING_COMMANDS /* KIND=COMMAND, in a file also as a map */
 };
 

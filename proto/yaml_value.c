@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/words.h"
 #include "wire.h"
 
 struct writer {
@@ -99,8 +100,7 @@ static bool is_no_number(const char *text)
 
 static int write_plain(struct writer *w, const char *text)
 {
-    static const char *const trues[3] = {"true", "True", "TRUE"};
-    static const char *const falses[3] = {"false", "False", "FALSE"};
+    bool on;
     const char *first;
     int base = integer_base(text, &first);
     if (base)
@@ -112,8 +112,8 @@ static int write_plain(struct writer *w, const char *text)
         if (!isfinite(value))
             return refuse(w, "does not fit into 64 bits; put it in quotes to keep it as text");
         wire_float(w->out, value);
-    } else if (is_one_of(text, trues) || is_one_of(text, falses)) {
-        wire_bool(w->out, is_one_of(text, trues));
+    } else if (switch_read(slice_str(text), &on)) {
+        wire_bool(w->out, on);
     } else {
         wire_str(w->out, slice_str(text));
     }

@@ -1,6 +1,8 @@
 /* who_may.c: reads roles and patterns, as in the files of brokers and muster web. */
 #include "cli/who_may.h"
 
+#include "base/words.h"
+
 int role_option(const struct cli *cli, const char *command, const char *role,
                 const char *const *roles, size_t count, size_t *ret)
 {
@@ -15,9 +17,9 @@ int role_option(const struct cli *cli, const char *command, const char *role,
 int patterns_option(const struct cli *cli, const char *command, const char *thing, const char *text,
                     struct patterns *ret)
 {
+    struct slice pattern;
     ret->count = 0;
-    for (const char *at = text; at; at = strchr(at, ',') ? strchr(at, ',') + 1 : NULL) {
-        struct slice pattern = slice_of(at, strcspn(at, ","));
+    while (item_take(&text, &pattern)) {
         if (!access_pattern_valid(pattern) || pattern.len == 0)
             return cli_usage(cli, command,
                              "--%s: \"%.*s\" is not a %s name or a prefix followed by *", thing,

@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "base/nearest.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "job_options.h"
 #include "lookalike.h"
 #include "scheduler/cron_quartz.h"
@@ -342,8 +343,8 @@ static int take_time(const struct reading *r)
 
 static int take_switch(const struct reading *r)
 {
-    bool on = slice_is(r->text, "true");
-    if (!on && !slice_is(r->text, "false"))
+    bool on;
+    if (!switch_read(r->text, &on))
         return refuse(r, "true or false", NULL);
     return store(r, on);
 }

@@ -6,6 +6,7 @@
 
 #include "base/job_state.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "problem.h"
 #include "setting_table.h"
 
@@ -66,9 +67,10 @@ bool arg_flag(struct request *r, const char *name, bool *ret)
     const char *text = http_param(r, name);
     if (!text)
         return true;
-    *ret = strcmp(text, "true") == 0 || strcmp(text, "1") == 0;
-    return *ret || strcmp(text, "false") == 0 || strcmp(text, "0") == 0 ||
-           refuse(r, name, text, "true or false");
+    if (switch_read(slice_str(text), ret))
+        return true;
+    *ret = strcmp(text, "1") == 0;
+    return *ret || strcmp(text, "0") == 0 || refuse(r, name, text, "true or false");
 }
 
 bool arg_duration(struct request *r, const char *name, uint64_t most_ms, uint64_t *ret_ms)

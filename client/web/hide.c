@@ -3,6 +3,7 @@
 
 #include <strings.h>
 
+#include "base/words.h"
 #include "wire.h"
 
 static const char *all_keys; /* global, like the setting */
@@ -19,13 +20,11 @@ struct copy {
 
 static bool is_hidden(struct slice key)
 {
-    const char *keys = all_keys;
-    while (*keys) {
-        size_t len = strcspn(keys, ",");
-        if (len && len == key.len && strncasecmp(keys, (const char *)key.data, len) == 0)
+    struct slice one;
+    for (const char *keys = all_keys; item_take(&keys, &one);)
+        if (one.len && one.len == key.len &&
+            strncasecmp((const char *)one.data, (const char *)key.data, one.len) == 0)
             return true;
-        keys += len + (keys[len] == ',');
-    }
     return false;
 }
 

@@ -2,6 +2,7 @@
 #include "options.h"
 
 #include <argp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,10 +30,26 @@ static const struct setting rows[] = {
 };
 static const struct setting_table table = {rows, sizeof rows / sizeof *rows};
 
+static int add_hidden(struct options *o, const char *keys, char *why, size_t why_size)
+{
+    char *all;
+    if (!*keys) {
+        (void)snprintf(why, why_size, "hide is empty");
+        return MUSTER_EINVAL;
+    }
+    if (asprintf(&all, "%s,%s", o->hide ? o->hide : "", keys) < 0)
+        return MUSTER_ENOMEM;
+    free(o->hide);
+    o->hide = all;
+    return 0;
+}
+
 static int take(void *options, const struct setting *row, const char *value, char *why,
                 size_t why_size)
 {
     struct options *o = options;
+    if (row->kind == SETTING_KEYS)
+        return add_hidden(o, value, why, why_size);
     return row->kind == SETTING_ENDPOINTS ? endpoints_add(&o->brokers, value, why, why_size)
                                           : setting_set(o, row, value, why, why_size);
 }
@@ -90,5 +107,6 @@ char *options_data_dir(const struct options *o)
 void options_fini(struct options *o)
 {
     endpoints_fini(&o->brokers);
+    free(o->hide);
     settings_fini(&table, o);
 }

@@ -24,3 +24,29 @@ struct slice word_take(struct slice *line)
     slice_skip(line, len);
     return word;
 }
+
+struct slice blanks_trim(struct slice text)
+{
+    while (text.len && (is_blank(text.data[0]) || text.data[0] == '\n'))
+        slice_skip(&text, 1);
+    while (text.len && (is_blank(text.data[text.len - 1]) || text.data[text.len - 1] == '\n'))
+        text.len--;
+    return text;
+}
+
+bool item_take(const char **list, struct slice *ret_item)
+{
+    const char *text = *list;
+    if (!text)
+        return false;
+    size_t len = strcspn(text, ",");
+    *list = text[len] ? text + len + 1 : NULL;
+    *ret_item = blanks_trim(slice_of(text, len));
+    return true;
+}
+
+bool switch_read(struct slice text, bool *ret)
+{
+    *ret = slice_is(text, "true") || slice_is(text, "True") || slice_is(text, "TRUE");
+    return *ret || slice_is(text, "false") || slice_is(text, "False") || slice_is(text, "FALSE");
+}

@@ -1,4 +1,5 @@
-/* words.h: text files with words in lines, such as keys files. # begins a comment. */
+/* words.h: text files with words in lines, such as keys files, where # begins a comment; and the
+ * lists and switches that people write in settings. */
 #ifndef BASE_WORDS_H
 #define BASE_WORDS_H
 
@@ -17,5 +18,13 @@ bool line_take(struct slice *text, struct slice *ret_line);
 /* Removes the next word from the beginning of *line. Empty if there is none, or if a comment
  * begins. */
 struct slice word_take(struct slice *line);
+
+/* Without blanks and line ends at both ends. */
+struct slice blanks_trim(struct slice text);
+/* Returns the next item of a comma-separated list, trimmed and possibly empty. *list is NULL after
+ * the last one; then returns false. */
+bool item_take(const char **list, struct slice *ret_item);
+/* Reads true or false as YAML 1.2 spells them: also True and TRUE. Returns false for other text. */
+bool switch_read(struct slice text, bool *ret);
 
 #endif

@@ -210,7 +210,7 @@ static void several_server_keys(void **state)
         assert_int_equal(client.server_count, 2);
         assert_memory_equal(client.server_keys[1], servers[1].public_key, CURVE_KEY_BYTES);
     }
-    (void)snprintf(text, sizeof text, "%s,%s", keys[0], keys[1]);
+    (void)snprintf(text, sizeof text, "%s, %s", keys[0], keys[1]);
     assert_int_equal(curve_client_read(path, text, &client, &given, why, sizeof why), 0);
     assert_int_equal(client.server_count, 2);
     assert_memory_equal(client.server_keys[0], servers[0].public_key, CURVE_KEY_BYTES);

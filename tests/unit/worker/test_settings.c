@@ -134,7 +134,7 @@ static void endpoints_are_checked(void **state)
 static void brokers_have_commas_between_them(void **state)
 {
     (void)state;
-    assert_int_equal(take("broker", "tcp://a:1,ipc:///run/x,y,tcp://b:2"), 0);
+    assert_int_equal(take("broker", "tcp://a:1 , ipc:///run/x,y, tcp://b:2"), 0);
     assert_int_equal(c.brokers.count, 3);
     assert_string_equal(c.brokers.list[0], "tcp://a:1");
     assert_string_equal(c.brokers.list[1], "ipc:///run/x,y");
