@@ -1,6 +1,8 @@
 /* utf8.c: checks UTF-8, with eight bytes of ASCII at a time. */
 #include "utf8.h"
 
+#define TAILS_MAX 3 /* bytes of a character after its first */
+
 static bool is_tail(uint8_t byte)
 {
     return (byte & 0xc0) == 0x80;
@@ -52,6 +54,25 @@ bool utf8_is_text(struct slice text)
         at += length;
     }
     return true;
+}
+
+size_t utf8_cut_at_start(struct slice part)
+{
+    size_t count = 0;
+    while (count < TAILS_MAX && count < part.len && is_tail(part.data[count]))
+        count++;
+    return count;
+}
+
+size_t utf8_cut_at_end(struct slice part)
+{
+    for (size_t count = 1; count <= TAILS_MAX && count <= part.len; count++) {
+        uint8_t byte = part.data[part.len - count];
+        size_t need = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+        if (!is_tail(byte))
+            return need > count ? count : 0;
+    }
+    return 0;
 }
 
 int utf8_mend(struct slice text, struct buf *out)

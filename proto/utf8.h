@@ -10,6 +10,10 @@
 size_t utf8_sequence(struct slice text);
 /* Whether all of `text` is valid and contains no NUL. */
 bool utf8_is_text(struct slice text);
+/* For a part of a longer text: the number of bytes, up to 3, at its beginning that belong to an
+ * earlier character, and at its end that begin an incomplete one. */
+size_t utf8_cut_at_start(struct slice part);
+size_t utf8_cut_at_end(struct slice part);
 /* Appends the text, with U+FFFD for each invalid byte and each NUL. Returns 0 or an error. */
 int utf8_mend(struct slice text, struct buf *out);
 

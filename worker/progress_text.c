@@ -6,12 +6,11 @@
 #include "clean.h"
 #include "wire.h"
 
-#define EXAMPLES "\"progress 420/1000 TEXT\" or \"progress 42%\""
-
-static const char form[] = "report progress as " EXAMPLES;
-static const char value_form[] =
-    "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT} or {\"percent\": 42}";
-static const char no_total[] = "the total must be above 0; leave progress out until it is known";
+static const char form[] =
+    "report progress as \"progress 420/1000 TEXT\", \"progress 420 TEXT\" or \"progress 42%\"";
+static const char value_form[] = "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT}, "
+                                 "where total may be left out, or {\"percent\": 42}";
+static const char no_total[] = "the total must be above 0; leave it out if it is not known";
 
 static void skip_blanks(struct slice *s)
 {
@@ -86,7 +85,11 @@ const char *progress_of_text(struct slice text, struct progress *ret)
 
     if (!take_number(&word, &done))
         return form;
-    if (take_character(&word, '/')) {
+    if (!word.len) {
+        if (text.len && (*text.data == '%' || *text.data == '/')) /* "42 %" is no count */
+            return form;
+        total = PROGRESS_COUNT;
+    } else if (take_character(&word, '/')) {
         if (!take_number(&word, &total) || word.len)
             return form;
         if (!total)
@@ -139,7 +142,7 @@ static bool read_pair(struct wire_reader *r, struct reading *into)
     if (slice_is(key.bytes, "done"))
         return into->has_done = read_number(&value, 1, &into->done);
     if (slice_is(key.bytes, "total"))
-        return into->has_total = read_number(&value, 1, &into->total);
+        return value.kind == WIRE_NIL || (into->has_total = read_number(&value, 1, &into->total));
     if (slice_is(key.bytes, "percent"))
         return into->has_percent = read_number(&value, 100, &into->percent);
     if (slice_is(key.bytes, "text") && value.kind == WIRE_STR)
@@ -164,6 +167,8 @@ const char *progress_of_value(struct slice value, struct progress *ret)
         set(ret, got.done, got.total, got.text);
     else if (got.has_percent)
         set(ret, got.percent, 0, got.text);
+    else if (got.has_done)
+        set(ret, got.done, PROGRESS_COUNT, got.text);
     else
         return value_form;
     return NULL;

@@ -8,7 +8,7 @@
 #include "job.h"
 
 struct progress {
-    uint64_t done, total; /* total 0: done is in hundredths of a percent */
+    uint64_t done, total; /* total 0: done is in hundredths of a percent; or PROGRESS_COUNT */
     uint32_t text_len;
     char text[PROGRESS_TEXT_BYTES + 1];
 };

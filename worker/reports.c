@@ -147,6 +147,8 @@ static void add_progress(struct reports *o, struct report *r)
     const struct progress *p = &r->progress;
 
     pthread_mutex_lock(&r->lock);
+    if (p->total == PROGRESS_COUNT && !o->takes_counts) /* it would be shown as 0 % */
+        r->words_sent = r->words;
     bool news = r->words != r->words_sent;
     r->due = news && !has_room(o, &progress_form, p->text_len); /* else wait for the next beat */
     if (news && !r->due) {

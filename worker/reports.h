@@ -27,6 +27,7 @@ struct reports {
     uint64_t beat_ms;   /* when to send all progress again */
     uint64_t look_ms;   /* when to check all checkpoints again */
     bool due;           /* some have to be checked now */
+    bool takes_counts;  /* the broker has CAN_COUNTS */
     struct buf columns[REPORTS_COLUMNS]; /* for the next message */
 };
 

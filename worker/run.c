@@ -210,6 +210,8 @@ int muster_run_cancel_fd(const muster_run_t *run)
 
 /* ---- while it runs ---- */
 
+_Static_assert(MUSTER_TOTAL_UNKNOWN == PROGRESS_COUNT, "the total is sent as it is");
+
 int muster_run_progress(muster_run_t *run, uint64_t done, uint64_t total, const char *text)
 {
     struct progress p = {.done = done < total ? done : total, .total = total};

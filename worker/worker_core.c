@@ -239,6 +239,7 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     c->results.payload_max = c->max_payload;
     results_rewind(&c->results, w->results_next);
     c->takes_reports = w->capabilities & CAN_REPORTS;
+    c->reports.takes_counts = w->capabilities & CAN_COUNTS;
     reports_rewind(&c->reports, c->takes_reports);
     c->credit_told = false;
     if (c->told_count)

@@ -74,7 +74,7 @@ struct progress_mark {
 /* The latest progress of a run. */
 struct progress {
     uint64_t at_ms;       /* Unix ms; 0: none reported */
-    uint64_t done, total; /* total 0: done is hundredths of a percent */
+    uint64_t done, total; /* total 0: done is hundredths of a percent; or PROGRESS_COUNT */
     struct slice text;
     struct progress_mark first; /* of this run; not stored */
 };

@@ -27,16 +27,19 @@ static const char *const session_states[SESSION_STATE_COUNT] = {
 /* ---- values ---- */
 
 /* Text from a handler; invalid UTF-8 becomes U+FFFD. */
-static void put_dirty(struct buf *out, const char *key, struct slice text)
+static void put_log(struct buf *out, struct slice text)
 {
+    size_t rest = utf8_cut_at_start(text); /* only the end of a long log is kept */
+    if (rest)
+        slice_skip(&text, rest);
     if (utf8_is_text(text)) {
-        put_text(out, key, text);
+        put_text(out, "log", text);
         return;
     }
     struct buf clean;
     buf_init(&clean, text.len * 3);
     (void)utf8_mend(text, &clean);
-    put_text(out, key, buf_slice(&clean));
+    put_text(out, "log", buf_slice(&clean));
     buf_fini(&clean);
 }
 
@@ -52,9 +55,12 @@ static void put_value(struct buf *out, const char *key, struct slice value)
 
 /* ---- jobs ---- */
 
-static double percent_of(uint64_t done, uint64_t total)
+static void put_percent(struct buf *out, const char *key, uint64_t done, uint64_t total)
 {
-    return total ? (double)done * 100 / (double)total : (double)done / 100;
+    if (total == PROGRESS_COUNT)
+        put_value(out, key, SLICE_EMPTY);
+    else
+        put_float(out, key, total ? (double)done * 100 / (double)total : (double)done / 100);
 }
 
 /* {done, total, percent, text, at}, and for a current run {first_percent, first_at}; nil if none
@@ -68,13 +74,13 @@ static void put_progress(struct buf *out, const struct progress *p)
     }
     wire_map(out, p->first.at_ms ? 7 : 5);
     put_known(out, "done", p->total != 0, p->done);
-    put_some(out, "total", p->total);
-    put_float(out, "percent", percent_of(p->done, p->total));
+    put_some(out, "total", p->total == PROGRESS_COUNT ? 0 : p->total);
+    put_percent(out, "percent", p->done, p->total);
     put_text(out, "text", p->text);
     put_time(out, "at", p->at_ms);
     if (!p->first.at_ms)
         return;
-    put_float(out, "first_percent", percent_of(p->first.done, p->first.total));
+    put_percent(out, "first_percent", p->first.done, p->first.total);
     put_time(out, "first_at", p->first.at_ms);
 }
 
@@ -105,7 +111,7 @@ static void put_attempt(struct buf *out, const struct attempt *a)
     put_text(out, "message", a->message);
     put_known(out, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
     put_text(out, "signal", a->signal);
-    put_dirty(out, "log", a->log);
+    put_log(out, a->log);
     put_progress(out, &a->progress);
 }
 

@@ -109,6 +109,7 @@ const struct cli_command cmd_job_progress = {
     .run = run_progress,
     .details = WHERE " Examples:\n"
                      "  muster job progress 420/1000 reading march.csv\n"
+                     "  muster job progress 4235 rows so far\n"
                      "  muster job progress 42%",
 };
 

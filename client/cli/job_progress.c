@@ -9,9 +9,10 @@
 #include "cli/table.h"
 #include "json.h"
 
-#define BAR_WIDTH   20
-#define SILENT_MS   10000 /* after this silence, the last sign of life is shown */
-#define GUESS_LEAST 1.0   /* minimum progress in this run before the remaining time is estimated */
+#define BAR_WIDTH    20
+#define AMOUNT_BYTES 96
+#define SILENT_MS    10000 /* after this silence, the last sign of life is shown */
+#define GUESS_LEAST  1.0   /* minimum progress in this run before the remaining time is estimated */
 
 /* 0: unknown, or in the future according to this machine's clock. */
 static uint64_t ms_since(const char *time, uint64_t now_ms)
@@ -35,6 +36,21 @@ static void put_counts(const json_t *progress, char *text, size_t size)
         (void)snprintf(text, size, "  %" JSON_INTEGER_FORMAT "/%" JSON_INTEGER_FORMAT,
                        json_integer_value(json_object_get(progress, "done")),
                        json_integer_value(json_object_get(progress, "total")));
+}
+
+/* A count without a total has no bar. */
+static void put_amount(const json_t *progress, char text[AMOUNT_BYTES])
+{
+    char bar[BAR_WIDTH + 1], counts[48];
+    const json_t *percent = json_object_get(progress, "percent");
+    if (json_is_null(percent)) {
+        (void)snprintf(text, AMOUNT_BYTES, "%" JSON_INTEGER_FORMAT,
+                       json_integer_value(json_object_get(progress, "done")));
+        return;
+    }
+    put_bar(bar, json_number_value(percent));
+    put_counts(progress, counts, sizeof counts);
+    (void)snprintf(text, AMOUNT_BYTES, "[%s] %.0f %%%s", bar, json_number_value(percent), counts);
 }
 
 /* Whole seconds; nobody knows it better. */
@@ -82,17 +98,15 @@ static void put_time(const json_t *job, uint64_t now_ms, char *text, size_t size
 
 void job_progress_text(const json_t *job, uint64_t now_ms, char text[JOB_PROGRESS_TEXT_BYTES])
 {
-    char bar[BAR_WIDTH + 1], counts[48], left[64];
+    char amount[AMOUNT_BYTES], left[64];
     const json_t *progress = json_object_get(job, "progress");
     const char *said = json_text(progress, "text");
-    double percent = json_number_value(json_object_get(progress, "percent"));
     *text = '\0';
     if (!json_is_object(progress))
         return;
-    put_bar(bar, percent);
-    put_counts(progress, counts, sizeof counts);
+    put_amount(progress, amount);
     put_time(job, now_ms, left, sizeof left);
     /* The text comes last, so that a narrow terminal cuts that. */
-    (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "[%s] %.0f %%%s%s%s%s", bar, percent, counts,
-                   left, *said ? "  " : "", said);
+    (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "%s%s%s%s", amount, left, *said ? "  " : "",
+                   said);
 }

@@ -15,16 +15,17 @@
 #define META_MAX_BYTES         1024
 #define KEY_MAX_BYTES          256 /* idempotency key */
 #define TRACEPARENT_BYTES      55
-#define CODE_MAX_BYTES         128   /* error code of an attempt */
-#define MESSAGE_MAX_BYTES      1024  /* error message of an attempt */
-#define RESULT_MAX_BYTES       65536 /* result of a command */
-#define LOG_LAST_BYTES         65536 /* log kept of the last attempt */
-#define LOG_EARLIER_BYTES      1024  /* log kept of earlier attempts */
-#define LOG_PART_BYTES         32768 /* maximum size of one LOG_PART */
-#define CHECKPOINT_MAX_BYTES   65536 /* one checkpoint */
-#define PROGRESS_TEXT_BYTES    200   /* text of a progress report */
-#define PROGRESS_PERCENT_ALL   10000 /* 100 %, in progress reports without a total */
-#define ATTEMPTS_KEPT          100   /* the newest attempts are kept */
+#define CODE_MAX_BYTES         128        /* error code of an attempt */
+#define MESSAGE_MAX_BYTES      1024       /* error message of an attempt */
+#define RESULT_MAX_BYTES       65536      /* result of a command */
+#define LOG_LAST_BYTES         65536      /* log kept of the last attempt */
+#define LOG_EARLIER_BYTES      1024       /* log kept of earlier attempts */
+#define LOG_PART_BYTES         32768      /* maximum size of one LOG_PART */
+#define CHECKPOINT_MAX_BYTES   65536      /* one checkpoint */
+#define PROGRESS_TEXT_BYTES    200        /* text of a progress report */
+#define PROGRESS_PERCENT_ALL   10000      /* 100 %, in progress reports with a total of 0 */
+#define PROGRESS_COUNT         UINT64_MAX /* as their total: it is not known */
+#define ATTEMPTS_KEPT          100        /* the newest attempts are kept */
 #define QUEUES_PER_WORKER      256
 #define KINDS_PER_WORKER       1024
 #define WEIGHT_MAX             1000000 /* weight of a worker's queue */

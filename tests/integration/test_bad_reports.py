@@ -14,10 +14,11 @@ from lib.programs import bin_folder, wait_for
 NOBODY = 65534
 RULES = {
     "lines": "muster: a line on descriptor 3 is ",
-    "progress": 'muster: report progress as "progress 420/1000 TEXT" or "progress 42%"; '
+    "progress": 'muster: report progress as "progress 420/1000 TEXT", "progress 420 TEXT" or '
+                '"progress 42%"; '
                 "it was: much",
     "value": "muster: progress is ",
-    "total": "muster: the total must be above 0; leave progress out until it is known",
+    "total": "muster: the total must be above 0; leave it out if it is not known",
     "backwards": "muster: progress went backwards; the newest value is used anyway; it was: 3/10",
     "checkpoint": "muster: a checkpoint must be one JSON value; the previous one stays; it was: "
                   "{page: 8}",

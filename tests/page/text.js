@@ -1,6 +1,6 @@
 // How the page writes numbers and times, beside what Intl writes: node text.js, in the zone of TZ
 import assert from "node:assert/strict";
-import { count, day, dayOfMonth, matches, minutes, seconds, setUtc, weekday }
+import { count, day, dayOfMonth, howFar, matches, minutes, seconds, setUtc, weekday }
     from "../../client/web/page/text.js";
 
 const YEAR = 365.25 * 86400e3, STEP = 7 * 3600e3 + 1234567;
@@ -8,6 +8,10 @@ const numbers = new Intl.NumberFormat("en-US");
 
 for (let number = 0; number < 1e15; number = number * 7 + 3)
     assert.equal(count(number), numbers.format(number));
+
+for (const [done, total, percent, shown] of [[4235, null, null, "4,235 rows"],
+    [0, null, null, "0 rows"], [1, 4, 25, "1 of 4 rows"], [null, null, 0, "0 % rows"]])
+    assert.equal(howFar({ done, total, percent, text: "rows" }), shown);
 
 for (const [words, found] of [["", true], ["MAIL two", true], ["mail  three", false]])
     assert.equal(matches("Mail.send worker-two", words), found, words);

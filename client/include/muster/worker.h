@@ -156,6 +156,9 @@ MUSTER_API int muster_run_cancel_fd(const muster_run_t *run);
  * in another thread and after the handler has returned. After an error, the earlier report is still
  * valid. */
 
+/* As the `total` of muster_run_progress(): `done` is a count, and has no percentage. */
+#define MUSTER_TOTAL_UNKNOWN UINT64_MAX
+
 /* Reports progress for people: `done` of `total`, in any unit, and up to 200 bytes of text; a
  * longer one is cut, and NULL means none. If `done` is above `total`, that means everything; a
  * total of 0 is MUSTER_EINVAL. This has no effect on the job, and reaches the broker within about a

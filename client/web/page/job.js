@@ -48,8 +48,8 @@ function Far({ job }) {
     const { progress } = job, found = pace(progress);
     if (job.state !== "running" || !progress) return null;
     const known = typeof progress.percent === "number";
-    return html`<progress max="100" value=${known ? progress.percent : undefined}
-            aria-label="Progress"></progress>
+    return html`${known && html`<progress max="100" value=${progress.percent}
+            aria-label="Progress"></progress>`}
         <div class="head under">${known && html`<b>${Math.floor(progress.percent ?? 0)} %</b>`}
             <span dir="auto">${visible(howFar(progress))}</span>
             ${found?.each ? html`<small class="mid">${rate(found.each)} a second</small>` : ""}

@@ -31,12 +31,13 @@ export function parts(ms) {
 /** "4.3 min". @param {number} ms */
 export const span = ms => parts(ms).join(" ");
 
-/** "14,650 of 20,000 rows", or "73 %". @param {Progress | null} progress */
+/** "14,650 of 20,000 rows", "14,650 rows" or "73 %". @param {Progress | null} progress */
 export function howFar(progress) {
     if (!progress) return "";
     const { done, total, percent, text } = progress;
     const figure = total ? `${count(done ?? 0)} of ${count(total)}`
-        : percent !== null && percent !== undefined ? `${Math.round(percent)} %` : "";
+        : typeof percent === "number" ? `${Math.round(percent)} %`
+        : typeof done === "number" ? count(done) : "";
     return [figure, text].filter(Boolean).join(" ");
 }
 

@@ -42,6 +42,9 @@ static void bars(void **state)
     expect(JOB("parked", "{\"done\":7,\"total\":5,\"percent\":140.0,\"text\":null,"
                          "\"at\":\"2026-01-01T00:00:00.000Z\"}"),
            "2026-01-02T00:00:00.000Z", "[####################] 140 %  7/5");
+    expect(JOB("running", "{\"done\":4235,\"total\":null,\"percent\":null,\"text\":\"rows\","
+                          "\"at\":\"2026-01-01T00:00:42.000Z\"" FIRST("null", "00:00:00.000") "}"),
+           "2026-01-01T00:00:42.000Z", "4235  rows");
     expect(JOB("running", "null"), "2026-01-01T00:00:20.000Z", "");
 }
 

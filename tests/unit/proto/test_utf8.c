@@ -79,12 +79,26 @@ static void test_every_place(void **state)
     assert_true(utf8_is_text(SLICE_EMPTY));
 }
 
+static void test_cut_anywhere(void **state)
+{
+    static const char text[] = "a\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80z";
+    static const size_t before[] = {0, 0, 1, 0, 1, 2, 0, 1, 2, 3, 0, 0};
+    static const size_t after[] = {0, 0, 1, 0, 2, 1, 0, 3, 2, 1, 0, 0};
+    (void)state;
+    for (size_t at = 0; at < sizeof text; at++) {
+        assert_int_equal(utf8_cut_at_end(slice_of(text, at)), before[at]);
+        assert_int_equal(utf8_cut_at_end(slice_of(text + at - before[at], before[at])), before[at]);
+        assert_int_equal(utf8_cut_at_start(slice_str(text + at)), after[at]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_code_points),
         cmocka_unit_test(test_count),
         cmocka_unit_test(test_every_place),
+        cmocka_unit_test(test_cut_anywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,6 +16,8 @@ static void numbers_and_text_are_read(void **state)
     } rows[] = {
         {" 420/1000  reading march.csv ", 420, 1000, "reading march.csv"},
         {"7/5", 5, 5, ""},
+        {"4235 rows so far", 4235, PROGRESS_COUNT, "rows so far"},
+        {"0", 0, PROGRESS_COUNT, ""},
         {"42%", 4200, 0, ""},
         {"42.5% half", 4250, 0, "half"},
         {"0.129%", 12, 0, ""},
@@ -36,7 +38,8 @@ static void numbers_and_text_are_read(void **state)
 
 static void what_is_neither_is_explained(void **state)
 {
-    static const char *const rows[] = {"", "much", "1/", "/2", "1/2x", "42", "42.5", "-1%", "1/0"};
+    static const char *const rows[] = {"",     "much",  "1/",   "/2",  "1/2x",
+                                       "42 %", "1 / 2", "42.5", "-1%", "1/0"};
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

@@ -260,6 +260,17 @@ static void a_broker_that_takes_no_reports_gets_none(void **state)
     rig_expect(&rig, "GOODBYE\nclose, linger\n");
 }
 
+static void a_broker_that_takes_no_counts_gets_none(void **state)
+{
+    (void)state;
+    begin();
+    assert_int_equal(
+        report_progress(job(1), &(struct progress){.done = 7, .total = PROGRESS_COUNT}), 0);
+    progress(2, 5, "");
+    rig_tick(&rig);
+    rig_expect(&rig, "PROGRESS 2:1:5/100\n");
+}
+
 static void an_abandoned_run_says_nothing_more(void **state)
 {
     (void)state;
@@ -317,6 +328,7 @@ int main(void)
         TEST(what_is_not_acknowledged_comes_again_before_the_results),
         TEST(a_drain_ends_when_checkpoints_are_acknowledged),
         TEST(a_broker_that_takes_no_reports_gets_none),
+        TEST(a_broker_that_takes_no_counts_gets_none),
         TEST(an_abandoned_run_says_nothing_more),
         TEST(large_checkpoints_go_one_by_one),
         TEST(acknowledgements_of_nothing_change_nothing),
