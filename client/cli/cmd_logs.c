@@ -104,19 +104,21 @@ static void flush(struct reading *r, const struct log_part *p, bool all)
 {
     const uint8_t *end = r->text.len ? memrchr(r->text.data, '\n', r->text.len) : NULL;
     size_t len = end ? (size_t)(end - r->text.data) + 1 : 0;
-    if (all || r->text.len > LOG_LAST_BYTES)
+    if (all)
         len = r->text.len;
+    else if (r->text.len > LOG_LAST_BYTES)
+        len = r->text.len - utf8_cut_at_end(buf_slice(&r->text));
     if (len || (all && r->cli->json))
         tell(r, p, len);
 }
 
-/* Returns the length of the incomplete line at the beginning of a cut log; 0 if little would be
- * left without it. */
+/* Returns the length of the incomplete line at the beginning of a cut log; only that of its
+ * incomplete character if little would be left otherwise. */
 static size_t rest_of_line(const struct reading *r, struct slice log)
 {
     const uint8_t *end = memchr(log.data, '\n', log.len);
     size_t len = end ? (size_t)(end - log.data) + 1 : 0;
-    return r->known || len <= log.len / 2 ? len : 0;
+    return len && (r->known || len <= log.len / 2) ? len : utf8_cut_at_start(log);
 }
 
 /* Whether this much is kept of a log, and it is unknown how much came before. */
@@ -145,6 +147,9 @@ static size_t tell_gap(struct reading *r, const struct log_part *p)
     if (!p->log.len || (!missed && !is_cut(r, p)))
         return 0;
     size_t cut = rest_of_line(r, p->log);
+    size_t begun = utf8_cut_at_end(buf_slice(&r->text)); /* its rest is missing */
+    r->text.len -= begun;
+    missed += begun;
     if (r->known)
         flush(r, p, true);
     if (r->known || r->cli->json)

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/nearest.h"
+#include "base/words.h"
 #include "hide.h"
 #include "monitor/feed_line.h"
 #include "packed.h"
@@ -70,7 +71,7 @@ static bool next_record(struct reader *r, struct ring_record *ret)
         if (found != RING_RECORD)
             break;
         r->number = ret->number;
-        if (topics_want(&r->topics, ret->topic) && may_see(r, ret->queue))
+        if (ret->text.len && topics_want(&r->topics, ret->topic) && may_see(r, ret->queue))
             return true;
     }
     r->place = NOWHERE;
@@ -94,7 +95,7 @@ static bool next(struct stream *s)
     }
     if (!s->idle)
         return false;
-    /* so that it can also resume after a quiet period */
+    /* so that it can also resume before its first event, or after a quiet period */
     s->idle = false;
     r->number = events_of(r)->ring.last;
     put_id(r);
@@ -161,6 +162,7 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
 static void begin(struct reader *r)
 {
     list_remove(&r->link);
+    r->stream.idle = true; /* it gets an ID at once */
     stream_begin(&r->stream, &events_of(r)->streams);
 }
 
@@ -216,9 +218,10 @@ static bool take_topics(struct request *request, struct reader *r)
         char hint[NEAREST_HINT_SIZE];
         if (strcmp(p->name, "topic") != 0)
             continue;
-        size_t len = strlen(p->value) + 1;
-        bool beat = strcmp(p->value, FEED_BEAT_TOPIC) == 0;
-        if (beat || !*p->value || !topics_add(&r->topics, memcpy(to, p->value, len), &near)) {
+        struct slice word = blanks_trim(slice_str(p->value));
+        size_t len = word.len + 1;
+        (void)snprintf(to, len, "%.*s", SLICE_FMT(word));
+        if (!word.len || slice_is(word, FEED_BEAT_TOPIC) || !topics_add(&r->topics, to, &near)) {
             problem(request, MUSTER_EINVAL, "no topic begins with \"%.100s\"%s", p->value,
                     nearest_hint(near, hint));
             return false;
@@ -319,9 +322,12 @@ void events_tick(struct web *w, uint64_t now_ms)
     stream_tick(&e->streams, now_ms);
 }
 
+/* An empty record, so that IDs from before a gap differ from those after it, even if there was no
+ * event in between. */
 static uint64_t mark(void *user)
 {
-    const struct events *e = user;
+    struct events *e = user;
+    (void)ring_add(&e->ring, &(struct ring_record){0});
     return e->ring.last;
 }
 

@@ -8,11 +8,10 @@
 #include "utf8.h"
 #include "wire.h"
 
-#define HOLD_MS   20000
-#define PAUSE_MS  100  /* for jobs that log continuously, to get larger parts */
-#define AWAY_MS   1000 /* after an error */
-#define TEXT_MAX  (1u << 20)
-#define UTF8_MOST 4
+#define HOLD_MS  20000
+#define PAUSE_MS 100  /* for jobs that log continuously, to get larger parts */
+#define AWAY_MS  1000 /* after an error */
+#define TEXT_MAX (1u << 20)
 
 void job_log_init(struct job_log *l, struct web *w, uint64_t job)
 {
@@ -33,28 +32,25 @@ void job_log_again(struct job_log *l)
     l->waits = false;
 }
 
-/* An incomplete character at the end is left for the next part. */
-static size_t whole_characters(struct slice log)
+/* Leaves out the rest of a character whose beginning is no longer kept, and leaves an incomplete
+ * one at the end for the next part. */
+static void keep_whole_characters(const struct job_log *l, struct log_part *p)
 {
-    for (size_t back = 1; back < UTF8_MOST && back < log.len; back++) {
-        uint8_t byte = log.data[log.len - back];
-        size_t bytes = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 0;
-        if (bytes > back)
-            return log.len - back;
-        if (bytes || byte < 0x80)
-            break;
-    }
-    return log.len;
+    size_t rest = !l->offset || p->offset > l->offset ? utf8_cut_at_start(p->log) : 0;
+    if (rest)
+        slice_skip(&p->log, rest);
+    p->offset += rest;
+    p->log.len -= p->outcome.len ? 0 : utf8_cut_at_end(p->log);
 }
 
-static void keep(struct job_log *l, const struct log_part *p, size_t bytes)
+static void keep(struct job_log *l, const struct log_part *p)
 {
     struct buf clean, map;
     buf_init(&clean, TEXT_MAX);
     buf_init(&map, TEXT_MAX);
     l->text_attempt = p->attempt;
     l->text_offset = p->offset;
-    (void)utf8_mend(slice_of(p->log.data, bytes), &clean);
+    (void)utf8_mend(p->log, &clean);
     wire_map(&map, 4);
     wire_cstr(&map, "attempt");
     wire_uint(&map, p->attempt);
@@ -71,7 +67,7 @@ static void keep(struct job_log *l, const struct log_part *p, size_t bytes)
     buf_fini(&map);
 }
 
-static void take(struct job_log *l, const struct log_part *p)
+static void take(struct job_log *l, struct log_part *p)
 {
     bool ended = p->state >= JOB_COMPLETED && p->state < JOB_STATE_COUNT;
     if (!p->attempt) { /* no attempt, or not yet */
@@ -81,10 +77,10 @@ static void take(struct job_log *l, const struct log_part *p)
         return;
     }
     l->attempt = p->attempt;
-    size_t bytes = p->outcome.len ? p->log.len : whole_characters(p->log);
-    if (bytes) {
-        keep(l, p, bytes);
-        l->offset = p->offset + bytes;
+    keep_whole_characters(l, p);
+    if (p->log.len) {
+        keep(l, p);
+        l->offset = p->offset + p->log.len;
     }
     if (p->outcome.len) { /* that was everything */
         l->attempt++;
