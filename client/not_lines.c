@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/encoding.h"
 #include "json.h"
 #include "shell_word.h"
 
@@ -173,6 +174,11 @@ bool not_lines(struct slice begin, const char *file, bool *ret_no_kind, char why
 
 bool not_lines_body(struct slice begin, char why[NOT_LINES_BYTES])
 {
+    const char *other = encoding_begin(&begin);
+    if (other) {
+        (void)snprintf(why, NOT_LINES_BYTES, "the body is %s", other);
+        return true;
+    }
     struct slice text = pass_blanks(begin);
     enum form form = find(text);
     bool no_kind = true, no_args = true;

@@ -13,7 +13,8 @@
  * followed by commas, or is CSV or plain text, returns true, and `why` ends with the command that
  * converts it. `ret_no_kind`: its jobs do not name their kind. */
 bool not_lines(struct slice begin, const char *file, bool *ret_no_kind, char why[NOT_LINES_BYTES]);
-/* The same for the body of a request, in which every job names its kind. */
+/* The same for the body of a request, in which every job names its kind; also if it is compressed
+ * or not UTF-8. */
 bool not_lines_body(struct slice begin, char why[NOT_LINES_BYTES]);
 
 #endif

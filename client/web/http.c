@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/words.h"
 #include "linger.h"
 #include "listen.h"
 #include "peers.h"
@@ -40,8 +41,9 @@ struct exchange {
     bool begun, whole, suspended, cut;
     uint64_t dropped;
     struct buf body;
-    size_t answer; /* in bytes */
-    char *text;    /* the address of the first line, split and decoded */
+    size_t answer;    /* in bytes */
+    const char *host; /* named in that address; or NULL */
+    char *text;       /* the address of the first line, split and decoded */
 };
 
 struct http {
@@ -270,6 +272,9 @@ void http_stream(struct request *r, const char *type, http_fill_fn *fill)
     e->http->open -= r->endless;
     answer(r, MHD_HTTP_OK, type,
            MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, on_fill, e, NULL));
+    /* Some versions of the library send the last chunk even after HEAD. This turns chunks off. */
+    if (e->response && strcmp(r->method, "HEAD") == 0)
+        (void)MHD_set_response_options(e->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
 }
 
 void http_review(struct http *h, bool (*holds)(const struct request *r))
@@ -303,14 +308,28 @@ static bool answers_early(const struct exchange *e)
     return e->status && r->body_size > (http_header(r, "Expect") ? DROP_BYTES : DROP_MAX_BYTES);
 }
 
+/* Older versions of the library leave the blanks after a value. It is in the connection's
+ * buffer, so it can be shortened. */
+static enum MHD_Result trim_header(void *user, enum MHD_ValueKind kind, const char *name,
+                                   const char *value)
+{
+    (void)user;
+    (void)kind;
+    (void)name;
+    for (size_t len = value ? strlen(value) : 0; len && is_blank((uint8_t)value[len - 1]); len--)
+        ((char *)(uintptr_t)value)[len - 1] = '\0';
+    return MHD_YES;
+}
+
 static enum MHD_Result begin(struct exchange *e, const char *method)
 {
     struct request *r = &e->request;
     e->begun = true;
     e->http->open++;
     r->method = method;
+    (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header, NULL);
     r->body_size = announced(e);
-    if (query_read(e->text, r))
+    if (query_read(query_cut_host(e->text, &e->host), r))
         refuse(e, MUSTER_EINVAL);
     else
         e->http->options.begin(r);
@@ -397,7 +416,10 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *connection,
 
 const char *http_header(const struct request *r, const char *name)
 {
-    return MHD_lookup_connection_value(exchange_of(r)->connection, MHD_HEADER_KIND, name);
+    const struct exchange *e = exchange_of(r);
+    if (e->host && strcmp(name, "Host") == 0) /* RFC 9112, 3.2.2 */
+        return e->host;
+    return MHD_lookup_connection_value(e->connection, MHD_HEADER_KIND, name);
 }
 
 const char *http_param(const struct request *r, const char *name)

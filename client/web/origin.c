@@ -112,3 +112,13 @@ bool url_is_here(const char *url)
     struct slice rest;
     return split_url(slice_str(url), &place, &rest) && host_is_here(place.host);
 }
+
+struct slice url_path(const char *url)
+{
+    struct place place;
+    struct slice path;
+    if (!split_url(slice_str(url), &place, &path))
+        return SLICE_EMPTY;
+    path.len -= path.len && path.data[path.len - 1] == '/';
+    return path;
+}

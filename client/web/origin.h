@@ -16,5 +16,7 @@ bool origin_is_of(struct slice origin, const char *url);
 bool url_valid(const char *url);
 /* Whether its host always means this machine. */
 bool url_is_here(const char *url);
+/* Its path without a slash at the end; empty if `url` is NULL. */
+struct slice url_path(const char *url);
 
 #endif

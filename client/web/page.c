@@ -3,6 +3,9 @@
  * All views use the same document, which finds out from its URL what to show. */
 #include "page.h"
 
+#include <strings.h>
+
+#include "base/words.h"
 #include "web.h"
 
 #define FOLDER        "/page/"
@@ -26,16 +29,22 @@
 
 INCLUDE(index, "index.html")
 INCLUDE(version, "version")
-#define PAGE_FILE(symbol, name, type) INCLUDE(symbol, #symbol ".gz")
+#define PAGE_FILE(symbol, name, type)                                                              \
+    INCLUDE(symbol, #symbol ".plain") INCLUDE(symbol##_gz, #symbol ".gz")
 #define PAGE_VIEW(path)
 #define PAGE_CALL(path)
 #include "web/page/files.def"
 
 static const struct page_file {
-    const char *name, *type, *begin, *end;
+    const char *name, *type, *begin, *end, *gzip_begin, *gzip_end;
 } files[] = {
 #define PAGE_FILE(symbol, name, type)                                                              \
-    {name, TYPE_##type, page_##symbol##_begin, page_##symbol##_end},
+    {name,                                                                                         \
+     TYPE_##type,                                                                                  \
+     page_##symbol##_begin,                                                                        \
+     page_##symbol##_end,                                                                          \
+     page_##symbol##_gz_begin,                                                                     \
+     page_##symbol##_gz_end},
 #define PAGE_VIEW(path)
 #define PAGE_CALL(path)
 #include "web/page/files.def"
@@ -61,12 +70,29 @@ static const struct page_file *find_file(const char *path)
     return NULL;
 }
 
+/* An item is "gzip" or "gzip;q=0.5"; a weight of 0 refuses it. */
+static bool accepts_gzip(const struct request *r)
+{
+    const char *list = http_header(r, "Accept-Encoding");
+    for (struct slice item; item_take(&list, &item);) {
+        const char *text = (const char *)item.data, *weight = memchr(text, '=', item.len);
+        if (strncasecmp(text, "gzip", strlen("gzip")) == 0)
+            return !weight || strtod(weight + 1, NULL) > 0;
+    }
+    return false;
+}
+
 /* Browsers can cache the files forever, since other versions have a different path. */
 static void serve_file(struct request *r)
 {
     const struct page_file *file = find_file(r->path);
-    http_answer_text(r, 200, file->type, slice_of(file->begin, (size_t)(file->end - file->begin)));
-    http_add_header(r, "Content-Encoding", "gzip");
+    bool gzip = accepts_gzip(r);
+    const char *begin = gzip ? file->gzip_begin : file->begin;
+    const char *end = gzip ? file->gzip_end : file->end;
+    http_answer_text(r, 200, file->type, slice_of(begin, (size_t)(end - begin)));
+    if (gzip)
+        http_add_header(r, "Content-Encoding", "gzip");
+    http_add_header(r, "Vary", "Accept-Encoding");
     http_keep(r);
 }
 

@@ -1,6 +1,8 @@
 /* query.c: decodes percent encoding. */
 #include "query.h"
 
+#include <strings.h>
+
 #include "base/text.h"
 
 int query_decode(char *text, bool plus)
@@ -19,6 +21,20 @@ int query_decode(char *text, bool plus)
     }
     *to = '\0';
     return 0;
+}
+
+char *query_cut_host(char *text, const char **ret_host)
+{
+    if (strncasecmp(text, "http://", 7) != 0 && strncasecmp(text, "https://", 8) != 0)
+        return text;
+    char *host = strchr(text, '/') + 2;
+    size_t len = strcspn(host, "/?");
+    *ret_host = memmove(text, host, len);
+    text[len] = '\0';
+    char *path = host + len;
+    if (*path != '/')
+        *--path = '/';
+    return path;
 }
 
 int query_read(char *text, struct request *r)

@@ -9,5 +9,8 @@
 int query_read(char *text, struct request *r) MUSTER_MUSTCHECK;
 /* Decodes %XX in place, and + as a space if `plus` is set. MUSTER_EINVAL as above. */
 int query_decode(char *text, bool plus) MUSTER_MUSTCHECK;
+/* Of an absolute address, returns the path with its parameters, and sets *ret_host; changes `text`.
+ * Returns any other address as it is. */
+char *query_cut_host(char *text, const char **ret_host);
 
 #endif

@@ -2,10 +2,13 @@
 #include "routes.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "admission.h"
 #include "audit.h"
 #include "base/nearest.h"
+#include "base/words.h"
+#include "origin.h"
 #include "page.h"
 #include "problem.h"
 #include "query.h"
@@ -39,9 +42,10 @@ static void cut_base(struct request *r)
 
 void route_lead(struct request *r, const char *path)
 {
-    const char *base = r->web->options.base_path;
+    const struct options *o = &r->web->options;
+    struct slice base = o->base_path ? slice_str(o->base_path) : url_path(o->public_url);
     char place[BASE_PATH_BYTES + 40];
-    (void)snprintf(place, sizeof place, "%s%s", base ? base : "", path);
+    (void)snprintf(place, sizeof place, "%.*s%s", SLICE_FMT(base), path);
     http_add_header(r, "Location", place);
 }
 
@@ -79,7 +83,17 @@ static int take_name(struct request *r, struct slice name)
     return query_decode(text, false);
 }
 
-/* Sets r->route, or answers with 404 or 405. */
+/* Pages of any site may use a watch token. Their browsers ask first if they add a header. */
+static void answer_preflight(struct request *r)
+{
+    r->any_origin = true;
+    http_answer(r, 204, NULL, NULL);
+    http_add_header(r, "Access-Control-Allow-Methods", "GET");
+    http_add_header(r, "Access-Control-Allow-Headers", "Authorization, Last-Event-ID, *");
+    http_add_header(r, "Access-Control-Max-Age", "86400");
+}
+
+/* Sets r->route, or answers. */
 static bool find(struct request *r)
 {
     char allow[128] = "";
@@ -99,6 +113,10 @@ static bool find(struct request *r)
                 return false;
             }
             return true;
+        }
+        if (route->right == RIGHT_WATCH && strcmp(r->method, "OPTIONS") == 0) {
+            answer_preflight(r);
+            return false;
         }
         size_t used = strlen(allow);
         (void)snprintf(allow + used, sizeof allow - used, "%s%s", used ? ", " : "", route->method);
@@ -169,13 +187,37 @@ static bool check_params(struct request *r)
     return true;
 }
 
+/* ---- bodies ---- */
+
+/* Answers if the body is compressed. Other values are ignored, since some clients name a character
+ * set there. */
+static bool check_coding(struct request *r)
+{
+    static const char *const codings[] = {"gzip", "x-gzip", "deflate", "br", "zstd", "compress"};
+    const char *list = r->route->body == ROUTE_NONE ? NULL : http_header(r, "Content-Encoding");
+    for (struct slice one; item_take(&list, &one);) {
+        for (size_t i = 0; i < sizeof codings / sizeof codings[0]; i++) {
+            if (one.len != strlen(codings[i]) ||
+                strncasecmp((const char *)one.data, codings[i], one.len) != 0)
+                continue;
+            problem_as(r, 415, err_code(MUSTER_EINVAL),
+                       "the body is compressed (Content-Encoding: %s); send it uncompressed",
+                       codings[i]);
+            http_add_header(r, "Accept-Encoding", "identity");
+            return false;
+        }
+    }
+    return true;
+}
+
 /* ---- for http.c ---- */
 
 void routes_begin(struct request *r)
 {
     if (r->web->ending)
         problem(r, MUSTER_ESHUTDOWN, "%s", "");
-    else if (find(r) && admission_judge(r) && check_params(r) && r->route->body == ROUTE_UPLOAD)
+    else if (find(r) && admission_judge(r) && check_params(r) && check_coding(r) &&
+             r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
 }
 

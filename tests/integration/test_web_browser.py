@@ -24,7 +24,7 @@ class Files(WebCase):
     def fetch(self, path):
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
         self.addCleanup(connection.close)
-        connection.request("GET", path)
+        connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
         answer = connection.getresponse()
         return answer, answer.read()
 

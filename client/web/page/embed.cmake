@@ -1,8 +1,9 @@
 # cmake -D FROM=client/web/page -D TO=FOLDER -D GZIP=gzip -D "FILES=a.js;b.css" -P embed.cmake
 #
-# Makes of the page's files what page.c takes into the program: each one gzipped, index.html with
-# the addresses of the others. One hash of all of them (the file "version") is a folder of their
-# addresses: so they may import each other by their names, and be kept by browsers for ever.
+# Makes of the page's files what page.c takes into the program: each one plain and gzipped,
+# index.html with the addresses of the others. One hash of all of them (the file "version") is a
+# folder of their addresses: so they may import each other by their names, and be kept by browsers
+# for ever.
 cmake_minimum_required(VERSION 3.25)
 
 set(all "")
@@ -10,6 +11,7 @@ foreach(name IN LISTS FILES)
   file(SHA256 ${FROM}/${name} hash)
   string(APPEND all "${name} ${hash}\n")
   string(MAKE_C_IDENTIFIER ${name} symbol)
+  file(COPY_FILE ${FROM}/${name} ${TO}/${symbol}.plain)
   execute_process(COMMAND ${GZIP} -9nc ${FROM}/${name} OUTPUT_FILE ${TO}/${symbol}.gz
                   COMMAND_ERROR_IS_FATAL ANY)
 endforeach()
