@@ -16,7 +16,6 @@
 #include "subscriber.h"
 #include "wire.h"
 
-
 struct roster_keeper {
     struct web *web;
     struct roster roster;

@@ -39,8 +39,8 @@ struct web {
     struct events *events;          /* events.h */
     struct history_keeper *history; /* history_serve.h */
     int turn_timer;                 /* runs the server again immediately; -1: not set */
-    uint64_t hurry_ms; /* see web_hurry(); 0: its timer is not set */
-    uint64_t ticks; /* since the start */
+    uint64_t hurry_ms;              /* see web_hurry(); 0: its timer is not set */
+    uint64_t ticks;                 /* since the start */
     bool ending;                    /* SIGTERM was received */
     uint64_t end_ms;                /* then, open requests are dropped */
     struct owed owed;               /* for /metrics */

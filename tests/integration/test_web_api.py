@@ -4,6 +4,7 @@ import email
 import io
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import unittest
@@ -88,6 +89,20 @@ class Api(WebCase):
             jsonschema.Draft202012Validator.check_schema(about)
         self.assertEqual(self.get("/v1/openapi.json"), API)
 
+    def test_types(self):
+        """Generators make an empty record of an object whose properties are not described."""
+        def untyped(part, place):
+            if isinstance(part, dict) and "object" in part.get("type", ()) and not (
+                    part.get("properties") or part.get("additionalProperties")):
+                yield place
+            if isinstance(part, (dict, list)):
+                for key, value in part.items() if isinstance(part, dict) else enumerate(part):
+                    yield from untyped(value, f"{place}/{key}")
+        self.assertEqual(list(untyped(API, "#")), [])
+        table = (SOURCE.parents[1] / "proto/base/job_options.def").read_text(encoding="utf-8")
+        self.assertEqual(set(API["components"]["schemas"]["NewJob"]["properties"]),
+                         {"kind", "args", *re.findall(r"^JOB_OPTION\((\w+),", table, re.M)})
+
     def test_calls(self):
         job = self.call("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
         once = {"kind": "good", "idempotency_key": "k"}
@@ -150,7 +165,8 @@ class Api(WebCase):
 
         self.muster("schedule", "put", "a/b", "--every", "1h", "--kind", "good")
         self.assertEqual(self.call("schedules", 200)[0]["name"], "a/b")
-        self.call("schedule", 200, NAME="a%2Fb")
+        self.assertEqual(self.call("schedule", 200, NAME="a%2Fb")["entry"].keys(),
+                         API["components"]["schemas"]["ScheduleEntry"]["properties"].keys())
         self.call("schedule", 404, NAME="b")
         run = self.call("trigger", 201, NAME="a%2Fb")["job"]
         self.assertEqual(self.call("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
@@ -174,7 +190,7 @@ class Printed(io.BytesIO):
 
 
 class ByCurl(Api):
-    test_file = None
+    test_file = test_types = None
 
     def curl(self, *words):
         return ["curl", "-qsSiN", "--raw", "--noproxy", "*", *words]
@@ -203,7 +219,7 @@ class ByCurl(Api):
                      "playwright-core is not there: npm ci --prefix tests/page")
 @unittest.skipUnless(any(map(shutil.which, BROWSERS)), "there is no chromium")
 class ByFetch(Api):
-    test_file = None
+    test_file = test_types = None
 
     def setUp(self):
         super().setUp()

@@ -2,6 +2,8 @@
 type State =
     | "scheduled" | "ready" | "running" | "completed" | "cancelled" | "expired" | "parked";
 
+interface Finding { code: string; text: string; host?: string }
+
 interface Progress {
     done?: number | null;
     total?: number | null;
@@ -116,7 +118,7 @@ interface Stats {
     host: string;
     uptime_s: number;
     /** `host`: with several brokers, whose it is. */
-    health: { healthy: boolean; reasons: { code: string; text: string; host?: string }[] };
+    health: { healthy: boolean; reasons: Finding[]; warnings?: Finding[] };
     ready: number | null;
     running: number;
     scheduled: number | null;
