@@ -12,6 +12,7 @@ import subprocess
 import unittest
 
 from lib.main import main
+from lib.page import FOLDER, PageCase as InBrowser
 from lib.programs import bin_folder, wait_for
 from lib.web import Answer, WebCase
 
@@ -144,19 +145,6 @@ class Examples(PageCase):
         self.assertEqual(shown({**job, "id": "0" * 13}),
                          [None, "the export is no longer available"])
 
-    def test_feed(self):
-        if not shutil.which("node"):
-            self.skipTest("there is no node")
-        script = self.cluster.folder / "feed.mjs"
-        script.write_text(BROWSER + self.example("feed"))
-        self.cluster.start("feed", ["node", script, "{}"])
-
-        def told():
-            self.post("/v1/jobs", {"kind": "bad"}, 201)
-            return re.search(r"^job\.parked\.default \w{13}$",
-                             (self.cluster.folder / "feed.out").read_text(), re.M)
-        wait_for(told, "the page tells of a parked job")
-
 
 class Tokens(PageCase):
     def start_web(self, *flags, **more):
@@ -171,6 +159,8 @@ class Tokens(PageCase):
 
 
 class Proxies(PageCase):
+    base = ""
+
     def start_proxy(self, name, config, *words):
         """With its configuration in a file; it serves at a socket in the test's folder."""
         program = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
@@ -183,7 +173,7 @@ class Proxies(PageCase):
 
         def answers():
             try:
-                return self.through("GET", "/healthz").status == 200
+                return self.through("GET", f"{self.base}/healthz").status == 200
             except OSError:
                 return False
         wait_for(answers, f"{name} serves")
@@ -193,9 +183,9 @@ class Proxies(PageCase):
         self.addCleanup(connection.close)
         return connection
 
-    def through(self, method, path, body=None, host="127.0.0.1"):
+    def through(self, method, path, body=None, host="127.0.0.1", **headers):
         connection = self.connect(host)
-        connection.request(method, path, body)
+        connection.request(method, path, body, headers)
         return Answer(connection.getresponse())
 
     def check(self):
@@ -210,9 +200,9 @@ class Proxies(PageCase):
         self.cluster.open_gate()
         self.assertIn(b"event: end\n", events.read())
 
-    def test_nginx(self):
+    def start_nginx(self, server):
         folder = self.cluster.folder
-        server = re.sub(r"ssl_certificate.*\n", "", self.example("nginx")).replace(
+        server = re.sub(r"ssl_certificate.*\n", "", server).replace(
             "listen 443 ssl;", f"listen unix:{folder}/proxy.sock;")
         temporary = "".join(f"{what}_temp_path {folder}/{what};\n" for what in
                             ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -220,15 +210,53 @@ class Proxies(PageCase):
                                   "daemon off; error_log stderr;\n"
                                   f"events {{}}\nhttp {{\naccess_log off;\n{temporary}{server}}}\n",
                          "-p", folder, "-c", folder / "proxy.conf", "-e", "stderr")
+
+    def start_caddy(self, site):
+        folder = self.cluster.folder
+        site = re.sub(r"^\S+ {", f"http:// {{\n    bind unix/{folder}/proxy.sock", site)
+        self.start_proxy("caddy", "{\n    admin off\n}\n" + site, "run", "--adapter", "caddyfile",
+                         "--config", folder / "proxy.conf")
+
+    def test_nginx(self):
+        self.start_nginx(self.example("nginx"))
         self.check()
 
     def test_caddy(self):
-        folder = self.cluster.folder
-        site = self.example("caddy").replace(
-            "jobs.example.org {", f"http:// {{\n    bind unix/{folder}/proxy.sock")
-        self.start_proxy("caddy", "{\n    admin off\n}\n" + site, "run", "--adapter", "caddyfile",
-                         "--config", folder / "proxy.conf")
+        self.start_caddy(self.example("caddy"))
         self.check()
+
+    def start_under_a_path(self):
+        """With the flags of the manual. Returns a token."""
+        flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", PAGE.read_text())
+        token = self.command("muster", "web", "token", "ann", "--role=operate", "--tokens=tokens")
+        self.start_web(*flags[1].split())
+        self.base = flags[2]
+        return token.strip()
+
+    def check_names(self, token):
+        """Names keep their slashes, and Location leads to the job."""
+        def through(method, path, body=None):
+            return self.through(method, path, body, "example.org", Authorization=f"Bearer {token}")
+        for queue in ("shop/mail", "a//b/../c"):
+            job = through("POST", f"{self.base}/v1/jobs", json.dumps({"kind": "k", "queue": queue}))
+            path = f"{self.base}/v1/queues/{queue.replace('/', '%2F')}/pause"
+            self.assertEqual(self.expect(200, through("POST", path)),
+                             {"queue": queue, "paused": True})
+        self.assertEqual(through("GET", job.headers["Location"]).json()["id"], job.json()["id"])
+        self.assertRegex(through("GET", self.base).headers["Location"], f"{self.base}/$")
+
+    def test_caddy_under_a_path(self):
+        token = self.start_under_a_path()
+        self.start_caddy(self.example("caddy_path"))
+        self.check_names(token)
+
+    def test_nginx_under_a_path(self):
+        token = self.start_under_a_path()
+        self.start_nginx(re.sub(r"location / {\n.*\n", self.example("nginx_path"),
+                                self.example("nginx")))
+        self.check_names(token)
+        InBrowser.setUpClass()  # skips the rest without one
+        self.command("node", FOLDER / "manual.js", self.path, self.example("feed"), token)
 
 
 if __name__ == "__main__":
