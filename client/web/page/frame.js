@@ -6,7 +6,7 @@ import { Find } from "./find.js";
 import { Keys, useKeys, VIEWS } from "./keys.js";
 import { html } from "./parts.js";
 import { go, link, pageOf, route } from "./router.js";
-import { hold, store, tryAgain, useRead, useStore } from "./store.js";
+import { databaseAway, hold, store, tryAgain, useRead, useStore } from "./store.js";
 import { seconds, setUtc, usesUtc, zone } from "./text.js";
 import { changeTheme, isDark } from "./theme.js";
 import { useEffect, useRef } from "./vendor/hooks.js";
@@ -47,6 +47,11 @@ function Top({ view }) {
 
 function Away() {
     const away = useStore(from => from.away), cut = useStore(from => from.cut);
+    const database = useStore(databaseAway);
+    if (database && !away)
+        return html`<div class="bar" role="alert">
+            <b data-state="lost">The broker cannot use its database</b>
+            <span>Running jobs continue, but ${database}</span></div>`;
     return away > 0 && html`<div class="bar" role="alert">
         <b data-state="lost">No answer since ${seconds(away)}</b>
         ${cut ? html`<span>muster web does not answer. Jobs keep running without it. Check your

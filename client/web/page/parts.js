@@ -1,7 +1,7 @@
 // Small parts that all views share.
 
 import { go, link } from "./router.js";
-import { may, readAgain, useStore } from "./store.js";
+import { databaseAway, may, readAgain, useStore } from "./store.js";
 import { count, parts } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import htm from "./vendor/htm.js";
@@ -28,7 +28,7 @@ export function Head({ title, tab, quiet, children }) {
 /** What stands there until the first answer, or instead of it. That nobody answers is said below.
  * @param {{title: string, error: import("./api.js").Problem | null}} $ */
 export function Waiting({ title, error }) {
-    const away = useStore(from => from.away > 0);
+    const away = useStore(from => from.away > 0 || databaseAway(from) !== "");
     const [late, setLate] = useState(false);
     useEffect(() => {
         const timer = setTimeout(setLate, 1000, true);
