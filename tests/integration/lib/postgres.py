@@ -14,8 +14,9 @@ import sys
 import tempfile
 import time
 
-BINARIES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="", key=len) or os.path.dirname(
-    shutil.which("postgres") or "")
+# PGBIN: the programs of another version
+BINARIES = (os.environ.get("PGBIN") or max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
+            or os.path.dirname(shutil.which("postgres") or ""))
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
 KEPT = str(BUILD / f"postgresql-{pathlib.Path(BINARIES).parent.name}")
 # Safe, because these tests crash processes and never the machine.
@@ -37,6 +38,17 @@ def other_user():
     names = [user.pw_name for user in pwd.getpwall()]
     user = pwd.getpwnam("postgres" if "postgres" in names else "nobody")
     return {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
+
+
+def short_folder(prefix):
+    """For a socket, whose path may have only 107 bytes: wherever TMPDIR or the clone lies."""
+    return tempfile.mkdtemp(prefix=prefix, dir="/tmp")
+
+
+def enterable(folder):
+    """The folder, or another one on a disk if the server's user cannot reach it."""
+    closed = subprocess.run(["test", "-x", folder], check=False, cwd="/", **other_user()).returncode
+    return "/var/tmp" if closed else folder
 
 
 class Session:
@@ -61,16 +73,20 @@ class Session:
 
 
 class Postgres:
-    """`primary`: it becomes a replica of that one."""
+    """`primary`: it becomes a replica of that one. `parent`: where its data should lie."""
 
     def __init__(self, parent=None, primary=None, **settings):
-        self.folder = tempfile.mkdtemp(prefix="muster-pg-", dir=parent)
+        self.folder = short_folder("muster-pg-")
+        self.home = tempfile.mkdtemp(dir=enterable(parent)) if parent else self.folder
+        self.data = f"{self.home}/data"
         self.settings = {**SETTINGS, **settings}
         self.address = self.address_of("postgres")
+        self.socket = f"{self.folder}/.s.PGSQL.5432"
         self.user = other_user()
         self.process = None
         if self.user:
-            os.chown(self.folder, self.user["user"], self.user["group"])
+            for folder in (self.folder, self.home):
+                os.chown(folder, self.user["user"], self.user["group"])
         if primary:
             self.run("pg_basebackup", "-d", primary.address, "-R", "-c", "fast", "--no-sync")
         else:
@@ -78,7 +94,7 @@ class Postgres:
         self.start()
 
     def run(self, program, *words):
-        subprocess.run([f"{BINARIES}/{program}", *words, "-D", f"{self.folder}/data"], check=True,
+        subprocess.run([f"{BINARIES}/{program}", *words, "-D", self.data], check=True,
                        stdout=subprocess.DEVNULL, cwd="/", **self.user)
 
     def make_data(self):
@@ -90,12 +106,12 @@ class Postgres:
                 self.run("initdb", "-U", "muster", "-A", "trust", "-E", "UTF8", "--locale=C",
                          "--no-sync")
                 shutil.rmtree(f"{KEPT}.new", ignore_errors=True)
-                shutil.copytree(f"{self.folder}/data", f"{KEPT}.new")
+                shutil.copytree(self.data, f"{KEPT}.new")
                 os.rename(f"{KEPT}.new", KEPT)
                 return
-        shutil.copytree(KEPT, f"{self.folder}/data")
+        shutil.copytree(KEPT, self.data)
         if self.user:
-            for folder, _, files in os.walk(f"{self.folder}/data"):
+            for folder, _, files in os.walk(self.data):
                 for name in ["", *files]:
                     os.chown(os.path.join(folder, name), self.user["user"], self.user["group"])
 
@@ -106,7 +122,7 @@ class Postgres:
         words = [f"--{key}={value}" for key, value in {**self.settings, **settings}.items()]
         with open(f"{self.folder}/log", "a", encoding="utf-8") as log:
             self.process = subprocess.Popen(
-                [f"{BINARIES}/postgres", "-D", f"{self.folder}/data", "-k", self.folder, *words],
+                [f"{BINARIES}/postgres", "-D", self.data, "-k", self.folder, *words],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", preexec_fn=end_with_us,
                 **self.user)
         until = time.monotonic() + 60
@@ -159,26 +175,28 @@ class Postgres:
         if self.process.poll() is None:
             self.signal_all(signal.SIGCONT)
             self.stop()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        for folder in (self.folder, self.home):
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 class Pooler:
-    """A PgBouncer before it, in transaction mode."""
+    """A PgBouncer before it, in transaction mode unless the settings say otherwise."""
 
     program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
 
-    def __init__(self, server):
-        self.folder = tempfile.mkdtemp(prefix="muster-pool-")
+    def __init__(self, server, **more):
+        self.folder = short_folder("muster-pool-")
         if server.user:
             os.chown(self.folder, server.user["user"], server.user["group"])
         settings = {"unix_socket_dir": self.folder, "listen_port": 6432, "auth_type": "any",
-                    "pool_mode": "transaction", "logfile": f"{self.folder}/log"}
+                    "pool_mode": "transaction", "logfile": f"{self.folder}/log", **more}
         with open(f"{self.folder}/ini", "w", encoding="utf-8") as ini:
             ini.write(f"[databases]\n* = host={server.folder} user=muster\n[pgbouncer]\n")
             ini.writelines(f"{key} = {value}\n" for key, value in settings.items())
+        self.socket = f"{self.folder}/.s.PGSQL.6432"
         self.process = subprocess.Popen([self.program, "-q", f"{self.folder}/ini"], cwd="/",
                                         preexec_fn=end_with_us, **server.user)
-        while not os.path.exists(f"{self.folder}/.s.PGSQL.6432"):
+        while not os.path.exists(self.socket):
             if self.process.poll() is not None:
                 raise RuntimeError("PgBouncer does not start")
             time.sleep(0.02)
