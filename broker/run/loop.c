@@ -251,9 +251,7 @@ bool loop_speaks(struct broker *b)
         if (b->stopping) {
             b->exit_code = b->stop_status;
         } else if (b->serving.over) {
-            log_write(LEVEL_WARN,
-                      "another broker has taken over: this one ends, and can be "
-                      "started to stand by",
+            log_write(LEVEL_WARN, b->serving.over,
                       LOG_FIELDS(log_number("shard", b->config->shard)));
             b->exit_code = EXIT_STORE;
         }

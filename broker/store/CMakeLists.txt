@@ -59,13 +59,15 @@ if(PQ_FOUND)
     muster_store
     PRIVATE pg/beat.c
             pg/changes.c
+            pg/connect.c
             pg/copy.c
             pg/db.c
+            pg/durability.c
             pg/engine.c
-            pg/fill.c
             pg/inbox.c
             pg/job_rows.c
             pg/log.c
+            pg/fill.c
             pg/pg.c
             pg/reserve.c
             pg/schema.c

@@ -41,7 +41,7 @@ uint32_t standbys_ready(const struct standbys *all);
 /* Written by the store's threads, read by the loop. */
 struct serving {
     _Atomic uint64_t until_ms; /* CLOCK_BOOTTIME, which includes the machine's sleep */
-    atomic_bool over;          /* another broker serves, and this one has to stop */
+    const char *_Atomic over;  /* why this broker has to stop; NULL: it does not */
     atomic_bool stood_by;      /* this one has had to wait for another broker */
     atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
     /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no

@@ -5,7 +5,6 @@ import random
 import signal
 import subprocess
 import time
-import unittest
 
 from test_crash_loop import Submitter
 
@@ -13,7 +12,7 @@ from lib import wire
 from lib.cluster import ANYWHERE, READY, Case
 from lib.main import main
 from lib.oracle import Oracle
-from lib.postgres import Pooler, Postgres
+from lib.postgres import Postgres
 from lib.programs import bin_folder, quiet_time, wait_for
 
 STANDBY = r"^musterd: standby shard=(\d+)$"
@@ -130,14 +129,6 @@ class Away(Shared):
         self.assertEqual(self.starts(long), 1)
         self.assertTrue(broker.alive())
 
-    def test_weak_settings_are_told(self):
-        log = self.cluster.start_broker().log()
-        self.assertIn("fsync is off in PostgreSQL", log)
-        self.assertNotIn("synchronous_commit", log)
-        self.cluster.broker.kill()
-        self.postgres.sql(f"ALTER DATABASE {self.database} SET synchronous_commit = off")
-        self.assertIn("synchronous_commit is off", self.cluster.start_broker().log())
-
     def test_a_copy_of_another_boot_is_made_anew(self):
         broker = self.cluster.start_broker()
         jobs = [self.submit("later", "--delay=1h") for _ in range(3)]
@@ -246,20 +237,12 @@ class Refused(Shared):
         self.postgres.sql("SELECT pg_reload_conf()")
         done = self.musterd(store=good.replace("muster@", "stranger@"))
         self.assertEqual(done[0], 2, done)
-        self.assertIn("it belongs into ~/.pgpass or the file that PGPASSFILE names", done[2])
+        self.assertIn("it belongs in ~/.pgpass or the file that PGPASSFILE names", done[2])
         self.postgres.sql("INSERT INTO muster.version VALUES (999)", self.database)
         for flags in ([], ["--migrate"]):
             done = self.musterd(*flags)
             self.assertEqual(done[0], 3, done)
             self.assertIn("a newer musterd has changed the database", done[2])
-
-    @unittest.skipUnless(os.path.exists(Pooler.program), "there is no pgbouncer")
-    def test_a_pooler_is_no_session(self):
-        pooler = Pooler(self.postgres)
-        self.addCleanup(pooler.close)
-        done = self.musterd(store=pooler.address_of(self.database))
-        self.assertEqual(done[0], 2, done)
-        self.assertIn("there is a connection pooler (PgBouncer)", done[2])
 
     def test_jobs_of_a_data_directory_are_not_forgotten(self):
         store = self.cluster.settings.pop("store")

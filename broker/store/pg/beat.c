@@ -4,45 +4,59 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "store/pg/log.h"
 #include "store/pg/takeover.h"
 
 #define BEAT_MS      250
-#define BEATS_A_LOOK 4    /* between checks for standbys */
+#define BEATS_A_LOOK 4    /* between checks of the settings, and for standbys */
 #define AGAIN_MS     50   /* between attempts to get the lock back */
 #define SPEAK_MS     2000 /* after a beat was sent; another broker only takes over later */
 
-/* If only the network connection broke, the server may still have the old session, which holds the
- * lock. */
-static void end_former_session(struct beat *b)
+#define REPLACED "another broker has taken over: this one ends, and can be started to stand by"
+
+/* If only the network connection broke, the server or a pooler may still have our old session,
+ * which holds the lock. No other broker has this name while the epoch is ours. */
+static int end_former_session(struct beat *b)
 {
-    int error = db_run(&b->db,
-                       "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                       " WHERE pid = %d AND application_name = '%s'",
-                       b->pid, b->db.name);
-    (void)error; /* the next attempt shows whether it worked */
+    int error = db_run(
+        &b->db, "SELECT pg_terminate_backend(pid) FROM " LOCK_HOLDER " AND application_name = '%s'",
+        LOCK_CLASS, b->shard, b->db.name);
+    if (!error)
+        snprintf(b->db.error, sizeof b->db.error, "another session holds the lock of shard %u",
+                 b->shard);
+    return error ? error : MUSTER_EBUSY;
 }
 
-static bool regain(struct beat *b)
+/* Gets the lock back, on a new connection. If the epoch is no longer ours, says why in `over`. */
+static int regain(struct beat *b)
 {
-    uint64_t got;
-    if (db_reopen(&b->db) ||
-        db_ask(&b->db, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int", LOCK_CLASS, b->shard))
-        return false;
-    if (got)
-        b->pid = PQbackendPID(b->db.conn);
-    else
-        end_former_session(b);
-    return got;
+    uint64_t epoch, got;
+    int error = db_reopen(&b->db);
+    if (!error)
+        error = db_ask(&b->db, &epoch, 1, "SELECT max(epoch) FROM muster.beat WHERE shard = %u",
+                       b->shard);
+    if (!error && epoch != b->epoch) {
+        b->serving->over = epoch > b->epoch ? REPLACED : LOG_ROLLED_BACK;
+        return MUSTER_EINUSE;
+    }
+    if (!error)
+        error = db_ask(&b->db, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int", LOCK_CLASS,
+                       b->shard);
+    return error || got ? error : end_former_session(b);
 }
 
-/* MUSTER_ENOTFOUND: the epoch has changed. */
+/* MUSTER_ENOTFOUND: the epoch has changed, or a pooler has given us another session than the one
+ * with the lock. */
 static int beat(struct beat *b)
 {
     uint64_t beat;
-    return db_ask(&b->db, &beat, 1,
-                  "UPDATE muster.beat SET beat = beat + 1 WHERE shard = %u AND epoch = %llu"
-                  " RETURNING beat",
-                  b->shard, (unsigned long long)b->epoch);
+    int error = db_ask(&b->db, &beat, 1,
+                       "UPDATE muster.beat SET beat = beat + 1 WHERE shard = %u AND epoch = %llu"
+                       " AND pg_backend_pid() = %llu RETURNING beat",
+                       b->shard, (unsigned long long)b->epoch, (unsigned long long)b->db.pid);
+    if (error == MUSTER_ENOTFOUND)
+        snprintf(b->db.error, sizeof b->db.error, "this broker has lost shard %u", b->shard);
+    return error;
 }
 
 static int add_standby(void *user, uint64_t lag_ms, uint64_t has_room, struct slice host)
@@ -89,18 +103,15 @@ static void *run(void *arg)
 {
     struct beat *b = arg;
     bool locked = true;
-    for (uint32_t turn = 0; !wait(b, locked ? BEAT_MS : AGAIN_MS); turn++) {
-        locked = locked || regain(b);
+    for (uint32_t turn = 0; !b->serving->over && !wait(b, locked ? BEAT_MS : AGAIN_MS); turn++) {
+        int error = locked ? 0 : regain(b);
         uint64_t sent_ms = serving_clock_ms();
-        int error = beat(b);
-        serving_note(b->serving, SERVING_BEAT, error ? b->db.error : NULL);
-        b->serving->until_ms = locked && !error ? sent_ms + SPEAK_MS : 0;
-        if (error == MUSTER_ENOTFOUND) {
-            b->serving->over = true;
-            break;
-        }
-        locked = locked && !error;
-        if (locked && turn % BEATS_A_LOOK == 0)
+        if (!error)
+            error = beat(b);
+        locked = !error;
+        serving_note(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
+        b->serving->until_ms = locked ? sent_ms + SPEAK_MS : 0;
+        if (locked && turn % BEATS_A_LOOK == 0 && durability_check(&b->durability, &b->db) == 0)
             look_for_standbys(b);
     }
     b->serving->until_ms = 0;
@@ -109,13 +120,14 @@ static void *run(void *arg)
 
 int beat_start(struct beat *b)
 {
+    int error = durability_check(&b->durability, &b->db);
     uint64_t sent_ms = serving_clock_ms();
-    int error = beat(b);
+    if (!error)
+        error = beat(b);
     if (error)
         return error;
-    b->pid = PQbackendPID(b->db.conn);
     look_for_standbys(b);
-    b->serving->over = false;
+    b->serving->over = NULL;
     b->serving->until_ms = sent_ms + SPEAK_MS;
     b->runs = pthread_create(&b->thread, NULL, run, b) == 0;
     return b->runs ? 0 : MUSTER_ENOMEM;

@@ -6,9 +6,14 @@
 #include <pthread.h>
 
 #include "store/pg/db.h"
+#include "store/pg/durability.h"
 #include "store/serving.h"
 
 #define LOCK_CLASS 1836409716 /* class of the advisory locks: "must" */
+/* In SQL, after FROM: the session that holds a lock; takes LOCK_CLASS and the shard. */
+#define LOCK_HOLDER                                                                                \
+    "pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = 'advisory' AND granted"           \
+    " AND datname = current_database() AND classid = %d AND objid = %u"
 
 struct beat {
     struct db db;
@@ -16,7 +21,7 @@ struct beat {
     uint64_t epoch;
     struct serving *serving;
     int stop_fd; /* readable: stop */
-    int pid;     /* of the server process that holds the lock */
+    struct durability durability;
     pthread_t thread;
     bool runs;
 };

@@ -1,4 +1,4 @@
-/* db.c: the only file that uses libpq for queries. */
+/* db.c: runs statements, and maps their errors. */
 #include "store/pg/db.h"
 
 #include <poll.h>
@@ -6,22 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SQL_BYTES 2048
+#define SQL_BYTES 4096
 #define LOOK_MS   100
 #define HANGS_MS  2000 /* after so long without an answer, a problem is reported */
-
-/* With these, both we and the server detect a dead host within seconds, and the server then
- * releases its locks. Time limits that were set for other users of the role or database would
- * interrupt long statements. JIT compilation can take seconds and does not help ours. Older
- * versions lack some settings. */
-static const char settings[] =
-    "SELECT count(set_config(name, value, false)) FROM pg_settings JOIN (VALUES"
-    " ('statement_timeout', '0'), ('lock_timeout', '0'),"
-    " ('idle_in_transaction_session_timeout', '0'), ('idle_session_timeout', '0'),"
-    " ('transaction_timeout', '0'), ('jit', 'off'), ('tcp_user_timeout', '5000'),"
-    " ('tcp_keepalives_idle', '2'), ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', "
-    "'3'))"
-    " AS wanted (name, value) USING (name)";
 
 /* ---- errors ---- */
 
@@ -31,7 +18,7 @@ static void keep_text(struct db *db, const char *text)
 {
     while (*text == '\n' || *text == ' ')
         text++;
-    if (strncmp(text, "no connection", strlen("no connection")) != 0)
+    if (db->conn && strncmp(text, "no connection", strlen("no connection")) != 0)
         snprintf(db->error, sizeof db->error, "PostgreSQL: %.*s", (int)strcspn(text, "\n"),
                  *text ? text : "no answer");
 }
@@ -42,6 +29,7 @@ static int failed(struct db *db, PGresult *result)
         const char *state;
         int error;
     } rows[] = {{"MU001", MUSTER_EINUSE},
+                {"MU002", MUSTER_EGONE},
                 {"53100", MUSTER_ENOSPACE},
                 {"42501", MUSTER_EDENIED},
                 {"55P03", MUSTER_EBUSY}};
@@ -56,117 +44,28 @@ static int failed(struct db *db, PGresult *result)
     return error;
 }
 
-/* ---- connecting ---- */
-
-/* libpq would print notices; everything important is also returned as an error. */
-static void ignore_notice(void *arg, const char *text)
+/* If the wait for a synchronous replica is cancelled, PostgreSQL only warns, and reports success.
+ * The warning's text may be translated; the name of its source is not. */
+void db_notice(void *arg, const PGresult *notice)
 {
-    (void)arg, (void)text;
+    struct db *db = arg;
+    const char *source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+    if (source && strcmp(source, "SyncRepWaitForLSN") == 0)
+        db->unreplicated = true;
 }
 
-/* With several hosts, libpq reports a line for each. "Read-only" is the most useful one. */
-static bool is_read_only(struct db *db)
+/* Returns 0 if the statement has succeeded; otherwise it clears the result. */
+static int check(struct db *db, PGresult *result)
 {
-    if (!strstr(PQerrorMessage(db->conn), "session is read-only"))
-        return false;
-    snprintf(db->error, sizeof db->error,
-             "PostgreSQL is in recovery or read-only there: give the address of the primary, or "
-             "all hosts (postgresql://one,two/...)");
-    return true;
-}
-
-/* Whether a person has to correct something. libpq has no error code for this, and what passes has
- * many texts, so that is assumed of all others. */
-static bool is_permanent(const char *text)
-{
-    static const char *const parts[] = {"password",    "does not exist",    "authentication",
-                                        "pg_hba.conf", "permission denied", "not permitted"};
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        if (strstr(text, parts[i]))
-            return true;
-    return false;
-}
-
-static int refused(struct db *db)
-{
-    keep_text(db, PQerrorMessage(db->conn));
-    if (is_read_only(db))
+    ExecStatusType status = PQresultStatus(result);
+    if (db->unreplicated) {
+        db->unreplicated = false;
+        PQclear(result);
+        keep_text(db, "the synchronous replica has not confirmed a commit, and the wait for it was "
+                      "cancelled");
         return MUSTER_ECLOSED;
-    int error = is_permanent(db->error) ? MUSTER_EDENIED : MUSTER_ECLOSED;
-    if (strstr(db->error, "password"))
-        snprintf(db->error + strlen(db->error), sizeof db->error - strlen(db->error),
-                 "; it belongs into ~/.pgpass or the file that PGPASSFILE names");
-    return error;
-}
-
-static int prepare(struct db *db)
-{
-    uint64_t count;
-    if (PQsetnonblocking(db->conn, 1)) /* otherwise, sending to a stalled server would block */
-        return failed(db, NULL);
-    int error = db_ask(db, &count, 1, settings);
-    return error ? error : db_rename(db, db->name);
-}
-
-/* libpq would take any other text as the name of a database on this machine. */
-static int check_address(struct db *db, const char *address)
-{
-    char *why = NULL;
-    PQconninfoOption *options = PQconninfoParse(address, &why);
-    if (!options)
-        snprintf(db->error, sizeof db->error,
-                 "PostgreSQL: wrong address: %.*s; write it as postgresql://USER@HOST/DATABASE",
-                 why ? (int)strcspn(why, "\n") : 0, why ? why : "");
-    PQfreemem(why);
-    PQconninfoFree(options);
-    return options ? 0 : MUSTER_ENOTFOUND;
-}
-
-int db_open(struct db *db, const char *address, const char *name)
-{
-    /* The address overrides the entries before it, but not those after it. */
-    const char *const keys[] = {"connect_timeout",      "keepalives_idle",  "keepalives_interval",
-                                "keepalives_count",     "tcp_user_timeout", "dbname",
-                                "target_session_attrs", "client_encoding",  NULL};
-    const char *const values[] = {"5", "2", "1", "3", "5000", address, "read-write", "UTF8", NULL};
-    if (check_address(db, address))
-        return MUSTER_ENOTFOUND;
-    snprintf(db->name, sizeof db->name, "%s", name);
-    db->conn = PQconnectdbParams(keys, values, 1);
-    if (!db->conn)
-        return MUSTER_ENOMEM;
-    (void)PQsetNoticeProcessor(db->conn, ignore_notice, NULL);
-    return PQstatus(db->conn) == CONNECTION_OK ? prepare(db) : refused(db);
-}
-
-int db_reopen(struct db *db)
-{
-    PQreset(db->conn);
-    if (PQstatus(db->conn) == CONNECTION_OK)
-        return prepare(db);
-    int error = failed(db, NULL);
-    return is_read_only(db) ? MUSTER_ECLOSED : error;
-}
-
-int db_connect(struct db *db, const char *address, const char *name, bool *ret_new)
-{
-    *ret_new = PQstatus(db->conn) != CONNECTION_OK;
-    if (!*ret_new)
-        return 0;
-    return db->conn ? db_reopen(db) : db_open(db, address, name);
-}
-
-int db_rename(struct db *db, const char *name)
-{
-    if (name != db->name)
-        snprintf(db->name, sizeof db->name, "%s", name);
-    return db_run(db, "SET application_name = '%s'", db->name);
-}
-
-void db_close(struct db *db)
-{
-    PQfinish(db->conn);
-    db->conn = NULL;
+    }
+    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? 0 : failed(db, result);
 }
 
 /* ---- asking ---- */
@@ -179,29 +78,32 @@ void db_close(struct db *db)
         va_end(args);                                                                              \
     } while (0)
 
-/* Returns false if the broker shuts down first. */
-static bool await_answer(struct db *db)
+/* poll() does not see what TLS has decrypted and libpq has not read yet. So libpq also reads when
+ * poll() finds nothing, and does so at once after it has found something. */
+bool db_await(struct db *db, uint64_t limit_ms)
 {
     uint64_t asked_ms = clock_ms();
-    for (;;) {
+    for (bool buffered = PQsslInUse(db->conn); clock_ms() - asked_ms < limit_ms;) {
         int unsent = PQflush(db->conn);
         if (unsent < 0 || (!unsent && !PQisBusy(db->conn)))
             return true;
         struct pollfd fd = {.fd = PQsocket(db->conn),
                             .events = (short)(POLLIN | (unsent ? POLLOUT : 0))};
-        if (poll(&fd, 1, LOOK_MS) > 0 && !PQconsumeInput(db->conn))
+        buffered = poll(&fd, 1, buffered ? 0 : LOOK_MS) > 0 && PQsslInUse(db->conn);
+        if (!PQconsumeInput(db->conn))
             return true;
         if (db->serving && serving_ends(db->serving))
             return false;
         if (db->serving && db->part < SERVING_PARTS && clock_ms() - asked_ms > HANGS_MS)
             serving_note(db->serving, db->part, "PostgreSQL does not answer");
     }
+    return false;
 }
 
 /* Returns the next result; NULL: no more. */
 static PGresult *next_answer(struct db *db)
 {
-    return await_answer(db) ? PQgetResult(db->conn) : NULL;
+    return db_await(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
 }
 
 /* Returns the last result, like PQexec(). */
@@ -220,11 +122,10 @@ static PGresult *run(struct db *db, const char *sql)
 
 static int answered(struct db *db, PGresult *result)
 {
-    ExecStatusType status = PQresultStatus(result);
-    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK)
-        return failed(db, result);
-    PQclear(result);
-    return 0;
+    int error = check(db, result);
+    if (!error)
+        PQclear(result);
+    return error;
 }
 
 int db_script(struct db *db, const char *sql)
@@ -244,8 +145,9 @@ int db_ask(struct db *db, uint64_t *ret, int count, const char *format, ...)
     char sql[SQL_BYTES];
     FORMAT_SQL(sql, format);
     PGresult *result = run(db, sql);
-    if (PQresultStatus(result) != PGRES_TUPLES_OK)
-        return failed(db, result);
+    int error = check(db, result);
+    if (error)
+        return error;
     bool found = PQntuples(result) > 0;
     for (int i = 0; i < count; i++)
         ret[i] = found ? strtoull(PQgetvalue(result, 0, i), NULL, 10) : 0;
@@ -269,10 +171,9 @@ int db_rows(struct db *db, PGresult **ret, const char *text, const char *format,
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 1 : 0, NULL, &text, NULL, NULL, 0);
     *ret = take_answer(db, sent);
-    if (PQresultStatus(*ret) == PGRES_TUPLES_OK)
-        return 0;
-    int error = failed(db, *ret);
-    *ret = NULL;
+    int error = check(db, *ret);
+    if (error)
+        *ret = NULL;
     return error;
 }
 

@@ -2,6 +2,7 @@
  *
  * Functions return 0 or MUSTER_*, with the reason in db->error:
  * EINUSE    the shard's epoch has changed: another broker serves
+ * EGONE     the database lacks commits that it has confirmed; nothing happened
  * ENOSPACE  PostgreSQL's disk is full; nothing happened
  * EDENIED   the role lacks permission, or could not log in
  * EBUSY     another session has held a lock for longer than lock_timeout; nothing happened
@@ -24,19 +25,34 @@ struct db {
      * answers. */
     struct serving *serving;
     enum serving_part part;
+    const char *address;
     char name[DB_NAME_BYTES]; /* the connection's name in pg_stat_activity */
+    uint64_t pid;      /* of its server process; PQbackendPID() may be a pooler's invention */
+    bool unreplicated; /* the current statement has committed without its replica */
     char error[256];
 };
 
-/* Connects to a server that accepts writes. */
+/* ---- connect.c ---- */
+
+/* Connects to a server that accepts writes, and makes the session's settings. `address` must stay
+ * valid. MUSTER_ENOTFOUND: it is wrong. MUSTER_EDENIED also: a pooler shares the session. */
 int db_open(struct db *db, const char *address, const char *name) MUSTER_MUSTCHECK;
 int db_rename(struct db *db, const char *name) MUSTER_MUSTCHECK;
-/* Reconnects; tries only once. */
+/* Reconnects; tries only once. Reads passwords and certificates, and resolves names, again. Every
+ * error is MUSTER_ECLOSED, since it may pass. */
 int db_reopen(struct db *db) MUSTER_MUSTCHECK;
 /* Opens or reopens it unless it is connected. *ret_new: the connection has no settings yet. */
 int db_connect(struct db *db, const char *address, const char *name,
                bool *ret_new) MUSTER_MUSTCHECK;
 void db_close(struct db *db);
+
+/* ---- db.c ---- */
+
+/* The connection's receiver of notices; `arg` is the struct db. */
+void db_notice(void *arg, const PGresult *notice);
+/* Waits until PQgetResult() would not block. Returns false if the time is up or the broker shuts
+ * down first. */
+bool db_await(struct db *db, uint64_t limit_ms);
 
 /* Runs statements that return no rows, without formatting. */
 int db_script(struct db *db, const char *sql) MUSTER_MUSTCHECK;

@@ -220,24 +220,6 @@ static const struct engine_type pg_type = {
 
 /* ---- opening ---- */
 
-/* A pooler that assigns server processes per transaction would use the same one for both
- * connections. */
-static int check_sessions(struct pg_engine *p)
-{
-    static const char sql[] = "SELECT pg_backend_pid()";
-    uint64_t log_pid, beat_pid;
-    int error = db_ask(&p->log.db, &log_pid, 1, sql);
-    if (error)
-        return failed(&p->base, error, p->log.db.error);
-    error = db_ask(&p->beat.db, &beat_pid, 1, sql);
-    if (error)
-        return failed(&p->base, error, p->beat.db.error);
-    return log_pid != beat_pid ? 0
-                               : failed(&p->base, MUSTER_EDENIED,
-                                        "there is a connection pooler (PgBouncer), and musterd "
-                                        "needs sessions of its own: give PostgreSQL's own address");
-}
-
 static int connect(struct pg_engine *p, const struct pg_options *options)
 {
     char host[STANDBY_BYTES] = "", name[DB_NAME_BYTES];
@@ -251,7 +233,7 @@ static int connect(struct pg_engine *p, const struct pg_options *options)
     if (error)
         return failed(&p->base, error, p->log.db.error);
     error = db_open(&p->beat.db, options->address, name);
-    return error ? failed(&p->base, error, p->beat.db.error) : check_sessions(p);
+    return failed(&p->base, error, p->beat.db.error);
 }
 
 /* Reads everything that was committed before our epoch. Beats continue, however long it takes. */
@@ -265,23 +247,6 @@ static int catch_up(struct pg_engine *p, const struct pg_options *options)
     return failed(&p->base, error, p->copy.why);
 }
 
-/* With these settings, acknowledged jobs may be lost when the database's machine stops. */
-static int warn_of_settings(struct pg_engine *p, const struct pg_options *options)
-{
-    uint64_t weak[2];
-    int error = db_ask(&p->log.db, weak, 2,
-                       "SELECT (current_setting('fsync') = 'off')::int,"
-                       " (current_setting('synchronous_commit') = 'off')::int");
-    for (int i = 0; i < 2 && !error && options->warn; i++)
-        if (weak[i])
-            options->warn(options->user,
-                          i ? "synchronous_commit is off in PostgreSQL: jobs that were "
-                              "acknowledged may be lost when it stops"
-                            : "fsync is off in PostgreSQL: its data may be damaged when its "
-                              "machine stops");
-    return failed(&p->base, error, p->log.db.error);
-}
-
 static int serve(struct pg_engine *p, const struct pg_options *options)
 {
     snprintf(p->name, sizeof p->name, SERVING_NAME, options->shard);
@@ -289,6 +254,7 @@ static int serve(struct pg_engine *p, const struct pg_options *options)
     p->beat.shard = options->shard;
     p->beat.serving = options->serving;
     p->beat.stop_fd = p->stop_fd;
+    p->beat.durability = (struct durability){.warn = options->warn, .user = options->user};
     int error = db_rename(&p->log.db, p->name); /* first, or we would count as our own standby */
     if (error)
         return failed(&p->base, error, p->log.db.error);
@@ -298,10 +264,7 @@ static int serve(struct pg_engine *p, const struct pg_options *options)
     if (error)
         return failed(&p->base, MUSTER_EIO, p->beat.db.error);
     error = log_prepare(&p->log);
-    if (error)
-        return failed(&p->base, error, p->log.db.error);
-    error = warn_of_settings(p, options);
-    return error ? error : catch_up(p, options);
+    return error ? failed(&p->base, error, p->log.db.error) : catch_up(p, options);
 }
 
 static int begin_snapshots(struct pg_engine *p, const struct pg_options *options)

@@ -55,8 +55,8 @@ static int write_all(struct filling *f)
     if (!error)
         error = snapshot_write(&f->s, f->from, epoch, FIRST_COMMIT);
     if (!error) /* the commit that the snapshot represents */
-        error = db_run(db, "SELECT muster.append(%u, %llu, %d, ''); COMMIT", f->s.shard,
-                       (unsigned long long)epoch, FIRST_COMMIT);
+        error = db_run(db, "INSERT INTO muster.log VALUES (%u, %d, %llu, ''); COMMIT", f->s.shard,
+                       FIRST_COMMIT, (unsigned long long)epoch);
     return error;
 }
 

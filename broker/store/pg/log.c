@@ -21,15 +21,18 @@ static int append(struct log *l, struct slice changes)
 }
 
 /* Makes a commit fail instead of waiting silently for a lock that another session holds. A plan
- * made for the values would contain a copy of all changes. */
+ * made for the values would contain a copy of all changes; one made while the tables were small
+ * would read all of them. */
 int log_prepare(struct log *l)
 {
-    return db_run(&l->db, "SET lock_timeout = '1s'; SET plan_cache_mode = force_generic_plan");
+    return db_run(&l->db, "SET lock_timeout = '1s'; SET plan_cache_mode = force_generic_plan;"
+                          " SET enable_seqscan = off");
 }
 
 /* Returns the number of the last commit. Locking the row first waits until none of our commits is
  * still in progress. This takes two statements, since one that had to wait would not see what was
- * committed in the meantime. */
+ * committed in the meantime. Taking the lock is a commit, too: once a synchronous replica has
+ * confirmed it, the replica has ours. */
 static int read_last(struct log *l, uint64_t *ret)
 {
     uint64_t epoch;
@@ -39,7 +42,9 @@ static int read_last(struct log *l, uint64_t *ret)
     if (!error)
         error = db_ask(&l->db, &epoch, 1,
                        "SELECT epoch FROM muster.shard WHERE shard = %u FOR UPDATE", l->shard);
-    if (error == MUSTER_ENOTFOUND || (!error && epoch != l->epoch)) {
+    if (error == MUSTER_ENOTFOUND || (!error && epoch < l->epoch))
+        return MUSTER_EGONE;
+    if (!error && epoch > l->epoch) {
         snprintf(l->db.error, sizeof l->db.error, "another broker serves shard %u", l->shard);
         return MUSTER_EINUSE;
     }
@@ -54,12 +59,7 @@ static int append_unless_there(struct log *l, struct slice changes)
     int error = read_last(l, &last);
     if (error || last == l->number + 1)
         return error;
-    if (last == l->number)
-        return append(l, changes);
-    snprintf(l->db.error, sizeof l->db.error,
-             "PostgreSQL lacks commits that it has confirmed: its replica was behind (see "
-             "synchronous_standby_names)");
-    return MUSTER_EIO;
+    return last == l->number ? append(l, changes) : MUSTER_EGONE;
 }
 
 /* Ignores sessions that only read, since they block nobody. */
@@ -90,6 +90,8 @@ int log_append(struct log *l, struct slice changes)
         pause_ms = pause_ms < PAUSE_MAX / 2 ? 2 * pause_ms : PAUSE_MAX;
         error = append_unless_there(l, changes);
     }
+    if (error == MUSTER_EGONE)
+        snprintf(l->db.error, sizeof l->db.error, "%s", LOG_ROLLED_BACK);
     if (error)
         return error;
     serving_note(l->db.serving, l->db.part, NULL);

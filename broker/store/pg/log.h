@@ -6,6 +6,10 @@
 #include "base/buf.h"
 #include "store/pg/db.h"
 
+#define LOG_ROLLED_BACK                                                                            \
+    "PostgreSQL lacks commits that it has confirmed: it was restored, or replaced by a replica "   \
+    "that was behind; the broker ends, and its next start keeps the local copy aside"
+
 struct log {
     struct db db;
     uint32_t shard;
@@ -16,10 +20,10 @@ struct log {
 
 /* Call once for each new connection. */
 int log_prepare(struct log *l) MUSTER_MUSTCHECK;
-/* Returns 0 once the commit is durable. Waits for an unavailable database until the broker shuts
- * down. MUSTER_EINUSE, MUSTER_ENOSPACE, MUSTER_EDENIED: nothing happened. With other errors, the
- * commit may have happened: MUSTER_ECLOSED (no database), MUSTER_EIO (it has lost commits).
- * db.error has the reason. */
+/* Returns 0 once the commit is durable, also on a synchronous replica. Waits for an unavailable
+ * database until the broker shuts down. MUSTER_EINUSE, MUSTER_EGONE, MUSTER_ENOSPACE,
+ * MUSTER_EDENIED: nothing happened. With MUSTER_ECLOSED (no database), the commit may have
+ * happened. db.error has the reason. */
 int log_append(struct log *l, struct slice changes) MUSTER_MUSTCHECK;
 
 #endif

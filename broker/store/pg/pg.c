@@ -65,7 +65,7 @@ bool pg_has_password(const char *address)
     bool found = false;
     PQconninfoOption *all = PQconninfoParse(address, NULL);
     for (const PQconninfoOption *o = all; o && o->keyword; o++)
-        found = found || (strcmp(o->keyword, "password") == 0 && o->val && *o->val);
+        found = found || (strcmp(o->dispchar, "*") == 0 && o->val && *o->val);
     PQconninfoFree(all);
     return found;
 }

@@ -43,9 +43,11 @@ static int show_room(struct standby *s)
     return strcmp(name, s->lock->name) == 0 ? 0 : db_rename(s->lock, name);
 }
 
-/* Ends the connections of a silent broker, since they may hold locks, including the shard's. */
+/* Ends the connections of a silent broker, since they may hold locks, including the shard's; also
+ * that of a standby that got the lock and was cut off before it could serve. */
 static int end_silent(struct standby *s, uint64_t beat)
 {
+    uint32_t shard = s->options->shard;
     uint64_t now_ms = clock_ms(), ended;
     if (beat != s->beat)
         s->moved_ms = now_ms;
@@ -55,8 +57,10 @@ static int end_silent(struct standby *s, uint64_t beat)
     s->moved_ms = now_ms;
     return db_ask(s->lock, &ended, 1,
                   "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
-                  " WHERE datname = current_database() AND application_name = '" SERVING_NAME "'",
-                  s->options->shard);
+                  " WHERE datname = current_database() AND (application_name = '" SERVING_NAME
+                  "' OR pid IN (SELECT pid FROM " LOCK_HOLDER
+                  " AND application_name ~ '^(" STANDBY_NAME "|" NO_ROOM_NAME ")'))",
+                  shard, LOCK_CLASS, shard, shard, shard);
 }
 
 static int wait_for_other(struct standby *s, uint64_t beat)
@@ -66,7 +70,26 @@ static int wait_for_other(struct standby *s, uint64_t beat)
     return error ? error : end_silent(s, beat);
 }
 
-/* *ret_epoch is 0 while another broker serves. Raising the epoch waits for a commit in progress. */
+/* Call with the lock. Waits for a commit in progress. */
+static int raise_epoch(struct standby *s, uint64_t *ret_epoch)
+{
+    uint32_t shard = s->options->shard;
+    PGresult *moved;
+    int error =
+        db_rows(s->lock, &moved, NULL,
+                "SELECT moved_to FROM muster.shard WHERE shard = %u AND moved_to <> ''", shard);
+    if (!error && PQntuples(moved)) {
+        snprintf(s->lock->error, sizeof s->lock->error,
+                 "the jobs of shard %u were moved to %.100s: serve them there, or move them back "
+                 "with musterd --restore",
+                 shard, PQgetvalue(moved, 0, 0));
+        error = MUSTER_ENOTFOUND;
+    }
+    PQclear(moved);
+    return error ? error : db_ask(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
+}
+
+/* *ret_epoch is 0 while another broker serves. */
 static int try(struct standby *s, uint64_t *ret_epoch)
 {
     uint32_t shard = s->options->shard;
@@ -76,7 +99,7 @@ static int try(struct standby *s, uint64_t *ret_epoch)
                        " (SELECT beat FROM muster.beat WHERE shard = %u)",
                        LOCK_CLASS, shard, shard);
     if (!error && found[0])
-        error = db_ask(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
+        error = raise_epoch(s, ret_epoch);
     else if (!error)
         error = wait_for_other(s, found[1]);
     return error || found[0] ? asked(s, error) : copy_follow(s->copy, s->log, shard);

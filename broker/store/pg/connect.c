@@ -1,0 +1,240 @@
+/* connect.c: opens a session of our own in PostgreSQL, or says why that fails. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/pg/db.h"
+
+#define PROBE_ROUNDS  16
+#define PROBE_WAIT_MS 100
+
+/* What we rely on, whatever was set for other users of the role or database. Time limits would
+ * interrupt long statements. Under SERIALIZABLE, our reads would fail the application's commits. A
+ * warning may be the only sign that a replica lacks a commit. JIT compilation can take seconds and
+ * does not help our statements. With the last four, the server detects a dead host within seconds,
+ * and releases its locks. Older versions lack some settings. */
+static const char settings[] =
+    "SELECT count(set_config(name, value, false)) FROM pg_settings JOIN (VALUES"
+    " ('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'),"
+    " ('idle_in_transaction_session_timeout', '0'), ('idle_session_timeout', '0'),"
+    " ('default_transaction_isolation', 'read committed'), ('client_min_messages', 'warning'),"
+    " ('standard_conforming_strings', 'on'), ('array_nulls', 'on'), ('exit_on_error', 'off'),"
+    " ('enable_indexscan', 'on'), ('jit', 'off'),"
+    " ('tcp_user_timeout', '5000'), ('tcp_keepalives_idle', '2'),"
+    " ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', '3'))"
+    " AS wanted (name, value) USING (name)";
+
+/* ---- messages without secrets ---- */
+
+/* The part of SCHEME://USER:PASSWORD@HOST that was probably meant as the password. */
+static struct slice url_password(const char *address)
+{
+    const char *slashes = strstr(address, "//"), *user = slashes ? slashes + 2 : address;
+    const char *colon = user + strcspn(user, ":@"), *at = strrchr(colon, '@');
+    return *colon == ':' && at ? slice_of(colon + 1, (size_t)(at - colon - 1)) : SLICE_EMPTY;
+}
+
+/* Whether libpq takes a part of the password for a host, a port or the like, which it may quote. */
+static bool password_is_misread(const char *address)
+{
+    struct slice password = url_password(address);
+    return password.len && strcspn((const char *)password.data, "@/") < password.len;
+}
+
+/* Writes the first line of libpq's `text`; with `hide`, without anything that it quotes. */
+static void explain(struct db *db, const char *before, const char *text, bool hide,
+                    const char *advice)
+{
+    size_t len = strcspn(text, "\n"), head = strcspn(text, "\"");
+    if (!hide || head >= len) {
+        snprintf(db->error, sizeof db->error, "PostgreSQL: %s%.*s%s", before, (int)len, text,
+                 advice);
+        return;
+    }
+    const char *last = memrchr(text, '"', len), *tail = last > text + head ? last + 1 : text + len;
+    snprintf(db->error, sizeof db->error, "PostgreSQL: %s%.*s\"...\"%.*s%s%s", before, (int)head,
+             text, (int)(text + len - tail), tail, advice,
+             url_password(db->address).len ? "; in a password, write % as %25, @ as %40, / as %2F"
+                                           : "");
+}
+
+/* libpq would take any other text as the name of a database on this machine. */
+static int check_address(struct db *db)
+{
+    char *why = NULL;
+    PQconninfoOption *options = PQconninfoParse(db->address, &why);
+    bool secret = url_password(db->address).len || strcasestr(db->address, "pass") ||
+                  strcasestr(db->address, "pwd") || strcasestr(db->address, "secret");
+    if (!options)
+        explain(db, "wrong address: ", why ? why : "", secret,
+                "; write it as postgresql://USER@HOST/DATABASE");
+    PQfreemem(why);
+    PQconninfoFree(options);
+    return options ? 0 : MUSTER_ENOTFOUND;
+}
+
+/* ---- why a connection fails ---- */
+
+/* Later ones matter more: a replica is expected to refuse, and a server that answers knows more
+ * than one that cannot be reached. */
+enum refusal { REFUSAL_READ_ONLY, REFUSAL_UNREACHED, REFUSAL_FOR_NOW, REFUSAL_PERMANENT };
+
+/* libpq has no error codes for this. What passes by itself has too many texts to list. */
+static enum refusal refusal_of(const char *line, size_t len)
+{
+    static const struct {
+        const char *text;
+        enum refusal refusal;
+    } rows[] = {{"session is read-only", REFUSAL_READ_ONLY},
+                {"password", REFUSAL_PERMANENT},
+                {"does not exist", REFUSAL_PERMANENT},
+                {"authentication", REFUSAL_PERMANENT},
+                {"pg_hba.conf", REFUSAL_PERMANENT},
+                {"permission denied", REFUSAL_PERMANENT},
+                {"not permitted", REFUSAL_PERMANENT},
+                {"FATAL", REFUSAL_FOR_NOW},
+                {"SSL", REFUSAL_FOR_NOW},
+                {"certificate", REFUSAL_FOR_NOW}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (memmem(line, len, rows[i].text, strlen(rows[i].text)))
+            return rows[i].refusal;
+    return REFUSAL_UNREACHED;
+}
+
+/* libpq reports a line for each host, and indents its hints. Keeps the line that matters most. */
+static int refused(struct db *db)
+{
+    const char *worst = NULL;
+    enum refusal refusal = REFUSAL_READ_ONLY;
+    for (const char *line = PQerrorMessage(db->conn); *line; line += *line == '\n') {
+        size_t len = strcspn(line, "\n");
+        if (len && *line != '\t' && refusal_of(line, len) > refusal) {
+            refusal = refusal_of(line, len);
+            worst = line;
+        }
+        line += len;
+    }
+    if (!worst)
+        snprintf(db->error, sizeof db->error,
+                 "PostgreSQL is in recovery or read-only there: give the address of the primary, "
+                 "or all hosts (postgresql://one,two/...)");
+    else
+        explain(db, "", worst, password_is_misread(db->address),
+                memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
+                    ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
+                    : "");
+    return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
+}
+
+/* ---- connecting ---- */
+
+/* Changes nothing in the session. */
+static int dial(struct db *db)
+{
+    /* The address overrides the entries before it, but not those after it. */
+    const char *const keys[] = {"connect_timeout",      "keepalives_idle",  "keepalives_interval",
+                                "keepalives_count",     "tcp_user_timeout", "dbname",
+                                "target_session_attrs", "client_encoding",  NULL};
+    const char *const values[] = {"5",         "2",          "1",    "3", "5000",
+                                  db->address, "read-write", "UTF8", NULL};
+    db->conn = PQconnectdbParams(keys, values, 1);
+    db->unreplicated = false;
+    if (!db->conn) {
+        snprintf(db->error, sizeof db->error, "out of memory");
+        return MUSTER_ENOMEM;
+    }
+    (void)PQsetNoticeReceiver(db->conn, db_notice, db); /* libpq would print them */
+    /* Sending to a stalled server must not block. */
+    return PQstatus(db->conn) == CONNECTION_OK && !PQsetnonblocking(db->conn, 1) ? 0 : refused(db);
+}
+
+static const char ask_pid[] = "SELECT pg_backend_pid()";
+
+/* Returns the server process of `other`, or 0 while it has to wait for one. */
+static uint64_t probe(struct db *other)
+{
+    uint64_t pid = 0;
+    if (PQtransactionStatus(other->conn) == PQTRANS_IDLE)
+        (void)PQsendQuery(other->conn, ask_pid);
+    for (PGresult *r; db_await(other, PROBE_WAIT_MS) && (r = PQgetResult(other->conn)); PQclear(r))
+        if (PQntuples(r))
+            pid = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+    return pid;
+}
+
+/* A pooler cannot be asked for its mode. If it assigns server processes per transaction, it gives
+ * ours to another client (last in, first out), or another one to us (round robin, or when busy). */
+static int check_pooler(struct db *db)
+{
+    struct db other = {.address = db->address, .serving = db->serving, .part = SERVING_PARTS};
+    bool shared = false;
+    int error = dial(&other);
+    if (error)
+        snprintf(db->error, sizeof db->error, "%s", other.error);
+    for (int i = 0; i < 2 * PROBE_ROUNDS && !error && !shared; i++) {
+        uint64_t pid;
+        error = db_ask(db, &pid, 1, ask_pid);
+        shared = !error && (pid != db->pid || (i % 2 && probe(&other) == db->pid));
+    }
+    db_close(&other);
+    if (!shared)
+        return error;
+    snprintf(db->error, sizeof db->error,
+             "there is a connection pooler (PgBouncer) in transaction mode, and musterd needs "
+             "sessions of its own: use session mode, or PostgreSQL's own address");
+    return MUSTER_EDENIED;
+}
+
+/* Settings come last: behind a pooler in transaction mode, they would reach other clients. */
+static int open_session(struct db *db)
+{
+    uint64_t count;
+    int error = dial(db);
+    if (!error)
+        error = db_ask(db, &db->pid, 1, ask_pid);
+    if (!error && db->pid != (uint64_t)PQbackendPID(db->conn))
+        error = check_pooler(db);
+    if (!error)
+        error = db_ask(db, &count, 1, settings);
+    if (!error)
+        error = db_rename(db, db->name);
+    if (error)
+        db_close(db);
+    return error;
+}
+
+int db_open(struct db *db, const char *address, const char *name)
+{
+    db->address = address;
+    snprintf(db->name, sizeof db->name, "%s", name);
+    int error = check_address(db);
+    return error ? error : open_session(db);
+}
+
+/* PQreset() would use the password of the first connection for ever. */
+int db_reopen(struct db *db)
+{
+    db_close(db);
+    return open_session(db) ? MUSTER_ECLOSED : 0;
+}
+
+int db_connect(struct db *db, const char *address, const char *name, bool *ret_new)
+{
+    *ret_new = PQstatus(db->conn) != CONNECTION_OK;
+    if (!*ret_new)
+        return 0;
+    db_close(db);
+    return db_open(db, address, name);
+}
+
+int db_rename(struct db *db, const char *name)
+{
+    if (name != db->name)
+        snprintf(db->name, sizeof db->name, "%s", name);
+    return db_run(db, "SET application_name = '%s'", db->name);
+}
+
+void db_close(struct db *db)
+{
+    PQfinish(db->conn);
+    db->conn = NULL;
+}

@@ -1,0 +1,17 @@
+/* durability.h: warns about settings of PostgreSQL with which acknowledged jobs can be lost. */
+#ifndef STORE_PG_DURABILITY_H
+#define STORE_PG_DURABILITY_H
+
+#include "store/pg/db.h"
+
+struct durability {
+    void (*warn)(void *user, const char *text); /* may be NULL */
+    void *user;
+    uint32_t risks; /* a bit for each one that the last check found */
+};
+
+/* Warns about each risk that the last check did not find. `db` must have the settings with which
+ * the log is written. Errors as in db.h. */
+int durability_check(struct durability *d, struct db *db) MUSTER_MUSTCHECK;
+
+#endif

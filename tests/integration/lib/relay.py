@@ -1,0 +1,65 @@
+"""What may lie between a broker and its database: a firewall, or a proxy that ends TLS."""
+import contextlib
+import select
+import socket
+import threading
+
+
+class Relay:
+    """Passes connections from a free port on to a unix socket. With `tls`, an ssl.SSLContext, it
+    encrypts as some managed services do: in full records of 16 KiB."""
+
+    def __init__(self, path, tls=None):
+        self.path, self.tls = path, tls
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        self.pairs, self.forgotten = [], []
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def address_of(self, database):
+        return (f"postgresql://muster@127.0.0.1:{self.port}/{database}?gssencmode=disable"
+                f"&sslmode={'require' if self.tls else 'disable'}")
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                client = self.listener.accept()[0]
+                threading.Thread(target=self.serve, args=(client,), daemon=True).start()
+
+    def serve(self, client):
+        server = socket.socket(socket.AF_UNIX)
+        with contextlib.suppress(OSError, ValueError):
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            server.connect(self.path)
+            if self.tls:
+                client.recv(8)  # SSLRequest
+                client.sendall(b"S")
+                client = self.tls.wrap_socket(client, server_side=True)
+            self.pairs.append((client, server))
+            while self.pump(client, server):
+                pass
+        client.close()
+        if (client, server) not in self.forgotten:
+            server.close()
+
+    def pump(self, client, server):
+        source = select.select([client, server], [], [])[0][0]
+        data = more = source.recv(1 << 20)
+        while self.tls and more and source is server and select.select([server], [], [], 0.005)[0]:
+            more = server.recv(1 << 20)
+            data += more
+        (client if source is server else server).sendall(data)
+        return data
+
+    def forget(self):
+        """Breaks the connections towards the client, and tells the server nothing."""
+        self.forgotten = list(self.pairs)
+        for client, _ in self.forgotten:
+            with contextlib.suppress(OSError):
+                client.shutdown(socket.SHUT_RDWR)
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+        for _, server in self.forgotten:
+            server.close()
