@@ -4,6 +4,7 @@
 #define RUN_CONFIG_H
 
 #include <stdint.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "run/log.h"
@@ -16,8 +17,14 @@ typedef uint64_t config_DURATION, config_SIZE, config_NUMBER, config_FORMAT, con
 struct config {
 #define SETTING(field, key, kind, def, least, most, said, about) config_##kind field;
 #include "run/config.def"
-    const char *restore; /* not a setting: the backup given with --restore; borrowed from argv */
+    const char *restore; /* not a setting: the source given with --restore; borrowed from argv */
 };
+
+/* Whether --restore names a database, and not a directory. */
+static inline bool config_restores_database(const struct config *c)
+{
+    return c->restore && strstr(c->restore, "://");
+}
 
 extern const struct setting_table config_settings;
 

@@ -10,6 +10,7 @@
 #include "run/broker.h"
 #include "store/compact.h"
 #include "store/files.h"
+#include "store/lmdb_file.h"
 #include "store/pg/pg.h"
 #include "store/restore.h"
 #include "store/store.h"
@@ -170,15 +171,41 @@ static void remove_data(const char *folder)
     (void)rmdir(folder);
 }
 
+/* Keeps brokers from serving the jobs of `directory`, which are in the database now. */
+static int retire(const char *directory, char *why)
+{
+    int error = file_rename(directory, DATA_FILE, DATA_MOVED, why, REASON_BYTES);
+    if (!error)
+        error = lmdb_file_sync_directory(directory, why, REASON_BYTES);
+    if (!error)
+        printf("%s: " DATA_FILE " is now " DATA_MOVED ", so that no broker serves it by mistake\n",
+               directory);
+    return error;
+}
+
+/* The data directory may be that of the stopped broker that made the backup. */
+static int retire_origin(const struct restore *r, const char *data, char *why)
+{
+    struct inspection origin = {0};
+    if (inspect(&origin, data, why, REASON_BYTES) || origin.is_backup ||
+        memcmp(origin.verify.store_id, r->found.verify.store_id, sizeof origin.verify.store_id) !=
+            0)
+        return 0;
+    printf("%s may have jobs that are newer than the backup; they are not moved\n", data);
+    return retire(data, why);
+}
+
 /* Restored like any other, in a folder that does not stay, since the original's epochs and ids may
  * not come again in a database either. */
 static int restore_to_database(struct restore *r, const struct config *c, char *why)
 {
     char folder[FILE_PATH_BYTES];
+    const struct pg_move move = {.address = c->store, .data = folder, .shard = (uint32_t)c->shard};
     int error = file_path(folder, c->data, "restoring", why, REASON_BYTES);
     if (error)
         return error;
     r->data = folder;
+    r->moves = true;
     remove_data(folder); /* of a try that was killed */
     error = restore_run(r, why, REASON_BYTES);
     if (!error && shard_of(&r->found.verify) != c->shard && r->found.verify.id_high >> SHARD_BITS) {
@@ -187,36 +214,69 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
         error = MUSTER_EINVAL;
     }
     if (!error)
-        error = pg_fill(c->store, (uint32_t)c->shard, folder, why, REASON_BYTES);
+        error = pg_move_in(&move, why, REASON_BYTES);
     remove_data(folder);
     r->data = "the database";
     return error;
 }
 
+static void on_warning(void *user, const char *text)
+{
+    screen_clear(user);
+    fprintf(stderr, "musterd: %s\n", text);
+}
+
+static int restore_from_database(struct restore *r, const struct config *c, char *why)
+{
+    const struct pg_move move = {.address = c->restore,
+                                 .data = c->data,
+                                 .shard = (uint32_t)c->shard,
+                                 .found = &r->found,
+                                 .warn = on_warning,
+                                 .user = r->found.verify.user};
+    r->backup = "the database";
+    return pg_move_out(&move, why, REASON_BYTES);
+}
+
+static void print_restored(const struct restore *r, const struct config *c)
+{
+    printf("restored %s into %s: ", r->backup, r->data);
+    print_jobs(&r->found.verify);
+    if (r->found.is_backup) {
+        char age[DURATION_TEXT_BYTES];
+        uint64_t taken_ms = r->found.manifest.taken_ms;
+        uint64_t passed_s = r->now_ms > taken_ms ? (r->now_ms - taken_ms) / 1000 : 0;
+        duration_format((passed_s ? passed_s : 1) * 1000, age);
+        print_time(",\nas of ", taken_ms);
+        printf(" (%s ago)", age);
+    }
+    printf("\n");
+    unsigned shard = shard_of(&r->found.verify);
+    if (shard && !c->store)
+        printf("its jobs have shard %u; start musterd with --shard %u\n", shard, shard);
+}
+
 int offline_restore(const struct config *c)
 {
     struct screen s;
-    char why[REASON_BYTES] = "", age[DURATION_TEXT_BYTES];
-    struct restore r = {.backup = c->restore, .data = c->data, .now_ms = clock_wall_ms()};
+    char why[REASON_BYTES] = "";
+    struct restore r = {
+        .backup = c->restore, .data = c->data, .now_ms = clock_wall_ms(), .source_lock = -1};
     r.found.verify.on_progress = on_progress;
     r.found.verify.on_problem = on_problem;
     r.found.verify.user = &s;
     screen_begin(&s);
-    int error = c->store ? restore_to_database(&r, c, why) : restore_run(&r, why, sizeof why);
-    if (error)
-        return fail(&s, error, why);
+    int error = c->store                      ? restore_to_database(&r, c, why)
+                : config_restores_database(c) ? restore_from_database(&r, c, why)
+                                              : restore_run(&r, why, sizeof why);
     screen_clear(&s);
-    uint64_t taken_ms = r.found.manifest.taken_ms;
-    uint64_t passed_s = r.now_ms > taken_ms ? (r.now_ms - taken_ms) / 1000 : 0;
-    duration_format((passed_s ? passed_s : 1) * 1000, age);
-    printf("restored %s into %s: ", r.backup, r.data);
-    print_jobs(&r.found.verify);
-    print_time(",\nas of ", taken_ms);
-    printf(" (%s ago)\n", age);
-    unsigned shard = shard_of(&r.found.verify);
-    if (shard && !c->store)
-        printf("its jobs have shard %u; start musterd with --shard %u\n", shard, shard);
-    return EXIT_STOPPED;
+    if (!error)
+        print_restored(&r, c);
+    if (!error && c->store)
+        error = r.found.is_backup ? retire_origin(&r, c->data, why) : retire(r.backup, why);
+    if (r.source_lock >= 0)
+        close(r.source_lock);
+    return error ? fail(&s, error, why) : EXIT_STOPPED;
 }
 
 int offline_migrate(const char *address)

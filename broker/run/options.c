@@ -77,15 +77,16 @@ static const char *nearest_setting(struct slice name)
     return settings_nearest(&config_settings, name);
 }
 
-/* getopt found an unknown option, or one without its value. */
+/* getopt found an unknown option, or one without its value. A value may be secret. */
 static int explain_wrong(const char *word, bool missing)
 {
     char what[256];
     if (missing)
         snprintf(what, sizeof what, "%s needs a value; see musterd --help", word);
     else if (strncmp(word, "--", 2) == 0)
-        snprintf(what, sizeof what, "unknown option %s; did you mean --%s? See musterd --help",
-                 word, nearest_setting(slice_of(word + 2, strcspn(word + 2, "="))));
+        snprintf(what, sizeof what, "unknown option %.*s; did you mean --%s? See musterd --help",
+                 (int)strcspn(word, "="), word,
+                 nearest_setting(slice_of(word + 2, strcspn(word + 2, "="))));
     else
         snprintf(what, sizeof what, "unknown option %s; see musterd --help", word);
     return complain(what);
@@ -152,7 +153,10 @@ static int read_flags(struct flags *flags, int argc, char **argv)
     if (optind == argc)
         return 0;
     char what[256];
-    snprintf(what, sizeof what, "unexpected argument \"%s\"; see musterd --help", argv[optind]);
+    const char *word = argv[optind];
+    int shown = (int)strcspn(word, ":="); /* the rest may have a password */
+    snprintf(what, sizeof what, "unexpected argument \"%.*s%s\"; see musterd --help", shown, word,
+             word[shown] ? "..." : "");
     return complain(what);
 }
 
@@ -177,9 +181,9 @@ static void print_help(void)
         "  --check-config FILE    check the file and exit\n"
         "  --verify               check every record of the data directory or a backup, and exit\n"
         "  --compact              shrink the data file to what it contains, and exit\n"
-        "  --restore BACKUP       check a backup, copy it to the empty data directory or "
-        "database,\n"
-        "                         and exit\n"
+        "  --restore SOURCE       copy a backup to the empty data directory or database;\n"
+        "                         or move a stopped broker's jobs: from its data directory to the\n"
+        "                         database, or from postgresql://... back; and exit\n"
         "  --migrate              prepare the database of --store for this version, and exit\n"
         "  --probe                exit with 0 if the broker of the data directory is alive, even "
         "as\n"
@@ -198,14 +202,16 @@ static void print_help(void)
         "3 the data directory is in use, damaged or newer; 4 cannot bind a socket.\n");
 }
 
+#define PASSWORD_ADVICE                                                                            \
+    "ps shows everybody the password in it; leave it out, and put it into a file that PGPASSFILE " \
+    "names (host:port:database:user:password)"
+
 /* Every user of the machine can see the options of a process. */
 static int check_password(const struct setting *setting, const char *value)
 {
     if (setting->kind != SETTING_ADDRESS || !value || !pg_has_password(value))
         return 0;
-    return complain("--store: ps shows everybody the password in it; leave it out, and put it into "
-                    "a file that PGPASSFILE names (host:port:database:user:password), or set "
-                    "`store` in the file of --config");
+    return complain("--store: " PASSWORD_ADVICE ", or set `store` in the file of --config");
 }
 
 /* Applies defaults, file, environment and options; later ones override earlier ones. */
@@ -256,6 +262,11 @@ static int check_task(const struct config *c, const struct flags *flags)
         return complain("use only one of --verify, --compact, --restore, --migrate and --probe");
     if (flags->migrate && !c->store)
         return complain("--migrate prepares a database: say which with --store");
+    if (config_restores_database(c) && pg_has_password(c->restore))
+        return complain("--restore: " PASSWORD_ADVICE);
+    if (config_restores_database(c) && c->store)
+        return complain("--restore moves the jobs of a database to the data directory: remove "
+                        "`store` from the settings");
     if (offline && c->store)
         return complain(
             "--verify and --compact are for a data directory, and `store` says that the "
@@ -289,9 +300,9 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
         complain(why);
         return OPTIONS_WRONG;
     }
+    c->restore = flags.restore;
     if (check_task(c, &flags))
         return OPTIONS_WRONG;
-    c->restore = flags.restore;
     if (flags.probe)
         return OPTIONS_PROBE;
     if (flags.migrate)

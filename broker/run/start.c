@@ -163,8 +163,8 @@ static int open_store(struct parts *p, const struct config *c)
         warn_of_place(c->data);
     else if (file_exists(c->data, DATA_FILE))
         log_write(LEVEL_WARN,
-                  "the data directory has jobs from before that are not in the database: to move "
-                  "them, start without `store`, and use muster backup and musterd --restore",
+                  "the data directory has a data file, which is not used with `store`: move its "
+                  "jobs with musterd --restore DIRECTORY, or delete " DATA_FILE " if that is done",
                   LOG_FIELDS(log_text("data", c->data)));
     return EXIT_NOT_YET;
 }

@@ -67,7 +67,7 @@ if(PQ_FOUND)
             pg/inbox.c
             pg/job_rows.c
             pg/log.c
-            pg/fill.c
+            pg/move.c
             pg/pg.c
             pg/reserve.c
             pg/schema.c

@@ -37,6 +37,8 @@ static int find_file(struct inspection *x, const char *directory, char path[FILE
     bool there = file_exists(directory, "");
     if (there && access(directory, X_OK) != 0)
         return file_failed(why, why_size, "look into", directory);
+    if (file_exists(directory, DATA_MOVED) && lmdb_file_refuse_copies(directory, why, why_size))
+        return MUSTER_ENOTFOUND;
     bool unready = file_exists(directory, BACKUP_UNREADY) || file_exists(directory, BACKUP_FILE);
     snprintf(why, why_size, "%.150s %s", directory,
              unready ? "has an unfinished backup, which cannot be used"

@@ -155,7 +155,7 @@ static int take_lock(int directory_fd, const char *directory, enum claim_mode mo
     return 0;
 }
 
-/* Creating a new store here would hide the backup or unfinished copy. */
+/* Creating a new store here would hide that the jobs are elsewhere. */
 int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
 {
     static const struct {
@@ -165,6 +165,8 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
         {BACKUP_FILE, "has an unfinished backup; use another directory"},
         {BACKUP_UNREADY, "has an unfinished backup; use another directory"},
         {DATA_UNREADY, "has an unfinished restore; empty it and restore again"},
+        {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
+                     "back with --restore postgresql://USER@HOST/DATABASE"},
     };
     if (file_exists(directory, DATA_FILE))
         return 0;

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "store/files.h"
 
-/* Returns MUSTER_EINVAL and explains what to do if the directory has a backup or an unfinished
- * copy, but no data file. */
+/* Returns MUSTER_EINVAL and explains what to do if the directory has a backup, an unfinished
+ * copy or moved jobs, but no data file. */
 int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 enum claim_mode {
     CLAIM_READ,  /* for an existing directory, which may be on a read-only filesystem */

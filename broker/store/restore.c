@@ -143,10 +143,12 @@ static int copy_file(struct restoring *x, const char *to)
     uint64_t bytes;
     uint32_t sum;
     const struct manifest *m = &x->r->found.manifest;
-    int error = file_path(from, x->r->backup, BACKUP_FILE, x->why, x->why_size);
+    bool is_backup = x->r->found.is_backup;
+    int error =
+        file_path(from, x->r->backup, is_backup ? BACKUP_FILE : DATA_FILE, x->why, x->why_size);
     if (!error)
         error = file_copy(from, to, &bytes, &sum, NULL, NULL, x->why, x->why_size);
-    if (!error && (bytes != m->bytes || sum != m->sum)) {
+    if (!error && is_backup && (bytes != m->bytes || sum != m->sum)) {
         snprintf(x->why, x->why_size, "%.150s changed while it was copied", from);
         error = MUSTER_EDAMAGED;
     }
@@ -173,22 +175,40 @@ static int fill(struct restoring *x)
     return lmdb_file_sync_directory(x->r->data, x->why, x->why_size);
 }
 
+/* A data directory is like a backup that was taken when its broker last wrote to it. */
+static int hold_source(struct restoring *x)
+{
+    struct restore *r = x->r;
+    char path[FILE_PATH_BYTES];
+    struct stat st;
+    int error = lmdb_file_claim(r->backup, CLAIM_WRITE, &r->source_lock, x->why, x->why_size);
+    if (!error)
+        error = file_path(path, r->backup, DATA_FILE, x->why, x->why_size);
+    if (error)
+        return error;
+    if (stat(path, &st) != 0)
+        return file_failed(x->why, x->why_size, "open", path);
+    r->found.manifest.taken_ms = (uint64_t)st.st_mtime * 1000;
+    return 0;
+}
+
 static int check_backup(struct restoring *x)
 {
     struct restore *r = x->r;
     int error = inspect(&r->found, r->backup, x->why, x->why_size);
     if (error)
         return error;
-    if (!r->found.is_backup) {
+    if (!r->found.is_backup && !r->moves) {
         snprintf(x->why, x->why_size,
                  "%.120s is a data directory, not a backup; start musterd with it, or with a copy",
                  r->backup);
         return MUSTER_EINVAL;
     }
-    if (!r->found.verify.problems)
-        return 0;
-    snprintf(x->why, x->why_size, "%s", r->found.verify.first);
-    return MUSTER_EDAMAGED;
+    if (r->found.verify.problems) {
+        snprintf(x->why, x->why_size, "%s", r->found.verify.first);
+        return MUSTER_EDAMAGED;
+    }
+    return r->found.is_backup ? 0 : hold_source(x);
 }
 
 /* The directory must be empty or missing. */
@@ -205,6 +225,7 @@ int restore_run(struct restore *r, char *why, size_t why_size)
 {
     struct restoring x = {.r = r, .why = why, .why_size = why_size};
     int lock = -1;
+    r->source_lock = -1;
     int error = check_target(&x);
     if (!error)
         error = check_backup(&x);

@@ -7,8 +7,10 @@
 struct restore {
     const char *backup, *data; /* source and destination */
     uint64_t now_ms;           /* Unix ms */
-    struct inspection found;   /* in: functions of found.verify; out */
-    uint64_t epoch;            /* out: the first start uses a higher one */
+    bool moves;              /* the source may be a data directory, which the caller then retires */
+    struct inspection found; /* in: functions of found.verify; out */
+    int source_lock;         /* out: if not -1, no broker can use the source until it is closed */
+    uint64_t epoch;          /* out: the first start uses a higher one */
 };
 
 /* Checks the whole backup, copies it into an empty or missing data directory, and raises the

@@ -248,7 +248,7 @@ class Refused(Shared):
         store = self.cluster.settings.pop("store")
         self.cluster.start_broker().stop()
         self.cluster.settings["store"] = store
-        self.assertIn("has jobs from before that are not in the database",
+        self.assertIn("has a data file, which is not used with `store`",
                       self.cluster.start_broker().log())
 
 

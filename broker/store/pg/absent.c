@@ -37,9 +37,15 @@ int pg_migrate(const char *address, char *ret, size_t ret_size)
     return explain(ret, ret_size);
 }
 
-int pg_fill(const char *address, uint32_t shard, const char *data, char *why, size_t why_size)
+int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
 {
-    (void)address, (void)shard, (void)data;
+    (void)m;
+    return explain(why, why_size);
+}
+
+int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
+{
+    (void)m;
     return explain(why, why_size);
 }
 

@@ -2,11 +2,14 @@
 #include "store/pg/copy.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "store/codec.h"
 #include "store/guard.h"
+#include "store/inspect.h"
+#include "store/lmdb_check.h"
 #include "store/lmdb_engine.h"
 #include "store/lmdb_file.h"
 #include "store/meta.h"
@@ -42,19 +45,35 @@ static bool is_of_this_boot(struct copy *c)
     return len && slice_eq(slice_of(now, len), slice_of(then, read_text(path, then)));
 }
 
-static int empty_folder(struct copy *c)
+static void remove_files(const struct copy *c)
 {
     static const char *const names[] = {BOOT_FILE, DATA_FILE, LMDB_LOCK_FILE};
-    char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
-    int error = 0;
-    for (size_t i = 0; i < sizeof names / sizeof names[0] && !error; i++) {
-        error = file_path(path, c->directory, names[i], c->why, sizeof c->why);
-        if (!error)
+    char path[FILE_PATH_BYTES], why[64];
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (file_path(path, c->directory, names[i], why, sizeof why) == 0)
             (void)unlink(path);
-    }
-    if (!error)
-        error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
+}
+
+static int empty_folder(struct copy *c)
+{
+    char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
+    remove_files(c);
+    int error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
     return error ? error : file_write(path, boot, read_boot(boot), c->why, sizeof c->why);
+}
+
+/* Renames the copy's data file to `directory`/data.mdb, where it has to survive a power cut. */
+static int move_file(struct copy *c, const char *directory)
+{
+    char from[FILE_PATH_BYTES], to[FILE_PATH_BYTES];
+    int error = file_path(from, c->directory, DATA_FILE, c->why, sizeof c->why);
+    if (!error)
+        error = file_path(to, directory, DATA_FILE, c->why, sizeof c->why);
+    if (!error)
+        error = file_sync(from, c->why, sizeof c->why);
+    if (!error && rename(from, to) != 0)
+        error = file_failed(c->why, sizeof c->why, "rename", from);
+    return error ? error : lmdb_file_sync_directory(directory, c->why, sizeof c->why);
 }
 
 void copy_distrust(const char *data)
@@ -99,11 +118,29 @@ static int open_engine(struct copy *c)
     return error ? error : find_mark(c);
 }
 
+static void close_engine(struct copy *c)
+{
+    engine_destroy(c->engine);
+    c->engine = NULL;
+}
+
+/* A copy that cannot be trusted may still be the only one with commits that the database has lost.
+ * If it is damaged, it has no mark. */
+static void peek_at_mark(struct copy *c)
+{
+    char path[FILE_PATH_BYTES];
+    if (!file_exists(c->directory, DATA_FILE) ||
+        file_path(path, c->directory, DATA_FILE, c->why, sizeof c->why) ||
+        lmdb_check(path, UINT64_MAX, c->why, sizeof c->why) ||
+        engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why) || find_mark(c))
+        c->epoch = c->number = 0;
+    close_engine(c);
+}
+
 static int renew(struct copy *c)
 {
     int lock_fd = -1;
-    engine_destroy(c->engine);
-    c->engine = NULL;
+    close_engine(c);
     int error = lmdb_file_claim(c->directory, CLAIM_WRITE, &lock_fd, c->why, sizeof c->why);
     if (!error)
         error = empty_folder(c);
@@ -121,14 +158,30 @@ int copy_open(struct copy *c, const struct store_options *options)
         return error;
     c->options.directory = c->directory;
     c->options.copy = true;
-    return is_of_this_boot(c) ? open_engine(c) : renew(c);
+    if (is_of_this_boot(c))
+        return open_engine(c);
+    peek_at_mark(c);
+    return 0;
 }
 
 void copy_close(struct copy *c)
 {
-    engine_destroy(c->engine);
-    c->engine = NULL;
+    close_engine(c);
     buf_fini(&c->mark);
+}
+
+int copy_promote(struct copy *c)
+{
+    char path[FILE_PATH_BYTES];
+    close_engine(c);
+    int error = move_file(c, c->data);
+    if (error)
+        return error;
+    remove_files(c);
+    if (file_path(path, c->directory, LOCK_FILE, c->why, sizeof c->why) == 0)
+        (void)unlink(path);
+    (void)rmdir(c->directory);
+    return 0;
 }
 
 /* ---- the last commit in the copy ---- */
@@ -159,6 +212,67 @@ int copy_read_mark(struct engine *engine, uint64_t *ret_epoch, uint64_t *ret_num
     *ret_number = dec_u64(&d);
     *ret_epoch = dec_u64(&d);
     return d.bad ? MUSTER_EDAMAGED : 0;
+}
+
+/* ---- a copy that is ahead of the database ---- */
+
+static void tell_of_aside(const struct copy *c, const char *aside)
+{
+    char text[768], holds[VERIFY_TEXT_BYTES + 32];
+    struct inspection found = {0};
+    const struct verify *v = &found.verify;
+    int error = inspect(&found, aside, holds, sizeof holds);
+    if (!error && v->problems)
+        snprintf(holds, sizeof holds, "it is damaged: %s", v->first);
+    else if (!error)
+        snprintf(holds, sizeof holds,
+                 "it holds %" PRIu64 " ready, %" PRIu64 " scheduled, %" PRIu64
+                 " parked and %" PRIu64 " finished jobs",
+                 v->ready, v->scheduled, v->parked, v->finished);
+    snprintf(text, sizeof text,
+             "the database lacks commits that the local copy has: it was restored, or replaced by "
+             "a replica that was behind or by another database. The copy is kept in %.200s (%s). "
+             "To get its jobs back, see \"Going back in time\" in docs/postgres.md; if they are "
+             "not needed, delete it",
+             aside, holds);
+    if (c->warn)
+        c->warn(c->user, text);
+}
+
+/* It becomes a data directory of its own, named after its last commit. */
+static int keep_aside(struct copy *c)
+{
+    char name[64], aside[FILE_PATH_BYTES];
+    bool made;
+    int lock_fd = -1;
+    close_engine(c);
+    snprintf(name, sizeof name, "aside-%" PRIu64 "-%" PRIu64, c->epoch, c->number);
+    int error = lmdb_file_claim(c->directory, CLAIM_WRITE, &lock_fd, c->why, sizeof c->why);
+    if (!error)
+        error = file_path(aside, c->data, name, c->why, sizeof c->why);
+    if (!error)
+        error = folder_for_new(aside, NULL, &made, c->why, sizeof c->why);
+    if (!error)
+        error = move_file(c, aside);
+    if (lock_fd >= 0)
+        close(lock_fd);
+    if (!error)
+        tell_of_aside(c, aside);
+    return error;
+}
+
+/* The copy has nothing of its own if the log has its last commit, or was cut after it. */
+static int keep_if_ahead(struct copy *c, struct db *db, uint32_t shard)
+{
+    uint64_t covered;
+    if (!c->number)
+        return 0;
+    int error = db_ask(db, &covered, 1,
+                       "SELECT (min(number) > %" PRIu64 " OR EXISTS (SELECT FROM muster.log WHERE"
+                       " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
+                       " FROM muster.log WHERE shard = %u",
+                       c->number, shard, c->number, c->epoch, shard);
+    return error || covered ? error : keep_aside(c);
 }
 
 /* ---- following the log ---- */
@@ -251,9 +365,12 @@ static int load(struct copy *c, struct db *db, uint32_t shard)
 int copy_follow(struct copy *c, struct db *db, uint32_t shard)
 {
     c->why[0] = '\0';
-    int error = follow(c, db, shard);
-    if (error == MUSTER_EGONE)
-        error = load(c, db, shard);
+    int error = c->engine ? follow(c, db, shard) : MUSTER_EGONE;
+    if (error == MUSTER_EGONE) {
+        error = keep_if_ahead(c, db, shard);
+        if (!error)
+            error = load(c, db, shard);
+    }
     if (error == MUSTER_EGONE) {
         snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log lacks rows of shard %u", shard);
         return MUSTER_EDAMAGED;

@@ -11,26 +11,33 @@
 #include "store/store.h"
 
 struct copy {
-    struct engine *engine;
+    struct engine *engine;        /* NULL until copy_follow() if the copy cannot be trusted */
     struct store_options options; /* of the engine, with the copy's own folder */
     const char *data;             /* the data directory that contains this folder */
     char directory[FILE_PATH_BYTES];
     uint64_t epoch, number; /* of its last commit; 0: it is empty */
     bool matches;           /* the log contains this commit */
     struct buf mark;
+    /* Set after copy_open(): is told when the copy is kept aside. May be NULL. */
+    void (*warn)(void *user, const char *text);
+    void *user;
     char why[256];
 };
 
-/* Opens the existing copy or an empty one. Errors as in store_open_lmdb(), with the reason in
+/* Opens the existing copy, if it can be trusted. Errors as in store_open_lmdb(), with the reason in
  * c->why. */
 int copy_open(struct copy *c, const struct store_options *options) MUSTER_MUSTCHECK;
 void copy_close(struct copy *c);
 /* Makes the next copy_open() in this data directory start with an empty copy. */
 void copy_distrust(const char *data);
 
-/* Applies new commits from the log. If the copy does not match the log, rebuilds it. Errors as in
- * db.h and engine.h, with the reason in c->why. */
+/* Applies new commits from the log. If the copy does not match the log, rebuilds it; one with
+ * commits that the database has lost is first kept aside. Errors as in db.h and engine.h, with the
+ * reason in c->why. */
 int copy_follow(struct copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
+
+/* Closes the copy, and makes it the data file of its data directory. */
+int copy_promote(struct copy *c) MUSTER_MUSTCHECK;
 
 /* Records in the engine's current transaction that it contains everything up to commit `number`. */
 int copy_mark(struct copy *c, uint64_t epoch, uint64_t number) MUSTER_MUSTCHECK;

@@ -288,6 +288,8 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     if (error)
         return error;
     error = copy_open(&p->copy, options);
+    p->copy.warn = pg->warn;
+    p->copy.user = pg->user;
     if (!error)
         error = copy_follow(&p->copy, &p->log.db, pg->shard);
     if (!error)

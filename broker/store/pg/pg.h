@@ -3,6 +3,7 @@
 #ifndef STORE_PG_PG_H
 #define STORE_PG_PG_H
 
+#include "store/inspect.h"
 #include "store/serving.h"
 #include "store/store.h"
 
@@ -11,7 +12,7 @@ struct pg_options {
     uint32_t shard;
     struct serving *serving;                    /* of the broker; valid until the store is closed */
     void (*standby)(void *user);                /* called repeatedly while another broker serves */
-    void (*warn)(void *user, const char *text); /* gets warnings; may be NULL */
+    void (*warn)(void *user, const char *text); /* gets warnings, on any thread; may be NULL */
     void *user;
     uint64_t snapshot_bytes; /* minimum size of the log between two snapshots; 0: 256 MiB */
 };
@@ -32,12 +33,24 @@ void pg_distrust_copy(const char *data);
 
 /* Prepares the database for this version of musterd, and describes in `ret` what it did. */
 int pg_migrate(const char *address, char *ret, size_t ret_size) MUSTER_MUSTCHECK;
-/* Stores the contents of the data directory `data`, which must not be in use, as the shard's.
- * Errors: MUSTER_EINUSE (a broker serves the shard), MUSTER_EINVAL (the database already has jobs
- * of it); otherwise as in store_open_pg(). */
-int pg_fill(const char *address, uint32_t shard, const char *data, char *why,
-            size_t why_size) MUSTER_MUSTCHECK;
-/* Whether a connection string contains a password. */
+/* A move of a shard's jobs between a database and a data directory. */
+struct pg_move {
+    const char *address, *data;
+    uint32_t shard;
+    struct inspection *found; /* only for pg_move_out(): what has arrived */
+    void (*warn)(void *user, const char *text);
+    void *user;
+};
+
+/* Stores the contents of the data directory, which must not be in use, as the shard's. Errors:
+ * MUSTER_EINUSE (a broker serves the shard), MUSTER_EINVAL (the database already has jobs of it);
+ * otherwise as in store_open_pg(). */
+int pg_move_in(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Makes the data directory's data file from the shard's jobs. From then on, no broker serves them
+ * from the database. Errors as above; MUSTER_EINVAL: the directory has jobs, the database has
+ * none, or jobs from SQL wait. */
+int pg_move_out(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Whether a connection string contains a password, or another value that libpq calls secret. */
 bool pg_has_password(const char *address);
 
 #endif

@@ -1,0 +1,183 @@
+"""Jobs move between a data directory and a database, and a database goes back in time: no
+acknowledged job is lost, and none is served in two places."""
+import signal
+import subprocess
+
+from test_postgres import Shared
+
+from lib.cluster import READY
+from lib.main import main
+from lib.programs import NotReady, bin_folder, wait_for
+
+TABLES = ("shard", "log", "snap", "beat")
+
+
+class Moved(Shared):
+    def setUp(self):
+        super().setUp()
+        self.store = self.cluster.settings["store"]
+
+    def sql(self, text):
+        return self.postgres.sql(text, self.database)
+
+    def restore(self, source, *flags, status=0):
+        command = [bin_folder() / "musterd", f"--restore={source}", f"--data={self.cluster.data}"]
+        done = subprocess.run([*command, *flags], capture_output=True, text=True, timeout=60,
+                              check=False)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def move_in(self, source, **more):
+        return self.restore(source, f"--store={self.store}", **more)
+
+    def refusal(self, **settings):
+        with self.assertRaises(NotReady) as caught:
+            self.cluster.start_broker(**settings)
+        return caught.exception.status, str(caught.exception)
+
+    def jobs(self):
+        return sorted(job["id"] for job in self.json("list"))
+
+
+class Moves(Moved):
+    def test_there_and_back_twice(self):
+        """Always with the same data directory."""
+        jobs = []
+
+        def serve(store):
+            broker = self.cluster.start_broker(store=store)
+            self.assertEqual(self.jobs(), jobs)
+            self.assertNotRegex(broker.log(), "data file|lacks commits")
+            jobs.append(self.submit("work", f"--idempotency-key={len(jobs)}"))
+            self.assertEqual(self.submit("work", "--idempotency-key=0"), jobs[0])
+            return broker
+        for _ in range(2):
+            broker = serve(None)
+            self.assertIn("is in use by process", self.move_in(self.cluster.data, status=3))
+            broker.kill()
+            self.assertIn(f"into the database: {len(jobs)} ready", self.move_in(self.cluster.data))
+            status, said = self.refusal(store=None)
+            self.assertEqual(status, 3)
+            self.assertIn("were moved to PostgreSQL", said)
+            self.assertIn("were moved to PostgreSQL", self.move_in(self.cluster.data, status=2))
+
+            broker = serve(self.store)
+            standby = self.stand_by()
+            self.assertNotIn("lacks commits", standby.log())
+            self.assertIn("a broker serves it", self.restore(self.store, status=3))
+            standby.stop()
+            broker.kill()
+            self.assertIn(f": {len(jobs)} ready", self.restore(self.store))
+            self.assertIn("has jobs already", self.restore(self.store, status=2))
+            status, said = self.refusal(data=self.cluster.folder / "standby")
+            self.assertEqual(status, 2)
+            self.assertIn(f"were moved to {self.cluster.data} on ", said)
+        serve(None)
+
+    def test_the_way_back_leaves_nothing_behind(self):
+        self.assertIn("has no jobs of it", self.restore(self.store, status=2))
+        self.assertIn("remove `store`", self.move_in(self.store, status=2))
+        self.cluster.start_broker().stop()
+        self.sql("SELECT muster.submit('from.sql')")
+        self.assertIn("jobs from SQL wait", self.restore(self.store, status=2))
+        broker = self.cluster.start_broker()
+        jobs = wait_for(self.jobs, "the job from SQL")
+        broker.stop()
+        self.cluster.data = self.cluster.folder / "on/another/host"
+        self.restore(self.store)
+        self.cluster.start_broker(store=None)
+        self.assertEqual(self.jobs(), jobs)
+
+    def test_a_failed_move_changes_nothing(self):
+        self.cluster.start_broker().stop()
+        broker = self.cluster.start_broker(store=None)
+        job = self.submit("work")
+        broker.stop()
+        self.assertIn("the database has jobs of it", self.move_in(self.cluster.data, status=2))
+        self.cluster.start_broker(store=None)
+        self.assertEqual(self.jobs(), [job])
+
+    def test_a_move_by_backup_retires_its_origin(self):
+        broker = self.cluster.start_broker(store=None)
+        job = self.submit("work")
+        self.muster("backup", self.cluster.folder / "backup")
+        broker.stop()
+        self.assertIn("newer than the backup", self.move_in(self.cluster.folder / "backup"))
+        self.assertEqual(self.refusal(store=None)[0], 3)
+        self.assertNotIn("data file", self.cluster.start_broker().log())
+        self.assertEqual(self.jobs(), [job])
+
+
+class BackInTime(Moved):
+    def dump(self):
+        self.sql("BEGIN ISOLATION LEVEL REPEATABLE READ;" + "".join(
+            f"CREATE TABLE old_{table} AS TABLE muster.{table};" for table in TABLES) + "COMMIT")
+
+    def go_back(self):
+        self.sql("".join(f"DELETE FROM muster.{table}; INSERT INTO muster.{table}"
+                         f" TABLE old_{table};" for table in TABLES))
+
+    def begin(self, restart=False):
+        """One job before the dump, and two after it."""
+        self.cluster.start_broker()
+        self.early = self.submit("early")
+        self.dump()
+        if restart:
+            self.cluster.restart_broker()
+        self.late = [self.submit("late", f'{{"n": {n}}}') for n in range(2)]
+        return self.cluster.broker
+
+    def aside(self, broker, data):
+        [aside] = data.glob("aside-*")
+        self.assertIn(f"The copy is kept in {aside} (it holds 3 ready, 0 scheduled", broker.log())
+        self.assertEqual(self.jobs(), [self.early])
+        return aside
+
+    def test_the_copy_replaces_the_database(self):
+        self.begin().kill()
+        self.go_back()
+        broker = self.cluster.start_broker()
+        aside = self.aside(broker, self.cluster.data)
+        broker.stop()
+        self.restore(self.store, f"--data={self.cluster.folder}/meanwhile")
+        self.move_in(aside)
+        self.assertNotIn("lacks commits", self.cluster.start_broker().log())
+        self.assertEqual(self.jobs(), [self.early, *self.late])
+
+    def test_the_copy_survives_a_reboot_and_can_be_read(self):
+        self.begin().kill()
+        self.go_back()
+        (self.cluster.data / "postgresql/boot").write_text("another\n")
+        broker = self.cluster.start_broker()
+        aside = self.aside(broker, self.cluster.data)
+        broker.stop()
+        self.cluster.start_broker(store=None, data=aside)
+        self.assertEqual([self.show(job)["args"] for job in self.late], [{"n": 0}, {"n": 1}])
+
+    def ends_truthfully(self, broker):
+        self.assertEqual(broker.wait(), 1)
+        self.assertIn("PostgreSQL lacks commits that it has confirmed", broker.log())
+        self.assertNotIn("another broker", broker.log())
+
+    def test_under_a_broker_of_a_later_epoch(self):
+        broker = self.begin(restart=True)
+        self.go_back()
+        self.ends_truthfully(broker)
+        self.aside(self.cluster.start_broker(), self.cluster.data)
+
+    def test_under_a_broker_of_the_same_epoch(self):
+        """Its next commit would leave a gap in the log, which nobody could read any more."""
+        broker = self.begin()
+        standby = self.stand_by()
+        self.go_back()
+        submit = self.cluster.start_muster("submit", "submit", "never")
+        standby.signal(signal.SIGSTOP)  # or the job may reach it
+        self.ends_truthfully(broker)
+        submit.kill()
+        standby.signal(signal.SIGCONT)
+        standby.wait_ready(READY)
+        self.aside(standby, self.cluster.folder / "standby")
+
+
+if __name__ == "__main__":
+    main()
