@@ -44,8 +44,8 @@ static void put_amount(const json_t *progress, char text[AMOUNT_BYTES])
     char bar[BAR_WIDTH + 1], counts[48];
     const json_t *percent = json_object_get(progress, "percent");
     if (json_is_null(percent)) {
-        (void)snprintf(text, AMOUNT_BYTES, "%" JSON_INTEGER_FORMAT,
-                       json_integer_value(json_object_get(progress, "done")));
+        (void)snprintf(text, AMOUNT_BYTES, "%.0f",
+                       json_number_value(json_object_get(progress, "done")));
         return;
     }
     put_bar(bar, json_number_value(percent));

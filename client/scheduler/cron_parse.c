@@ -396,6 +396,9 @@ static int take_fields(struct parser *p, struct slice text)
     int last = check_last(p, text, count);
     if (last)
         return last;
+    for (size_t i = 0; count > FIELDS_MIN && i < FIELDS_MIN; i++)
+        if (p->text[ends[i] - 1] == ',' || p->text[begins[i + 1]] == ',')
+            return fail(p, ends[i], "a space begins the next field; remove it next to a comma");
     if (count < FIELDS_MIN || count > CRON_FIELDS)
         return fail_count(p, count);
     p->cron->seconds = count == FIELDS_MIN;

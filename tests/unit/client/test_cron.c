@@ -181,6 +181,8 @@ static const struct {
     {"-1 * * * *", CRON_MINUTE, 1, "missing"},
     {"1- * * * *", CRON_MINUTE, 3, "missing"},
     {"1,,2 * * * *", CRON_MINUTE, 3, "a value is missing"},
+    {"0 9 * * mon, fri", CRON_FIELDS, 13, "next to a comma"},
+    {"0 , 30 * * * *", CRON_FIELDS, 2, "next to a comma"},
     {"1, * * * *", CRON_MINUTE, 3, "a value is missing"},
     {"*/0 * * * *", CRON_MINUTE, 3, "1 to 60 for a step"},
     {"*/ * * * *", CRON_MINUTE, 3, "for a step"},
