@@ -164,6 +164,8 @@ static int take_row(void *user, const struct inbox_row *row)
     char why[WHY_BYTES] = "";
     struct intake *x = user;
     x->found = true;
+    if (row->fault)
+        return refuse_row(x, row->id, row->kind, row->fault);
     int error = x->alone ? end_submit(x) : 0;
     if (!error)
         error = draft_add(&x->draft, row, why, sizeof why);
@@ -417,7 +419,8 @@ static void intake_free(struct intake *x)
     free(x);
 }
 
-int intake_start(struct intake **ret, const char *address, uint32_t shard, struct serving *serving)
+int intake_start(struct intake **ret, const struct config *config, uint64_t max_memory,
+                 struct serving *serving)
 {
     struct intake *x = calloc(1, sizeof *x);
     if (!x)
@@ -425,12 +428,12 @@ int intake_start(struct intake **ret, const char *address, uint32_t shard, struc
     pthread_mutex_init(&x->lock, NULL);
     pthread_cond_init(&x->answered, NULL);
     buf_init(&x->ids, sizeof(uint64_t) * INBOX_ROWS);
-    draft_init(&x->draft);
+    draft_init(&x->draft, config->max_payload, max_memory);
     x->asleep = true;
     x->since_ms = clock_ms();
     x->given_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     x->stop_fd = eventfd(0, EFD_CLOEXEC);
-    x->inbox = inbox_new(address, shard, serving);
+    x->inbox = inbox_new(config->store, (uint32_t)config->shard, x->draft.args_max, serving);
     int error = x->given_fd < 0 || x->stop_fd < 0 ? MUSTER_EIO : 0;
     if (!error && (!x->inbox || pthread_create(&x->thread, NULL, run, x) != 0))
         error = MUSTER_ENOMEM;

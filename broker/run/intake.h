@@ -18,8 +18,9 @@ struct intake_status {
     uint64_t refused;            /* rows that stay in the inbox with a reason */
 };
 
-/* MUSTER_ENOMEM. */
-int intake_start(struct intake **ret, const char *address, uint32_t shard,
+/* `max_memory`: the broker's limit in bytes; no row makes it reach that. MUSTER_ENOMEM, MUSTER_EIO.
+ */
+int intake_start(struct intake **ret, const struct config *config, uint64_t max_memory,
                  struct serving *serving) MUSTER_MUSTCHECK;
 /* Call after the loop has ended. */
 void intake_stop(struct intake **intake);

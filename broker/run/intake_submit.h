@@ -6,18 +6,23 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "store/pg/inbox.h"
+#include "wire.h"
 
 /* A SUBMIT that is being made: jobs of one kind, with the same options. */
 struct draft {
+    uint32_t args_max, values_max; /* what one job's args may have: bytes of JSON, and values */
     uint32_t count;
     uint64_t waited_ms;
-    struct buf kind, options; /* options: JSON */
+    bool timed;              /* the options count from the submit, so `waited_ms` matters */
+    struct msg_submit asked; /* the options; its texts point into `packed` */
+    struct buf kind, options, packed; /* options: JSON; packed: the same as msgpack */
     struct buf arg_lengths, args, key_lengths, keys;
     struct buf one;   /* the args of the row that is being added */
     struct buf frame; /* the whole message */
 };
 
-void draft_init(struct draft *d);
+/* The broker's limits, in bytes. */
+void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory);
 void draft_fini(struct draft *d);
 /* Discards all rows that were added. */
 void draft_reset(struct draft *d);

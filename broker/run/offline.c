@@ -282,11 +282,14 @@ int offline_restore(const struct config *c)
 int offline_migrate(const char *address)
 {
     struct screen s;
-    char said[REASON_BYTES] = "";
+    struct buf said;
     screen_begin(&s);
-    int error = pg_migrate(address, said, sizeof said);
-    if (error)
-        return fail(&s, error, said);
-    printf("%s\n", said);
-    return EXIT_STOPPED;
+    buf_init(&said, SIZE_MAX);
+    int error = pg_migrate(address, &said);
+    const char *text = buf_append(&said, "", 1) ? "out of memory" : (const char *)said.data;
+    int status = error ? fail(&s, error, text) : EXIT_STOPPED;
+    if (!error)
+        printf("%s\n", text);
+    buf_fini(&said);
+    return status;
 }

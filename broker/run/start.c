@@ -273,8 +273,9 @@ static int open_core(struct parts *p, const struct config *c)
     error = store_thread_start(&b->store, p->store);
     if (error)
         return fail(EXIT_STORE, "cannot start the store's thread", err_text(error));
+    resources_init(b);
     if (c->store)
-        error = intake_start(&b->intake, c->store, (uint32_t)c->shard, &b->serving);
+        error = intake_start(&b->intake, c, b->max_memory, &b->serving);
     if (error)
         return fail(EXIT_STORE, "cannot start the thread for jobs from SQL", err_text(error));
     if (c->sql_views)
@@ -385,7 +386,6 @@ int start_broker(const struct config *config, int signal_fd, bool handed_over)
     if (status == EXIT_NOT_YET)
         status = open_core(p, config);
     if (status == EXIT_NOT_YET) {
-        resources_init(b);
         say_ready(b);
         say_shared(b, handed_over);
         status = loop_run(b);

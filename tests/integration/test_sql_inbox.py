@@ -3,7 +3,148 @@ log says."""
 from test_sql_jobs import FromSql
 
 from lib.main import main
+from lib.postgres import Postgres
 from lib.programs import wait_for
+
+GOOD = {"kind": "'bad'", "args": "'1'", "key": "gen_random_uuid()", "options": "'{}'"}
+
+
+class Rows(FromSql):
+    def insert(self, cases):
+        """Each row between two good jobs. `cases`: (column, its value as SQL, its reason)."""
+        statements = ["SELECT muster.submit('good')"]
+        for column, value, _ in cases:
+            row = {**GOOD, column: value}
+            statements += [f"INSERT INTO muster.inbox ({', '.join(row)})"
+                           f" VALUES ({', '.join(row.values())})", statements[0]]
+        self.sql(";".join(statements))
+
+    def assert_refused_alone(self, cases):
+        self.wait_empty()
+        reasons = self.sql("SELECT refused FROM muster.inbox ORDER BY id").splitlines()
+        self.assertEqual(len(reasons), len(cases), reasons)
+        for (_, value, words), reason in zip(cases, reasons):
+            self.assertRegex(reason, words, value)
+        self.assertEqual(len(self.cluster.client().all_jobs(kind="good")), len(cases) + 1)
+        self.assertNotIn("cannot take", self.cluster.broker.log_path.read_text("utf-8"))
+
+
+class Wrong(Rows):
+    def test_any_column(self):
+        options = [("null", "an object"), ("7", "an object"), ("[]", "an object"),
+                   ('{"queue": 7}', "queue: must be a text"), ('{"queue": null}', "texts"),
+                   ('{"meta": {"a": 1}}', "texts"), ('{"meta": true}', "texts"),
+                   ('{"backoff": 1}', "backoff: must be a text"), ('{"backoff": "é"}', "backoff"),
+                   ('{"traceparent": 55}', "must be a text"), ('{"delay": "1s"}', "whole number"),
+                   ('{"priority": 1.5}', "whole number"), ('{"at": 1e100000}', "numbers"),
+                   ('{"idempotency_key": "a"}', "no option"), ('{"dealy": 1}', "no option"),
+                   ('{"temporary_keys": 2}', "temporary_keys")]
+        cases = [("options", f"'{value}'", words) for value, words in options] + [
+            ("options", "jsonb_build_object('meta', repeat('x', 20000))", "options: too large"),
+            ("options", "jsonb_build_object('meta', repeat('x', 2000000))", "options: too large"),
+            ("options", "jsonb_build_object(repeat('é', 300), 1)", "no option"),
+            ("kind", "''", "kind"), ("kind", "repeat('é', 64)", "kind"),
+            ("kind", "repeat('k', 1000000)", "kind: too long"),
+            ("key", "repeat('k', 1000000)", "key: too long"),
+            ("args", "''", "args"), ("args", "'{\"a\": é'", "args"), ("args", "'1e999'", "args"),
+            ("args", "repeat('[', 5000)", "args"),
+            ("args", "repeat('1', 9000)", "9000 bytes of JSON"),
+            ("args", "'[' || repeat('{},', 2000) || '1]'", "more than 1024 values")]
+        self.insert(cases)
+        self.sql("INSERT INTO muster.inbox (since, kind, args, key, options) SELECT t, 'k', '1', t,"
+                 " '{\"delay\": 1}' FROM unnest('{infinity, -infinity}'::timestamptz[]) t;"
+                 "SELECT muster.submit('k', to_jsonb(array_fill(false, '{1021}')))")  # the largest
+        self.cluster.start_broker(max_payload=1024)
+        self.assert_refused_alone(cases)
+
+    def test_args_within_max_payload_do_not_exhaust_the_memory(self):
+        cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),
+                 ("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
+        self.insert(cases)
+        self.cluster.start_broker(max_payload="64MiB", max_memory="512MiB")
+        self.assert_refused_alone(cases)
+
+
+class Ascii(Rows):
+    """A database that stores any bytes."""
+    encoding = "SQL_ASCII"
+    bad = r"E'caf\xe9'"
+
+    def test_text_that_has_no_utf8(self):
+        cases = [(column, value, "converted to UTF-8") for column, value in (
+            ("kind", self.bad), ("key", self.bad), ("args", f"to_jsonb({self.bad}::text)"),
+            ("options", f"jsonb_build_object('meta', {self.bad})"))]
+        euro = r"convert_from('\xe282ac', 'UTF8')"
+        cases += [("options", f"jsonb_build_object('x' || repeat({euro}, 200), 1)", "no option")]
+        self.insert(cases)
+        self.sql(f"SELECT muster.submit('k', to_jsonb({euro}), idempotency_key => 'euro')")
+        self.cluster.start_broker()
+        self.assert_refused_alone(cases)
+        self.assertEqual(self.by_key("euro")["args"], "€")
+        for wrong in (f"to_jsonb({self.bad}::text)", f"meta => {self.bad}",
+                      f"idempotency_key => {self.bad}", f"idempotency_key => repeat({euro}, 86)",
+                      f"meta => repeat({euro}, 342)"):
+            with self.subTest(wrong):
+                self.assertEqual(self.session().sql(f"SELECT muster.submit('k', {wrong})"), [])
+
+
+class Windows(Ascii):
+    """One byte for each character, but not each byte is one."""
+    encoding = "WIN1252"
+    bad = r"E'caf\x81'"
+
+
+class Locked(FromSql):
+    def test_a_stored_row_is_not_submitted_again(self):
+        self.sql("INSERT INTO muster.intake VALUES (0, true)")
+        key = self.sql("SELECT muster.submit('locked')")
+        self.sql("INSERT INTO muster.inbox (shard, kind, args, key, options)"
+                 " VALUES (0, 'wrong', '', 'a', '{}'), (NULL, 'later', '1', 'b', '{}')")
+        locker = self.session()
+        locker.sql("BEGIN; SELECT FROM muster.inbox FOR UPDATE")
+        self.cluster.start_broker()
+        self.stand_by()
+        self.pass_one()
+        self.muster("cancel", self.by_key(key)["id"])  # which frees the key
+        self.cluster.broker.kill()
+        self.pass_one()
+        self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
+        locker.sql("UPDATE muster.inbox SET shard = NULL; COMMIT")  # as for another shard
+        self.wait_empty()
+        self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
+        self.assertEqual(self.by_key("b")["kind"], "later")
+        self.assertEqual(self.sql("SELECT kind FROM muster.inbox"), "wrong")
+        self.assertEqual(self.sql("SELECT count(*) FROM muster.inbox_stored"), "0")
+
+    def pass_one(self):
+        """When this job has been taken, the broker has seen all rows before it."""
+        self.sql("SELECT muster.submit('k')")
+        wait_for(lambda: not self.sql("SELECT 1 FROM muster.inbox WHERE kind = 'k'"), "taken")
+
+    def test_a_new_row_with_its_id_is_not_lost(self):
+        self.sql("INSERT INTO muster.inbox_stored VALUES (1, pg_current_xact_id())")
+        key = self.sql("TRUNCATE muster.inbox RESTART IDENTITY; SELECT muster.submit('k')")
+        self.cluster.start_broker()
+        self.wait_empty()
+        self.assertEqual(self.by_key(key)["state"], "ready")
+
+
+class TwoPhases(FromSql):
+    @classmethod
+    def setUpClass(cls):
+        cls.postgres = Postgres(max_prepared_transactions=1)
+        cls.addClassCleanup(cls.postgres.close)
+
+    def test_without_the_notification(self):
+        self.cluster.start_broker()
+        wait_for(lambda: self.sql("SELECT asleep FROM muster.intake") == "t", "its sleep")
+        prepare = "SELECT muster.submit('k', idempotency_key => 'two'); PREPARE TRANSACTION 'p'"
+        with self.assertRaisesRegex(RuntimeError, "NOTIFY"):  # the setting ends with its COMMIT
+            self.sql(f"BEGIN; SET LOCAL muster.notify = off; COMMIT; BEGIN; {prepare}")
+        self.sql(f"BEGIN; SET LOCAL muster.notify = off; {prepare}")
+        self.sql("COMMIT PREPARED 'p'")
+        self.wait_empty(timeout=20)  # not only when all rows are read again
+        self.assertEqual(self.by_key("two")["state"], "ready")
 
 
 class Log(FromSql):

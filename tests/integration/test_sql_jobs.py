@@ -92,6 +92,42 @@ class Transactions(FromSql):
         self.assertLess(sorted(took)[len(took) // 2], 50)
 
 
+def edge_cases():
+    """(call, key, options): the same job as a call, and as a row of the inbox."""
+    years, days = 315360000000, 4294967294
+    trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+    values = {
+        "queue": ["q" * 128, "q" * 129, "", "-q", "q q", "q\n", "é", "a/b:c._-"],
+        "priority": [-1, 0, 9, 10],
+        "max_attempts": [-1, 1, 1000000, 1000001],
+        "meta": ["", "é" * 512, "é" * 512 + "x", "\x01" * 1024],
+        "traceparent": [trace, trace.upper(), trace + "-", "ff" + trace[2:], "01" + trace[2:],
+                        f"00-{'0' * 32}{trace[35:]}", f"{trace[:36]}{'0' * 16}-01"],
+        "backoff": ["", "fixed", "fixed:", "fixed:1", "fixed:0s", "Fixed:1s", "fixed:1s:",
+                    "fixed:1d2h3m4s5ms", "fixed:1s1m", "fixed:1s1s", "fixed:1ms1s", "fixed:1m1ms",
+                    "fixed:3650d", "fixed:3650d1ms", "linear:1s:3650d", "linear:1s:3651d",
+                    "exponential:1h:30m", "exponential:60m:1h", "exponential:7h", "fixed:2s:1s",
+                    "linear:1s:2s:3s", "linear:1s:1s1h", f"fixed:{'9' * 25}d", "fixed:1.5s",
+                    f"fixed:{'0' * 29}1s", f"fixed:{'0' * 30}1s"],
+    }
+    for name, some in values.items():
+        for value in some:
+            yield f"submit('k', {name} => '{value}')", None, {name: value}
+    for name, most in (("delay", years), ("expires_in", years), ("total_timeout", years),
+                       ("run_timeout", days), ("stall", days)):
+        for ms in (-1, 1, most, most + 60000):  # more than the row's age
+            yield f"submit('k', {name} => interval '1 ms' * {ms})", None, {name: ms}
+    for second in (-1, 1, 253402300799, 253402300800):
+        yield f"submit('k', at => to_timestamp({second}))", None, {"at": second * 1000}
+    yield "submit('k', at => now(), delay => '1 h')", None, {"at": 1000, "delay": 3600000}
+    for key in ("k" * 256, "k" * 257, "é" * 128, "é" * 129):
+        yield f"submit('k', queue => 'one', idempotency_key => '{key}')", key, {}
+    for size, count in ((254, 9), (254, 10), (253, 10), (255, 1)):
+        key = "m" * size
+        yield (f"submit_many('k', '{[1] * count}', queue => 'many', idempotency_key => '{key}')",
+               f"{key}/{count}", {})
+
+
 class Arguments(FromSql):
     def test_they_are_those_of_the_table(self):
         """A row of job_options.def needs a MIGRATION in broker/store/pg/schema.def."""
@@ -157,15 +193,50 @@ class Arguments(FromSql):
         jobs = self.cluster.client().all_jobs()
         self.assertEqual(sorted(job["args"] for job in jobs if job["args"] != {}), [1, 2, 4])
 
-    def test_rights(self):
-        """The schema's usage is enough to submit, and for nothing else."""
-        role = f"app_{self.database}"
-        self.sql(f"CREATE ROLE {role}; GRANT USAGE ON SCHEMA muster TO {role}")
-        self.assertTrue(self.sql(f"SET ROLE {role}; SELECT muster.submit('k')"))
-        for text in ("SELECT * FROM muster.inbox", "SELECT muster.take_over(0)"):
-            with self.assertRaises(RuntimeError) as raised:
-                self.sql(f"SET ROLE {role}; {text}")
-            self.assertIn("permission denied", str(raised.exception))
+    def test_sql_refuses_what_the_broker_would(self):
+        """Each value goes through muster.submit(), and also straight into the inbox."""
+        self.cluster.start_broker()
+        self.sql("CREATE FUNCTION passes(call text) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN"
+                 " EXECUTE call; RETURN true;"
+                 " EXCEPTION WHEN invalid_parameter_value THEN RETURN false; END $$")
+        session, cases = self.session(), list(edge_cases())
+        passed = []
+        for n, (call, key, options) in enumerate(cases):
+            passed += session.sql(
+                f"SELECT passes($$SELECT muster.{call}$$);"
+                "INSERT INTO muster.inbox (kind, args, key, options)"
+                f" VALUES ('case{n}', '1', '{key or n}', '{json.dumps(options)}')")
+        self.wait_empty()
+        refused = self.sql("SELECT kind FROM muster.inbox").split()
+        self.assertEqual([call[:80] for n, (call, _, _) in enumerate(cases)
+                          if (passed[n] == "t") == (f"case{n}" in refused)], [])
+        self.assertEqual(len(refused), passed.count("f"))
+        self.assertGreater(min(passed.count("t"), passed.count("f")), 30)
+
+    def test_times_count_from_the_call(self):
+        session = self.session()
+        session.sql("BEGIN; SELECT pg_sleep(0.3)")
+        self.cluster.start_broker()
+        self.muster("defaults", "set", "--kind=k", "--delay=1h")
+        now_ms = "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::int8"
+        before, key, after, over, _ = session.sql(
+            f"{now_ms}; SELECT muster.submit('k', delay => '1 h', expires_in => '2 h'); {now_ms};"
+            "SELECT muster.submit('k', delay => '1 ms'); SELECT pg_sleep(0.4); COMMIT")
+        self.wait_empty()
+        job = self.by_key(key)
+        self.assertEqual(self.by_key(over)["state"], "ready")  # and not the kind's delay
+        for name, hours in (("run_at", 1), ("expires_at", 2)):
+            called = int(self.sql(f"SELECT (extract(epoch FROM timestamptz '{job[name]}'"
+                                  f" - interval '{hours} h') * 1000)::int8"))
+            self.assertGreaterEqual(called, int(before) - 2)
+            self.assertLess(called, int(after) + 300)
+
+    def test_only_generated_keys_are_temporary(self):
+        self.sql("SELECT muster.submit('k'); SELECT muster.submit_many('k', '[1]');"
+                 "SELECT muster.submit('k', idempotency_key => 'a');"
+                 "SELECT muster.submit_many('k', '[1]', idempotency_key => 'b')")
+        self.assertEqual(self.sql("SELECT options ? 'temporary_keys' FROM muster.inbox"
+                                  " ORDER BY id").split(), ["t", "t", "f", "f"])
 
 
 class Application(threading.Thread):

@@ -31,10 +31,13 @@ void pg_distrust_copy(const char *data)
     (void)data;
 }
 
-int pg_migrate(const char *address, char *ret, size_t ret_size)
+int pg_migrate(const char *address, struct buf *ret_text)
 {
+    char why[256];
     (void)address;
-    return explain(ret, ret_size);
+    int error = explain(why, sizeof why);
+    (void)buf_printf(ret_text, "%s", why);
+    return error;
 }
 
 int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
@@ -57,9 +60,10 @@ bool pg_has_password(const char *address)
 
 /* ---- the inbox, which needs a store that cannot be opened here ---- */
 
-struct inbox *inbox_new(const char *address, uint32_t shard, struct serving *serving)
+struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
+                        struct serving *serving)
 {
-    (void)address, (void)shard, (void)serving;
+    (void)address, (void)shard, (void)args_max, (void)serving;
     return NULL;
 }
 

@@ -12,16 +12,24 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "base/limits.h"
+#include "base/text.h"
 #include "store/pg/db.h"
 
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
 #define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */
 #define XID_BYTES      24
 #define QUERY_BYTES    768
+#define BATCH_BYTES    1792
+#define OPTIONS_BYTES  8192 /* more than the largest that muster.submit() writes */
+#define REASON_BYTES   256
 #define NOTHING_SEEN   "1:1:" /* a snapshot from before all transactions */
 
 /* `since` may be any time, even an infinite one. */
 #define AGE_MS "(1000 * date_part('epoch', now() - least(now(), greatest(since, 'epoch'))))::int8"
+
+/* Of the row `r`. With OFFSET, it stays one lookup for each row, whatever the statistics say. */
+#define IS_STORED "EXISTS (SELECT FROM muster.inbox_stored WHERE id = r.id AND tx = r.tx OFFSET 0)"
 
 struct place {
     char tx[XID_BYTES];
@@ -33,7 +41,7 @@ static const struct place first_place = {.tx = "0"};
 struct inbox {
     struct db db;
     const char *address;
-    uint32_t shard;
+    uint32_t shard, args_max;
     /* snapshots: `done` has all rows that earlier passes have read, `seen` also those of this one
      */
     struct buf done, seen;
@@ -41,13 +49,15 @@ struct inbox {
     struct place at, before; /* the last row of this read, and of the one before */
 };
 
-struct inbox *inbox_new(const char *address, uint32_t shard, struct serving *serving)
+struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
+                        struct serving *serving)
 {
     struct inbox *i = calloc(1, sizeof *i);
     if (!i)
         return NULL;
     i->address = address;
     i->shard = shard;
+    i->args_max = args_max;
     i->db.serving = serving;
     i->db.part = SERVING_PARTS; /* nobody waits for it */
     buf_init(&i->done, SNAPSHOT_BYTES);
@@ -120,7 +130,8 @@ static int begin_look(struct inbox *i)
     int error =
         db_rows(&i->db, &rows, NULL,
                 "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
-                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox WHERE shard IS NULL AND"
+                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
+                "NOT " IS_STORED " AND"
                 " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
                 i->shard);
     if (error)
@@ -149,7 +160,9 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
                                       .args = text_at(rows, n, 3),
                                       .key = text_at(rows, n, 4),
                                       .options = text_at(rows, n, 5),
-                                      .waited_ms = 1000 * number_at(rows, n, 6)};
+                                      .waited_ms = number_at(rows, n, 6),
+                                      .fault =
+                                          PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7)};
         error = take(user, &row);
     }
     i->before = i->at;
@@ -170,25 +183,58 @@ static void select_new(const struct inbox *i, const struct place *at, int limit,
              "SELECT r.* FROM"
              " (SELECT x AS low, x AS high FROM pg_snapshot_xip($1::pg_snapshot) x UNION ALL SELECT"
              "  greatest(pg_snapshot_xmax($1::pg_snapshot), '%s'), '18446744073709551615') span,"
-             " LATERAL (SELECT * FROM muster.inbox WHERE shard = %u AND refused IS NULL AND"
+             " LATERAL (SELECT * FROM muster.inbox r WHERE shard = %u AND refused IS NULL AND"
              "  (tx, id) > (low, CASE WHEN low = '%s' THEN %llu ELSE 0 END) AND tx <= high"
+             "  AND NOT " IS_STORED
              "  ORDER BY tx, id LIMIT %d) r WHERE high >= '%s' ORDER BY tx, id LIMIT %d",
              at->tx, i->shard, at->tx, (unsigned long long)at->id, limit, at->tx, limit);
+}
+
+/* Why a row cannot be read. No size is found by reading a large value; that of options says little
+ * about their text if they are nested or have huge numbers. */
+#define FAULT                                                                                      \
+    "CASE WHEN octet_length(args) > %u THEN"                                                       \
+    "  format('args: %%s bytes of JSON are beyond max-payload or max-memory', octet_length(args))" \
+    " WHEN octet_length(kind) > %d THEN 'kind: too long'"                                          \
+    " WHEN octet_length(key) > %d THEN 'key: too long'"                                            \
+    " WHEN pg_column_size(options) > %d THEN 'options: too large'"                                 \
+    " WHEN (options @? 'strict $.* ? (@.type() != \"string\" && (@.type() != \"number\" ||"        \
+    "  @ < 0 || @ > 1e18))') IS NOT FALSE THEN"                                                    \
+    "  'options: must be an object whose values are texts, or numbers from 0 to 1e18'"             \
+    " WHEN octet_length(options::text) > %d THEN 'options: too large'"                             \
+    " WHEN getdatabaseencoding() = 'UTF8' THEN NULL"                                               \
+    " WHEN NOT muster.fits_utf8(concat_ws(' ', kind, args, key, options)) THEN"                    \
+    "  'it has text that cannot be converted to UTF-8' END"
+
+/* Writes a query for as many of the new rows as one read may return. */
+static void select_batch(const struct inbox *i, char ret[BATCH_BYTES])
+{
+    char new[QUERY_BYTES];
+    select_new(i, &i->at, INBOX_ROWS, new);
+    snprintf(ret, BATCH_BYTES,
+             "SELECT r.*, " FAULT
+             " AS fault FROM (SELECT r.*, sum(size) OVER (ORDER BY tx, id) - size"
+             " AS bytes FROM (SELECT r.*, least(octet_length(args), %u) AS size FROM (%s) r) r) r"
+             " WHERE bytes < %d OFFSET 0",
+             i->args_max, NAME_MAX_BYTES, KEY_MAX_BYTES, OPTIONS_BYTES, OPTIONS_BYTES, i->args_max,
+             new, ROWS_BYTES);
 }
 
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
-    char new[QUERY_BYTES];
+    char batch[BATCH_BYTES];
     int error = i->looks ? 0 : begin_look(i);
     if (error)
         return error;
-    select_new(i, &i->at, INBOX_ROWS, new);
+    select_batch(i, batch);
     error = db_rows(&i->db, &rows, (const char *)i->done.data,
-                    "SELECT id, tx, kind, args, key, options, " AGE_MS " / 1000 FROM (SELECT r.*,"
-                    " sum(octet_length(args)) OVER (ORDER BY tx, id) - octet_length(args) AS bytes"
-                    " FROM (%s) r) r WHERE bytes < %d ORDER BY tx, id",
-                    new, ROWS_BYTES);
+                    "SELECT id, tx, CASE WHEN octet_length(kind) > %d THEN NULL"
+                    " WHEN fault IS NULL OR kind ~ '^[!-~]*$' THEN kind END,"
+                    " CASE WHEN fault IS NULL THEN args END, CASE WHEN fault IS NULL THEN key END,"
+                    " CASE WHEN fault IS NULL THEN options END, " AGE_MS ", fault"
+                    " FROM (%s) r ORDER BY tx, id",
+                    NAME_MAX_BYTES, batch);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);
@@ -196,12 +242,24 @@ int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
     return error;
 }
 
+static int delete_stored(struct inbox *i)
+{
+    return db_run(
+        &i->db, "DELETE FROM muster.inbox WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE"
+                " id = ANY (ARRAY(SELECT id FROM muster.inbox_stored)) AND " IS_STORED
+                " FOR UPDATE SKIP LOCKED));"
+                "DELETE FROM muster.inbox_stored s WHERE NOT EXISTS"
+                " (SELECT FROM muster.inbox WHERE id = s.id AND tx = s.tx OFFSET 0)");
+}
+
 int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     PGresult *rows;
     char new[QUERY_BYTES];
     select_new(i, skipped_too || !i->looks ? &first_place : &i->at, INBOX_COUNT_MAX, new);
-    int error = db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
+    int error = delete_stored(i);
+    if (!error)
+        error = db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
                         "SELECT count(*), max(" AGE_MS "), (SELECT count(*) FROM (SELECT FROM"
                         " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
                         " FROM (%s) r",
@@ -220,9 +278,15 @@ void inbox_step_back(struct inbox *i)
     i->at = i->before;
 }
 
+/* A reason may quote bytes that the database's encoding lacks, or half of a character. */
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
 {
-    return db_send(&i->db, slice_str(why), NULL,
+    char ascii[REASON_BYTES];
+    snprintf(ascii, sizeof ascii, "%s", why);
+    for (char *c = ascii; *c; c++)
+        if (*c < ' ' || *c > '~')
+            *c = '?';
+    return db_send(&i->db, slice_str(ascii), NULL,
                    "UPDATE muster.inbox SET refused = $1 WHERE id ="
                    " (SELECT id FROM muster.inbox WHERE id = %llu FOR UPDATE SKIP LOCKED)",
                    (unsigned long long)id);

@@ -9,10 +9,12 @@
 
 struct inbox;
 
+/* Nothing in a row can be trusted, except that its texts are UTF-8 of a limited size. */
 struct inbox_row {
     uint64_t id;
     struct slice kind, args, key, options; /* args and options: JSON */
-    uint64_t waited_ms;                    /* since its transaction began, in whole seconds */
+    uint64_t waited_ms;                    /* since muster.submit() was called */
+    const char *fault; /* why it was not read, which leaves the texts empty; NULL: it was */
 };
 
 #define INBOX_ROWS      1000  /* maximum number per read */
@@ -26,8 +28,9 @@ struct inbox_counts {
 typedef int inbox_row_fn(void *user, const struct inbox_row *row);
 
 /* Does not connect yet. The other functions wait for the database until `serving` says that the
- * broker shuts down. NULL: out of memory. */
-struct inbox *inbox_new(const char *address, uint32_t shard, struct serving *serving);
+ * broker shuts down. Args of more than `args_max` bytes are never read. NULL: out of memory. */
+struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
+                        struct serving *serving);
 void inbox_free(struct inbox *i);
 
 /* Why the last call failed. */
@@ -44,8 +47,9 @@ void inbox_step_back(struct inbox *i);
 /* Keeps the row with the reason, and never reads it again. A row that somebody has locked is left
  * as it is. */
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK;
-/* Rows that were read and skipped count as waiting only with `skipped_too`, which is slow while an
- * old transaction keeps deleted rows in the table. */
+/* Deletes rows that were locked when their jobs were stored, and counts the others. Rows that were
+ * read and skipped count as waiting only with `skipped_too`, which is slow while an old transaction
+ * keeps deleted rows in the table. */
 int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret) MUSTER_MUSTCHECK;
 
 /* Sets whether muster.submit() has to notify inbox_wait(). */

@@ -5,7 +5,6 @@
 
 #include "store/inner.h"
 #include "store/pg/copy.h"
-#include "store/pg/schema.h"
 
 static int open_once(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                      const struct pg_options *pg, char *why, size_t why_size)
@@ -40,24 +39,6 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
 void pg_distrust_copy(const char *data)
 {
     copy_distrust(data);
-}
-
-int pg_migrate(const char *address, char *ret, size_t ret_size)
-{
-    struct db db = {0};
-    uint64_t from, to;
-    int error = db_open(&db, address, "musterd --migrate");
-    if (!error)
-        error = schema_migrate(&db, &from, &to);
-    if (error)
-        snprintf(ret, ret_size, "%s", db.error);
-    else if (from == to)
-        snprintf(ret, ret_size, "the database is ready (version %llu)", (unsigned long long)to);
-    else
-        snprintf(ret, ret_size, "the database was prepared: version %llu, before %llu",
-                 (unsigned long long)to, (unsigned long long)from);
-    db_close(&db);
-    return error;
 }
 
 bool pg_has_password(const char *address)

@@ -3,6 +3,7 @@
 #ifndef STORE_PG_PG_H
 #define STORE_PG_PG_H
 
+#include "base/buf.h"
 #include "store/inspect.h"
 #include "store/serving.h"
 #include "store/store.h"
@@ -31,8 +32,11 @@ int engine_pg(struct engine **ret, const struct store_options *options, const st
 /* Call after MUSTER_EDAMAGED from an open store: the next one then builds a new copy. */
 void pg_distrust_copy(const char *data);
 
-/* Prepares the database for this version of musterd, and describes in `ret` what it did. */
-int pg_migrate(const char *address, char *ret, size_t ret_size) MUSTER_MUSTCHECK;
+/* Prepares the database for this version of musterd, in one transaction. Writes to the empty
+ * `ret_text` what it did and what an administrator may want to do, or why it failed; without a
+ * final newline. */
+int pg_migrate(const char *address, struct buf *ret_text) MUSTER_MUSTCHECK;
+
 /* A move of a shard's jobs between a database and a data directory. */
 struct pg_move {
     const char *address, *data;

@@ -1,19 +1,38 @@
-/* schema.c: runs numbered migrations. */
+/* schema.c: runs numbered migrations, and sets up the views for roles that only read. */
 #include "store/pg/schema.h"
 
 #include <stdio.h>
 
-static const char *const migrations[] = {
-#define MIGRATION(number, sql) [(number)-1] = (sql),
+#include "store/pg/pg.h"
+
+static const struct {
+    const char *table, *sql;
+} migrations[] = {
+#define MIGRATION(number, table, sql) [(number)-1] = {(table), (sql)},
 #include "store/pg/schema.def"
 };
 #define VERSION (sizeof migrations / sizeof migrations[0])
 
-/* *ret is 0 if there is no schema. */
+/* ---- the version ---- */
+
+static int has_table(struct db *db, const char *name, uint64_t *ret)
+{
+    return db_ask(db, ret, 1, "SELECT (to_regclass('muster.%s') IS NOT NULL)::int", name);
+}
+
+/* *ret is 0 if there are no tables. */
 static int read_version(struct db *db, uint64_t *ret)
 {
-    int error = db_ask(db, ret, 1, "SELECT (to_regclass('muster.version') IS NOT NULL)::int");
-    return error || !*ret ? error : db_ask(db, ret, 1, "SELECT max(version) FROM muster.version");
+    uint64_t found;
+    *ret = 0;
+    int error = has_table(db, "version", &found);
+    if (!error && found)
+        error = db_ask(db, ret, 1, "SELECT max(version) FROM muster.version");
+    while (!error && found && *ret < VERSION) { /* muster.version may have lost its rows */
+        error = has_table(db, migrations[*ret].table, &found);
+        *ret += !error && found;
+    }
+    return error;
 }
 
 static int is_newer(struct db *db, uint64_t version)
@@ -39,32 +58,152 @@ int schema_check(struct db *db)
     return MUSTER_ENOTFOUND;
 }
 
-static int migrate(struct db *db, uint64_t *ret_from)
+/* ---- migrating ---- */
+
+/* Creates the schema if it is missing and we may; IF NOT EXISTS would need that right in any case.
+ * If we cannot create objects in it, appends to `ret_fix` the statement that lets us. */
+static int need_schema(struct db *db, const char *name, bool *ret_usable, struct buf *ret_fix)
 {
-    uint64_t locked;
-    int error = db_ask(db, &locked, 1, "SELECT 1 FROM pg_advisory_xact_lock(hashtext('muster'))");
-    if (!error)
-        error = read_version(db, ret_from);
-    if (!error && *ret_from > VERSION)
-        return is_newer(db, *ret_from);
-    if (!error && *ret_from == 0)
-        error = db_run(db, "CREATE SCHEMA IF NOT EXISTS muster;"
-                           "CREATE TABLE muster.version (version int4 PRIMARY KEY,"
-                           " since timestamptz NOT NULL DEFAULT now())");
-    for (uint64_t i = *ret_from; i < VERSION && !error; i++) {
-        error = db_script(db, migrations[i]);
-        if (!error)
-            error =
-                db_run(db, "INSERT INTO muster.version VALUES (%llu)", (unsigned long long)i + 1);
-    }
-    return error;
+    PGresult *row;
+    int error = db_rows(
+        db, &row, name,
+        "SELECT n.oid IS NULL, CASE"
+        " WHEN n.oid IS NULL AND NOT has_database_privilege(current_database(), 'CREATE')"
+        "  THEN format('CREATE SCHEMA %%I AUTHORIZATION %%I;', $1::text, current_user)"
+        " WHEN NOT (has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'))"
+        "  THEN format('GRANT USAGE, CREATE ON SCHEMA %%I TO %%I;', $1::text, current_user) END"
+        " FROM (SELECT) one LEFT JOIN pg_namespace n ON nspname = $1::text");
+    if (error)
+        return error;
+    bool missing = *PQgetvalue(row, 0, 0) == 't';
+    *ret_usable = PQgetisnull(row, 0, 1);
+    if (!*ret_usable)
+        (void)buf_printf(ret_fix,
+                         "this role may not set up the schema %s. Let an administrator run this, "
+                         "then repeat --migrate:\n  %s",
+                         name, PQgetvalue(row, 0, 1));
+    PQclear(row);
+    return missing && *ret_usable ? db_run(db, "CREATE SCHEMA %s", name) : 0;
 }
 
-int schema_migrate(struct db *db, uint64_t *ret_from, uint64_t *ret_to)
+static int begin_schema(struct db *db, struct buf *ret_text)
 {
-    *ret_to = VERSION;
-    int error = db_run(db, "BEGIN");
+    bool usable;
+    int error = need_schema(db, "muster", &usable, ret_text);
+    if (error || !usable)
+        return error ? error : MUSTER_EDENIED;
+    return db_run(db, "CREATE TABLE IF NOT EXISTS muster.version (version int4 PRIMARY KEY,"
+                      " since timestamptz NOT NULL DEFAULT now())");
+}
+
+static int migrate(struct db *db, struct buf *ret_text)
+{
+    uint64_t from;
+    int error = read_version(db, &from);
+    if (error || from > VERSION)
+        return error ? error : is_newer(db, from);
+    if (from == 0)
+        error = begin_schema(db, ret_text);
+    for (uint64_t i = from; i < VERSION && !error; i++)
+        error = db_script(db, migrations[i].sql);
     if (!error)
-        error = migrate(db, ret_from);
+        error = db_run(db,
+                       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %zu)"
+                       " THEN INSERT INTO muster.version SELECT generate_series(1, %zu)"
+                       " ON CONFLICT DO NOTHING; END IF; END $$",
+                       VERSION, VERSION);
+    if (error)
+        return error;
+    if (from == VERSION)
+        return buf_printf(ret_text, "the database is ready (version %zu)", VERSION);
+    return buf_printf(ret_text, "the database was prepared: version %zu, before %llu", VERSION,
+                      (unsigned long long)from);
+}
+
+/* ---- readers ---- */
+
+/* Not a migration, because it may have to wait for an administrator. */
+static int create_views(struct db *db, struct buf *ret_text)
+{
+    uint64_t count;
+    bool usable;
+    struct buf fix;
+    int error = db_ask(db, &count, 1,
+                       "SELECT count(*) FROM pg_views WHERE schemaname = 'muster_views'"
+                       " AND viewname IN ('jobs', 'runs')");
+    if (error || count == 2)
+        return error;
+    buf_init(&fix, ret_text->max);
+    error = need_schema(db, "muster_views", &usable, &fix);
+    if (fix.len)
+        (void)buf_printf(ret_text, "\nThere are no views for read-only roles yet: %.*s",
+                         SLICE_FMT(buf_slice(&fix)));
+    buf_fini(&fix);
+    if (error || !usable)
+        return error;
+    return db_run(db, "CREATE OR REPLACE VIEW muster_views.jobs AS SELECT * FROM muster.jobs;"
+                      "CREATE OR REPLACE VIEW muster_views.runs AS SELECT * FROM muster.runs");
+}
+
+/* For each role that was granted something, can read the views, and can submit: its name, the views
+ * that it can read, and those through whom it can submit. Brokers' roles are left out. */
+static const char submitting_readers[] =
+    "WITH users AS (SELECT grantee FROM pg_namespace, aclexplode(nspacl)"
+    "  WHERE nspname = 'muster' AND privilege_type = 'USAGE'),"
+    " views AS (SELECT c.oid, relname, relacl FROM pg_class c JOIN pg_namespace n ON n.oid ="
+    "  relnamespace WHERE nspname IN ('muster', 'muster_views') AND relname IN ('jobs', 'runs')),"
+    " roles AS (SELECT grantee AS id, coalesce(rolname, 'public') AS name,"
+    "  coalesce(quote_ident(rolname), 'PUBLIC') AS quoted FROM (TABLE users UNION SELECT grantee"
+    "  FROM views, aclexplode(relacl)) g LEFT JOIN pg_roles ON oid = grantee)"
+    " SELECT r.quoted, string_agg(DISTINCT 'muster_views.' || relname, ', '),"
+    "  string_agg(DISTINCT u.quoted, ', ') FROM roles r, views v, roles u"
+    " WHERE has_table_privilege(r.name, v.oid, 'SELECT')"
+    "  AND NOT has_table_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
+    "  AND (u.id = 0 OR r.id <> 0 AND pg_has_role(r.id, u.id, 'USAGE')) GROUP BY 1 ORDER BY 1";
+
+static int name_submitting_readers(struct db *db, struct buf *ret_text)
+{
+    PGresult *rows;
+    int error = db_rows(db, &rows, NULL, "%s", submitting_readers);
+    if (error)
+        return error;
+    for (int i = 0; i < PQntuples(rows); i++) {
+        const char *role = PQgetvalue(rows, i, 0), *through = PQgetvalue(rows, i, 2);
+        (void)buf_printf(ret_text,
+                         "\nThe role %s can read the views, and can also submit jobs. If it should "
+                         "only read, run this, and let it use the schema muster_views:\n"
+                         "  GRANT USAGE ON SCHEMA muster_views TO %s;\n"
+                         "  GRANT SELECT ON %s TO %s;\n"
+                         "  REVOKE USAGE ON SCHEMA muster FROM %s;%s",
+                         role, role, PQgetvalue(rows, i, 1), role, through,
+                         strcmp(role, through) != 0 ? " -- this also affects other roles" : "");
+    }
+    PQclear(rows);
+    return 0;
+}
+
+static int prepare_database(struct db *db, struct buf *ret_text)
+{
+    int error = db_run(db, "BEGIN; SELECT pg_advisory_xact_lock(hashtext('muster'))");
+    if (!error)
+        error = migrate(db, ret_text);
+    if (!error)
+        error = create_views(db, ret_text);
+    if (!error)
+        error = name_submitting_readers(db, ret_text);
     return error ? error : db_run(db, "COMMIT");
+}
+
+int pg_migrate(const char *address, struct buf *ret_text)
+{
+    struct db db = {0};
+    int error = db_open(&db, address, "musterd --migrate");
+    if (!error)
+        error = prepare_database(&db, ret_text);
+    if (error && *db.error) {
+        buf_reset(ret_text);
+        (void)buf_printf(ret_text, "%s", db.error);
+    }
+    db_close(&db);
+    return error;
 }

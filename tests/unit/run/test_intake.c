@@ -20,6 +20,10 @@
 #include "store/pg/inbox.h"
 #include "wire.h"
 
+#define MEMORY (1u << 30)
+
+static const struct config config = {.store = "", .sql_views = 10, .max_payload = 4096};
+
 /* ---- the inbox of this test has one row ---- */
 
 struct inbox {
@@ -29,10 +33,12 @@ struct inbox {
 static atomic_int refused;
 static atomic_bool hangs;
 
-struct inbox *inbox_new(const char *address, uint32_t shard, struct serving *serving)
+struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
+                        struct serving *serving)
 {
     (void)address;
     (void)shard;
+    (void)args_max;
     (void)serving;
     return calloc(1, sizeof(struct inbox));
 }
@@ -122,7 +128,7 @@ static void memory_is_short_once(void **state)
     refused = 0;
     failures_left = 1;
     json_set_alloc_funcs(allocate, free);
-    assert_int_equal(intake_start(&intake, "", 1, &serving), 0);
+    assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
     struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
     int ready = poll(&given, 1, 10000);
     intake_stop(&intake);
@@ -139,7 +145,7 @@ static void a_hanging_statement_is_reported(void **state)
     struct intake_status during = {0};
     (void)state;
     hangs = true;
-    assert_int_equal(intake_start(&intake, "", 1, &serving), 0);
+    assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
     for (int i = 0; i < 1000 && !during.stopped_ms; i++) {
         (void)poll(NULL, 0, 10);
         during = intake_status(intake);
@@ -160,7 +166,6 @@ static void a_hanging_statement_is_reported(void **state)
 static void no_descriptor_is_left(void **state)
 {
     static struct serving serving;
-    static const struct config config = {.store = "", .sql_views = 10};
     struct intake *intake = NULL;
     struct sql_views *views = NULL;
     struct rlimit all, none;
@@ -172,7 +177,7 @@ static void no_descriptor_is_left(void **state)
     for (rlim_t left = 0; left < 2; left++) {
         none = (struct rlimit){.rlim_cur = (rlim_t)next + left, .rlim_max = all.rlim_max};
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
-        int error = intake_start(&intake, "", 1, &serving);
+        int error = intake_start(&intake, &config, MEMORY, &serving);
         int views_error = left ? MUSTER_EIO : sql_views_start(&views, &config, &serving);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &all), 0);
         intake_stop(&intake);
@@ -190,7 +195,7 @@ static void given(const char *args, const char *options, struct buf *ret_args,
     struct draft d;
     struct msg msg;
     char why[200] = "";
-    draft_init(&d);
+    draft_init(&d, config.max_payload, MEMORY);
     if (draft_add(&d, &row, why, sizeof why) != 0)
         fail_msg("%s: %s", args, why);
     struct blob *frame = draft_end(&d);
@@ -233,11 +238,53 @@ static void no_meta_is_asked_for(void **state)
     buf_fini(&args);
 }
 
+static void generated_keys_are_temporary(void **state)
+{
+    struct msg_submit generated, chosen;
+    struct buf args;
+    (void)state;
+    buf_init(&args, 1000);
+    given("1", "{\"temporary_keys\": 1}", &args, &generated);
+    given("1", "{}", &args, &chosen);
+    assert_int_equal(generated.temporary_keys, 1);
+    assert_int_equal(chosen.temporary_keys, 0);
+    buf_fini(&args);
+}
+
+/* Jobs share a SUBMIT unless their delays would differ. */
+static void rows_of_other_times(void **state)
+{
+    static const struct {
+        const char *options;
+        uint64_t later_ms;
+        int error;
+    } cases[] = {{"{}", 5000, 0},
+                 {"{\"stall\": 9000}", 5000, 0},
+                 {"{\"delay\": 9000}", 9, 0},
+                 {"{\"delay\": 9000}", 10, MUSTER_EFULL},
+                 {"{\"expires_in\": 9000}", 10, MUSTER_EFULL}};
+    struct draft d;
+    char why[200];
+    (void)state;
+    draft_init(&d, config.max_payload, MEMORY);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct inbox_row row = {
+            .kind = slice_str("k"), .args = slice_str("1"), .options = slice_str(cases[i].options)};
+        assert_int_equal(draft_add(&d, &row, why, sizeof why), 0);
+        row.waited_ms = cases[i].later_ms;
+        assert_int_equal(draft_add(&d, &row, why, sizeof why), cases[i].error);
+        draft_reset(&d);
+    }
+    draft_fini(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_floats_are_floats),
         cmocka_unit_test(no_meta_is_asked_for),
+        cmocka_unit_test(generated_keys_are_temporary),
+        cmocka_unit_test(rows_of_other_times),
         cmocka_unit_test(memory_is_short_once),
         cmocka_unit_test(a_hanging_statement_is_reported),
         cmocka_unit_test(no_descriptor_is_left),

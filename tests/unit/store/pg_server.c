@@ -41,12 +41,14 @@ static int start(char *address, int size)
 const char *pg_server(void)
 {
     static char address[256];
-    char said[256];
+    struct buf said;
     if (*address)
         return address;
     if (start(address, sizeof address) != 0)
         fail_msg("PostgreSQL does not start (Debian: postgresql)");
-    if (pg_migrate(address, said, sizeof said) != 0)
-        fail_msg("%s", said);
+    buf_init(&said, 4096);
+    if (pg_migrate(address, &said) != 0)
+        fail_msg("%.*s", SLICE_FMT(buf_slice(&said)));
+    buf_fini(&said);
     return address;
 }

@@ -283,6 +283,10 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     fx_commit(fx);
     assert_int_equal(db_run(&db, "COMMIT"), 0);
     assert_int_equal(ask(left, fx->pg.shard), 2);
+    assert_int_equal(ask("SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
+                         "tx) WHERE shard = ",
+                         fx->pg.shard),
+                     2);
 
     submit_from_inbox(fx);
     (void)ask("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
@@ -292,6 +296,15 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     assert_int_equal(db_run(&db, "DELETE FROM muster.inbox"), 0);
 }
 
+static int migrate(void)
+{
+    struct buf said;
+    buf_init(&said, 4096);
+    int error = pg_migrate(pg_server(), &said);
+    buf_fini(&said);
+    return error;
+}
+
 static void a_newer_schema_is_refused(void **state)
 {
     struct fixture *fx = *state;
@@ -299,12 +312,12 @@ static void a_newer_schema_is_refused(void **state)
     char why[256];
     assert_int_equal(db_run(&db, "INSERT INTO muster.version VALUES (999)"), 0);
     int error = engine_pg(&engine, &fx->options, &fx->pg, why, sizeof why);
-    int migrated = pg_migrate(pg_server(), fx->why, sizeof fx->why);
+    int migrated = migrate();
     assert_int_equal(db_run(&db, "DELETE FROM muster.version WHERE version = 999"), 0);
     assert_int_equal(error, MUSTER_ENEWER);
     assert_int_equal(migrated, MUSTER_ENEWER);
     assert_non_null(strstr(why, "a newer musterd has changed the database"));
-    assert_int_equal(pg_migrate(pg_server(), fx->why, sizeof fx->why), 0);
+    assert_int_equal(migrate(), 0);
 }
 
 /* Any bytes: an error, and nothing is read beyond them. */

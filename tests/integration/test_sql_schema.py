@@ -1,0 +1,181 @@
+"""musterd --migrate in databases as people have them, and who may do what afterwards."""
+import re
+import subprocess
+
+from test_sql_jobs import FromSql
+
+from lib.cluster import READY
+from lib.main import main
+from lib.postgres import BINARIES
+from lib.programs import bin_folder
+from lib.released import SECOND, released
+
+SUBMIT = "SELECT muster.submit('k')"
+TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
+            " || ' RESTART IDENTITY' FROM pg_tables WHERE schemaname = 'muster'); END $$")
+
+
+class Empty(FromSql):
+    """An empty database of the role `broker`, which is no superuser."""
+
+    def setUp(self):
+        super().setUp()
+        self.empty()
+        self.postgres.sql("DO $$ DECLARE r text; BEGIN FOR r IN SELECT oid::regrole FROM pg_roles"
+                          " WHERE rolname !~ '^(pg_|muster$)' LOOP EXECUTE 'DROP ROLE ' || r;"
+                          " END LOOP; END $$; CREATE ROLE broker LOGIN")
+        self.addCleanup(self.postgres.sql, f"DROP DATABASE {self.database} WITH (FORCE)")
+        self.sql(f"ALTER DATABASE {self.database} OWNER TO broker")
+        self.cluster.settings["store"] = self.address.replace("muster@", "broker@")
+
+    def empty(self):
+        self.sql("DROP SCHEMA IF EXISTS muster, muster_views CASCADE")
+
+    def migrate(self, programs=None, store=None):
+        musterd = (programs or bin_folder()) / "musterd"
+        done = subprocess.run([musterd, "--migrate", "--store",
+                               store or self.cluster.settings["store"]],
+                              capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def follow(self, advice):
+        """Runs the statements that --migrate has printed."""
+        self.sql("\n".join(re.findall(r"^  (.*)$", advice, re.M)))
+
+    def may(self, role, statement):
+        try:
+            self.sql(f"SET ROLE {role}; {statement}")
+        except RuntimeError as error:
+            self.assertIn("permission denied", str(error))
+            return False
+        return True
+
+    def assert_takes_jobs(self):
+        key = self.sql(SUBMIT)
+        self.cluster.start_broker()
+        self.wait_empty()
+        self.assertEqual(self.by_key(key)["state"], "ready")
+
+
+class Rights(Empty):
+    def test_usage_is_enough_to_submit_and_for_nothing_else(self):
+        self.migrate()
+        self.sql("CREATE ROLE app; GRANT USAGE ON SCHEMA muster TO app;"
+                 "CREATE ROLE member IN ROLE app; CREATE ROLE other")
+        for role in ("app", "member", "broker", "muster"):
+            self.assertTrue(self.may(role, SUBMIT), role)
+        for statement in ("TABLE muster.inbox", "TABLE muster.jobs", "TABLE muster_views.jobs",
+                          "SELECT muster.take_over(0)"):
+            self.assertFalse(self.may("app", statement), statement)
+        self.assertFalse(self.may("other", SUBMIT))
+        self.sql("CREATE FUNCTION public.order_it() RETURNS text LANGUAGE sql SECURITY DEFINER"
+                 f" AS $$ {SUBMIT} $$; ALTER FUNCTION public.order_it OWNER TO app")
+        self.assertTrue(self.may("other", "SELECT public.order_it()"))
+        self.sql("GRANT USAGE ON SCHEMA muster TO PUBLIC")
+        self.assertTrue(self.may("other", SUBMIT))
+
+    def test_reading_all_data_changes_nothing(self):
+        if not self.sql("SELECT to_regrole('pg_read_all_data')"):
+            self.skipTest("PostgreSQL 13 has no pg_read_all_data")
+        self.migrate()
+        self.sql("CREATE ROLE app; GRANT USAGE ON SCHEMA muster TO app;"
+                 "CREATE ROLE reader IN ROLE pg_read_all_data")
+        job = "'k', '[1]', false, NULL, '{}'"
+        for call in ("submit('k')", "submit_many('k', '[1]')", f"put({job})",
+                     f"enqueue(true, {job})", f"enqueue(NULL, {job})",
+                     f"enqueue((SELECT true::muster.permit WHERE false), {job})", "take_over(0)",
+                     "append(0, 0, 1, '')", "append(0, 0, 1, '', '{1}')",
+                     "replace_job_rows(0, '', '', '{}', '[]', now())"):
+            self.assertFalse(self.may("reader", f"SELECT muster.{call}"), call)
+        # Plans that the session has made for another role do not help.
+        self.assertFalse(self.may("app", f"PREPARE p AS {SUBMIT}; {'EXECUTE p;' * 8}"
+                                         "SET ROLE reader; EXECUTE p"))
+        self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosecdef"
+                                  " AND pronamespace = 'muster'::regnamespace"), "enqueue")
+        self.assertTrue(self.may("reader", "TABLE muster.jobs"))
+        self.sql("GRANT app TO reader")
+        self.assertTrue(self.may("reader", SUBMIT))
+
+    def test_roles_that_read_and_submit_are_named(self):
+        self.migrate()
+        self.sql('CREATE ROLE app; CREATE ROLE "An Analyst"; CREATE ROLE team;'
+                 'CREATE ROLE member IN ROLE team;'
+                 'GRANT USAGE ON SCHEMA muster TO app, "An Analyst", team;'
+                 'GRANT SELECT ON muster.jobs, muster.runs TO "An Analyst";'
+                 'GRANT SELECT ON muster.jobs TO member')
+        advice = self.migrate()
+        self.assertEqual(re.findall("The role (.*) can read", advice), ['"An Analyst"', "member"])
+        self.assertIn("FROM team; -- this also affects other roles", advice)
+        self.follow(advice)
+        for role in ('"An Analyst"', "member"):
+            self.assertTrue(self.may(role, "TABLE muster_views.jobs"))
+            self.assertFalse(self.may(role, SUBMIT))
+            self.assertEqual(self.may(role, "TABLE muster_views.runs"), role != "member")
+        self.assertRegex(self.migrate(), r"\Athe database is ready \(version \d+\)\n\Z")
+
+
+class Migrate(Empty):
+    def test_in_the_database_of_somebody_else(self):
+        self.sql(f"ALTER DATABASE {self.database} OWNER TO muster")
+        status, _, advice = self.musterd("--migrate")
+        self.assertEqual(status, 2, advice)
+        self.follow(advice)
+        advice = self.migrate()
+        self.assertIn("CREATE SCHEMA muster_views AUTHORIZATION broker;", advice)
+        self.assert_takes_jobs()
+        self.sql("CREATE SCHEMA muster_views")  # but not for the role
+        self.follow(self.migrate())
+        self.assertNotIn("administrator", self.migrate())
+        self.assertTrue(self.may("broker", "TABLE muster_views.runs"))
+
+    def restore_structure(self):
+        dump = subprocess.run([f"{BINARIES}/pg_dump", "-sxO", self.address], check=True,
+                              capture_output=True).stdout
+        self.empty()
+        subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1",
+                        self.cluster.settings["store"]], input=dump, check=True,
+                       stdout=subprocess.DEVNULL)
+
+    def test_tables_without_rows(self):
+        for programs in (released(SECOND) / "build/bin", bin_folder()):
+            for lose_rows in (self.restore_structure, lambda: self.sql(TRUNCATE)):
+                self.empty()
+                self.migrate(programs)
+                versions = int(self.sql("SELECT count(*) FROM muster.version"))
+                lose_rows()
+                self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
+                self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
+                self.sql(SUBMIT)
+        self.restore_structure()
+        self.assert_takes_jobs()  # even without --migrate
+
+    def test_jobs_rows_and_grants_of_the_release(self):
+        """An administrator owns the schema, and has narrowed the rights."""
+        programs = released(SECOND) / "build/bin"
+        self.migrate(programs, store=self.address)
+        self.sql("CREATE ROLE app; CREATE ROLE analyst;"
+                 "GRANT USAGE ON SCHEMA muster TO app, analyst, broker;"
+                 "GRANT ALL ON ALL TABLES IN SCHEMA muster TO broker;"
+                 "GRANT SELECT ON muster.jobs TO analyst;"
+                 "REVOKE EXECUTE ON FUNCTION muster.put FROM PUBLIC;"
+                 "GRANT EXECUTE ON FUNCTION muster.put TO app;"
+                 "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+        old = self.cluster.start("old", [programs / "musterd", *self.cluster.broker_command()[1:]])
+        old.wait_ready(READY)
+        stored = self.sql(SUBMIT)
+        self.wait_empty()
+        self.assertEqual(old.stop(), 0)
+        pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
+        self.assertIn("before 3", self.migrate(store=self.address))
+        self.assertTrue(self.may("app", "SELECT muster.submit('k', backoff => 'fixed:1s')"))
+        self.assertTrue(self.may("analyst", "TABLE muster.jobs"))
+        self.assertFalse(self.may("analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
+                                             " '{}')"))
+        self.assert_takes_jobs()
+        self.assertEqual([self.by_key(key)["state"] for key in (stored, pending)],
+                         ["ready", "scheduled"])
+
+
+if __name__ == "__main__":
+    main()
