@@ -1,5 +1,6 @@
 """The database in trouble: running jobs go on, submits are put off with the reason, results wait,
 the broker's health says why, and all goes on when the database is back."""
+import re
 import signal
 import time
 
@@ -141,7 +142,8 @@ class Away(Shared):
 class Monitored(Told, PairCase):
     def test_the_broker_is_not_blamed(self):
         self.postgres.stop()
-        wait_for(lambda: "cannot serve now" in self.ask("GET", "/readyz").body, self.web.log)
+        long_enough = re.compile(r"cannot serve now: nothing can be stored for (?![12] s)")
+        wait_for(lambda: long_enough.search(self.ask("GET", "/readyz").body), self.web.log)
         metrics = self.metrics()
         self.assertEqual((metrics["up"], metrics["unhealthy_reason database_away"]), (1, 1))
         for data in (self.cluster.data, self.cluster.folder / "second"):

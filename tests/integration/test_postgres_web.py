@@ -1,0 +1,15 @@
+"""The web page says that the database is away, and does not blame the broker."""
+from test_pair import PairCase
+
+from lib.main import main
+from lib.page import PageCase
+
+
+class Page(PageCase, PairCase):
+    def test_database_away(self):
+        self.browse("database.js", steps={"stop the database": self.postgres.stop,
+                                          "start the database": self.postgres.start})
+
+
+if __name__ == "__main__":
+    main(browser=True)
