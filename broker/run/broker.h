@@ -59,6 +59,9 @@ struct broker {
     struct drop_report *drops;       /* drops.h */
     struct away *away;               /* away.h */
 
+    uint64_t inbox_looked_ms; /* health_report.h */
+    bool inbox_late;          /* the log has said that jobs from SQL wait too long */
+
     struct quota schedule_lines; /* of the log */
 
     uint64_t data_inode;                                         /* resources.h; 0: not known yet */

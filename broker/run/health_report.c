@@ -6,8 +6,10 @@
 #include <stdio.h>
 
 #include "run/away.h"
+#include "run/log.h"
 #include "run/pairs.h"
 
+#define LOOK_MS      1000
 #define STOPPED_MS   3000   /* the intake needs less to connect again */
 #define WAITING_MS   60000  /* a job from SQL should be taken by then */
 #define TOOK_OVER_MS 600000 /* how long a takeover is reported */
@@ -59,8 +61,7 @@ static void find_warnings(struct findings *f, const struct broker *b,
         add(f, "sql_jobs_wait", "a job from SQL has been waiting in muster.inbox for %" PRIu64 " s",
             intake->oldest_ms / 1000);
     if (intake->refused)
-        add(f, "sql_jobs_refused",
-            "%" PRIu64 " %s refused: muster.inbox has the reason",
+        add(f, "sql_jobs_refused", "%" PRIu64 " %s refused: muster.inbox has the reason",
             intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
@@ -73,6 +74,20 @@ static void put_findings(struct buf *out, const char *key, const struct findings
         put_text(out, "code", slice_str(f->list[i].code));
         put_text(out, "text", slice_str(f->list[i].text));
     }
+}
+
+void health_report_look(struct broker *b)
+{
+    if (!b->intake || b->now_ms < b->inbox_looked_ms + LOOK_MS)
+        return;
+    b->inbox_looked_ms = b->now_ms;
+    struct intake_status intake = intake_status(b->intake);
+    bool late = intake.oldest_ms >= WAITING_MS;
+    if (late && !b->inbox_late)
+        log_write(LEVEL_WARN, "jobs from SQL are waiting in muster.inbox",
+                  LOG_FIELDS(log_number("count", intake.waiting),
+                             log_number("oldest_s", intake.oldest_ms / 1000)));
+    b->inbox_late = late;
 }
 
 void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake)

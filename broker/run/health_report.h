@@ -4,6 +4,8 @@
 
 #include "run/intake.h"
 
+/* Logs when jobs from SQL begin to wait too long. Call once per turn. */
+void health_report_look(struct broker *b);
 /* Appends the map. */
 void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake);
 

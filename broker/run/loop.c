@@ -16,6 +16,7 @@
 #include "run/away.h"
 #include "run/backup_task.h"
 #include "run/drops.h"
+#include "run/health_report.h"
 #include "run/intake.h"
 #include "run/probe.h"
 #include "run/resources.h"
@@ -360,6 +361,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     drops_report(b);
     probe_alive(b->config->data, away_reason(b) ? PROBE_WAITING : PROBE_SERVING, b->now_ms);
     pair_look(b);
+    health_report_look(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
         loop_stop(b, EXIT_HANDOVER);
 }

@@ -160,6 +160,7 @@ class FullDisk(Shared):
         wait_for(lambda: "standby_disk_low" in self.muster("health", status=1).err, first.log)
         self.assertIn("sql_jobs_wait", self.muster("health", status=1).err)
         self.assertGreater(self.json("stats")["sql_jobs"]["oldest_s"], 120)
+        self.assertRegex(first.log(), r"waiting in muster.inbox count=1 oldest_s=1\d\d")
         self.assertNotIn("handing over", first.log())
         other.unlink()
         self.assertEqual(submit.wait(), 0, submit.log())
