@@ -60,7 +60,7 @@ static void a_reload_waits_for_the_next_turn(void **state)
 
     const struct signalfd_siginfo hangup = {.ssi_signo = SIGHUP};
     assert_int_equal(write(fds[1], &hangup, sizeof hangup), sizeof hangup);
-    b.serving.over = true; /* so that it does not wait for ever */
+    b.serving.over = "another broker serves"; /* so that it does not wait for ever */
     assert_false(loop_speaks(&b));
     core_actions(h.core, &after);
     assert_int_equal(after, before);
