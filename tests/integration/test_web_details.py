@@ -25,6 +25,12 @@ for end in ends:
 """
 
 
+def let_pass(seconds):
+    """Where time itself is the case."""
+    until = time.monotonic() + seconds
+    wait_for(lambda: time.monotonic() > until, f"{seconds} s")
+
+
 class Alone(WebCase):
     """Without a worker."""
 
@@ -157,7 +163,7 @@ class Suspended(Alone):
         wait_for(lambda: self.ask("GET", "/v1/schedules/s").status == 200, "the broker")
         self.connection.request("POST", "/v1/schedules/s/backfill?from=2026-01-01T00:00:00Z")
         for seconds, number in ((0.4, signal.SIGSTOP), (0.9, signal.SIGCONT)):
-            time.sleep(seconds)
+            let_pass(seconds)
             self.web.signal(number)
         self.assertIn(Answer(self.connection.getresponse()).status, (200, 503, 504))
         self.get("/healthz")
@@ -202,7 +208,7 @@ class Streams(Alone):
         for end, shown in ((2, "a"), (9, "a😀b"), (10, "a😀b😀")):
             self.cluster.open_gate(f"to-{end}")
             wait_for(lambda: text() == shown, lambda: f"{shown}, not {text()}", 10)
-            time.sleep(0.35)  # the part that is left is asked for again
+            let_pass(0.35)  # the part that is left is asked for again
 
         # 65,536 bytes are kept, so the log is cut within a character.
         self.cluster.open_gate("to-90000")
