@@ -54,16 +54,16 @@ struct intake {
     /* only used by the thread */
     struct inbox *inbox;
     struct draft draft;
-    bool alone;        /* one job per SUBMIT, to find out which one is refused */
-    bool found;        /* the last read found rows, so there may be more */
-    bool asleep;       /* muster.submit() has to wake the thread */
-    uint64_t since_ms; /* when the last job arrived, or `asleep` changed */
-    uint64_t whole_ms; /* when to read from the first row again */
-    uint64_t began_ms; /* when the current read from the first row began; 0: there is none */
-    uint64_t count_ms; /* when to count the rows again */
-    uint64_t refusals; /* since the last count */
-    uint64_t held_ms;  /* when the core last refused jobs for now; 0: they have been taken */
-    char held_why[WHY_BYTES];
+    bool alone;               /* one job per SUBMIT, to find out which one is refused */
+    bool found;               /* the last read found rows, so there may be more */
+    bool asleep;              /* muster.submit() has to wake the thread */
+    uint64_t since_ms;        /* when the last job arrived, or `asleep` changed */
+    uint64_t whole_ms;        /* when to read from the first row again */
+    uint64_t began_ms;        /* when the current read from the first row began; 0: there is none */
+    uint64_t count_ms;        /* when to count the rows again */
+    uint64_t refusals;        /* since the last count */
+    uint64_t held_ms;         /* when the core last refused jobs for now; 0: they have been taken */
+    char held_why[WHY_BYTES]; /* empty if that concerned only some queues or kinds */
 };
 
 /* ---- status ---- */
@@ -208,7 +208,8 @@ static void hold(struct intake *x, const struct submit *s)
     if (s->retry_ms < HELD_MS)
         return;
     x->held_ms = now_ms;
-    memcpy(x->held_why, s->why, sizeof x->held_why);
+    if (s->error != MUSTER_EPARKED_FULL && s->error != MUSTER_ELANES)
+        memcpy(x->held_why, s->why, sizeof x->held_why);
 }
 
 /* *ret_alone: one of several jobs can never be accepted. */
@@ -274,8 +275,10 @@ static void end_whole(struct intake *x, uint64_t now_ms)
     uint64_t rested_ms = now_ms + REST * (now_ms - x->began_ms);
     if (x->began_ms && x->whole_ms < rested_ms)
         x->whole_ms = rested_ms;
-    if (x->held_ms < x->began_ms)
+    if (x->held_ms < x->began_ms) {
         x->held_ms = 0;
+        x->held_why[0] = '\0';
+    }
     x->began_ms = 0;
 }
 
@@ -328,7 +331,7 @@ static void *run(void *arg)
         if (error)
             start_over(x, error);
         else
-            report(x, x->held_ms ? x->held_why : NULL);
+            report(x, *x->held_why ? x->held_why : NULL);
         if (wait_ms)
             inbox_wait(x->inbox, x->stop_fd, wait_ms);
     }

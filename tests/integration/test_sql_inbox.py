@@ -31,7 +31,7 @@ class Rows(FromSql):
 
 class Wrong(Rows):
     def test_any_column(self):
-        options = [("null", "an object"), ("7", "an object"), ("[]", "an object"),
+        options = [("null", "small object"), ("7", "small object"), ("[]", "small object"),
                    ('{"queue": 7}', "queue: must be a text"), ('{"queue": null}', "texts"),
                    ('{"meta": {"a": 1}}', "texts"), ('{"meta": true}', "texts"),
                    ('{"backoff": 1}', "backoff: must be a text"), ('{"backoff": "é"}', "backoff"),
@@ -40,8 +40,8 @@ class Wrong(Rows):
                    ('{"idempotency_key": "a"}', "no option"), ('{"dealy": 1}', "no option"),
                    ('{"temporary_keys": 2}', "temporary_keys")]
         cases = [("options", f"'{value}'", words) for value, words in options] + [
-            ("options", "jsonb_build_object('meta', repeat('x', 20000))", "options: too large"),
-            ("options", "jsonb_build_object('meta', repeat('x', 2000000))", "options: too large"),
+            ("options", "jsonb_build_object('meta', repeat('x', 20000))", "small object"),
+            ("options", "jsonb_build_object('meta', repeat('x', 2000000))", "small object"),
             ("options", "jsonb_build_object(repeat('é', 300), 1)", "no option"),
             ("kind", "''", "kind"), ("kind", "repeat('é', 64)", "kind"),
             ("kind", "repeat('k', 1000000)", "kind: too long"),

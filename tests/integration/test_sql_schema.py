@@ -66,7 +66,8 @@ class Rights(Empty):
         for role in ("app", "member", "broker", "muster"):
             self.assertTrue(self.may(role, SUBMIT), role)
         for statement in ("TABLE muster.inbox", "TABLE muster.jobs", "TABLE muster_views.jobs",
-                          "SELECT muster.take_over(0)"):
+                          "SELECT muster.take_over(0)",
+                          "SELECT muster.read_inbox(0, '1:1:', '0', 0, 1, 1, 1)"):
             self.assertFalse(self.may("app", statement), statement)
         self.assertFalse(self.may("other", SUBMIT))
         self.sql("CREATE FUNCTION public.order_it() RETURNS text LANGUAGE sql SECURITY DEFINER"
@@ -84,7 +85,8 @@ class Rights(Empty):
         job = "'k', '[1]', false, NULL, '{}'"
         for call in ("submit('k')", "submit_many('k', '[1]')", f"put({job})",
                      f"enqueue(true, {job})", f"enqueue(NULL, {job})",
-                     f"enqueue((SELECT true::muster.permit WHERE false), {job})", "take_over(0)",
+                     f"enqueue((SELECT true::muster.permit WHERE false), {job})",
+                     f"enqueue(('{{t}}'::muster.permit[])[1], {job})", "take_over(0)",
                      "append(0, 0, 1, '')", "append(0, 0, 1, '', '{1}')",
                      "replace_job_rows(0, '', '', '{}', '[]', now())"):
             self.assertFalse(self.may("reader", f"SELECT muster.{call}"), call)

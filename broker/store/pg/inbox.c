@@ -12,21 +12,13 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "base/limits.h"
-#include "base/text.h"
 #include "store/pg/db.h"
 
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
 #define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */
 #define XID_BYTES      24
-#define QUERY_BYTES    768
-#define BATCH_BYTES    1792
-#define OPTIONS_BYTES  8192 /* more than the largest that muster.submit() writes */
 #define REASON_BYTES   256
 #define NOTHING_SEEN   "1:1:" /* a snapshot from before all transactions */
-
-/* `since` may be any time, even an infinite one. */
-#define AGE_MS "(1000 * date_part('epoch', now() - least(now(), greatest(since, 'epoch'))))::int8"
 
 /* Of the row `r`. With OFFSET, it stays one lookup for each row, whatever the statistics say. */
 #define IS_STORED "EXISTS (SELECT FROM muster.inbox_stored WHERE id = r.id AND tx = r.tx OFFSET 0)"
@@ -175,66 +167,15 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
     return error;
 }
 
-/* Writes a query for the rows after `at` that the snapshot $1 did not see. */
-static void select_new(const struct inbox *i, const struct place *at, int limit,
-                       char ret[QUERY_BYTES])
-{
-    snprintf(ret, QUERY_BYTES,
-             "SELECT r.* FROM"
-             " (SELECT x AS low, x AS high FROM pg_snapshot_xip($1::pg_snapshot) x UNION ALL SELECT"
-             "  greatest(pg_snapshot_xmax($1::pg_snapshot), '%s'), '18446744073709551615') span,"
-             " LATERAL (SELECT * FROM muster.inbox r WHERE shard = %u AND refused IS NULL AND"
-             "  (tx, id) > (low, CASE WHEN low = '%s' THEN %llu ELSE 0 END) AND tx <= high"
-             "  AND NOT " IS_STORED
-             "  ORDER BY tx, id LIMIT %d) r WHERE high >= '%s' ORDER BY tx, id LIMIT %d",
-             at->tx, i->shard, at->tx, (unsigned long long)at->id, limit, at->tx, limit);
-}
-
-/* Why a row cannot be read. No size is found by reading a large value; that of options says little
- * about their text if they are nested or have huge numbers. */
-#define FAULT                                                                                      \
-    "CASE WHEN octet_length(args) > %u THEN"                                                       \
-    "  format('args: %%s bytes of JSON are beyond max-payload or max-memory', octet_length(args))" \
-    " WHEN octet_length(kind) > %d THEN 'kind: too long'"                                          \
-    " WHEN octet_length(key) > %d THEN 'key: too long'"                                            \
-    " WHEN pg_column_size(options) > %d THEN 'options: too large'"                                 \
-    " WHEN (options @? 'strict $.* ? (@.type() != \"string\" && (@.type() != \"number\" ||"        \
-    "  @ < 0 || @ > 1e18))') IS NOT FALSE THEN"                                                    \
-    "  'options: must be an object whose values are texts, or numbers from 0 to 1e18'"             \
-    " WHEN octet_length(options::text) > %d THEN 'options: too large'"                             \
-    " WHEN getdatabaseencoding() = 'UTF8' THEN NULL"                                               \
-    " WHEN NOT muster.fits_utf8(concat_ws(' ', kind, args, key, options)) THEN"                    \
-    "  'it has text that cannot be converted to UTF-8' END"
-
-/* Writes a query for as many of the new rows as one read may return. */
-static void select_batch(const struct inbox *i, char ret[BATCH_BYTES])
-{
-    char new[QUERY_BYTES];
-    select_new(i, &i->at, INBOX_ROWS, new);
-    snprintf(ret, BATCH_BYTES,
-             "SELECT r.*, " FAULT
-             " AS fault FROM (SELECT r.*, sum(size) OVER (ORDER BY tx, id) - size"
-             " AS bytes FROM (SELECT r.*, least(octet_length(args), %u) AS size FROM (%s) r) r) r"
-             " WHERE bytes < %d OFFSET 0",
-             i->args_max, NAME_MAX_BYTES, KEY_MAX_BYTES, OPTIONS_BYTES, OPTIONS_BYTES, i->args_max,
-             new, ROWS_BYTES);
-}
-
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
-    char batch[BATCH_BYTES];
     int error = i->looks ? 0 : begin_look(i);
-    if (error)
-        return error;
-    select_batch(i, batch);
-    error = db_rows(&i->db, &rows, (const char *)i->done.data,
-                    "SELECT id, tx, CASE WHEN octet_length(kind) > %d THEN NULL"
-                    " WHEN fault IS NULL OR kind ~ '^[!-~]*$' THEN kind END,"
-                    " CASE WHEN fault IS NULL THEN args END, CASE WHEN fault IS NULL THEN key END,"
-                    " CASE WHEN fault IS NULL THEN options END, " AGE_MS ", fault"
-                    " FROM (%s) r ORDER BY tx, id",
-                    NAME_MAX_BYTES, batch);
+    if (!error)
+        error =
+            db_rows(&i->db, &rows, (const char *)i->done.data,
+                    "SELECT * FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u)", i->shard,
+                    i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS, ROWS_BYTES, i->args_max);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);
@@ -244,26 +185,27 @@ int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 
 static int delete_stored(struct inbox *i)
 {
-    return db_run(
-        &i->db, "DELETE FROM muster.inbox WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE"
-                " id = ANY (ARRAY(SELECT id FROM muster.inbox_stored)) AND " IS_STORED
-                " FOR UPDATE SKIP LOCKED));"
-                "DELETE FROM muster.inbox_stored s WHERE NOT EXISTS"
-                " (SELECT FROM muster.inbox WHERE id = s.id AND tx = s.tx OFFSET 0)");
+    return db_run(&i->db,
+                  "DELETE FROM muster.inbox WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r"
+                  " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox_stored)) AND " IS_STORED
+                  " FOR UPDATE SKIP LOCKED));"
+                  "DELETE FROM muster.inbox_stored s WHERE NOT EXISTS"
+                  " (SELECT FROM muster.inbox WHERE id = s.id AND tx = s.tx OFFSET 0)");
 }
 
 int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     PGresult *rows;
-    char new[QUERY_BYTES];
-    select_new(i, skipped_too || !i->looks ? &first_place : &i->at, INBOX_COUNT_MAX, new);
+    const struct place *at = skipped_too || !i->looks ? &first_place : &i->at;
     int error = delete_stored(i);
     if (!error)
-        error = db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
-                        "SELECT count(*), max(" AGE_MS "), (SELECT count(*) FROM (SELECT FROM"
-                        " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
-                        " FROM (%s) r",
-                        i->shard, INBOX_COUNT_MAX, new);
+        error =
+            db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
+                    "SELECT count(*), muster.age_ms(min(since)), (SELECT count(*) FROM (SELECT FROM"
+                    " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
+                    " FROM muster.new_rows(%u, $1, '%s', %llu, %d)",
+                    i->shard, INBOX_COUNT_MAX, i->shard, at->tx, (unsigned long long)at->id,
+                    INBOX_COUNT_MAX);
     if (error)
         return error;
     *ret = (struct inbox_counts){.waiting = number_at(rows, 0, 0),
