@@ -173,3 +173,9 @@ int config_default_data(struct config *c, char *why, size_t why_size)
     snprintf(why, why_size, "data: neither STATE_DIRECTORY nor HOME is set; use --data DIR");
     return printed < 0 ? MUSTER_ENOMEM : MUSTER_EINVAL;
 }
+
+bool config_restores_database(const struct config *c)
+{
+    return c->restore && (strchr(c->restore, '=') || strstr(c->restore, "://")) &&
+           access(c->restore, F_OK) != 0;
+}

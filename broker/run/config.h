@@ -4,7 +4,6 @@
 #define RUN_CONFIG_H
 
 #include <stdint.h>
-#include <string.h>
 
 #include "base/buf.h"
 #include "run/log.h"
@@ -21,10 +20,7 @@ struct config {
 };
 
 /* Whether --restore names a database, and not a directory. */
-static inline bool config_restores_database(const struct config *c)
-{
-    return c->restore && strstr(c->restore, "://");
-}
+bool config_restores_database(const struct config *c);
 
 extern const struct setting_table config_settings;
 

@@ -183,16 +183,22 @@ static int retire(const char *directory, char *why)
     return error;
 }
 
-/* The data directory may be that of the stopped broker that made the backup. */
+/* The data directory may be that of the stopped broker that made the backup. It is only retired if
+ * nothing has happened to its jobs since. */
 static int retire_origin(const struct restore *r, const char *data, char *why)
 {
     struct inspection origin = {0};
+    const struct verify *now = &origin.verify, *then = &r->found.verify;
     if (inspect(&origin, data, why, REASON_BYTES) || origin.is_backup ||
-        memcmp(origin.verify.store_id, r->found.verify.store_id, sizeof origin.verify.store_id) !=
-            0)
+        memcmp(now->store_id, then->store_id, sizeof now->store_id) != 0)
         return 0;
-    printf("%s may have jobs that are newer than the backup; they are not moved\n", data);
-    return retire(data, why);
+    if (now->id_high == then->id_high && now->ready == then->ready &&
+        now->scheduled == then->scheduled && now->parked == then->parked)
+        return retire(data, why);
+    printf("%s has changed since the backup; to keep that, restore it into an empty database "
+           "instead\n",
+           data);
+    return 0;
 }
 
 /* Restored like any other, in a folder that does not stay, since the original's epochs and ids may

@@ -162,10 +162,11 @@ static int open_store(struct parts *p, const struct config *c)
     if (!c->store)
         warn_of_place(c->data);
     else if (file_exists(c->data, DATA_FILE))
-        log_write(LEVEL_WARN,
-                  "the data directory has a data file, which is not used with `store`: move its "
-                  "jobs with musterd --restore DIRECTORY, or delete " DATA_FILE " if that is done",
-                  LOG_FIELDS(log_text("data", c->data)));
+        log_write(
+            LEVEL_WARN,
+            "the data directory has a data file, which is not used with `store`: if the database "
+            "has its jobs, delete " DATA_FILE "; otherwise move them with musterd --restore",
+            LOG_FIELDS(log_text("data", c->data)));
     return EXIT_NOT_YET;
 }
 

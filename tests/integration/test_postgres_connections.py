@@ -156,6 +156,7 @@ class Settings(Connected):
         runs = [(text, ["--migrate", f"--config={config}"]) for text in texts]
         runs += [("", [words % "postgresql://muster:Xk7qTz9@/x"])
                  for words in ("%s", "--stoer=%s", "--store=%s", "--restore=%s")]
+        runs += [("", [f"--restore={nowhere} password=Xk7qTz9"])]
         for text, flags in runs:
             config.write_text(text)
             done = subprocess.run([bin_folder() / "musterd", f"--data={self.cluster.data}", *flags],

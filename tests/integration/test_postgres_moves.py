@@ -69,6 +69,8 @@ class Moves(Moved):
             broker.kill()
             self.assertIn(f": {len(jobs)} ready", self.restore(self.store))
             self.assertIn("has jobs already", self.restore(self.store, status=2))
+            self.assertIn("were already moved to", self.restore(
+                self.store, f"--data={self.cluster.folder}/standby", status=2))
             status, said = self.refusal(data=self.cluster.folder / "standby")
             self.assertEqual(status, 2)
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
@@ -102,10 +104,29 @@ class Moves(Moved):
         job = self.submit("work")
         self.muster("backup", self.cluster.folder / "backup")
         broker.stop()
-        self.assertIn("newer than the backup", self.move_in(self.cluster.folder / "backup"))
+        self.move_in(self.cluster.folder / "backup")
         self.assertEqual(self.refusal(store=None)[0], 3)
         self.assertNotIn("data file", self.cluster.start_broker().log())
         self.assertEqual(self.jobs(), [job])
+
+    def test_a_move_by_backup_leaves_newer_jobs_alone(self):
+        broker = self.cluster.start_broker(store=None)
+        self.muster("backup", self.cluster.folder / "backup")
+        job = self.submit("work")
+        broker.stop()
+        self.assertIn("has changed since the backup", self.move_in(self.cluster.folder / "backup"))
+        self.cluster.start_broker(store=None)
+        self.assertEqual(self.jobs(), [job])
+
+    def test_a_broker_that_was_cut_off_does_not_return(self):
+        broker = self.cluster.start_broker()
+        broker.signal(signal.SIGSTOP)
+        wait_for(lambda: not self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                                      " WHERE application_name LIKE 'musterd%'"), "no sessions")
+        self.restore(self.store, f"--data={self.cluster.folder}/elsewhere")
+        broker.signal(signal.SIGCONT)
+        self.assertEqual(broker.wait(), 1)
+        self.assertIn("the jobs were moved", broker.log())
 
 
 class BackInTime(Moved):

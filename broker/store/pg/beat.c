@@ -12,7 +12,9 @@
 #define AGAIN_MS     50   /* between attempts to get the lock back */
 #define SPEAK_MS     2000 /* after a beat was sent; another broker only takes over later */
 
-#define REPLACED "another broker has taken over: this one ends, and can be started to stand by"
+#define REPLACED                                                                                   \
+    "another broker has taken over, or the jobs were moved: this one ends, and can be "            \
+    "started to stand by"
 
 /* If only the network connection broke, the server or a pooler may still have our old session,
  * which holds the lock. No other broker has this name while the epoch is ours. */
@@ -87,6 +89,13 @@ static void look_for_standbys(struct beat *b)
     (void)pthread_mutex_unlock(&b->serving->lock);
 }
 
+/* What it finds is only reported, so errors do not matter. */
+static void look(struct beat *b)
+{
+    durability_check(&b->durability, &b->db);
+    look_for_standbys(b);
+}
+
 /* Returns true to stop. If the server closes the connection, it releases the lock, and another
  * broker may serve from that moment on. */
 static bool wait(struct beat *b, int ms)
@@ -111,8 +120,8 @@ static void *run(void *arg)
         locked = !error;
         serving_note(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
         b->serving->until_ms = locked ? sent_ms + SPEAK_MS : 0;
-        if (locked && turn % BEATS_A_LOOK == 0 && durability_check(&b->durability, &b->db) == 0)
-            look_for_standbys(b);
+        if (locked && turn % BEATS_A_LOOK == 0)
+            look(b);
     }
     b->serving->until_ms = 0;
     return NULL;
@@ -120,13 +129,11 @@ static void *run(void *arg)
 
 int beat_start(struct beat *b)
 {
-    int error = durability_check(&b->durability, &b->db);
     uint64_t sent_ms = serving_clock_ms();
-    if (!error)
-        error = beat(b);
+    int error = beat(b);
     if (error)
         return error;
-    look_for_standbys(b);
+    look(b);
     b->serving->over = NULL;
     b->serving->until_ms = sent_ms + SPEAK_MS;
     b->runs = pthread_create(&b->thread, NULL, run, b) == 0;

@@ -29,18 +29,16 @@
 static const char *const texts[] = {RISKS(AS_TEXT)};
 #define RISK_COUNT (sizeof texts / sizeof texts[0])
 
-int durability_check(struct durability *d, struct db *db)
+void durability_check(struct durability *d, struct db *db)
 {
     uint64_t found[RISK_COUNT];
     uint32_t known = d->risks;
-    int error = db_ask(db, found, RISK_COUNT, "SELECT " RISKS(AS_COLUMN) "0");
-    if (error)
-        return error;
+    if (db_ask(db, found, RISK_COUNT, "SELECT " RISKS(AS_COLUMN) "0"))
+        return;
     d->risks = 0;
     for (uint32_t i = 0; i < RISK_COUNT; i++) {
         d->risks |= (uint32_t)found[i] << i;
         if (found[i] && !(known >> i & 1) && d->warn)
             d->warn(d->user, texts[i]);
     }
-    return 0;
 }

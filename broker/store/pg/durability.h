@@ -11,7 +11,7 @@ struct durability {
 };
 
 /* Warns about each risk that the last check did not find. `db` must have the settings with which
- * the log is written. Errors as in db.h. */
-int durability_check(struct durability *d, struct db *db) MUSTER_MUSTCHECK;
+ * the log is written. Does nothing if the database cannot be asked. */
+void durability_check(struct durability *d, struct db *db);
 
 #endif

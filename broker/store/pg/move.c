@@ -1,7 +1,10 @@
 /* move.c: moves a shard's jobs from a data directory to a database, as its first snapshot, and
  * back, as a local copy that becomes the data file. */
+#include <ctype.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "store/files.h"
@@ -12,12 +15,14 @@
 #include "store/pg/schema.h"
 #include "store/pg/snapshots.h"
 
+#define PLACE_BYTES 256
+
 struct moving {
     const struct pg_move *m;
     struct snapshots s;
-    uint64_t last;    /* the number of the last commit; 0: there is none */
-    uint64_t moved;   /* the jobs have left this database */
-    uint64_t waiting; /* jobs from SQL that no broker has taken yet */
+    uint64_t last;              /* the number of the last commit; 0: there is none */
+    char moved_to[PLACE_BYTES]; /* where the jobs have gone from this database, or empty */
+    uint64_t waiting;           /* jobs from SQL that no broker has taken yet */
     char *why;
     size_t why_size;
 };
@@ -35,12 +40,31 @@ static int refuse(struct moving *x, int error, const char *text)
     return error;
 }
 
+static int read_state(struct moving *x)
+{
+    PGresult *row;
+    int error =
+        db_rows(&x->s.db, &row, NULL,
+                "SELECT (SELECT max(number) FROM muster.log WHERE shard = s),"
+                " (SELECT moved_to FROM muster.shard WHERE shard = s),"
+                " (SELECT count(*) FROM muster.inbox"
+                "  WHERE refused IS NULL AND coalesce(shard, s) = s) FROM (VALUES (%u)) v (s)",
+                x->m->shard);
+    if (error)
+        return error;
+    x->last = strtoull(PQgetvalue(row, 0, 0), NULL, 10);
+    snprintf(x->moved_to, sizeof x->moved_to, "%s", PQgetvalue(row, 0, 1));
+    x->waiting = strtoull(PQgetvalue(row, 0, 2), NULL, 10);
+    PQclear(row);
+    return 0;
+}
+
 /* Takes the lock, which keeps brokers away until the move is complete. */
 static int claim(struct moving *x)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
-    uint64_t locked, found[3];
+    uint64_t locked;
     int error = db_open(db, x->m->address, "musterd --restore");
     if (!error)
         error = schema_check(db);
@@ -51,19 +75,7 @@ static int claim(struct moving *x)
         return refuse(x, MUSTER_EINUSE, "a broker serves it from this database; stop that first");
     if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */
         error = db_run(db, "SELECT FROM muster.shard WHERE shard = %u FOR UPDATE", shard);
-    if (!error)
-        error = db_ask(db, found, 3,
-                       "SELECT (SELECT max(number) FROM muster.log WHERE shard = %u),"
-                       " (SELECT count(moved_to) FROM muster.shard WHERE shard = %u),"
-                       " (SELECT count(*) FROM muster.inbox"
-                       "  WHERE refused IS NULL AND coalesce(shard, %u) = %u)",
-                       shard, shard, shard, shard);
-    if (error)
-        return error;
-    x->last = found[0];
-    x->moved = found[1];
-    x->waiting = found[2];
-    return 0;
+    return error ? error : read_state(x);
 }
 
 static int finish(struct moving *x, int error)
@@ -112,7 +124,7 @@ int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
     if (error)
         return error;
     error = claim(&x);
-    if (!error && x.last && !x.moved)
+    if (!error && x.last && !x.moved_to[0])
         error = refuse(&x, MUSTER_EINVAL, "the database has jobs of it; restore into an empty one");
     if (!error)
         error = write_all(&x, from);
@@ -122,15 +134,30 @@ int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
 
 /* ---- out of the database ---- */
 
-static int check_departure(struct moving *x)
+static void name_place(const char *data, char ret[PLACE_BYTES])
+{
+    char host[STANDBY_BYTES] = "", path[PATH_MAX];
+    (void)gethostname(host, sizeof host - 1);
+    snprintf(ret, PLACE_BYTES, "%.200s on %s", realpath(data, path) ? path : data, host);
+    for (char *c = ret; *c; c++)
+        *c = isascii((unsigned char)*c) ? *c : '?'; /* the database may have any encoding */
+}
+
+/* A move to the same place may be repeated, since it may have been interrupted. */
+static int check_departure(struct moving *x, const char *place)
 {
     if (file_exists(x->m->data, DATA_FILE) || file_exists(x->m->data, MANIFEST_FILE)) {
         snprintf(x->why, x->why_size, "%.200s has jobs already; use another --data", x->m->data);
         return MUSTER_EINVAL;
     }
+    if (x->moved_to[0] && strcmp(x->moved_to, place) != 0) {
+        snprintf(x->why, x->why_size, "the jobs of shard %u were already moved to %s", x->m->shard,
+                 x->moved_to);
+        return MUSTER_EINVAL;
+    }
     if (!x->last)
         return refuse(x, MUSTER_EINVAL, "the database has no jobs of it; give the right --shard");
-    if (x->waiting && !x->moved)
+    if (x->waiting && !x->moved_to[0])
         return refuse(x, MUSTER_EINVAL,
                       "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
                       "the broker until it has taken them");
@@ -156,17 +183,16 @@ static int load_copy(struct moving *x, struct copy *c)
     return refuse(x, MUSTER_EDAMAGED, "the local copy is damaged; the next attempt recreates it");
 }
 
-/* Other shards get the jobs from SQL from now on. */
-static int mark_as_moved(struct moving *x)
+/* Other shards get the jobs from SQL from now on. A new epoch ends a broker that was only cut off.
+ */
+static int mark_as_moved(struct moving *x, const char *place)
 {
-    char host[STANDBY_BYTES] = "", place[FILE_PATH_BYTES];
-    (void)gethostname(host, sizeof host - 1);
-    snprintf(place, sizeof place, "%s on %s", x->m->data, host);
     return db_send(&x->s.db, slice_str(place), NULL,
-                   "WITH gone AS (DELETE FROM muster.intake WHERE shard = %u)"
-                   " UPDATE muster.shard SET moved_to = encode($1, 'escape'), epoch = epoch + 1"
-                   " WHERE shard = %u",
-                   x->m->shard, x->m->shard);
+                   "WITH moved AS (UPDATE muster.shard SET moved_to = $1, epoch = epoch + 1"
+                   "  WHERE shard = %u RETURNING shard, epoch),"
+                   " gone AS (DELETE FROM muster.intake WHERE shard = (SELECT shard FROM moved))"
+                   " UPDATE muster.beat b SET epoch = m.epoch FROM moved m WHERE b.shard = m.shard",
+                   x->m->shard);
 }
 
 /* The mark comes before the data file: after a crash in between, nobody serves the jobs until the
@@ -175,16 +201,22 @@ int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
 {
     struct moving x = moving_of(m, why, why_size);
     struct copy copy;
+    char place[PLACE_BYTES];
     int lock_fd = -1;
     int error = claim(&x);
     if (!error)
         error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
+    name_place(m->data, place);
     if (!error)
-        error = check_departure(&x);
+        error = check_departure(&x, place);
     if (!error)
         error = load_copy(&x, &copy);
+    if (!error) /* again, since loading may have taken long */
+        error = read_state(&x);
     if (!error)
-        error = mark_as_moved(&x);
+        error = check_departure(&x, place);
+    if (!error)
+        error = mark_as_moved(&x, place);
     if (!error && (error = copy_promote(&copy)) != 0)
         snprintf(why, why_size, "%s", copy.why);
     lmdb_file_hand_over(m->data);

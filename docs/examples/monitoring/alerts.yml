@@ -177,6 +177,7 @@ groups:
 
       - alert: MusterSqlJobsWait
         expr: muster_sql_jobs_oldest_seconds > 60 unless on (instance, broker) muster_unhealthy_reason{reason="database_away"}
+        for: 1m  # a row is old at once if its transaction was long
         labels: {severity: page}
         annotations:
           summary: a job from SQL has been waiting for {{ $labels.broker }} for {{ $value | humanizeDuration }}
