@@ -23,6 +23,7 @@ endif()
 
 # Flags for all of our targets.
 add_library(muster_flags INTERFACE)
+target_include_directories(muster_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_features(muster_flags INTERFACE c_std_17)
 target_compile_definitions(muster_flags INTERFACE _GNU_SOURCE MUSTER_VERSION="${PROJECT_VERSION}")
 target_compile_options(

@@ -1,6 +1,7 @@
-foreach(folder core store net run)
+# musterd.
+foreach(folder model core store net run)
   add_subdirectory(${folder})
 endforeach()
 
 add_executable(musterd main.c handshake_memory.c)
-target_link_libraries(musterd PRIVATE muster_run muster_flags)
+target_link_libraries(musterd PRIVATE muster_run)

@@ -5,14 +5,14 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 
-#include "base/notify.h"
-#include "base/signals.h"
-#include "run/broker.h"
-#include "run/offline.h"
-#include "run/options.h"
-#include "run/probe.h"
-#include "run/resources.h"
-#include "run/start.h"
+#include "broker/run/broker.h"
+#include "broker/run/config/options.h"
+#include "broker/run/offline.h"
+#include "broker/run/probe.h"
+#include "broker/run/resources.h"
+#include "broker/run/start.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/os/signals.h"
 
 #define GIVE_WAY_MS 1000 /* time for the standby to take over */
 

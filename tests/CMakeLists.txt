@@ -4,8 +4,9 @@ find_program(MUSTER_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(MUSTER_PYTHON python3 REQUIRED)
 
 # With ThreadSanitizer, only tests with threads are useful: label "threads", `ninja tsan_tests`.
-set(threaded unit.client.client unit.client.question unit.run.store_thread unit.worker.live_log unit.worker.pool unit.worker.program
-             unit.worker.worker integration.threads)
+set(threaded unit.broker.run.store_thread unit.client.lib.client unit.client.lib.question
+             unit.worker.lib.live_log unit.worker.lib.pool unit.worker.lib.worker unit.worker.program
+             integration.threads)
 set(tsan_options
     "suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/tsan.supp:exitcode=66:history_size=4")
 
@@ -19,28 +20,11 @@ function(muster_test_threads name)
   endif()
 endfunction()
 
-# muster_unit(folder/test_file libraries...): an executable and a ctest for one source file, named after its path.
-function(muster_unit path)
-  string(REPLACE "/test_" "." name ${path})
-  string(REPLACE "/" "." name ${name})
-  set(target test_${name})
-  add_executable(${target} ${PROJECT_SOURCE_DIR}/tests/unit/${path}.c)
-  target_link_libraries(${target} PRIVATE ${ARGN} muster_flags PkgConfig::CMOCKA)
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests/lib)
-  target_compile_definitions(${target} PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  add_test(NAME unit.${name} COMMAND ${target})
-  set_tests_properties(unit.${name} PROPERTIES LABELS unit)
-  muster_test_threads(unit.${name})
-endfunction()
-
-foreach(folder base proto core store net run worker client web)
-  add_subdirectory(unit/${folder})
-endforeach()
-foreach(folder core integration e2e demo lint schedule)
+foreach(folder lib unit core integration e2e demo lint schedule)
   add_subdirectory(${folder})
 endforeach()
 
+list(FILTER threaded INCLUDE REGEX "^unit")
+list(TRANSFORM threaded REPLACE "^unit." "test_")
 add_custom_target(tsan_tests)
-add_dependencies(tsan_tests programs thread_stress test_client.client test_client.question test_run.store_thread
-                 test_worker.live_log test_worker.pool test_worker.program test_worker.worker)
+add_dependencies(tsan_tests programs thread_stress ${threaded})

@@ -1,5 +1,5 @@
 /* config.c: the table of settings, and values that only the worker has: lists. */
-#include "config.h"
+#include "worker/config.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
-#include "base/text.h"
-#include "clean.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/text.h"
+#include "worker/lib/clean.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \
     {key,   SETTING_##kind, offsetof(struct config, field), def, least, most, "", about, flag,     \
      value, variable},
-#include "config.def"
+#include "worker/config.def"
 };
 const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows};
 

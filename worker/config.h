@@ -4,8 +4,8 @@
 
 #include <muster/worker.h>
 
-#include "endpoints.h"
-#include "setting_table.h"
+#include "proto/conn/endpoints.h"
+#include "proto/settings/setting_table.h"
 
 /* A kind and its command. */
 struct exec_setting {

@@ -1,13 +1,13 @@
 /* drain.c: logs a few lines, and sends EXTEND_TIMEOUT_USEC with each. */
-#include "drain.h"
+#include "worker/drain.h"
 
 #include <stdio.h>
 
-#include "base/buf.h"
-#include "base/clock.h"
-#include "base/notify.h"
-#include "base/text.h"
-#include "log_out.h"
+#include "proto/base/buf.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/text/text.h"
+#include "worker/exec/log_out.h"
 
 #define LOG_MS    60000u
 #define LAST_MS   1000u               /* a line this close to the end would be pointless */

@@ -3,7 +3,7 @@
 #ifndef WORKER_DRAIN_H
 #define WORKER_DRAIN_H
 
-#include "worker.h"
+#include "worker/lib/worker.h"
 
 /* Called by worker_on_drain(). `signal` stops the worker at once if it is sent again. */
 void drain_tell(const struct worker_wait *wait, const char *signal);

@@ -1,5 +1,5 @@
 /* handlers.c: gives each kind its own command, or a place in the pool of processes that stay. */
-#include "handlers.h"
+#include "worker/handlers.h"
 
 #include <stdlib.h>
 

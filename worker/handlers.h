@@ -2,9 +2,9 @@
 #ifndef WORKER_HANDLERS_H
 #define WORKER_HANDLERS_H
 
-#include "config.h"
-#include "exec.h"
-#include "serve.h"
+#include "worker/config.h"
+#include "worker/exec/exec.h"
+#include "worker/serve/serve.h"
 
 struct handlers {
     struct command *commands;

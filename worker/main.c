@@ -7,16 +7,16 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/notify.h"
-#include "base/room.h"
-#include "base/signals.h"
-#include "drain.h"
-#include "handlers.h"
-#include "log_out.h"
-#include "options.h"
-#include "pipes.h"
-#include "transport.h"
-#include "worker.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/os/signals.h"
+#include "proto/base/os/writable.h"
+#include "proto/conn/transport.h"
+#include "worker/drain.h"
+#include "worker/exec/log_out.h"
+#include "worker/handlers.h"
+#include "worker/lib/worker.h"
+#include "worker/options.h"
+#include "worker/process/pipes.h"
 
 #define STATUS_ERROR 1
 #define LEAVE_MS     2000u /* time for processes that stay to end when there are no more jobs */

@@ -1,13 +1,13 @@
 /* options.c: options override the environment, which overrides the file. */
-#include "options.h"
+#include "worker/options.h"
 
 #include <argp.h>
 #include <limits.h>
 #include <stdlib.h>
 
-#include "base/limits.h"
-#include "curve.h"
-#include "program_options.h"
+#include "proto/base/limits.h"
+#include "proto/conn/curve.h"
+#include "proto/settings/program_options.h"
 
 /* libc looks for this name. */
 __attribute__((visibility("default"))) const char *argp_program_version =

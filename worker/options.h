@@ -2,7 +2,7 @@
 #ifndef WORKER_OPTIONS_H
 #define WORKER_OPTIONS_H
 
-#include "config.h"
+#include "worker/config.h"
 
 /* Reads options, environment, file and defaults, in this order of precedence. Exits with status 2
  * after printing an error, and with 0 after --help and --version. */

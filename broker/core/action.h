@@ -1,21 +1,21 @@
 /* action.h: what the core wants done. The caller of core_step carries out the actions in order and
  * at once. What they refer to is valid until the next step. */
-#ifndef CORE_ACTION_H
-#define CORE_ACTION_H
+#ifndef BROKER_CORE_ACTION_H
+#define BROKER_CORE_ACTION_H
 
-#include "core/event.h"
+#include "broker/core/event.h"
 
-struct job; /* core/jobs.h; the caller reads it with core_job_grant() */
+struct job; /* core/jobs/jobs.h; the caller reads it with core_job_grant() */
 
 enum action_type {
 #define ACTION(symbol, name) ACT_##symbol,
-#include "core/action.def"
+#include "broker/core/action.def"
     ACT_TYPE_COUNT
 };
 
 enum topic {
 #define TOPIC(symbol, name, has_queue) TOPIC_##symbol,
-#include "base/topic.def"
+#include "proto/model/topic.def"
     TOPIC_COUNT
 };
 

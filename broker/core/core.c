@@ -1,9 +1,9 @@
 /* core.c: the step function, time, and what the caller may see. */
-#include "core/core.h"
+#include "broker/core/core.h"
 
 #include <stdlib.h>
 
-#include "core/state.h"
+#include "broker/core/state.h"
 
 #define LATE_MS 1000 /* if a step is this late, the broker was not serving */
 /* Clients are not read while their questions make the store examine more rows than this. Otherwise
@@ -209,7 +209,7 @@ void core_step(struct core *core, const struct event *event)
 {
     static void (*const handlers[EV_COUNT])(struct core *, const struct event *) = {
 #define EVENT(symbol, name) [EV_##symbol] = core_on_##name,
-#include "core/event.def"
+#include "broker/core/event.def"
     };
     begin_step(core);
     work_for(core, event->type, event->route);

@@ -3,12 +3,12 @@
  *
  * "Durable, then speak": every object remembers the last batch that changed it, and every action
  * that reveals its state waits until that batch is stored. */
-#ifndef CORE_CORE_H
-#define CORE_CORE_H
+#ifndef BROKER_CORE_CORE_H
+#define BROKER_CORE_CORE_H
 
-#include "core/action.h"
-#include "core/health.h"
-#include "core/why.h"
+#include "broker/core/action.h"
+#include "broker/core/jobs/health.h"
+#include "broker/core/jobs/why.h"
 
 struct core;
 

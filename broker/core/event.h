@@ -3,18 +3,18 @@
  *
  * A peer is identified by its route: the connection that it uses. The net layer creates routes; the
  * core only compares them. */
-#ifndef CORE_EVENT_H
-#define CORE_EVENT_H
+#ifndef BROKER_CORE_EVENT_H
+#define BROKER_CORE_EVENT_H
 
-#include "base/access.h"
-#include "core/batch.h"
-#include "core/schedule_def.h"
+#include "broker/model/batch.h"
+#include "broker/model/schedule_def.h"
+#include "proto/model/access.h"
 
 typedef uint64_t route_t; /* 0: none */
 
 enum event_type {
 #define EVENT(symbol, name) EV_##symbol,
-#include "core/event.def"
+#include "broker/core/event.def"
     EV_COUNT
 };
 

@@ -1,7 +1,7 @@
 /* look.c: what the caller may see of the core: workers, statistics, granted jobs, a digest. */
 #include <stdlib.h>
 
-#include "core/state.h"
+#include "broker/core/state.h"
 
 void core_job_grant(const struct core *core, const struct job *job, struct job_grant *ret)
 {
@@ -105,7 +105,7 @@ const char *topic_name(enum topic topic)
 {
     static const char *const names[TOPIC_COUNT] = {
 #define TOPIC(symbol, name, has_queue) [TOPIC_##symbol] = name,
-#include "base/topic.def"
+#include "proto/model/topic.def"
     };
     return topic < TOPIC_COUNT ? names[topic] : "";
 }
@@ -114,7 +114,7 @@ bool topic_has_queue(enum topic topic)
 {
     static const bool has[TOPIC_COUNT] = {
 #define TOPIC(symbol, name, has_queue) [TOPIC_##symbol] = has_queue,
-#include "base/topic.def"
+#include "proto/model/topic.def"
     };
     return topic < TOPIC_COUNT && has[topic];
 }

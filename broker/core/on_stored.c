@@ -1,6 +1,6 @@
 /* on_stored.c: a batch is durable. Handles the answers of its operations in order, then sends
  * whatever was waiting for it. */
-#include "core/state.h"
+#include "broker/core/state.h"
 
 void on_stored_mark(struct core *core, struct op *op)
 {
@@ -72,7 +72,7 @@ static void take_answer(struct core *core, struct op *op)
 #define ANSWERED(symbol, name) [OP_##symbol] = on_stored_##name,
     static void (*const handlers[OP_TYPE_COUNT])(struct core *, struct op *) = {
 #define OP(symbol, name, access, answer) answer(symbol, name)
-#include "core/ops.def"
+#include "broker/model/ops.def"
     };
     if (op->answer)
         core_answer(core, op);

@@ -1,12 +1,12 @@
 /* state.h: the core's state, for the files in this folder. */
-#ifndef CORE_STATE_H
-#define CORE_STATE_H
+#ifndef BROKER_CORE_STATE_H
+#define BROKER_CORE_STATE_H
 
-#include "base/err.h"
-#include "core/clients.h"
-#include "core/meter.h"
-#include "core/schedules.h"
-#include "core/start.h"
+#include "broker/core/clients/clients.h"
+#include "broker/core/jobs/may_start.h"
+#include "broker/core/jobs/meter.h"
+#include "broker/core/schedules/schedules.h"
+#include "proto/base/err.h"
 
 #define CLOCK_SLOTS    4096 /* seconds in the wheel */
 #define DUE_RESIDENT   10000
@@ -546,9 +546,9 @@ int store_refusal(struct core *core);
 #define SILENT(name)
 #define ANSWERED(name)                   void on_stored_##name(struct core *core, struct op *op);
 #define OP(symbol, name, access, answer) answer(name)
-#include "core/ops.def"
+#include "broker/model/ops.def"
 
 #define EVENT(symbol, name) void core_on_##name(struct core *core, const struct event *event);
-#include "core/event.def"
+#include "broker/core/event.def"
 
 #endif

@@ -1,14 +1,14 @@
 /* feed.c: subscriptions in, events out. */
-#include "net/feed.h"
+#include "broker/net/feed.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "base/text.h"
-#include "net/socket.h"
-#include "wire.h"
+#include "broker/net/socket.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
 
 #define SYNC_PREFIX      "sync."
 #define SYNC_RANDOM_MAX  64

@@ -7,10 +7,10 @@
  * event that must come after one of a later kind begins another turn, so events about the same job,
  * worker or queue stay in order. Nothing here waits: subscribers that are too slow lose
  * messages. */
-#ifndef NET_FEED_H
-#define NET_FEED_H
+#ifndef BROKER_NET_FEED_H
+#define BROKER_NET_FEED_H
 
-#include "net/feed_topics.h"
+#include "broker/net/feed_topics.h"
 
 struct feed;
 struct curve_identity;

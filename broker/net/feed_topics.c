@@ -1,5 +1,5 @@
 /* feed_topics.c: subscriptions and topics of the feed. */
-#include "net/feed_topics.h"
+#include "broker/net/feed_topics.h"
 
 #include <stdlib.h>
 

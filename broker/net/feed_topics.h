@@ -2,14 +2,14 @@
  *
  * Both tables are limited: with more than WATCH_MAX subscriptions, everything counts as watched,
  * and the topic that was unused for longest is dropped to make room for a new one. */
-#ifndef NET_FEED_TOPICS_H
-#define NET_FEED_TOPICS_H
+#ifndef BROKER_NET_FEED_TOPICS_H
+#define BROKER_NET_FEED_TOPICS_H
 
-#include "base/buf.h"
-#include "base/err.h"
-#include "base/limits.h"
-#include "base/list.h"
-#include "base/map.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
 
 #define WATCH_MAX       1024
 #define FEED_TOPICS_MAX 4096

@@ -1,5 +1,5 @@
 /* ipc_file.c: decides who may use the path of a Unix socket. */
-#include "net/ipc_file.h"
+#include "broker/net/ipc_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

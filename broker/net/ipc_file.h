@@ -1,12 +1,12 @@
 /* ipc_file.h: the file of a listening Unix socket. When libzmq binds a path, and again when it
  * closes the socket, it removes whatever is there, even another broker's socket. So we bind it
  * ourselves. */
-#ifndef NET_IPC_FILE_H
-#define NET_IPC_FILE_H
+#ifndef BROKER_NET_IPC_FILE_H
+#define BROKER_NET_IPC_FILE_H
 
 #include <sys/types.h>
 
-#include "base/err.h"
+#include "proto/base/err.h"
 
 struct ipc_file {
     char path[108]; /* "": none */

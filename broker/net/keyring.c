@@ -1,13 +1,13 @@
 /* keyring.c: reads the keys file, and finds keys by their public key. */
-#include "net/keyring.h"
+#include "broker/net/keyring.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "access_file.h"
-#include "base/map.h"
-#include "base/words.h"
-#include "curve.h"
+#include "proto/base/map.h"
+#include "proto/base/text/words.h"
+#include "proto/conn/curve.h"
+#include "proto/settings/access_file.h"
 
 struct keyring {
     struct strmap by_key; /* struct principal by its public key */
@@ -18,11 +18,11 @@ struct principal principal_anyone = {.name = "", .roles = (1u << ROLE_COUNT) - 1
 
 static const char *const role_names[ROLE_COUNT] = {
 #define ROLE(symbol, name, listeners) [AS_##symbol] = (name),
-#include "net/role.def"
+#include "broker/net/role.def"
 };
 static const unsigned role_listeners[ROLE_COUNT] = {
 #define ROLE(symbol, name, listeners) [AS_##symbol] = (listeners),
-#include "net/role.def"
+#include "broker/net/role.def"
 };
 
 const char *principal_role(const struct principal *key)

@@ -3,20 +3,20 @@
  *
  * The file has one key per line: NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]. Several keys may have the
  * same name while one replaces the other. A table is for one thread. */
-#ifndef NET_KEYRING_H
-#define NET_KEYRING_H
+#ifndef BROKER_NET_KEYRING_H
+#define BROKER_NET_KEYRING_H
 
-#include "base/access.h"
-#include "base/err.h"
-#include "base/quota.h"
-#include "base/text.h"
+#include "proto/base/err.h"
+#include "proto/base/quota.h"
+#include "proto/base/text/text.h"
+#include "proto/model/access.h"
 
 /* The broker's sockets, as bits. */
 enum listener { LISTENER_BACKEND = 1, LISTENER_FRONTEND = 2, LISTENER_FEED = 4 };
 
 enum role {
 #define ROLE(symbol, name, listeners) AS_##symbol,
-#include "net/role.def"
+#include "broker/net/role.def"
     ROLE_COUNT
 };
 

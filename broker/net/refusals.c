@@ -1,5 +1,5 @@
 /* refusals.c: a small table with linear search, since handshakes cost far more. */
-#include "net/refusals.h"
+#include "broker/net/refusals.h"
 
 static bool is_power_of_ten(uint64_t n)
 {

@@ -1,6 +1,6 @@
 /* refusals.h: repeated refusals are reported only at the first, tenth, hundredth time and so on. */
-#ifndef NET_REFUSALS_H
-#define NET_REFUSALS_H
+#ifndef BROKER_NET_REFUSALS_H
+#define BROKER_NET_REFUSALS_H
 
 #include <stdbool.h>
 #include <stdint.h>

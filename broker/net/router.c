@@ -1,5 +1,5 @@
 /* router.c: routes, frames and counters of one ROUTER socket. */
-#include "net/router.h"
+#include "broker/net/router.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "base/limits.h"
-#include "net/socket.h"
+#include "broker/net/socket.h"
+#include "proto/base/limits.h"
 
 /* libzmq's own routing IDs: a zero byte and a 32-bit number. Anything else was chosen by the
  * peer. */
@@ -66,12 +66,12 @@ struct large_frame {
 
 static const char *const count_names[] = {
 #define COUNT(symbol, name, about) [ROUTER_##symbol] = name,
-#include "net/router.def"
+#include "broker/net/router.def"
 };
 
 static const char *const count_abouts[] = {
 #define COUNT(symbol, name, about) [ROUTER_##symbol] = about,
-#include "net/router.def"
+#include "broker/net/router.def"
 };
 
 static void unsent_unref(struct unsent *u)

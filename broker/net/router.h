@@ -3,19 +3,19 @@
  *
  * A message is the routing ID and one frame; anything else is dropped. A router is for one
  * thread. */
-#ifndef NET_ROUTER_H
-#define NET_ROUTER_H
+#ifndef BROKER_NET_ROUTER_H
+#define BROKER_NET_ROUTER_H
 
-#include "base/blob.h"
-#include "base/err.h"
-#include "net/keyring.h"
+#include "broker/net/keyring.h"
+#include "proto/base/blob.h"
+#include "proto/base/err.h"
 
 struct router;
 struct curve_identity;
 
 enum router_count {
 #define COUNT(symbol, name, about) ROUTER_##symbol,
-#include "net/router.def"
+#include "broker/net/router.def"
     ROUTER_COUNT_MAX
 };
 

@@ -1,14 +1,14 @@
 /* socket.c: the options of listening sockets. */
-#include "net/socket.h"
+#include "broker/net/socket.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <zmq.h>
 
-#include "net/places.h"
-#include "net/zap.h"
-#include "transport.h"
+#include "broker/net/bind_addresses.h"
+#include "broker/net/zap.h"
+#include "proto/conn/transport.h"
 
 #define IPC "ipc://"
 

@@ -1,11 +1,11 @@
 /* socket.h: what all listening sockets have in common. */
-#ifndef NET_SOCKET_H
-#define NET_SOCKET_H
+#ifndef BROKER_NET_SOCKET_H
+#define BROKER_NET_SOCKET_H
 
-#include "curve.h"
-#include "lookup.h"
-#include "net/ipc_file.h"
-#include "net/keyring.h"
+#include "broker/net/ipc_file.h"
+#include "broker/net/keyring.h"
+#include "proto/conn/curve.h"
+#include "proto/conn/lookup.h"
 
 /* Where a socket is listening: an endpoint can mean several addresses with the same port. */
 struct socket_place {

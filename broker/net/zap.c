@@ -1,15 +1,15 @@
 /* zap.c: requests with seven frames, replies with six. */
-#include "net/zap.h"
+#include "broker/net/zap.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "base/clock.h"
-#include "base/map.h"
-#include "curve.h"
-#include "net/refusals.h"
+#include "broker/net/refusals.h"
+#include "proto/base/map.h"
+#include "proto/base/os/clock.h"
+#include "proto/conn/curve.h"
 
 #define ENDPOINT  "inproc://zeromq.zap.01"
 #define FRAME_MAX 256

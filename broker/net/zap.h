@@ -3,10 +3,10 @@
  *
  * There is one handler per context. Open it before binding any socket, and close it after all of
  * them. The broker's thread serves it between messages, so it needs no lock. */
-#ifndef NET_ZAP_H
-#define NET_ZAP_H
+#ifndef BROKER_NET_ZAP_H
+#define BROKER_NET_ZAP_H
 
-#include "net/keyring.h"
+#include "broker/net/keyring.h"
 
 struct zap;
 

@@ -1,12 +1,12 @@
 /* admission.c: reads the keys files, and handles changed keys. */
-#include "run/admission.h"
+#include "broker/run/admission.h"
 
 #include <stdlib.h>
 
-#include "base/order.h"
-#include "run/audit.h"
-#include "run/loop.h"
-#include "run/resources.h"
+#include "broker/run/audit.h"
+#include "broker/run/loop.h"
+#include "broker/run/resources.h"
+#include "proto/base/order.h"
 
 #define REASON_BYTES  512
 #define FEED_RETRY_MS 50

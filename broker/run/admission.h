@@ -1,8 +1,8 @@
 /* admission.h: the keys of a running broker: its own, and the accepted ones. */
-#ifndef RUN_ADMISSION_H
-#define RUN_ADMISSION_H
+#ifndef BROKER_RUN_ADMISSION_H
+#define BROKER_RUN_ADMISSION_H
 
-#include "run/broker.h"
+#include "broker/run/broker.h"
 
 /* Reads both files, if they are set, and starts answering handshakes. Call this before any socket
  * is bound. Returns EXIT_NOT_YET, or the exit status after logging the reason. */

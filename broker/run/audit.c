@@ -1,7 +1,7 @@
 /* audit.c: who did what. */
-#include "run/audit.h"
+#include "broker/run/audit.h"
 
-#include "curve.h"
+#include "proto/conn/curve.h"
 
 #define LINES_PER_S 20
 

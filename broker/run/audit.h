@@ -1,10 +1,10 @@
 /* audit.h: logs with which key something was refused or ordered. Each key has a limited number of
  * lines per second; the others are counted. Without keys, there is nobody to name. */
-#ifndef RUN_AUDIT_H
-#define RUN_AUDIT_H
+#ifndef BROKER_RUN_AUDIT_H
+#define BROKER_RUN_AUDIT_H
 
-#include "net/zap.h"
-#include "run/broker.h"
+#include "broker/net/zap.h"
+#include "broker/run/broker.h"
 
 /* The current message was refused with MUSTER_EDENIED or MUSTER_EBUSY. */
 void audit_refused(struct broker *b, int error, const char *why);

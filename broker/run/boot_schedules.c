@@ -1,11 +1,11 @@
 /* boot_schedules.c: reads stored definitions. They were valid when they were stored, but their args
  * may exceed today's max-payload. */
-#include "run/boot_schedules.h"
+#include "broker/run/boot_schedules.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "run/translate.h"
+#include "broker/run/in/translate.h"
 
 static int read_one(struct boot_schedule *schedule, struct schedule_def *def, char *why,
                     size_t why_size)

@@ -1,9 +1,9 @@
 /* boot_schedules.h: reads stored definitions for the core's first step. */
-#ifndef RUN_BOOT_SCHEDULES_H
-#define RUN_BOOT_SCHEDULES_H
+#ifndef BROKER_RUN_BOOT_SCHEDULES_H
+#define BROKER_RUN_BOOT_SCHEDULES_H
 
-#include "base/err.h"
-#include "core/event.h"
+#include "broker/core/event.h"
+#include "proto/base/err.h"
 
 /* Fills in boot->schedules[].def. Their data is in *ret_defs, which the caller frees after the core
  * has copied it. Returns MUSTER_ENOMEM, or MUSTER_EDAMAGED with `why` (at least WHY_BYTES), which

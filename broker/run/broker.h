@@ -1,18 +1,18 @@
 /* broker.h: the state of a running broker, for the files in this folder. It belongs to one thread;
  * the store and a backup have threads of their own. */
-#ifndef RUN_BROKER_H
-#define RUN_BROKER_H
+#ifndef BROKER_RUN_BROKER_H
+#define BROKER_RUN_BROKER_H
 
-#include "core/core.h"
-#include "curve.h"
-#include "net/feed.h"
-#include "net/router.h"
-#include "run/config.h"
-#include "run/jobs_frame.h"
-#include "run/pair.h"
-#include "run/store_thread.h"
-#include "run/translate.h"
-#include "store/serving.h"
+#include "broker/core/core.h"
+#include "broker/net/feed.h"
+#include "broker/net/router.h"
+#include "broker/run/config/config.h"
+#include "broker/run/in/translate.h"
+#include "broker/run/out/jobs_frame.h"
+#include "broker/run/pg/standby_watch.h"
+#include "broker/run/store_thread.h"
+#include "broker/store/serving.h"
+#include "proto/conn/curve.h"
 
 #define REPLY_MAX (64u << 20) /* bytes of one answer */
 
@@ -57,7 +57,7 @@ struct broker {
     uint64_t refused[SIDE_COUNT][REFUSAL_COUNT];
     uint64_t put_off[REFUSAL_COUNT]; /* SUBMITs answered with BUSY, by reason */
     struct drop_report *drops;       /* drops.h */
-    struct away *away;               /* away.h */
+    struct away *away;               /* outage.h */
 
     uint64_t inbox_looked_ms; /* health_report.h */
     bool inbox_late;          /* the log has said that jobs from SQL wait too long */

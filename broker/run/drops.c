@@ -1,5 +1,5 @@
 /* drops.c: converts counters to log lines. */
-#include "run/drops.h"
+#include "broker/run/drops.h"
 
 #include <stdlib.h>
 #include <string.h>

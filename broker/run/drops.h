@@ -1,8 +1,8 @@
 /* drops.h: logs what was dropped or refused, with at most one line per second and reason. */
-#ifndef RUN_DROPS_H
-#define RUN_DROPS_H
+#ifndef BROKER_RUN_DROPS_H
+#define BROKER_RUN_DROPS_H
 
-#include "run/broker.h"
+#include "broker/run/broker.h"
 
 struct drop_report;
 

@@ -1,14 +1,14 @@
 /* log.c: one write per line, so that lines of several programs do not get mixed up. */
-#include "run/log.h"
+#include "broker/run/log.h"
 
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "base/buf.h"
-#include "base/clock.h"
-#include "base/room.h"
-#include "base/text.h"
-#include "utf8.h"
+#include "proto/base/buf.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/writable.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
 
 #define LINE_MAX_BYTES 2048
 

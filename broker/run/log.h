@@ -1,11 +1,11 @@
 /* log.h: writes lines to standard error, as text or JSON, with time, level, message and fields. For
  * the loop's thread and main. */
-#ifndef RUN_LOG_H
-#define RUN_LOG_H
+#ifndef BROKER_RUN_LOG_H
+#define BROKER_RUN_LOG_H
 
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "proto/base/slice.h"
 
 enum log_level { LEVEL_ERROR, LEVEL_WARN, LEVEL_INFO, LEVEL_DEBUG, LEVEL_COUNT };
 enum log_format { LOG_AS_TEXT, LOG_AS_JSON, LOG_FORMAT_COUNT };

@@ -1,6 +1,6 @@
 /* loop.c: a turn reads the available messages, with a limit for each socket, lets the core handle
  * all of them together, and waits for the next message, batch or deadline. */
-#include "run/loop.h"
+#include "broker/run/loop.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -8,19 +8,19 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "base/clock.h"
-#include "base/notify.h"
-#include "run/admission.h"
-#include "run/apply.h"
-#include "run/audit.h"
-#include "run/away.h"
-#include "run/backup_task.h"
-#include "run/drops.h"
-#include "run/health_report.h"
-#include "run/intake.h"
-#include "run/probe.h"
-#include "run/resources.h"
-#include "run/sql_views.h"
+#include "broker/run/admission.h"
+#include "broker/run/audit.h"
+#include "broker/run/drops.h"
+#include "broker/run/in/backup_task.h"
+#include "broker/run/out/apply.h"
+#include "broker/run/out/health_report.h"
+#include "broker/run/pg/intake.h"
+#include "broker/run/pg/outage.h"
+#include "broker/run/pg/sql_views.h"
+#include "broker/run/probe.h"
+#include "broker/run/resources.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
 
 #define MESSAGES_PER_TURN   256
 #define HANDSHAKES_PER_TURN 64

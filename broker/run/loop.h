@@ -1,8 +1,8 @@
 /* loop.h: the broker's main thread: reads messages, steps the core, and carries out its actions. */
-#ifndef RUN_LOOP_H
-#define RUN_LOOP_H
+#ifndef BROKER_RUN_LOOP_H
+#define BROKER_RUN_LOOP_H
 
-#include "run/broker.h"
+#include "broker/run/broker.h"
 
 /* Runs until a signal arrives on b->signal_fd (a signalfd) or something fails, and returns the exit
  * status. The core must have processed EV_BOOT. */

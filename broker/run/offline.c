@@ -1,19 +1,19 @@
 /* offline.c: musterd --verify, --compact, --restore and --migrate. */
-#include "run/offline.h"
+#include "broker/run/offline.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/text.h"
-#include "run/broker.h"
-#include "store/compact.h"
-#include "store/files.h"
-#include "store/lmdb_file.h"
-#include "store/pg/pg.h"
-#include "store/restore.h"
-#include "store/store.h"
+#include "broker/run/broker.h"
+#include "broker/store/backup/compact.h"
+#include "broker/store/backup/restore.h"
+#include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/store.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
 
 #define REASON_BYTES  512
 #define PROBLEMS_TOLD 20

@@ -1,6 +1,6 @@
 /* offline.h: what musterd can do with its data instead of serving it. */
-#ifndef RUN_OFFLINE_H
-#define RUN_OFFLINE_H
+#ifndef BROKER_RUN_OFFLINE_H
+#define BROKER_RUN_OFFLINE_H
 
 struct config;
 

@@ -1,7 +1,7 @@
 /* probe.c: the sign of life is a read lock on a range of the data directory: its offset is the
  * time, and its length the state. Unlike a file, it needs no disk space and ends with the process.
  */
-#include "run/probe.h"
+#include "broker/run/probe.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/notify.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
 
 #define SIGN_MS   200 /* between two signs of life */
 #define SILENT_MS 5000

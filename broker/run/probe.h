@@ -1,7 +1,7 @@
 /* probe.h: lets `musterd --probe` see whether the broker of a data directory is alive. It needs no
  * port, since those of a standby are closed. */
-#ifndef RUN_PROBE_H
-#define RUN_PROBE_H
+#ifndef BROKER_RUN_PROBE_H
+#define BROKER_RUN_PROBE_H
 
 #include <stdint.h>
 

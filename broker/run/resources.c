@@ -1,5 +1,5 @@
 /* resources.c: descriptors and memory of this process, and whether its data file is still there. */
-#include "run/resources.h"
+#include "broker/run/resources.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "run/loop.h"
-#include "store/files.h"
+#include "broker/run/loop.h"
+#include "broker/store/engine/files.h"
 
 #define LOOK_MS     1000
 #define RESERVE_MAX 256

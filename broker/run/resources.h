@@ -1,9 +1,9 @@
 /* resources.h: descriptors and memory, which connected peers could use up: libzmq can neither close
  * a single connection nor limit a message whose last frame never arrives. */
-#ifndef RUN_RESOURCES_H
-#define RUN_RESOURCES_H
+#ifndef BROKER_RUN_RESOURCES_H
+#define BROKER_RUN_RESOURCES_H
 
-#include "run/broker.h"
+#include "broker/run/broker.h"
 
 /* Every connection needs a descriptor, so this allows as many as the system does, except for a
  * reserve that peers cannot use. `all`: includes the reserve, for something that has to work

@@ -1,6 +1,6 @@
 /* start.c: the order of starting (store, sockets, core) and stopping. The store comes first: a
  * broker whose data is in use or damaged must not accept connections. */
-#include "run/start.h"
+#include "broker/run/start.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,26 +8,26 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "base/clock.h"
-#include "base/notify.h"
-#include "run/admission.h"
-#include "run/apply.h"
-#include "run/away.h"
-#include "run/backup_task.h"
-#include "run/boot_schedules.h"
-#include "run/broker.h"
-#include "run/drops.h"
-#include "run/intake.h"
-#include "run/loop.h"
-#include "run/resources.h"
-#include "run/sql_views.h"
-#include "run/standby.h"
-#include "store/files.h"
-#include "store/lasting.h"
-#include "store/lmdb_file.h"
-#include "store/pg/pg.h"
-#include "store/store.h"
-#include "transport.h"
+#include "broker/run/admission.h"
+#include "broker/run/boot_schedules.h"
+#include "broker/run/broker.h"
+#include "broker/run/drops.h"
+#include "broker/run/in/backup_task.h"
+#include "broker/run/loop.h"
+#include "broker/run/out/apply.h"
+#include "broker/run/pg/intake.h"
+#include "broker/run/pg/outage.h"
+#include "broker/run/pg/sql_views.h"
+#include "broker/run/pg/standby.h"
+#include "broker/run/resources.h"
+#include "broker/store/backup/mounts.h"
+#include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/store.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
+#include "proto/conn/transport.h"
 
 #define REASON_BYTES 512
 #define LINGER_MS    1000
@@ -45,7 +45,7 @@ struct parts {
 _Static_assert(TOPIC_COUNT <= FEED_KINDS_MAX, "each topic has its bit in a mask");
 static const struct feed_kind feed_kinds[TOPIC_COUNT] = {
 #define TOPIC(symbol, name, has_queue) [TOPIC_##symbol] = {name, has_queue},
-#include "base/topic.def"
+#include "proto/model/topic.def"
 };
 
 static int fail(int status, const char *what, const char *why)

@@ -1,8 +1,8 @@
 /* start.h: starts a broker from its settings, and stops it. */
-#ifndef RUN_START_H
-#define RUN_START_H
+#ifndef BROKER_RUN_START_H
+#define BROKER_RUN_START_H
 
-#include "run/config.h"
+#include "broker/run/config/config.h"
 
 /* Opens the store, binds the sockets, reports that it is ready, and runs until it is stopped.
  * Returns the exit status. Signals must be blocked; they arrive at `signal_fd`. `handed_over`:

@@ -1,6 +1,6 @@
 /* store_thread.c: two lists under one lock. An eventfd wakes the loop, and a condition wakes the
  * thread. */
-#include "run/store_thread.h"
+#include "broker/run/store_thread.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "base/thread.h"
+#include "proto/base/os/thread.h"
 
 #define GROUP_MAX 256 /* maximum number of batches per transaction */
 #define WHY_BYTES 512

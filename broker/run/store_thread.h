@@ -1,9 +1,9 @@
 /* store_thread.h: the thread that commits. It takes all batches that have arrived since its last
  * commit as one transaction: group commit without a timer. Batches are returned in order. */
-#ifndef RUN_STORE_THREAD_H
-#define RUN_STORE_THREAD_H
+#ifndef BROKER_RUN_STORE_THREAD_H
+#define BROKER_RUN_STORE_THREAD_H
 
-#include "store/store.h"
+#include "broker/store/store.h"
 
 struct store_thread;
 

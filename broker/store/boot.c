@@ -1,7 +1,7 @@
 /* boot.c: reads the core's initial state: the epoch of this start, names, counters, marks,
  * sessions, and jobs that may have been handed out before. */
-#include "store/boot.h"
-#include "store/meta.h"
+#include "broker/store/boot.h"
+#include "broker/store/tables/meta.h"
 
 /* An array that grows within a page. */
 struct list_in_page {

@@ -1,8 +1,8 @@
 /* boot.h: reads the core's initial state. */
-#ifndef STORE_BOOT_H
-#define STORE_BOOT_H
+#ifndef BROKER_STORE_BOOT_H
+#define BROKER_STORE_BOOT_H
 
-#include "store/inner.h"
+#include "broker/store/inner.h"
 
 /* Fills *ret within a transaction. ret->memory may be set even after an error: call boot_free(). */
 int boot_read(struct store *s, struct boot *ret) MUSTER_MUSTCHECK;

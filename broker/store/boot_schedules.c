@@ -1,6 +1,6 @@
 /* boot_schedules.c: reads the schedules for the core's initial state. */
-#include "store/boot.h"
-#include "store/meta.h"
+#include "broker/store/boot.h"
+#include "broker/store/tables/meta.h"
 
 /* Whether a run is waiting or running. For the overlap rules, a parked run has ended. */
 static int is_alive(struct store *s, uint64_t id, bool *ret)

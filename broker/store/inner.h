@@ -1,14 +1,14 @@
 /* inner.h: internals of a store: the engine, what is cached from its tables, and changes that the
  * current transaction has not written yet. All cached data can be derived from the tables: after an
  * aborted transaction, it is discarded and read again. */
-#ifndef STORE_INNER_H
-#define STORE_INNER_H
+#ifndef BROKER_STORE_INNER_H
+#define BROKER_STORE_INNER_H
 
-#include "base/map.h"
-#include "store/history.h"
-#include "store/page.h"
-#include "store/record.h"
-#include "store/store.h"
+#include "broker/store/store.h"
+#include "broker/store/tables/history.h"
+#include "broker/store/tables/page.h"
+#include "broker/store/tables/record.h"
+#include "proto/base/map.h"
 
 #define STORE_WHY_BYTES 256
 
@@ -265,7 +265,7 @@ bool queue_is_full(const struct store *s, const struct queue *queue);
 
 #define OP(symbol, name, access, answer)                                                           \
     int op_##name(struct store *s, struct batch *b, struct op *op);
-#include "core/ops.def"
+#include "broker/model/ops.def"
 
 /* Creates a store that owns `engine`: for store_open_*() and tests. */
 int store_open_engine(struct store **ret, struct engine *engine,

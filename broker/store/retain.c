@@ -2,7 +2,7 @@
  * jobs, client sessions not used for long, ledgers of dropped schedules. Each transaction deletes a
  * limited amount, which grows with what it adds, so that no backlog builds up and no commit takes
  * long. */
-#include "store/inner.h"
+#include "broker/store/inner.h"
 
 #define PARKED_SLICE  64
 #define PARKED_YOUNG  (7ull * 86400000) /* younger ones are never deleted to free space */

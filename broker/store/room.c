@@ -3,7 +3,7 @@
  * Consecutive rows need their own size, doubled because pages may be split in half. Rows in other
  * places also change the pages around them, but each page only once, however many rows it has. The
  * engine knows how much that can be (engine_spread()). */
-#include "store/room.h"
+#include "broker/store/room.h"
 
 /* Per row including its history, in addition to the payload, with half-full pages. */
 #define ROW_BYTES 256u

@@ -1,8 +1,8 @@
 /* room.h: the maximum space that a group needs, and whether it is available. */
-#ifndef STORE_ROOM_H
-#define STORE_ROOM_H
+#ifndef BROKER_STORE_ROOM_H
+#define BROKER_STORE_ROOM_H
 
-#include "store/inner.h"
+#include "broker/store/inner.h"
 
 /* The maximum number of bytes by which these batches can grow the data file. */
 uint64_t room_needed(struct store *s, struct batch *const *batches, size_t count);

@@ -1,5 +1,5 @@
 /* serving.c: keeps what is wrong with the database, and counts the standbys. */
-#include "store/serving.h"
+#include "broker/store/serving.h"
 
 #include <stdio.h>
 

@@ -1,14 +1,14 @@
 /* serving.h: tells the loop what the store's threads know about a shared database: whether this
  * broker may still answer, and what is wrong. While this process is suspended or cut off from the
  * database, another broker can take over the shard; then this one must not answer. */
-#ifndef STORE_SERVING_H
-#define STORE_SERVING_H
+#ifndef BROKER_STORE_SERVING_H
+#define BROKER_STORE_SERVING_H
 
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "base/clock.h"
+#include "proto/base/os/clock.h"
 
 #define SERVING_ALWAYS    UINT64_MAX /* no other broker can serve */
 #define SERVING_WHY_BYTES 256

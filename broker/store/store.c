@@ -1,23 +1,23 @@
 /* store.c: the store's interface: opening, group commit with a retry on a full disk, and the table
  * of operations. */
-#include "store/store.h"
+#include "broker/store/store.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "store/boot.h"
-#include "store/guard.h"
-#include "store/lmdb_engine.h"
-#include "store/meta.h"
-#include "store/room.h"
+#include "broker/store/boot.h"
+#include "broker/store/lmdb/guard.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/room.h"
+#include "broker/store/tables/meta.h"
+#include "proto/base/os/clock.h"
 
 #define RECORD_MAX (1u << 30) /* protects against impossible lengths */
 #define DISK_LEAST (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
 
 static int (*const operations[OP_TYPE_COUNT])(struct store *, struct batch *, struct op *) = {
 #define OP(symbol, name, access, answer) [OP_##symbol] = op_##name,
-#include "core/ops.def"
+#include "broker/model/ops.def"
 };
 
 /* ---- one transaction ---- */

@@ -2,11 +2,11 @@
  * (default), PostgreSQL (for several brokers: pg/pg.h).
  *
  * Not thread-safe: call it from one thread. Answers are durable once store_commit() returns 0. */
-#ifndef STORE_STORE_H
-#define STORE_STORE_H
+#ifndef BROKER_STORE_STORE_H
+#define BROKER_STORE_STORE_H
 
-#include "base/err.h"
-#include "core/batch.h"
+#include "broker/model/batch.h"
+#include "proto/base/err.h"
 
 #define SHARD_BITS 8 /* the lowest bits of an id: the broker that created it */
 

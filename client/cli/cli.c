@@ -1,5 +1,5 @@
 /* cli.c: global options, errors and output, shared by all commands. */
-#include "cli/cli.h"
+#include "client/cli/cli.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
-#include "base/text.h"
-#include "brokers.h"
-#include "client.h"
-#include "json.h"
-#include "transport.h"
+#include "client/lib/brokers.h"
+#include "client/lib/client.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/text.h"
+#include "proto/conn/transport.h"
+#include "proto/json/json.h"
 
 #define TEXT_BYTES 4096 /* of a message, which may contain a command line */
 

@@ -1,16 +1,16 @@
 /* cli.h: a run of the program: the global options, the connection, and how results and errors are
  * printed. */
-#ifndef CLI_CLI_H
-#define CLI_CLI_H
+#ifndef CLIENT_CLI_CLI_H
+#define CLIENT_CLI_CLI_H
 
 #include <stdio.h>
 
-#include "base/buf.h"
-#include "base/err.h"
-#include "cli/options.h"
-#include "curve.h"
+#include "client/cli/options.h"
+#include "client/lib/reply.h"
 #include "muster/client.h"
-#include "reply.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/conn/curve.h"
 
 /* Exit status, as in the manual. */
 enum cli_exit {

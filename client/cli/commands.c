@@ -1,16 +1,16 @@
 /* commands.c: finds a command by its words, and prints --help. */
-#include "cli/commands.h"
+#include "client/cli/commands.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "base/nearest.h"
+#include "proto/base/text/nearest.h"
 
 #define NAME_COLUMN 19
 
 static const struct command commands[] = {
 #define COMMAND(symbol, name, usage, about) {name, usage, about, &cmd_##symbol},
-#include "cli/commands.def"
+#include "client/cli/commands.def"
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 

@@ -1,8 +1,8 @@
 /* commands.h: the table of commands.def, with what each needs. */
-#ifndef CLI_COMMANDS_H
-#define CLI_COMMANDS_H
+#ifndef CLIENT_CLI_COMMANDS_H
+#define CLIENT_CLI_COMMANDS_H
 
-#include "cli/cli.h"
+#include "client/cli/cli.h"
 
 struct command {
     const char *name; /* one word or two */
@@ -12,7 +12,7 @@ struct command {
 };
 
 #define COMMAND(symbol, name, usage, about) extern const struct cli_command cmd_##symbol;
-#include "cli/commands.def"
+#include "client/cli/commands.def"
 
 /* Returns the command that the words begin with, and the number of its words; NULL if there is
  * none. */

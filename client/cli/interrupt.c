@@ -1,5 +1,5 @@
 /* interrupt.c: what signal handlers do is prepared in advance, because they may do little. */
-#include "cli/interrupt.h"
+#include "client/cli/interrupt.h"
 
 #include <errno.h>
 #include <fcntl.h>

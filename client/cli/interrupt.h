@@ -1,6 +1,6 @@
 /* interrupt.h: what Ctrl-C does to a command that waits, or that sends many jobs. */
-#ifndef CLI_INTERRUPT_H
-#define CLI_INTERRUPT_H
+#ifndef CLIENT_CLI_INTERRUPT_H
+#define CLIENT_CLI_INTERRUPT_H
 
 #include <stdbool.h>
 

@@ -4,11 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/nearest.h"
-#include "base/signals.h"
-#include "cli/bench.h"
-#include "cli/cli.h"
-#include "cli/commands.h"
+#include "client/cli/bench/bench.h"
+#include "client/cli/cli.h"
+#include "client/cli/commands.h"
+#include "proto/base/os/signals.h"
+#include "proto/base/text/nearest.h"
 
 /* The command line, split into options and other words. */
 struct line {

@@ -1,5 +1,5 @@
 /* options.c: finds the rows for options, and checks their values. */
-#include "cli/options.h"
+#include "client/cli/options.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/duration.h"
-#include "base/help.h"
-#include "base/nearest.h"
-#include "base/text.h"
-#include "base/timestamp.h"
-#include "cli/past.h"
+#include "client/cli/time_words.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/duration.h"
+#include "proto/base/text/help.h"
+#include "proto/base/text/nearest.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/timestamp.h"
 
 #define HELP_COLUMN 34
 

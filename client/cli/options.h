@@ -1,7 +1,7 @@
 /* options.h: command line options as tables, with one parser for all commands. The values of a
  * command are in a struct of its own, which is zeroed before parsing; the rows say where. */
-#ifndef CLI_OPTIONS_H
-#define CLI_OPTIONS_H
+#ifndef CLIENT_CLI_OPTIONS_H
+#define CLIENT_CLI_OPTIONS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,11 +1,11 @@
 /* agenda.c: adds and removes schedules, finds due ones, and handles verdicts. */
-#include "scheduler/agenda.h"
+#include "client/scheduler/agenda.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/list.h"
-#include "scheduler/plan_of.h"
+#include "client/cron/plan_of.h"
+#include "proto/base/list.h"
 
 #define MS          1000
 #define STEPS       4096 /* times of plans examined in one agenda_due() */

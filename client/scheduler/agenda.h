@@ -4,14 +4,14 @@
  * The caller adds what SCHEDULES returns, sends what agenda_due() returns as FIRE, and passes on
  * the broker's verdicts. While nominal times of a schedule are being judged, it is not returned
  * again. */
-#ifndef SCHEDULER_AGENDA_H
-#define SCHEDULER_AGENDA_H
+#ifndef CLIENT_SCHEDULER_AGENDA_H
+#define CLIENT_SCHEDULER_AGENDA_H
 
-#include "base/heap.h"
-#include "base/map.h"
-#include "scheduler/answers.h"
-#include "scheduler/arrears.h"
-#include "scheduler/zones.h"
+#include "client/cron/zone/zones.h"
+#include "client/scheduler/arrears.h"
+#include "client/schedules/answers.h"
+#include "proto/base/heap.h"
+#include "proto/base/map.h"
 
 #define AGENDA_LATER_MS 20   /* for `later`: when to ask again */
 #define AGENDA_FULL_MS  1000 /* for `full`, no room for the job: when to ask again */

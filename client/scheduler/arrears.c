@@ -1,5 +1,5 @@
 /* arrears.c: finds the nominal times that a schedule owes, starting from the last judged one. */
-#include "scheduler/arrears.h"
+#include "client/scheduler/arrears.h"
 
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 /* arrears.h: which nominal times of a schedule are owed now, and what to request for each. Pure:
  * the time is an argument. Long outages are counted in parts, so that other schedules need not
  * wait. */
-#ifndef SCHEDULER_ARREARS_H
-#define SCHEDULER_ARREARS_H
+#ifndef CLIENT_SCHEDULER_ARREARS_H
+#define CLIENT_SCHEDULER_ARREARS_H
 
-#include "base/schedule.h"
-#include "scheduler/plan.h"
+#include "client/cron/plan.h"
+#include "proto/model/schedule.h"
 
 /* This many of the latest missed times have rows of their own; older ones share one. */
 #define ARREARS_ROWS 1000

@@ -1,13 +1,13 @@
 /* file_watch.c: checks the inode, which is cheap, and reads the content only if that has
  * changed. */
-#include "scheduler/file_watch.h"
+#include "client/scheduler/file_watch.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "base/file.h"
-#include "base/map.h"
-#include "yaml_tree.h"
+#include "proto/base/map.h"
+#include "proto/base/os/file.h"
+#include "proto/settings/yaml/yaml_tree.h"
 
 static struct file_stamp look(const char *path)
 {

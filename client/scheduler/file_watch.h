@@ -1,10 +1,10 @@
 /* file_watch.h: detects a changed file, whether it was overwritten, replaced, or is behind a
  * symbolic link that was switched (as in Kubernetes). It is checked regularly, which works on every
  * filesystem, unlike notifications. */
-#ifndef SCHEDULER_FILE_WATCH_H
-#define SCHEDULER_FILE_WATCH_H
+#ifndef CLIENT_SCHEDULER_FILE_WATCH_H
+#define CLIENT_SCHEDULER_FILE_WATCH_H
 
-#include "scheduler/file_stamp.h"
+#include "proto/base/os/file_stamp.h"
 
 #define FILE_WATCH_LOOK_MS 500 /* interval of the checks */
 

@@ -1,5 +1,5 @@
 /* fire_message.c: converts rows to columns, and leaves out columns with default values. */
-#include "scheduler/fire_message.h"
+#include "client/scheduler/fire_message.h"
 
 #define COLUMN_BYTES ((size_t)8 * FIRE_MAX)
 

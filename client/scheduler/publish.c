@@ -1,10 +1,10 @@
 /* publish.c: sends schedules in as few messages as the broker accepts. */
-#include "scheduler/publish.h"
+#include "client/scheduler/publish.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "wire.h"
+#include "proto/wire/wire.h"
 
 /* What a frame may contain in addition to args within the broker's limit. */
 #define BESIDE_BYTES ((size_t)2 * BATCH_BYTES_TARGET)

@@ -1,9 +1,9 @@
 /* publish.h: makes the broker's schedules of a source equal to those in a file. */
-#ifndef SCHEDULER_PUBLISH_H
-#define SCHEDULER_PUBLISH_H
+#ifndef CLIENT_SCHEDULER_PUBLISH_H
+#define CLIENT_SCHEDULER_PUBLISH_H
 
-#include "scheduler/entries_file.h"
-#include "scheduler/session.h"
+#include "client/scheduler/session.h"
+#include "client/schedules/entries_file.h"
 
 #define PUBLISH_WHY_SIZE 1400
 

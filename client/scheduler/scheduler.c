@@ -2,17 +2,17 @@
  * after a signal, a change of the file, or a restart of the broker. Stores nothing on disk, because
  * the broker knows what was judged (every FIRE names the previous nominal time). So it can be
  * killed at any time, and any number of schedulers can run. */
-#include "scheduler/scheduler.h"
+#include "client/scheduler/scheduler.h"
 
 #include <malloc.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/notify.h"
-#include "log_line.h"
-#include "scheduler/file_watch.h"
-#include "scheduler/publish.h"
+#include "client/scheduler/file_watch.h"
+#include "client/scheduler/publish.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/notify.h"
 
 #define LINE_BYTES 1500
 #define AGAIN_MS   1000

@@ -1,7 +1,7 @@
 /* scheduler.h: `muster scheduler`: runs all schedules of a broker, and keeps those of a file equal
  * to it. */
-#ifndef SCHEDULER_SCHEDULER_H
-#define SCHEDULER_SCHEDULER_H
+#ifndef CLIENT_SCHEDULER_SCHEDULER_H
+#define CLIENT_SCHEDULER_SCHEDULER_H
 
 #include "muster/client.h"
 

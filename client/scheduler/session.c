@@ -1,5 +1,5 @@
 /* session.c: sends requests and handles answers. */
-#include "scheduler/session.h"
+#include "client/scheduler/session.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -10,11 +10,11 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/notify.h"
-#include "base/thread.h"
-#include "log_line.h"
-#include "scheduler/fire_message.h"
+#include "client/scheduler/fire_message.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/os/thread.h"
 
 #define HOLD_MS     1000  /* maximum delay until a jump of the broker's clock is noticed */
 #define SLACK_MS    10000 /* in addition to the hold time, before an answer counts as lost */

@@ -7,11 +7,11 @@
  *
  * The time is the broker's: every answer contains it, and the monotonic clock advances it until the
  * next one. This process's own wall clock is only used for the log. */
-#ifndef SCHEDULER_SESSION_H
-#define SCHEDULER_SESSION_H
+#ifndef CLIENT_SCHEDULER_SESSION_H
+#define CLIENT_SCHEDULER_SESSION_H
 
-#include "client.h"
-#include "scheduler/agenda.h"
+#include "client/lib/client.h"
+#include "client/scheduler/agenda.h"
 
 #define SESSION_FIRES       4 /* maximum number of FIREs at the same time */
 #define SESSION_NOTICES     16

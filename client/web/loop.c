@@ -8,16 +8,16 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "admission.h"
-#include "asking.h"
-#include "base/clock.h"
-#include "base/notify.h"
-#include "calendar_serve.h"
-#include "events.h"
-#include "history_serve.h"
-#include "room.h"
-#include "roster_serve.h"
-#include "web.h"
+#include "client/web/events/events.h"
+#include "client/web/history/calendar_serve.h"
+#include "client/web/history/queues_serve.h"
+#include "client/web/history/workers_serve.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/submit_queue.h"
+#include "client/web/web.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
 
 #define TICK_MS         100
 #define HURRY_MS        10

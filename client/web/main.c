@@ -5,16 +5,16 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "admission.h"
-#include "base/notify.h"
-#include "base/signals.h"
-#include "hide.h"
-#include "log_line.h"
-#include "program_options.h"
-#include "reach.h"
-#include "routes.h"
-#include "scheduler/zones.h"
-#include "web.h"
+#include "client/cron/zone/zones.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/hide.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/os/signals.h"
+#include "proto/settings/program_options.h"
 
 #define STATUS_ERROR 1
 #define OWN_FILES    64 /* descriptors that are not for clients */

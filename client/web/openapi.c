@@ -1,5 +1,5 @@
 /* openapi.c: contains the file openapi.json. */
-#include "routes.h"
+#include "client/web/routes.h"
 
 __asm__(".pushsection .rodata\n"
         "openapi_begin: .incbin \"openapi.json\"\n"

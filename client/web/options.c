@@ -1,14 +1,14 @@
 /* options.c: flags override environment variables, which override the file. */
-#include "options.h"
+#include "client/web/options.h"
 
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
-#include "curve.h"
-#include "program_options.h"
+#include "proto/base/limits.h"
+#include "proto/conn/curve.h"
+#include "proto/settings/program_options.h"
 
 /* libc finds it by its name. */
 __attribute__((visibility("default"))) const char *argp_program_version =
@@ -26,7 +26,7 @@ static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \
     {key,   SETTING_##kind, offsetof(struct options, field), def, least, most, "", about, flag,    \
      value, variable},
-#include "options.def"
+#include "client/web/options.def"
 };
 static const struct setting_table table = {rows, sizeof rows / sizeof *rows};
 

@@ -2,8 +2,8 @@
 #ifndef CLIENT_WEB_OPTIONS_H
 #define CLIENT_WEB_OPTIONS_H
 
-#include "endpoints.h"
-#include "setting_table.h"
+#include "proto/conn/endpoints.h"
+#include "proto/settings/setting_table.h"
 
 #define BASE_PATH_BYTES 200
 

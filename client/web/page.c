@@ -1,12 +1,12 @@
 /* page.c: embed.cmake compresses the files with gzip, and puts a hash of all in their path.
  *
  * All views use the same document, which finds out from its URL what to show. */
-#include "page.h"
+#include "client/web/page.h"
 
 #include <strings.h>
 
-#include "base/words.h"
-#include "web.h"
+#include "client/web/web.h"
+#include "proto/base/text/words.h"
 
 #define FOLDER        "/page/"
 #define VERSION_BYTES 12
@@ -33,7 +33,7 @@ INCLUDE(version, "version")
     INCLUDE(symbol, #symbol ".plain") INCLUDE(symbol##_gz, #symbol ".gz")
 #define PAGE_VIEW(path)
 #define PAGE_CALL(path)
-#include "web/page/files.def"
+#include "client/web/page/files.def"
 
 static const struct page_file {
     const char *name, *type, *begin, *end, *gzip_begin, *gzip_end;
@@ -47,14 +47,14 @@ static const struct page_file {
      page_##symbol##_gz_end},
 #define PAGE_VIEW(path)
 #define PAGE_CALL(path)
-#include "web/page/files.def"
+#include "client/web/page/files.def"
 };
 
 static const char *const views[] = {
 #define PAGE_FILE(symbol, name, type)
 #define PAGE_VIEW(path) path,
 #define PAGE_CALL(path)
-#include "web/page/files.def"
+#include "client/web/page/files.def"
 };
 
 /* For a path such as "/page/HASH/main.js". */
@@ -109,7 +109,7 @@ static void announce_calls(struct request *r)
 #define PAGE_VIEW(path)
 #define PAGE_CALL(path)                                                                            \
     http_add_header(r, "Link", "<" path ">; rel=preload; as=fetch; crossorigin");
-#include "web/page/files.def"
+#include "client/web/page/files.def"
 }
 
 static void serve_view(struct request *r)

@@ -2,7 +2,7 @@
 #ifndef CLIENT_WEB_PAGE_H
 #define CLIENT_WEB_PAGE_H
 
-#include "routes.h"
+#include "client/web/routes.h"
 
 /* Returns the route that serves this path; NULL if it is not part of the page. */
 const struct api_route *page_route(const char *path);

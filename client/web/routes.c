@@ -1,26 +1,26 @@
 /* routes.c: finds the handler of a request, and answers invalid requests. */
-#include "routes.h"
+#include "client/web/routes.h"
 
 #include <stdio.h>
 #include <strings.h>
 
-#include "admission.h"
-#include "audit.h"
-#include "base/nearest.h"
-#include "base/words.h"
-#include "origin.h"
-#include "page.h"
-#include "problem.h"
-#include "query.h"
-#include "utf8.h"
-#include "web.h"
+#include "client/web/auth/origin.h"
+#include "client/web/http/problem.h"
+#include "client/web/http/query.h"
+#include "client/web/page.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/audit.h"
+#include "client/web/web.h"
+#include "proto/base/text/nearest.h"
+#include "proto/base/text/utf8.h"
+#include "proto/base/text/words.h"
 
 #define PARAM_BYTES 32
 
 const struct api_route routes[] = {
 #define ROUTE(symbol, method, path, right, body, params)                                           \
     {#method, path, RIGHT_##right, ROUTE_##body, params, web_##symbol},
-#include "routes.def"
+#include "client/web/routes.def"
 };
 const size_t route_count = sizeof routes / sizeof routes[0];
 

@@ -2,8 +2,8 @@
 #ifndef CLIENT_WEB_ROUTES_H
 #define CLIENT_WEB_ROUTES_H
 
-#include "access.h"
-#include "http.h"
+#include "client/web/auth/access.h"
+#include "client/web/http/http.h"
 
 enum route_body { ROUTE_NONE, ROUTE_JSON, ROUTE_UPLOAD };
 
@@ -28,6 +28,6 @@ void routes_refuse(struct request *r, int error);
 void routes_end(struct request *r);
 
 #define ROUTE(symbol, method, path, right, body, params) void web_##symbol(struct request *r);
-#include "routes.def"
+#include "client/web/routes.def"
 
 #endif

@@ -2,18 +2,18 @@
 #ifndef CLIENT_WEB_WEB_H
 #define CLIENT_WEB_WEB_H
 
-#include "access.h"
-#include "base/list.h"
-#include "base/quota.h"
-#include "http.h"
+#include "client/input/ndjson.h"
+#include "client/web/api/metrics_overdue.h"
+#include "client/web/auth/access.h"
+#include "client/web/http/http.h"
+#include "client/web/options.h"
 #include "muster/client.h"
-#include "ndjson.h"
-#include "options.h"
-#include "owed.h"
+#include "proto/base/list.h"
+#include "proto/base/quota.h"
 
 struct zmq_pollitem_t;
 
-/* Kinds of questions with large answers: see asking.c. */
+/* Kinds of questions with large answers: see pending.c. */
 enum { TURNS_PAGES, TURNS_JOBS, TURNS_KINDS };
 struct turns {
     struct list waiting;
@@ -28,16 +28,16 @@ struct web {
     struct http *http;
     struct _zloop_t *loop;            /* czmq's; only for loop.c */
     struct zones *zones;              /* for schedules */
-    struct roster_keeper *roster;     /* roster_serve.h */
+    struct roster_keeper *roster;     /* workers_serve.h */
     struct calendar_keeper *calendar; /* calendar_serve.h */
-    struct list pending;              /* requests that wait for a broker: asking.h */
+    struct list pending;              /* requests that wait for a broker: pending.h */
     struct turns turns[TURNS_KINDS];
-    uint64_t triggered_ms;          /* nominal time of the last manual run of a schedule */
-    struct list roomless;           /* jobs that wait for room in the client's handle: room.h */
-    unsigned bulks;                 /* number of uploads in progress */
-    struct ndjson_line line;        /* temporary, for parsing a job */
-    struct events *events;          /* events.h */
-    struct history_keeper *history; /* history_serve.h */
+    uint64_t triggered_ms;   /* nominal time of the last manual run of a schedule */
+    struct list roomless;    /* jobs that wait for room in the client's handle: submit_queue.h */
+    unsigned bulks;          /* number of uploads in progress */
+    struct ndjson_line line; /* temporary, for parsing a job */
+    struct events *events;   /* events.h */
+    struct history_keeper *history; /* queues_serve.h */
     int turn_timer;                 /* runs the server again immediately; -1: not set */
     uint64_t hurry_ms;              /* see web_hurry(); 0: its timer is not set */
     uint64_t ticks;                 /* since the start */

@@ -1,5 +1,5 @@
 /* blob.c: counted bytes in one allocation. */
-#include "base/blob.h"
+#include "proto/base/blob.h"
 
 #include <stdlib.h>
 

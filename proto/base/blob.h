@@ -1,9 +1,9 @@
 /* blob.h: bytes with a reference count. The count is not atomic: only one thread changes it. Others
  * may read while a reference is held for them. */
-#ifndef BASE_BLOB_H
-#define BASE_BLOB_H
+#ifndef PROTO_BASE_BLOB_H
+#define PROTO_BASE_BLOB_H
 
-#include "base/slice.h"
+#include "proto/base/slice.h"
 
 struct blob {
     uint32_t refs;

@@ -1,12 +1,12 @@
 /* buf.c: the bounded byte buffer. Its size doubles when it grows, so that appending stays linear.
  * Nothing gets lost silently: the first error is kept until buf_reset. */
-#include "base/buf.h"
+#include "proto/base/buf.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
+#include "proto/base/err.h"
 
 #define FIRST_CAP 256
 

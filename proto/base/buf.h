@@ -1,8 +1,8 @@
 /* buf.h: a growing byte buffer with a maximum size. */
-#ifndef BASE_BUF_H
-#define BASE_BUF_H
+#ifndef PROTO_BASE_BUF_H
+#define PROTO_BASE_BUF_H
 
-#include "base/slice.h"
+#include "proto/base/slice.h"
 
 struct buf {
     uint8_t *data;

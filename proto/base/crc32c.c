@@ -1,5 +1,5 @@
 /* crc32c.c: CRC-32C, with the CPU's instruction if it has one, otherwise with a table. */
-#include "base/crc32c.h"
+#include "proto/base/crc32c.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* crc32c.h: CRC-32C (Castagnoli), hardware-assisted where the CPU has it. */
-#ifndef BASE_CRC32C_H
-#define BASE_CRC32C_H
+#ifndef PROTO_BASE_CRC32C_H
+#define PROTO_BASE_CRC32C_H
 
 #include <stddef.h>
 #include <stdint.h>

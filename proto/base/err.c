@@ -1,5 +1,5 @@
 /* err.c: names and texts of the error numbers, from err.def. */
-#include "base/err.h"
+#include "proto/base/err.h"
 
 /* The code as on the wire and in JSON; a static string. */
 const char *err_code(int error)
@@ -10,7 +10,7 @@ const char *err_code(int error)
 #define ERR(symbol, number, code, text)                                                            \
     case MUSTER_##symbol:                                                                          \
         return code;
-#include "base/err.def"
+#include "proto/base/err.def"
     default:
         return "unknown";
     }
@@ -25,7 +25,7 @@ const char *err_text(int error)
 #define ERR(symbol, number, code, text)                                                            \
     case MUSTER_##symbol:                                                                          \
         return text;
-#include "base/err.def"
+#include "proto/base/err.def"
     default:
         return "unknown error";
     }
@@ -36,6 +36,6 @@ int err_parse(struct slice code)
 #define ERR(symbol, number, name, text)                                                            \
     if (slice_is(code, name))                                                                      \
         return MUSTER_##symbol;
-#include "base/err.def"
+#include "proto/base/err.def"
     return MUSTER_EINVAL;
 }

@@ -1,8 +1,8 @@
 /* err.h: the error numbers of err.def. Functions return 0 or one of these. */
-#ifndef BASE_ERR_H
-#define BASE_ERR_H
+#ifndef PROTO_BASE_ERR_H
+#define PROTO_BASE_ERR_H
 
-#include "base/slice.h"
+#include "proto/base/slice.h"
 
 /* The public header muster/error.h has the same names. A file that includes both gets them once. */
 #ifndef MUSTER_ERRORS_DEFINED
@@ -10,7 +10,7 @@
 enum {
     MUSTER_OK = 0,
 #define ERR(symbol, number, code, text) MUSTER_##symbol = -(number),
-#include "base/err.def"
+#include "proto/base/err.def"
 };
 #endif
 

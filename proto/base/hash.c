@@ -2,7 +2,7 @@
  * at a time are read as little-endian, and mixed in by multiplying and rotating (as MurmurHash3
  * does with its blocks); the rest is padded with zeros; the length comes last, then the final steps
  * of splitmix64. There is no key, so do not use it where attackers could cause collisions. */
-#include "base/map.h"
+#include "proto/base/map.h"
 
 static uint64_t rotate(uint64_t x, unsigned bits)
 {

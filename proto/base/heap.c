@@ -1,11 +1,11 @@
 /* heap.c: the binary heap. It owns the array of pointers, never the nodes. */
-#include "base/heap.h"
+#include "proto/base/heap.h"
 
 #include <assert.h>
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/err.h"
+#include "proto/base/err.h"
 
 void heap_init(struct heap *h, bool (*less)(const struct heap_node *, const struct heap_node *))
 {

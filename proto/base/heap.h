@@ -1,7 +1,7 @@
 /* heap.h: an intrusive binary heap. Nodes know their position, so that any of them can be removed
  * in O(log n), as in beanstalkd's heap.c with its setpos callback. */
-#ifndef BASE_HEAP_H
-#define BASE_HEAP_H
+#ifndef PROTO_BASE_HEAP_H
+#define PROTO_BASE_HEAP_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* histogram.c: reading quantiles. */
-#include "base/histogram.h"
+#include "proto/base/histogram.h"
 
 void histogram_add(struct histogram *to, const struct histogram *from)
 {

@@ -1,7 +1,7 @@
 /* histogram.h: counts values in buckets that grow with the value, 8 for each doubling. Quantiles
  * have an error of at most 1/16 (6.25 %). Memory is fixed, and each value costs one increment. */
-#ifndef BASE_HISTOGRAM_H
-#define BASE_HISTOGRAM_H
+#ifndef PROTO_BASE_HISTOGRAM_H
+#define PROTO_BASE_HISTOGRAM_H
 
 #include <stdint.h>
 

@@ -4,11 +4,11 @@
  * 2^14 when they arrive slowly. So the table stores runs of 16 counters (256 bytes) together, and
  * spreads the runs by Fibonacci hashing, which distributes consecutive numbers evenly for any table
  * size. As the table is at most half full, runs rarely collide. */
-#include "base/map.h"
+#include "proto/base/map.h"
 
 #include <stdlib.h>
 
-#include "base/err.h"
+#include "proto/base/err.h"
 
 #define RUN_BITS  4
 #define FIRST_CAP 64

@@ -1,6 +1,6 @@
 /* limits.h: limits that both sides of the wire, or several modules, must agree on. */
-#ifndef BASE_LIMITS_H
-#define BASE_LIMITS_H
+#ifndef PROTO_BASE_LIMITS_H
+#define PROTO_BASE_LIMITS_H
 
 #define PROTOCOL_VERSION       1
 #define PROTOCOL_MAGIC         "MUSTER"

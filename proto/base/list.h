@@ -1,7 +1,7 @@
 /* list.h: an intrusive doubly linked list with a sentinel. A node that is in no list points to
  * itself. */
-#ifndef BASE_LIST_H
-#define BASE_LIST_H
+#ifndef PROTO_BASE_LIST_H
+#define PROTO_BASE_LIST_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,10 +1,10 @@
 /* map.h: hash tables with open addressing and linear probing. They own neither keys nor values.
  * idmap maps 64-bit numbers (job IDs, which stay next to each other, so that a batch touches few
  * cache lines), strmap maps byte strings. */
-#ifndef BASE_MAP_H
-#define BASE_MAP_H
+#ifndef PROTO_BASE_MAP_H
+#define PROTO_BASE_MAP_H
 
-#include "base/slice.h"
+#include "proto/base/slice.h"
 
 struct idmap {
     struct idmap_entry {

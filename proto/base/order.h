@@ -1,6 +1,6 @@
 /* order.h: comparisons for qsort() and bsearch(). */
-#ifndef BASE_ORDER_H
-#define BASE_ORDER_H
+#ifndef PROTO_BASE_ORDER_H
+#define PROTO_BASE_ORDER_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* quota.h: limits how often something happens per second. */
-#ifndef BASE_QUOTA_H
-#define BASE_QUOTA_H
+#ifndef PROTO_BASE_QUOTA_H
+#define PROTO_BASE_QUOTA_H
 
 #include <stdbool.h>
 #include <stdint.h>

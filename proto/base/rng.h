@@ -1,6 +1,6 @@
 /* rng.h: a small deterministic generator (splitmix64). Not for secrets. */
-#ifndef BASE_RNG_H
-#define BASE_RNG_H
+#ifndef PROTO_BASE_RNG_H
+#define PROTO_BASE_RNG_H
 
 #include <stdint.h>
 

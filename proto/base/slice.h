@@ -1,6 +1,6 @@
 /* slice.h: a borrowed range of bytes. It owns nothing; its creator defines how long it is valid. */
-#ifndef BASE_SLICE_H
-#define BASE_SLICE_H
+#ifndef PROTO_BASE_SLICE_H
+#define PROTO_BASE_SLICE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,10 +1,10 @@
 /* strmap.c: the table from byte strings to pointers. Every entry stores its hash, so that most
  * misses, and growing, do not need the strings. */
-#include "base/map.h"
+#include "proto/base/map.h"
 
 #include <stdlib.h>
 
-#include "base/err.h"
+#include "proto/base/err.h"
 
 #define FIRST_CAP 16
 

@@ -1,8 +1,8 @@
 /* wire_read.c: the pull reader for untrusted msgpack. It allocates nothing, and trusts no length
  * before comparing it with the rest. */
-#include "base/wire_read.h"
+#include "proto/base/wire_read.h"
 
-#include "base/limits.h"
+#include "proto/base/limits.h"
 
 /* Of a reply body, which contains args and results. */
 #define ANSWER_DEPTH_MAX (VALUE_DEPTH_MAX + 4)

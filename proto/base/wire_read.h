@@ -1,9 +1,9 @@
 /* wire_read.h: checks and reads one msgpack value, such as a body, args or a result. */
-#ifndef BASE_WIRE_READ_H
-#define BASE_WIRE_READ_H
+#ifndef PROTO_BASE_WIRE_READ_H
+#define PROTO_BASE_WIRE_READ_H
 
-#include "base/err.h"
-#include "base/slice.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
 
 /* Returns 0 if `bytes` are exactly one valid msgpack value, nested at most 32 levels deep and
  * without ext types; otherwise MUSTER_EPROTO. */

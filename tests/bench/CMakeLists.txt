@@ -7,7 +7,6 @@ add_custom_target(bench_programs ${by_default})
 
 function(muster_bench_program name)
   add_executable(${name} EXCLUDE_FROM_ALL ${ARGN})
-  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE muster_base muster_flags Threads::Threads)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
   add_dependencies(bench_programs ${name})
@@ -31,6 +30,12 @@ endif()
 muster_bench_program(schedule_bench schedule_bench.c)
 target_link_libraries(schedule_bench PRIVATE muster_scheduler)
 
+# The store alone: `ninja store_bench`, then store_bench DIRECTORY. The same for searches.
+foreach(name store_bench find_bench)
+  add_executable(${name} EXCLUDE_FROM_ALL ${name}.c)
+  target_link_libraries(${name} PRIVATE muster_store muster_core)
+endforeach()
+
 # The connection benchmark implements CURVE itself.
 if(MUSTER_TESTS)
   set(needed REQUIRED)
@@ -38,7 +43,6 @@ endif()
 pkg_check_modules(SODIUM ${needed} IMPORTED_TARGET libsodium)
 if(SODIUM_FOUND)
   add_library(bench_zmtp STATIC EXCLUDE_FROM_ALL zmtp.c curvezmq.c)
-  target_include_directories(bench_zmtp PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
   target_link_libraries(bench_zmtp PUBLIC muster_conn PRIVATE muster_flags PkgConfig::SODIUM)
 
   muster_bench_program(handshakes handshakes.c tally.c)
@@ -46,7 +50,6 @@ if(SODIUM_FOUND)
 
   # It expects musterd in its own folder.
   add_executable(worker_crowd EXCLUDE_FROM_ALL worker_crowd.c crowd.c)
-  target_include_directories(worker_crowd PRIVATE ${PROJECT_SOURCE_DIR}/worker)
   target_link_libraries(worker_crowd PRIVATE muster_cli muster_worker bench_zmtp muster_flags)
   add_dependencies(bench_programs worker_crowd)
 endif()

@@ -1,5 +1,5 @@
 /* conn.c: non-blocking sending and receiving, as much at a time as there is. */
-#include "conn.h"
+#include "tests/bench/conn.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tally.h"
+#include "tests/bench/tally.h"
 
 #define IN_BYTES  (4u << 20)
 #define OUT_BYTES ((size_t)1 << 30)

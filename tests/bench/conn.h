@@ -1,9 +1,9 @@
 /* conn.h: a TCP connection to a peer: what is to be sent gathers in memory, what came waits there.
  * Any failure ends the process and says why. */
-#ifndef BENCH_CONN_H
-#define BENCH_CONN_H
+#ifndef TESTS_BENCH_CONN_H
+#define TESTS_BENCH_CONN_H
 
-#include "base/buf.h"
+#include "proto/base/buf.h"
 
 struct conn {
     int fd;

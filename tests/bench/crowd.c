@@ -1,5 +1,5 @@
 /* crowd.c: the sessions, and the thread that serves them. */
-#include "crowd.h"
+#include "tests/bench/crowd.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -10,11 +10,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/text.h"
-#include "wire.h"
-#include "worker_core.h"
-#include "zmtp.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
+#include "tests/bench/zmtp.h"
+#include "worker/lib/worker_core.h"
 
 #define EVENTS_PER_TURN 256
 #define PAUSE_MAX_MS    200

@@ -1,16 +1,16 @@
 /* crowd.h: many worker sessions in one thread: each the session machine of a real worker, over a
  * TCP connection of its own; jobs are done as they arrive, or held. */
-#ifndef BENCH_CROWD_H
-#define BENCH_CROWD_H
+#ifndef TESTS_BENCH_CROWD_H
+#define TESTS_BENCH_CROWD_H
 
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/buf.h"
-#include "base/err.h"
-#include "base/map.h"
-#include "curvezmq.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "tests/bench/curvezmq.h"
 
 struct crowd_seat;
 

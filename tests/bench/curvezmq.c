@@ -1,5 +1,5 @@
 /* curvezmq.c: boxes, and the numbers that they are closed with. */
-#include "curvezmq.h"
+#include "tests/bench/curvezmq.h"
 
 #include <sodium.h>
 

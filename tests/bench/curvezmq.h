@@ -1,10 +1,10 @@
 /* curvezmq.h: the client's half of CurveZMQ (https://rfc.zeromq.org/spec/26/) for one connection:
  * commands in and out, without their frames. Needs libsodium. */
-#ifndef BENCH_CURVEZMQ_H
-#define BENCH_CURVEZMQ_H
+#ifndef TESTS_BENCH_CURVEZMQ_H
+#define TESTS_BENCH_CURVEZMQ_H
 
-#include "base/buf.h"
-#include "curve.h"
+#include "proto/base/buf.h"
+#include "proto/conn/curve.h"
 
 #define CURVEZMQ_HELLO_BYTES    200
 #define CURVEZMQ_INITIATE_BYTES 257 /* without metadata */

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/clock.h"
-#include "store/store.h"
+#include "broker/store/store.h"
+#include "proto/base/os/clock.h"
 
 #define GROUP 500
 

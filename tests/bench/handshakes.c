@@ -14,9 +14,9 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "base/clock.h"
-#include "tally.h"
-#include "zmtp.h"
+#include "proto/base/os/clock.h"
+#include "tests/bench/tally.h"
+#include "tests/bench/zmtp.h"
 
 #define CONNECTIONS    5000
 #define AT_ONCE        500 /* on their way */

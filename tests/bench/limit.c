@@ -3,7 +3,7 @@
  * limit FOLDER JOBS PER_FRAME PAYLOAD. The folder must be empty. Prints a line of JSON (tally.h).
  * What it lacks on purpose: queues, kinds, options, sessions, leases, resends, history, checks,
  * limits; its figure is what a job system over the same two libraries could reach at most. */
-#include "limit.h"
+#include "tests/bench/limit.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "limit_store.h"
+#include "proto/base/os/clock.h"
+#include "tests/bench/limit_store.h"
 
 #define WINDOW_JOBS  65536 /* submitted and not acknowledged */
 #define PAYLOAD_MAX  65536

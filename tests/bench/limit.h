@@ -1,13 +1,13 @@
 /* limit.h: the bare limit: what ZeroMQ and LMDB give with nothing between them that a job system
  * is for. A frame is one message part: a header, then the payloads one after the other. */
-#ifndef BENCH_LIMIT_H
-#define BENCH_LIMIT_H
+#ifndef TESTS_BENCH_LIMIT_H
+#define TESTS_BENCH_LIMIT_H
 
 #include <stddef.h>
 #include <stdint.h>
 #include <zmq.h>
 
-#include "tally.h"
+#include "tests/bench/tally.h"
 
 #define ENDPOINT_BYTES 64
 

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "limit.h"
-#include "limit_store.h"
+#include "tests/bench/limit.h"
+#include "tests/bench/limit_store.h"
 
 #define ROUTE_BYTES 16
 #define TURN_FRAMES 1024 /* received before anything else happens */

@@ -1,6 +1,6 @@
 /* limit_store.c: puts and deletes by integer id, one synced commit for all that has gathered. The
  * file is made large before, as musterd grows its own ahead. */
-#include "limit_store.h"
+#include "tests/bench/limit_store.h"
 
 #include <errno.h>
 #include <fcntl.h>

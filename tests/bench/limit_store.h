@@ -1,13 +1,13 @@
 /* limit_store.h: the limit's LMDB in a thread of its own: whatever has gathered is one transaction,
  * synced, then given back. */
-#ifndef BENCH_LIMIT_STORE_H
-#define BENCH_LIMIT_STORE_H
+#ifndef TESTS_BENCH_LIMIT_STORE_H
+#define TESTS_BENCH_LIMIT_STORE_H
 
 #include <pthread.h>
 #include <stdbool.h>
 #include <zmq.h>
 
-#include "limit.h"
+#include "tests/bench/limit.h"
 
 /* A received frame on its way through the store. */
 struct work {

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "peer_load.h"
+#include "tests/bench/peer_load.h"
 
 #define TTR_S 3600
 

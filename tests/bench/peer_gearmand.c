@@ -1,7 +1,7 @@
 /* peer_gearmand.c: background jobs over gearmand's binary protocol, both sides pipelined. */
 #include <arpa/inet.h>
 
-#include "peer_load.h"
+#include "tests/bench/peer_load.h"
 
 #define FUNCTION "bench"
 

@@ -3,14 +3,14 @@
  *
  * peer_load PEER PORT JOBS BATCH TAKE PAYLOAD [transaction]: so many in a submitter's batch, so
  * many asked for by the worker at a time. Prints a line of JSON (tally.h). */
-#include "peer_load.h"
+#include "tests/bench/peer_load.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "proto/base/os/clock.h"
 
 #define BATCHES_AHEAD 2 /* one is answered while the next is on its way */
 

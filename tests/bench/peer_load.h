@@ -1,10 +1,10 @@
 /* peer_load.h: a peer as the load program sees it: how jobs are put, and how they are worked off.
  */
-#ifndef BENCH_PEER_LOAD_H
-#define BENCH_PEER_LOAD_H
+#ifndef TESTS_BENCH_PEER_LOAD_H
+#define TESTS_BENCH_PEER_LOAD_H
 
-#include "conn.h"
-#include "tally.h"
+#include "tests/bench/conn.h"
+#include "tests/bench/tally.h"
 
 #define PAYLOAD_MAX 65536
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "peer_load.h"
+#include "tests/bench/peer_load.h"
 
 enum { READER, ACKER, CONNS };
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "scheduler/plan.h"
-#include "scheduler/zones.h"
+#include "client/cron/plan.h"
+#include "client/cron/zone/zones.h"
+#include "proto/base/os/clock.h"
 
 #define TIMES 2000000
 #define START INT64_C(1767225600) /* 2026-01-01; from there again when 2199 is over */

@@ -9,9 +9,9 @@
 
 #include <libpq-fe.h>
 
-#include "base/buf.h"
-#include "base/clock.h"
-#include "tally.h"
+#include "proto/base/buf.h"
+#include "proto/base/os/clock.h"
+#include "tests/bench/tally.h"
 
 #define BYTEA_OID 17
 #define EMPTY_MS  1 /* before the worker looks again */

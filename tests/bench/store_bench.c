@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "base/clock.h"
-#include "store/store.h"
+#include "broker/store/store.h"
+#include "proto/base/os/clock.h"
 
 struct bench {
     struct store *store;

@@ -1,5 +1,5 @@
 /* tally.c: counting each job once, and the processes of a run. */
-#include "tally.h"
+#include "tests/bench/tally.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "proto/base/os/clock.h"
 
 void tally_die(const char *format, ...)
 {

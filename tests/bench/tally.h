@@ -1,7 +1,7 @@
 /* tally.h: what the processes of one measured run share: which jobs were seen, when the first was
  * sent, and when the last completion was acknowledged. */
-#ifndef BENCH_TALLY_H
-#define BENCH_TALLY_H
+#ifndef TESTS_BENCH_TALLY_H
+#define TESTS_BENCH_TALLY_H
 
 #include <stdatomic.h>
 #include <stdint.h>

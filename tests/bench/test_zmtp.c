@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "zmtp.h"
+#include "tests/bench/zmtp.h"
 
 #define WAIT_MS   5000
 #define MAX_FRAME 100000

@@ -8,10 +8,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/text.h"
-#include "cli/bench.h"
-#include "crowd.h"
+#include "client/cli/bench/bench.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
+#include "tests/bench/crowd.h"
 
 #define EXIT_SKIPPED 77 /* the data would lie in memory */
 #define TICK_NS      2000000

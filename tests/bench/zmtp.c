@@ -1,5 +1,5 @@
 /* zmtp.c: the client's half of ZMTP 3, as far as a DEALER needs it. */
-#include "zmtp.h"
+#include "tests/bench/zmtp.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

@@ -1,13 +1,13 @@
 /* zmtp.h: one ZeroMQ DEALER connection on a non-blocking socket of its own, without libzmq: ZMTP 3
  * (https://rfc.zeromq.org/spec/23/), in clear or with CURVE (https://rfc.zeromq.org/spec/25/). For
  * programs that hold thousands. */
-#ifndef BENCH_ZMTP_H
-#define BENCH_ZMTP_H
+#ifndef TESTS_BENCH_ZMTP_H
+#define TESTS_BENCH_ZMTP_H
 
 #include <netinet/in.h>
 
-#include "base/buf.h"
-#include "curvezmq.h"
+#include "proto/base/buf.h"
+#include "tests/bench/curvezmq.h"
 
 struct zmtp {
     int fd;     /* -1: closed */

@@ -1,7 +1,6 @@
 # The core in virtual time, against the store in memory.
 add_library(core_harness STATIC ../lib/harness.c ../lib/events.c ../lib/say.c ../lib/say_schedules.c
             ../lib/schedule_text.c check.c)
-target_include_directories(core_harness PUBLIC ../lib ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(core_harness PUBLIC muster_core muster_store PRIVATE muster_flags)
 
 add_executable(core_random random.c model.c model_schedules.c worker_peer.c client_peer.c
@@ -15,7 +14,7 @@ add_executable(core_trace trace.c trace_words.c trace_names.c trace_peers.c
                trace_schedules.c trace_broker.c)
 target_link_libraries(core_trace PRIVATE core_harness muster_flags)
 set_target_properties(core_trace PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-file(GLOB traces CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.trace)
+file(GLOB traces CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/traces/*.trace)
 foreach(trace ${traces})
   get_filename_component(name ${trace} NAME_WE)
   add_test(NAME core.${name} COMMAND core_trace ${trace})

@@ -1,10 +1,10 @@
 /* check.c: what must hold of the core between any two steps. It reads the core's own structures:
  * the point is that its counters and lists, each kept up to date by many hands, say the same. */
-#include "check.h"
+#include "tests/core/check.h"
 
 #include <stdio.h>
 
-#include "core/state.h"
+#include "broker/core/state.h"
 
 #define WHY_BYTES 256
 

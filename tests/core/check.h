@@ -1,6 +1,6 @@
 /* check.h: the core's inside, counted again from the ground after every step. */
-#ifndef CORE_TESTS_CHECK_H
-#define CORE_TESTS_CHECK_H
+#ifndef TESTS_CORE_CHECK_H
+#define TESTS_CORE_CHECK_H
 
 #include <stdbool.h>
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "peers.h"
+#include "tests/core/peers.h"
 
 #define KEYS 12
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "peers.h"
+#include "tests/core/peers.h"
 
 static const char *const queue_names[NAMES] = {"q0", "q1", "q2"};
 static const char *const kind_names[NAMES] = {"k0", "k1", "k2"};

@@ -1,12 +1,12 @@
 /* model.c: the promises, judged from outside. */
-#include "model.h"
+#include "tests/core/model.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "model_schedules.h"
+#include "proto/base/err.h"
+#include "tests/core/model_schedules.h"
 
 char model_where[128];
 

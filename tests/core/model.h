@@ -1,11 +1,11 @@
 /* model.h: what is known of every job from outside the core: what was committed, sent, reported and
  * acknowledged. It judges each of these against the promises, and ends the process at the first
  * that is broken. */
-#ifndef CORE_TESTS_MODEL_H
-#define CORE_TESTS_MODEL_H
+#ifndef TESTS_CORE_MODEL_H
+#define TESTS_CORE_MODEL_H
 
-#include "base/map.h"
-#include "core/core.h"
+#include "broker/core/core.h"
+#include "proto/base/map.h"
 
 #define MODEL_LANES 64
 

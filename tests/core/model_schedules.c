@@ -1,12 +1,12 @@
 /* model_schedules.c: see the header. */
-#include "model_schedules.h"
+#include "tests/core/model_schedules.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "core/state.h"
-#include "schedule_text.h"
+#include "broker/core/state.h"
+#include "proto/base/err.h"
+#include "tests/lib/schedule_text.h"
 
 static unsigned long long ull(uint64_t value)
 {

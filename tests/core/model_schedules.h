@@ -1,10 +1,10 @@
 /* model_schedules.h: what is known of every schedule from outside the core: its ledger as it was
  * committed, and how far it is judged. At most one run for a nominal time; what is told is stored;
  * nothing that was judged becomes unjudged. */
-#ifndef CORE_TESTS_MODEL_SCHEDULES_H
-#define CORE_TESTS_MODEL_SCHEDULES_H
+#ifndef TESTS_CORE_MODEL_SCHEDULES_H
+#define TESTS_CORE_MODEL_SCHEDULES_H
 
-#include "model.h"
+#include "tests/core/model.h"
 
 struct known_row {
     struct ledger_row row;

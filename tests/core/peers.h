@@ -1,12 +1,12 @@
 /* peers.h: workers and clients that keep to the protocol over connections that lose nothing in
  * order, but may be late, and may break at any time. */
-#ifndef CORE_TESTS_PEERS_H
-#define CORE_TESTS_PEERS_H
+#ifndef TESTS_CORE_PEERS_H
+#define TESTS_CORE_PEERS_H
 
-#include "base/list.h"
-#include "events.h"
-#include "harness.h"
-#include "model_schedules.h"
+#include "proto/base/list.h"
+#include "tests/core/model_schedules.h"
+#include "tests/lib/events.h"
+#include "tests/lib/harness.h"
 
 #define PADDING_MOST 4000
 #define NAMES        3 /* queues q0.. and kinds k0.. */

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "check.h"
-#include "peers.h"
+#include "tests/core/check.h"
+#include "tests/core/peers.h"
 
 #define STEPS_DEFAULT 2500
 #define REST_ROUNDS   4000

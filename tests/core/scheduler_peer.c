@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "check.h"
-#include "peers.h"
-#include "schedule_text.h"
+#include "tests/core/check.h"
+#include "tests/core/peers.h"
+#include "tests/lib/schedule_text.h"
 
 #define HOLD_MS      1500
 #define LEDGER_LIMIT 500

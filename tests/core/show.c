@@ -1,8 +1,8 @@
 /* show.c: what the core says, as lines, for those who look at a seed. */
 #include <stdio.h>
 
-#include "peers.h"
-#include "say.h"
+#include "tests/core/peers.h"
+#include "tests/lib/say.h"
 
 static const char *job_name(void *ctx, uint64_t id)
 {

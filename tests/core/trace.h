@@ -1,11 +1,11 @@
 /* trace.h: a script of what happens to one core, and what it says to that. README.md has the
  * language. */
-#ifndef CORE_TESTS_TRACE_H
-#define CORE_TESTS_TRACE_H
+#ifndef TESTS_CORE_TRACE_H
+#define TESTS_CORE_TRACE_H
 
-#include "base/buf.h"
-#include "events.h"
-#include "harness.h"
+#include "proto/base/buf.h"
+#include "tests/lib/events.h"
+#include "tests/lib/harness.h"
 
 #define TRACE_WORDS   64
 #define TRACE_PEERS   16

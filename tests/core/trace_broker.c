@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "check.h"
-#include "core/state.h"
-#include "say.h"
-#include "trace.h"
+#include "broker/core/state.h"
+#include "tests/core/check.h"
+#include "tests/core/trace.h"
+#include "tests/lib/say.h"
 
 #define REFUSED 0x80 /* in a SUBMIT's priority, or a verdict: the store finds it impossible */
 

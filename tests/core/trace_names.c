@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "say_schedules.h"
-#include "trace.h"
+#include "tests/core/trace.h"
+#include "tests/lib/say_schedules.h"
 
 struct peer *trace_peer(struct trace *t, const char *name)
 {

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "trace.h"
+#include "tests/core/trace.h"
 
 #define ITEMS_MAX 512
 

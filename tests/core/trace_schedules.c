@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "core/state.h"
-#include "schedule_text.h"
-#include "trace.h"
+#include "broker/core/state.h"
+#include "proto/base/err.h"
+#include "tests/core/trace.h"
+#include "tests/lib/schedule_text.h"
 
 #define PUT_MOST  512
 #define ITEM_MOST TRACE_FIRED

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/text.h"
-#include "trace.h"
+#include "proto/base/text/text.h"
+#include "tests/core/trace.h"
 
 void trace_wrong(const struct trace *t, const char *format, ...)
 {

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/jobs.h"
-#include "peers.h"
+#include "broker/core/jobs/jobs.h"
+#include "tests/core/peers.h"
 
 #define MESSAGE_JOBS_MOST 4
 

@@ -1,11 +1,11 @@
 /* events.c: columns and blobs of the events that tests create. Data that is only used during the
  * step is in static memory; data that the core may keep is in the event's blob. */
-#include "events.h"
+#include "tests/lib/events.h"
 
 #include <assert.h>
 
-#include "base/buf.h"
-#include "base/limits.h"
+#include "proto/base/buf.h"
+#include "proto/base/limits.h"
 
 #define COLUMNS_MAX (64u << 20)
 

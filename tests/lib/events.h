@@ -1,9 +1,9 @@
 /* events.h: events as peers would cause them. Their bytes are in a blob to which the event has the
  * only reference; call event_release after the step. */
-#ifndef LIB_EVENTS_H
-#define LIB_EVENTS_H
+#ifndef TESTS_LIB_EVENTS_H
+#define TESTS_LIB_EVENTS_H
 
-#include "core/event.h"
+#include "broker/core/event.h"
 
 struct job_text {
     const char *args, *key; /* key NULL or empty: none */

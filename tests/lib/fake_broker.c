@@ -1,5 +1,5 @@
 /* fake_broker.c: a ROUTER socket that tests control. */
-#include "fake_broker.h"
+#include "tests/lib/fake_broker.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

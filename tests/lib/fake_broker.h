@@ -1,11 +1,11 @@
 /* fake_broker.h: the broker's side of the protocol, controlled by hand: a ROUTER on a free port,
  * one message at a time. */
-#ifndef TESTS_FAKE_BROKER_H
-#define TESTS_FAKE_BROKER_H
+#ifndef TESTS_LIB_FAKE_BROKER_H
+#define TESTS_LIB_FAKE_BROKER_H
 
 #include <zmq.h>
 
-#include "wire.h"
+#include "proto/wire/wire.h"
 
 struct fake_broker {
     void *zmq, *router;

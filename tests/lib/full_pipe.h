@@ -1,6 +1,6 @@
 /* full_pipe.h: a pipe that nobody reads. */
-#ifndef TESTS_FULL_PIPE_H
-#define TESTS_FULL_PIPE_H
+#ifndef TESTS_LIB_FULL_PIPE_H
+#define TESTS_LIB_FULL_PIPE_H
 
 #include <fcntl.h>
 #include <stdbool.h>

@@ -1,10 +1,10 @@
 /* harness.c: the core's world in virtual time. */
-#include "harness.h"
+#include "tests/lib/harness.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "schedule_text.h"
+#include "tests/lib/schedule_text.h"
 
 #define START_MS   1000
 #define IDLE_TURNS 10000 /* how often the core may ask to be woken at a time that has passed */

@@ -1,11 +1,11 @@
 /* harness.h: one core with a store, in virtual time. Batches wait until a test commits them, and
  * durable ones until a test delivers them. A crash discards the core and whatever was not
  * committed. */
-#ifndef LIB_HARNESS_H
-#define LIB_HARNESS_H
+#ifndef TESTS_LIB_HARNESS_H
+#define TESTS_LIB_HARNESS_H
 
-#include "core/core.h"
-#include "store/store.h"
+#include "broker/core/core.h"
+#include "broker/store/store.h"
 
 #define HARNESS_BATCHES       8
 #define HARNESS_START_WALL_MS 1700000000000ull /* a whole second, as nominal times are */

@@ -1,12 +1,12 @@
 /* say.c: a small function for each action and operation; the tables at the end list them. */
-#include "say.h"
+#include "tests/lib/say.h"
 
 #include <stdio.h>
 
-#include "base/err.h"
-#include "core/faults.h"
-#include "core/state.h"
-#include "say_schedules.h"
+#include "broker/core/jobs/faults.h"
+#include "broker/core/state.h"
+#include "proto/base/err.h"
+#include "tests/lib/say_schedules.h"
 
 #define SHOWN_MOST 12
 
@@ -370,7 +370,7 @@ static void op_origins(struct buf *out, const char *of, uint32_t options)
 {
     static const char *const keys[] = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about) #key,
-#include "base/job_options.def"
+#include "proto/model/job_options.def"
     };
     for (uint32_t i = 0; i < JOB_OPTIONS; i++)
         if (options >> i & 1)
@@ -464,7 +464,7 @@ static void op_name(struct buf *out, uint8_t type)
 #define READS(symbol, name)  #name
     static const char *const names[OP_TYPE_COUNT] = {
 #define OP(symbol, name, access, answer) [OP_##symbol] = access(symbol, name),
-#include "core/ops.def"
+#include "broker/model/ops.def"
     };
     buf_printf(out, "%s", type == OP_SCHEDULE_STATE ? "STATE" : names[type]);
 }

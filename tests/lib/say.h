@@ -1,9 +1,9 @@
 /* say.h: actions and operations as lines of text, as in golden traces. */
-#ifndef LIB_SAY_H
-#define LIB_SAY_H
+#ifndef TESTS_LIB_SAY_H
+#define TESTS_LIB_SAY_H
 
-#include "base/buf.h"
-#include "core/core.h"
+#include "broker/core/core.h"
+#include "proto/base/buf.h"
 
 /* Names for things. Each function returns text that is valid until the 16th call after it. */
 struct namer {

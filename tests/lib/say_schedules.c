@@ -1,9 +1,9 @@
 /* say_schedules.c: see the header. */
-#include "say_schedules.h"
+#include "tests/lib/say_schedules.h"
 
-#include "base/err.h"
-#include "core/state.h"
-#include "harness.h"
+#include "broker/core/state.h"
+#include "proto/base/err.h"
+#include "tests/lib/harness.h"
 
 #define VIEWS_SHOWN 12
 

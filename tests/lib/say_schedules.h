@@ -1,8 +1,8 @@
 /* say_schedules.h: texts about schedules, called from the tables in say.c. */
-#ifndef LIB_SAY_SCHEDULES_H
-#define LIB_SAY_SCHEDULES_H
+#ifndef TESTS_LIB_SAY_SCHEDULES_H
+#define TESTS_LIB_SAY_SCHEDULES_H
 
-#include "say.h"
+#include "tests/lib/say.h"
 
 /* Wall times as seconds since the start of the test: "60", "-5.999". */
 void say_time(struct buf *out, uint64_t wall_ms);

@@ -1,10 +1,10 @@
 /* schedule_text.c: see the header. */
-#include "schedule_text.h"
+#include "tests/lib/schedule_text.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "proto/base/limits.h"
 
 void schedule_text_default(struct schedule_text *ret, const char *name)
 {

@@ -1,9 +1,9 @@
 /* schedule_text.h: definitions of schedules as tests write them. To the core and the store they are
  * opaque bytes; here they are a struct, byte for byte. */
-#ifndef LIB_SCHEDULE_TEXT_H
-#define LIB_SCHEDULE_TEXT_H
+#ifndef TESTS_LIB_SCHEDULE_TEXT_H
+#define TESTS_LIB_SCHEDULE_TEXT_H
 
-#include "core/schedule_def.h"
+#include "broker/model/schedule_def.h"
 
 struct schedule_text {
     char name[32], cron[32], queue[16], kind[16], args[32];

@@ -1,8 +1,8 @@
 /* strs_at.h: one entry of an array of strings in a message. The programs only iterate. */
-#ifndef TESTS_STRS_AT_H
-#define TESTS_STRS_AT_H
+#ifndef TESTS_LIB_STRS_AT_H
+#define TESTS_LIB_STRS_AT_H
 
-#include "wire.h"
+#include "proto/wire/wire.h"
 
 /* Empty if it does not exist. */
 static inline struct slice strs_at(const struct strs *strs, uint32_t index)

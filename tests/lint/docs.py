@@ -11,8 +11,8 @@ PROTOCOL = "proto/PROTOCOL.md"
 # Other tables whose names people look up: (table, macro, position of the name, page).
 NAMED = (
     ("proto/base/err.def", "ERR", 2, PROTOCOL),
-    ("proto/base/topic.def", "TOPIC", 1, PROTOCOL),
-    ("proto/capabilities.def", "CAPABILITY", 0, PROTOCOL),
+    ("proto/model/topic.def", "TOPIC", 1, PROTOCOL),
+    ("proto/wire/capabilities.def", "CAPABILITY", 0, PROTOCOL),
 )
 
 
@@ -101,7 +101,7 @@ def messages_of_page(tree, path):
 
 
 def messages(tree):
-    table = "proto/messages.def"
+    table = "proto/wire/messages.def"
     gone = missing(tree, table, PROTOCOL)
     if gone:
         yield from gone
@@ -143,7 +143,7 @@ ROLES = ("worker", "client", "monitor", "admin")
 
 def roles(tree):
     # RECEIVED(side, MESSAGE, taken by, event, worker, client, monitor, admin, WHOLE or ANY, ...)
-    table, page = "broker/run/received.def", "docs/security.md"
+    table, page = "broker/run/in/received.def", "docs/security.md"
     gone = missing(tree, table, page)
     if gone:
         yield from gone

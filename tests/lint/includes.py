@@ -5,41 +5,42 @@ import re
 
 from sources import Finding, blank, output
 
-# Include roots, in this order. `#include "base/slice.h"` is proto/base/slice.h.
-ROOTS = ("proto", "broker", "client/include", "worker", "client", "tests/lib")
+# Includes are written from the top, except those of the public headers.
+ROOTS = (".", "client/include")
 
 # layer: what it may include of ours besides itself. (broker/core is not of the layer broker.)
-PROTO = {"proto/base", "proto"}
+BASE = {"proto/base", "proto/model"}
+PROTO = BASE | {"proto"}
 LAYERS = {
     "proto/base": set(),
-    "proto": {"proto/base"},
-    "broker/core": {"proto/base"},
-    "broker/store": {"proto/base"},
+    "proto/model": {"proto/base"},
+    "proto": BASE,
+    "broker/model": BASE,
+    "broker/core": BASE | {"broker/model"},
+    "broker/store": BASE | {"broker/model"},
     "broker/net": PROTO,
-    "broker/run": PROTO | {"broker/core", "broker/store", "broker/net"},
+    "broker/run": PROTO | {"broker/model", "broker/core", "broker/store", "broker/net"},
     "broker": PROTO | {"broker/core", "broker/store", "broker/net", "broker/run"},
     "worker": PROTO | {"client/include"},
     "client/include": set(),
     "client": PROTO | {"client/include"},
     "docs/examples": set(),  # as others' programs: the installed headers alone
     "tests": PROTO | {"broker/core", "broker/store", "broker/net", "broker/run", "broker", "worker",
-                      "client", "client/include"},
+                      "client", "client/include", "broker/model"},
 }
 # Single files that a layer may include although it may not include their layer.
-ALSO = {
-    "broker/store": {"broker/core/batch.h", "broker/core/job_spec.def", "broker/core/ops.def"},
-}
+ALSO = {}
 # Headers of other libraries: the only files that may include them.
 LIBRARIES = {
-    "msgpack.h": r"proto/wire[a-z_]*\.[ch]",
-    "jansson.h": r"proto/json[a-z_]*\.[ch]|client/cli/.*|client/monitor/.*",
+    "msgpack.h": r"proto/wire/wire[a-z_]*\.[ch]",
+    "jansson.h": r"proto/json/json[a-z_]*\.[ch]|client/cli/.*|client/feed/.*",
     "libpq-fe.h": r"broker/store/pg/db\.h",
-    "sodium.h": r"client/web/(pass|tokens)\.c",
-    "lmdb.h": r"broker/store/store_lmdb[a-z_]*\.[ch]",
-    "yaml.h": r"proto/yaml_tree\.c",
-    "microhttpd.h": r"client/web/http\.c",
+    "sodium.h": r"client/web/auth/(signed_token|tokens)\.c",
+    "lmdb.h": r"broker/store/lmdb/store_lmdb[a-z_]*\.[ch]",
+    "yaml.h": r"proto/settings/yaml/yaml_tree\.c",
+    "microhttpd.h": r"client/web/http/http\.c",
     "czmq.h": r"client/web/loop\.c",
-    "zmq.h": r"proto/(conn|curve|handshake|transport)\.[ch]|broker/(net|run)/.*|broker/main\.c|"
+    "zmq.h": r"proto/conn/.*|broker/(net|run)/.*|broker/main\.c|"
              r"worker/.*|client/.*",
 }
 # The core knows the language and memory, and nothing of the world.
@@ -62,7 +63,7 @@ def includes_of(tree, path):
 
 def resolve(tree, path, name):
     """The project's file that this include means, or None."""
-    for folder in (os.path.dirname(path), *ROOTS):
+    for folder in ROOTS:
         candidate = os.path.normpath(os.path.join(folder, name))
         if candidate in tree.files:
             return candidate

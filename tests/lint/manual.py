@@ -11,7 +11,7 @@ FOLDER = "docs/man/"
 CLI, WORKER, BROKER, FILES = (FOLDER + page for page in (
     "muster.1.md", "muster-worker.1.md", "musterd.8.md", "muster.yaml.5.md"))
 COMMANDS = "client/cli/commands.def"
-SETTINGS = "broker/run/config.def"
+SETTINGS = "broker/run/config/config.def"
 WORKER_SETTINGS = "worker/config.def"
 ERRORS = "proto/base/err.def"
 MAKER, RULES = FOLDER + "roff.py", FOLDER + "CMakeLists.txt"

@@ -42,6 +42,7 @@ def core_is_pure(tree):
                       "build muster_core and muster_base first (./run lint does)")
         return
     core, base = symbols(core_path), symbols(base_path)
+    core.update(symbols(archive(tree, "muster_model")))
     home = {symbol: member for member, (defined, _) in base.items() for symbol in defined}
     own = set().union(*(defined for defined, _ in core.values()))
     queue = [("broker/core", member, undefined) for member, (_, undefined) in core.items()]

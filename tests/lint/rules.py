@@ -11,9 +11,9 @@ COLUMNS = 100
 # function: what to use instead
 BANNED = {
     "strcpy": "memcpy with a length, or buf_*", "strcat": "buf_*", "sprintf": "snprintf",
-    "vsprintf": "vsnprintf", "gets": "fgets or read", "strtok": "slice functions of base/text.h",
-    "atoi": "the parsers of base/text.h", "atol": "the parsers of base/text.h",
-    "atoll": "the parsers of base/text.h", "rand": "base/rng.h", "srand": "base/rng.h",
+    "vsprintf": "vsnprintf", "gets": "fgets or read", "strtok": "the functions of base/text/text.h",
+    "atoi": "the parsers of base/text/text.h", "atol": "the parsers of base/text/text.h",
+    "atoll": "the parsers of base/text/text.h", "rand": "base/rng.h", "srand": "base/rng.h",
     "alloca": "a fixed buffer or malloc",
     "sleep": "a wait on the condition, with a deadline",
     "usleep": "a wait on the condition, with a deadline",

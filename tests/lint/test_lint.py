@@ -16,22 +16,23 @@ OWN = "".join(f"tests/lint/{path.name}\n" for path in HERE.glob("*.py")
 CLEAN = {
     "proto/base/a.h": "#ifndef A_H\n#define A_H\n\nint a_clock(void);\nint a_sum(int x);\n\n"
                       "#endif\n",
-    "proto/base/a.c": '#include "base/a.h"\n\nint a_sum(int x)\n{\n    return x + 1;\n}\n',
-    "proto/base/clock.c": '#include "base/a.h"\n#include <time.h>\n\nint a_clock(void)\n{\n'
+    "proto/base/a.c": '#include "proto/base/a.h"\n\nint a_sum(int x)\n{\n    return x + 1;\n}\n',
+    "proto/base/clock.c": '#include "proto/base/a.h"\n#include <time.h>\n\nint a_clock(void)\n{\n'
                           '    return (int)time(NULL);\n}\n',
     "proto/base/err.def": 'ERR(EINVAL, 1, "invalid", "a value, which \\"is\\" not valid")\n',
-    "proto/messages.def": 'MESSAGE(HELLO, 1, hello)\n'
+    "proto/wire/messages.def": 'MESSAGE(HELLO, 1, hello)\n'
                           'FIELD(hello, 1, STR, magic, REQ, 16, "M, or")\n'
                           'FIELD(hello, 2, NUM, count, OPT, UINT64_MAX, "n")\nMESSAGE_END(hello)\n',
     "proto/PROTOCOL.md": "### HELLO (1)\n\n| key | field | type | need | limit | meaning |\n"
                          "|--:|---|---|---|--:|---|\n| 1 | `magic` | STR | req | 16 | M |\n"
                          "| 2 | `count` | NUM | opt | 2^64-1 | n |\n\n"
                          "`invalid`, `job.done.<queue>`, `ONE`\n",
-    "broker/core/c.c": '#include "base/a.h"\n\nint c_sum(void);\n\nint c_sum(void)\n{\n'
+    "broker/core/c.c": '#include "proto/base/a.h"\n\nint c_sum(void);\n\nint c_sum(void)\n{\n'
                        '    return a_sum(2);\n}\n',
-    "proto/base/topic.def": 'TOPIC(JOB_DONE, "job.done", 1)\n',
-    "broker/run/config.def": 'SETTING(lease, "lease", DURATION, "10s", 60, 10, "", "how long")\n'
-                             'SETTING(data, "data", PATH, "", 0, 0, "$HOME, else /", "where")\n',
+    "proto/model/topic.def": 'TOPIC(JOB_DONE, "job.done", 1)\n',
+    "broker/run/config/config.def":
+        'SETTING(lease, "lease", DURATION, "10s", 60, 10, "", "how long")\n'
+        'SETTING(data, "data", PATH, "", 0, 0, "$HOME, else /", "where")\n',
     "client/cli/commands.def": 'COMMAND(show, "show", "ID", "show it")\n'
                                'COMMAND(parked_list, "parked list", "", "list them")\n',
     "README.md": "`muster --all`, `muster --help`\n```\n$ muster --broker b show --all x --one |"
@@ -71,7 +72,7 @@ CLEAN = {
                                  "|---|---|---|\n| `slots` | NUMBER | 1 |\n\n"
                                  "### Meaning\n\n| key | |\n|---|---|\n| `slots` | n |\n\n"
                                  "## See also\n\nmuster(1)\n",
-    "broker/run/received.def": "RECEIVED(WORKER, HELLO, f, E, 1, 0, 0, 0, ANY, QUIET)\n"
+    "broker/run/in/received.def": "RECEIVED(WORKER, HELLO, f, E, 1, 0, 0, 0, ANY, QUIET)\n"
                                "RECEIVED(CLIENT, HELLO, g, F, 0, 1, 0, 1, WHOLE, QUIET)\n",
     "docs/security.md": "| message | worker | client | monitor | admin |\n|---|---|---|---|---|\n"
                         "| `HELLO` | yes | all queues | - | all queues |\n",
@@ -83,7 +84,7 @@ CLEAN = {
                                 "PrivateNetwork=yes\nSystemCallFilter=@basic-io\n"
                                 "CapabilityBoundingSet=\nRestrictNamespaces=yes\n"
                                 "RestrictAddressFamilies=none\nIPAddressDeny=any\n",
-    "proto/capabilities.def": 'CAPABILITY(ONE, 0, "it")\n',
+    "proto/wire/capabilities.def": 'CAPABILITY(ONE, 0, "it")\n',
     "tests/lint/exceptions.txt": "# none\n",
     "tests/lint/released.txt": OWN,
 }
@@ -135,6 +136,7 @@ class Lint(unittest.TestCase):
     def lint(self, *checks):
         if not checks or "core-is-pure" in checks:
             self.archive("base", "proto/base/*.c")
+            self.archive("model", "broker/model/*.c")
             self.archive("core", "broker/core/*.c")
         command = [sys.executable, "-B", str(self.top / "tests/lint/lint.py"), "--build",
                    str(self.top / "build"), *checks]
@@ -146,7 +148,7 @@ class Lint(unittest.TestCase):
         for source in sorted(self.top.glob(pattern)):
             objects.append(self.top / "build" / f"{source.name}.o")
             # What does not compile is another check's fault.
-            subprocess.run(["gcc", f"-I{self.top}/proto", f"-I{self.top}/broker", "-c", "-w", "-o",
+            subprocess.run(["gcc", f"-I{self.top}", "-c", "-w", "-o",
                             objects[-1], source], capture_output=True)
         objects = [path for path in objects if path.exists()]
         subprocess.run(["ar", "rcs", self.top / f"build/libmuster_{name}.a", *objects], check=True)
@@ -190,7 +192,8 @@ class Lint(unittest.TestCase):
 
     def test_newer_files(self):
         """Linters that are younger than the release look at what is younger, too."""
-        source = '#include "base/a.h"\n\nint a_sum(int x)\n{\n    int y;\n    return x + y;\n}\n'
+        source = ('#include "proto/base/a.h"\n\n'
+                  'int a_sum(int x)\n{\n    int y;\n    return x + y;\n}\n')
         for check, path, text, where, words in (
                 ("flake8", "tests/t.py", "import os\n", 1, "F401"),
                 ("mypy", "docs/p.py", "def f():\n    return 1 + 'x'\n", 2, "operand types"),
@@ -218,21 +221,21 @@ class Lint(unittest.TestCase):
 
     def test_include_direction(self):
         self.put("broker/core/c.c",
-                 '#include "base/a.h"\n#include "store/s.h"\n#include <time.h>\n')
-        self.put("broker/store/s.h", '#include "wire.h"\n#include <zmq.h>\n')
-        self.put("proto/wire.h", "#include <msgpack.h>\n/* #include <zmq.h> */\n")
-        self.put("worker/w.c", '#include "core/c.h"\n')
+                 '#include "proto/base/a.h"\n#include "broker/store/s.h"\n#include <time.h>\n')
+        self.put("broker/store/s.h", '#include "proto/wire/wire.h"\n#include <zmq.h>\n')
+        self.put("proto/wire/wire.h", "#include <msgpack.h>\n/* #include <zmq.h> */\n")
+        self.put("worker/w.c", '#include "broker/core/c.h"\n')
         self.put("broker/core/c.h", "")
         self.assertFault("includes", "broker/core/c.c:2", "must not include broker/store/s.h")
         self.assertFault("includes", "broker/core/c.c:3", "the core must not include <time.h>")
-        self.assertFault("includes", "broker/store/s.h:1", "must not include proto/wire.h")
+        self.assertFault("includes", "broker/store/s.h:1", "must not include proto/wire/wire.h")
         self.assertFault("includes", "broker/store/s.h:2", "may include zmq.h")
         self.assertFault("includes", "worker/w.c:1", "worker must not include broker/core/c.h")
-        self.assertNotIn("proto/wire.h:", self.lint("includes")[1])
+        self.assertNotIn("proto/wire/wire.h:", self.lint("includes")[1])
 
     def test_include_cycle(self):
-        self.put("proto/base/a.h", '#include "base/b.h"\n')
-        self.put("proto/base/b.h", '#include "base/a.h"\n')
+        self.put("proto/base/a.h", '#include "proto/base/b.h"\n')
+        self.put("proto/base/b.h", '#include "proto/base/a.h"\n')
         self.assertFault("include-cycles", "proto/base/a.h:1", "circle")
 
     def test_header_alone(self):
@@ -240,7 +243,8 @@ class Lint(unittest.TestCase):
         self.assertFault("headers", "proto/base/b.h:1", "does not compile alone")
 
     def test_purity(self):
-        self.put("broker/core/c.c", '#include "base/a.h"\nint c(void) { return a_clock(); }\n')
+        self.put("broker/core/c.c",
+                 '#include "proto/base/a.h"\nint c(void) { return a_clock(); }\n')
         self.assertFault("core-is-pure", "proto/base/clock.c:1", "time")
         self.put("broker/core/c.c", "int printf(const char *, ...);\nint c(int x)\n"
                                     '{ return printf("%d", x); }\n')
@@ -288,7 +292,7 @@ class Lint(unittest.TestCase):
             self.put("proto/PROTOCOL.md", page.replace(change, to))
             self.assertFault("docs-messages", f"proto/PROTOCOL.md:{where}", text)
         self.put("proto/PROTOCOL.md", page.replace("HELLO", "HALLO"))
-        self.assertFault("docs-messages", "proto/messages.def:1", "HELLO has no section")
+        self.assertFault("docs-messages", "proto/wire/messages.def:1", "HELLO has no section")
         self.assertFault("docs-messages", "proto/PROTOCOL.md:1", "HALLO is no message")
         (self.top / "proto/PROTOCOL.md").unlink()
         self.assertFault("docs-messages", "proto/PROTOCOL.md:1", "is missing")
@@ -306,7 +310,7 @@ class Lint(unittest.TestCase):
         self.change(page, "| yes | all", "| - | all")
         self.assertFault("docs-roles", f"{page}:3", "HELLO is for [('admin', 'WHOLE')")
         self.change(page, "`HELLO`", "`HALLO`")
-        self.assertFault("docs-roles", "broker/run/received.def:1", "HELLO is in no table")
+        self.assertFault("docs-roles", "broker/run/in/received.def:1", "HELLO is in no table")
         self.assertFault("docs-roles", f"{page}:3", "HALLO is no message of")
 
     def test_names(self):
@@ -355,7 +359,7 @@ class Lint(unittest.TestCase):
 
     def test_man_of_settings(self):
         broker, files = "docs/man/musterd.8.md", "docs/man/muster.yaml.5.md"
-        table = "broker/run/config.def"
+        table = "broker/run/config/config.def"
         for path, old, new, where, words in (
                 (broker, "`10s`", "`9s`", f"{broker}:5", "default of lease is 10s, not 9s"),
                 (broker, "| `--data` | `$HOME`, else `/` | where |\n", "", f"{table}:2",

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "scheduler/cron.h"
-#include "scheduler/plan.h"
-#include "scheduler/zones.h"
+#include "client/cron/cron.h"
+#include "client/cron/plan.h"
+#include "client/cron/zone/zones.h"
 
 enum { EXPRESSION, ZONE, START, DIRECTION, COUNT, PARTS };
 

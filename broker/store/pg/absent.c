@@ -1,9 +1,9 @@
 /* absent.c: replaces the PostgreSQL store if musterd was built without libpq. */
 #include <stdio.h>
 
-#include "store/pg/inbox.h"
-#include "store/pg/job_rows.h"
-#include "store/pg/pg.h"
+#include "broker/store/pg/inbox.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/pg/view_rows.h"
 
 static int explain(char *why, size_t why_size)
 {

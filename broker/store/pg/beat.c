@@ -1,11 +1,11 @@
 /* beat.c: the broker may answer while it has the shard's lock and its last beat is recent. */
-#include "store/pg/beat.h"
+#include "broker/store/pg/beat.h"
 
 #include <poll.h>
 #include <stdio.h>
 
-#include "store/pg/log.h"
-#include "store/pg/takeover.h"
+#include "broker/store/pg/log.h"
+#include "broker/store/pg/takeover.h"
 
 #define BEAT_MS      250
 #define BEATS_A_LOOK 4    /* between checks of the settings, and for standbys */

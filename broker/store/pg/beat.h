@@ -1,13 +1,13 @@
 /* beat.h: a thread that regularly records in the database that this broker is alive, and so finds
  * out whether it still serves. It owns the connection that holds the shard's lock. */
-#ifndef STORE_PG_BEAT_H
-#define STORE_PG_BEAT_H
+#ifndef BROKER_STORE_PG_BEAT_H
+#define BROKER_STORE_PG_BEAT_H
 
 #include <pthread.h>
 
-#include "store/pg/db.h"
-#include "store/pg/durability.h"
-#include "store/serving.h"
+#include "broker/store/pg/db.h"
+#include "broker/store/pg/durability.h"
+#include "broker/store/serving.h"
 
 #define LOCK_CLASS 1836409716 /* class of the advisory locks: "must" */
 /* In SQL, after FROM: the session that holds a lock; takes LOCK_CLASS and the shard. */

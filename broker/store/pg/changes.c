@@ -1,6 +1,6 @@
 /* changes.c: the encoding of a change: table (1 byte), 1 if it deletes (1 byte), length of the key
  * (2 bytes) and of the value (4 bytes), key, value. Numbers are little-endian. */
-#include "store/pg/changes.h"
+#include "broker/store/pg/changes.h"
 
 #define HEAD_BYTES 8
 

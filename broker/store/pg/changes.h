@@ -1,10 +1,10 @@
 /* changes.h: the puts and deletes of a transaction, encoded in order, for a commit in the log or a
  * part of a snapshot. The format belongs to MIGRATION 1 (schema.def). */
-#ifndef STORE_PG_CHANGES_H
-#define STORE_PG_CHANGES_H
+#ifndef BROKER_STORE_PG_CHANGES_H
+#define BROKER_STORE_PG_CHANGES_H
 
-#include "base/buf.h"
-#include "store/engine.h"
+#include "broker/store/engine/engine.h"
+#include "proto/base/buf.h"
 
 #define CHANGES_BYTES_MAX (1000u << 20) /* PostgreSQL values must be smaller than 1 GiB */
 

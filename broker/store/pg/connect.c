@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
 
 #define PROBE_ROUNDS  16
 #define PROBE_WAIT_MS 100

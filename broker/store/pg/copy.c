@@ -1,19 +1,19 @@
 /* copy.c: keeps the copy in its own folder, since it is sometimes deleted. */
-#include "store/pg/copy.h"
+#include "broker/store/pg/copy.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "store/codec.h"
-#include "store/guard.h"
-#include "store/inspect.h"
-#include "store/lmdb_check.h"
-#include "store/lmdb_engine.h"
-#include "store/lmdb_file.h"
-#include "store/meta.h"
-#include "store/pg/changes.h"
+#include "broker/store/backup/inspect.h"
+#include "broker/store/lmdb/guard.h"
+#include "broker/store/lmdb/lmdb_check.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/changes.h"
+#include "broker/store/tables/codec.h"
+#include "broker/store/tables/meta.h"
 
 #define COPY_FOLDER "postgresql"
 #define BOOT_FILE   "boot" /* ID of the machine's boot in which the copy was made */

@@ -1,14 +1,14 @@
 /* copy.h: a local data file with the data of the log, used for all reads. Since the log is
  * authoritative, the copy is written without syncs, and is rebuilt if it is damaged or the machine
  * has restarted. */
-#ifndef STORE_PG_COPY_H
-#define STORE_PG_COPY_H
+#ifndef BROKER_STORE_PG_COPY_H
+#define BROKER_STORE_PG_COPY_H
 
-#include "base/buf.h"
-#include "store/engine.h"
-#include "store/files.h"
-#include "store/pg/db.h"
-#include "store/store.h"
+#include "broker/store/engine/engine.h"
+#include "broker/store/engine/files.h"
+#include "broker/store/pg/db.h"
+#include "broker/store/store.h"
+#include "proto/base/buf.h"
 
 struct copy {
     struct engine *engine;        /* NULL until copy_follow() if the copy cannot be trusted */

@@ -1,5 +1,5 @@
 /* db.c: runs statements, and maps their errors. */
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
 
 #include <poll.h>
 #include <stdarg.h>

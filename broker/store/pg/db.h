@@ -7,14 +7,14 @@
  * EDENIED   the role lacks permission, or could not log in
  * EBUSY     another session has held a lock for longer than lock_timeout; nothing happened
  * ECLOSED   any other error; it may still take effect: call db_reopen() and check */
-#ifndef STORE_PG_DB_H
-#define STORE_PG_DB_H
+#ifndef BROKER_STORE_PG_DB_H
+#define BROKER_STORE_PG_DB_H
 
 #include <libpq-fe.h>
 
-#include "base/err.h"
-#include "base/slice.h"
-#include "store/serving.h"
+#include "broker/store/serving.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
 
 #define DB_NAME_BYTES 64 /* PostgreSQL's limit */
 

@@ -1,5 +1,5 @@
 /* durability.c: the risks, each with the SQL condition that finds it. */
-#include "store/pg/durability.h"
+#include "broker/store/pg/durability.h"
 
 #define COMMIT_IS   "current_setting('synchronous_commit') = "
 #define SYNCHRONOUS "current_setting('synchronous_standby_names') <> ''"

@@ -1,8 +1,8 @@
 /* durability.h: warns about settings of PostgreSQL with which acknowledged jobs can be lost. */
-#ifndef STORE_PG_DURABILITY_H
-#define STORE_PG_DURABILITY_H
+#ifndef BROKER_STORE_PG_DURABILITY_H
+#define BROKER_STORE_PG_DURABILITY_H
 
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
 
 struct durability {
     void (*warn)(void *user, const char *text); /* may be NULL */

@@ -7,15 +7,15 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "store/keys.h"
-#include "store/pg/beat.h"
-#include "store/pg/changes.h"
-#include "store/pg/log.h"
-#include "store/pg/pg.h"
-#include "store/pg/reserve.h"
-#include "store/pg/schema.h"
-#include "store/pg/snapshots.h"
-#include "store/pg/takeover.h"
+#include "broker/store/pg/beat.h"
+#include "broker/store/pg/changes.h"
+#include "broker/store/pg/log.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/pg/reserve.h"
+#include "broker/store/pg/schema.h"
+#include "broker/store/pg/snapshots.h"
+#include "broker/store/pg/takeover.h"
+#include "broker/store/tables/keys.h"
 
 #define SNAPSHOT_BYTES (256ull << 20)
 #define CHANGES_KEPT   (16u << 20) /* larger buffers are freed */

@@ -5,14 +5,14 @@
  * once all rows committed before it are read, new ones can only come from these and from later
  * transactions. This matters when an old open transaction keeps VACUUM from removing deleted rows.
  */
-#include "store/pg/inbox.h"
+#include "broker/store/pg/inbox.h"
 
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/buf.h"
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
+#include "proto/base/buf.h"
 
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
 #define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */

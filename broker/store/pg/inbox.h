@@ -1,11 +1,11 @@
 /* inbox.h: reads the jobs that muster.submit() has put into the database. The commit that stores a
  * job deletes its row (engine_taken()). For one thread, with a connection of its own. */
-#ifndef STORE_PG_INBOX_H
-#define STORE_PG_INBOX_H
+#ifndef BROKER_STORE_PG_INBOX_H
+#define BROKER_STORE_PG_INBOX_H
 
-#include "base/err.h"
-#include "base/slice.h"
-#include "store/serving.h"
+#include "broker/store/serving.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
 
 struct inbox;
 

@@ -1,10 +1,10 @@
 /* log.c: if the connection breaks during a commit, checks the log to see whether it happened. */
-#include "store/pg/log.h"
+#include "broker/store/pg/log.h"
 
 #include <poll.h>
 #include <stdio.h>
 
-#include "base/clock.h"
+#include "proto/base/os/clock.h"
 
 #define PAUSE_MAX 200 /* between retries; the first ones come sooner */
 

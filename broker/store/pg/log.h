@@ -1,10 +1,10 @@
 /* log.h: writes the shard's log. Each commit is one row, and is written exactly once, even if the
  * connection breaks. */
-#ifndef STORE_PG_LOG_H
-#define STORE_PG_LOG_H
+#ifndef BROKER_STORE_PG_LOG_H
+#define BROKER_STORE_PG_LOG_H
 
-#include "base/buf.h"
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
+#include "proto/base/buf.h"
 
 #define LOG_ROLLED_BACK                                                                            \
     "PostgreSQL lacks commits that it has confirmed: it was restored, or replaced by a replica "   \

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "store/files.h"
-#include "store/lmdb_engine.h"
-#include "store/lmdb_file.h"
-#include "store/pg/beat.h"
-#include "store/pg/pg.h"
-#include "store/pg/schema.h"
-#include "store/pg/snapshots.h"
+#include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/beat.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/pg/schema.h"
+#include "broker/store/pg/snapshots.h"
 
 #define PLACE_BYTES 256
 

@@ -1,10 +1,10 @@
 /* pg.c: opens the PostgreSQL store, and prepares the database. */
-#include "store/pg/pg.h"
+#include "broker/store/pg/pg.h"
 
 #include <stdio.h>
 
-#include "store/inner.h"
-#include "store/pg/copy.h"
+#include "broker/store/inner.h"
+#include "broker/store/pg/copy.h"
 
 static int open_once(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                      const struct pg_options *pg, char *why, size_t why_size)

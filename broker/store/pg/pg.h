@@ -1,12 +1,12 @@
 /* pg.h: the PostgreSQL store, which several brokers share: one serves, while the others keep up to
  * date and can take over. */
-#ifndef STORE_PG_PG_H
-#define STORE_PG_PG_H
+#ifndef BROKER_STORE_PG_PG_H
+#define BROKER_STORE_PG_PG_H
 
-#include "base/buf.h"
-#include "store/inspect.h"
-#include "store/serving.h"
-#include "store/store.h"
+#include "broker/store/backup/inspect.h"
+#include "broker/store/serving.h"
+#include "broker/store/store.h"
+#include "proto/base/buf.h"
 
 struct pg_options {
     const char *address; /* any libpq connection string */

@@ -1,7 +1,7 @@
 /* reserve.c: rows of a transaction that was rolled back leave their pages, but nothing for a dump
  * or a replica. VACUUM returns these pages, unless a dump is running, which locks all tables. It
  * may need space for files of its own, which an earlier one gets for it. */
-#include "store/pg/reserve.h"
+#include "broker/store/pg/reserve.h"
 
 #define PAGE_BYTES 8192 /* holds one row of the filler */
 

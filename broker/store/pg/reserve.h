@@ -1,9 +1,9 @@
 /* reserve.h: space on PostgreSQL's disk for what happens to jobs when there is no other: a table
  * with empty pages, which are returned to the disk when it is full. */
-#ifndef STORE_PG_RESERVE_H
-#define STORE_PG_RESERVE_H
+#ifndef BROKER_STORE_PG_RESERVE_H
+#define BROKER_STORE_PG_RESERVE_H
 
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
 
 /* Makes sure that the table has this size. MUSTER_ENOSPACE: the disk has no room for it. */
 int reserve_fill(struct db *db, uint64_t bytes) MUSTER_MUSTCHECK;

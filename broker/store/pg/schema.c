@@ -1,15 +1,15 @@
 /* schema.c: runs numbered migrations, and sets up the views for roles that only read. */
-#include "store/pg/schema.h"
+#include "broker/store/pg/schema.h"
 
 #include <stdio.h>
 
-#include "store/pg/pg.h"
+#include "broker/store/pg/pg.h"
 
 static const struct {
     const char *table, *sql;
 } migrations[] = {
 #define MIGRATION(number, table, sql) [(number)-1] = {(table), (sql)},
-#include "store/pg/schema.def"
+#include "broker/store/pg/schema.def"
 };
 #define VERSION (sizeof migrations / sizeof migrations[0])
 

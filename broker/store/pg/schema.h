@@ -1,8 +1,8 @@
 /* schema.h: the version of the database schema. pg_migrate() of pg.h raises it. */
-#ifndef STORE_PG_SCHEMA_H
-#define STORE_PG_SCHEMA_H
+#ifndef BROKER_STORE_PG_SCHEMA_H
+#define BROKER_STORE_PG_SCHEMA_H
 
-#include "store/pg/db.h"
+#include "broker/store/pg/db.h"
 
 /* Returns 0, MUSTER_ENOTFOUND (missing, or older than this program needs), MUSTER_ENEWER, or an
  * error as in db.h. db->error says what to do. */

@@ -1,6 +1,6 @@
 /* snapshots.c: takes snapshots in a read transaction of the copy, which shows the state after a
  * commit and blocks nobody. */
-#include "store/pg/snapshots.h"
+#include "broker/store/pg/snapshots.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -8,11 +8,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "store/codec.h"
-#include "store/guard.h"
-#include "store/lmdb_engine.h"
-#include "store/pg/changes.h"
-#include "store/pg/reserve.h"
+#include "broker/store/lmdb/guard.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/pg/changes.h"
+#include "broker/store/pg/reserve.h"
+#include "broker/store/tables/codec.h"
 
 #define PART_BYTES (4u << 20)
 #define KEPT       1000 /* commits that stay in the log, for standbys that are behind */

@@ -1,13 +1,13 @@
 /* snapshots.h: a thread that occasionally writes all rows of the copy to the database, so that the
  * log can be cut. It also refills the disk reserve (reserve.h). */
-#ifndef STORE_PG_SNAPSHOTS_H
-#define STORE_PG_SNAPSHOTS_H
+#ifndef BROKER_STORE_PG_SNAPSHOTS_H
+#define BROKER_STORE_PG_SNAPSHOTS_H
 
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/buf.h"
-#include "store/pg/copy.h"
+#include "broker/store/pg/copy.h"
+#include "proto/base/buf.h"
 
 /* While one thread fills or releases it, the other must not touch it: their locks would conflict.
  */

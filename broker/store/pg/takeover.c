@@ -1,11 +1,11 @@
 /* takeover.c: the shard's lock decides which broker serves; the server releases it when its owner's
  * connection ends. The epoch prevents the previous broker from writing any more. */
-#include "store/pg/takeover.h"
+#include "broker/store/pg/takeover.h"
 
 #include <poll.h>
 #include <stdio.h>
 
-#include "store/pg/beat.h"
+#include "broker/store/pg/beat.h"
 
 #define POLL_MS     50
 #define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (beat.c) */

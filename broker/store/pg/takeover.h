@@ -1,9 +1,9 @@
 /* takeover.h: waits until this broker serves the shard. */
-#ifndef STORE_PG_TAKEOVER_H
-#define STORE_PG_TAKEOVER_H
+#ifndef BROKER_STORE_PG_TAKEOVER_H
+#define BROKER_STORE_PG_TAKEOVER_H
 
-#include "store/pg/copy.h"
-#include "store/pg/pg.h"
+#include "broker/store/pg/copy.h"
+#include "broker/store/pg/pg.h"
 
 /* Names of the connections of serving and waiting brokers in the database; the latter are followed
  * by the host. A standby whose disk is nearly full gives one of its connections NO_ROOM_NAME, which

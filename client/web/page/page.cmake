@@ -1,5 +1,5 @@
 # The page's files, gzipped into muster-web: those of files.def.
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/web/page)
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/page)
 set(page_made ${CMAKE_CURRENT_BINARY_DIR}/page)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page}/files.def)
 file(STRINGS ${page}/files.def page_files REGEX "^PAGE_FILE")
@@ -13,6 +13,6 @@ add_custom_command(
           -P ${page}/embed.cmake
   DEPENDS ${page_sources} ${page}/index.html ${page}/embed.cmake ${page}/page.cmake
   VERBATIM)
-target_sources(muster_web PRIVATE web/page.c ${page_made}/version)
-set_source_files_properties(web/page.c PROPERTIES OBJECT_DEPENDS "${page_made}/version;${page}/files.def"
-                                                  COMPILE_OPTIONS "-Wa,-I${page_made}")
+target_sources(muster_web PRIVATE page.c ${page_made}/version)
+set_source_files_properties(page.c PROPERTIES OBJECT_DEPENDS "${page_made}/version;${page}/files.def"
+                                              COMPILE_OPTIONS "-Wa,-I${page_made}")

@@ -22,7 +22,7 @@ LINE = re.compile(r"RECEIVED\((\w+), (\w+), \w+, \w+, " + 4 * "([01]), " + r"(\w
 
 def received():
     """The broker's table of messages: {(side, message): {role: allowed}, whole, audited}."""
-    text = (wire.SOURCE / "broker" / "run" / "received.def").read_text()
+    text = (wire.SOURCE / "broker/run/in/received.def").read_text()
     return {(side, message): (dict(zip(("worker", "client", "monitor", "admin"),
                                        (flag == "1" for flag in flags))),
                               whole == "WHOLE", audited == "AUDITED")

@@ -14,13 +14,13 @@ RIGHT = re.compile(r'^RIGHT\((\w+), ([01, ]+)\)$', re.M)
 def rights():
     """{right: roles that have it}"""
     who = ("anyone", "watch", *ROLES)
-    text = (SOURCE / "rights.def").read_text(encoding="utf-8")
+    text = (SOURCE / "auth/rights.def").read_text(encoding="utf-8")
     return {symbol: {name for name, has in zip(who, columns.split(", ")) if has == "1"}
             for symbol, columns in RIGHT.findall(text)}
 
 
 def watch_token(token, job, until=None):
-    """Signs as pass.c does. Anyone who knows a token's hash can do this."""
+    """Signs as signed_token.c does. Anyone who knows a token's hash can do this."""
     digest = hashlib.sha256(token.encode()).digest()
     made = hashlib.blake2b(b"muster web signs with this\0", key=digest, digest_size=36).digest()
     until = until or int(time.time()) + 60

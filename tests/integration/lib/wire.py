@@ -1,7 +1,7 @@
 """Peers that implement the protocol themselves, without the project's C code.
 
-Messages and fields have the names of proto/messages.def. Each message is one frame with a msgpack
-array [type, version, request, {key: value}]."""
+Messages and fields have the names of proto/wire/messages.def. Each message is one frame with a
+msgpack array [type, version, request, {key: value}]."""
 import os
 import pathlib
 import re
@@ -22,7 +22,7 @@ ALPHABET = "0123456789abcdefghjkmnpqrstvwxyz"
 def _read_table():
     """{symbol: (type, {field: (key, kind)})}"""
     table, fields = {}, {}
-    text = (SOURCE / "proto" / "messages.def").read_text()
+    text = (SOURCE / "proto/wire/messages.def").read_text()
     for what, rest in re.findall(r"^(MESSAGE|NESTED|FIELD)\(([^\n]*)", text, re.M):
         words = [word.strip(" )") for word in rest.split(",")]
         if what == "FIELD":  # message, key, kind, field ...
@@ -37,7 +37,7 @@ TABLE = _read_table()
 BY_TYPE = {number: symbol for symbol, (number, _) in TABLE.items() if number}
 # Rows of job_options.def: key, flag, KIND, member, place.
 JOB_OPTIONS = re.findall(r'^JOB_OPTION\((\w+), "([^"]+)", (\w+), (\w+), (\w+),',
-                         (SOURCE / "proto/base/job_options.def").read_text(), re.M)
+                         (SOURCE / "proto/model/job_options.def").read_text(), re.M)
 TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"  # any
 KEPT = ("KEPT", "ALONE")  # where the fields of a stored job are
 COLUMNS = {"COL8": "B", "COL32": "I", "COL64": "Q"}

@@ -1,39 +1,30 @@
-muster_unit(client/test_client_core muster_client)
-target_sources(test_client.client_core PRIVATE client_rig.c)
-muster_unit(client/test_outbox muster_client)
-foreach(name client shards loop misuse question)
-  muster_unit(client/test_${name} muster_client muster_worker fake_broker)
-  target_sources(test_client.${name} PRIVATE auto_broker.c)
-endforeach()
-muster_unit(client/test_error muster_base)
-target_include_directories(test_client.error PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
-muster_unit(client/test_log_line muster_log)
-target_include_directories(test_client.log_line PRIVATE ${PROJECT_SOURCE_DIR}/client)
-muster_unit(client/test_monitor_core muster_cli)
-muster_unit(client/test_job_progress muster_cli)
-muster_unit(client/test_ndjson muster_cli)
-muster_unit(client/test_options muster_cli)
-foreach(name agenda arrears)
-  muster_unit(client/test_${name} muster_scheduler)
-  target_sources(test_client.${name} PRIVATE agenda_rig.c)
-endforeach()
-foreach(name cron cron_random plan)
-  muster_unit(client/test_${name} muster_scheduler)
-endforeach()
-foreach(name zone zones)
-  muster_unit(client/test_${name} muster_scheduler)
-endforeach()
+muster_unit(muster_client lib/client_core SOURCES lib/client_rig.c)
+muster_unit(muster_client lib/error lib/outbox)
+muster_unit(
+  "muster_client;muster_worker;fake_broker"
+  lib/client lib/loop lib/misuse lib/question lib/shards SOURCES lib/auto_broker.c)
+muster_unit(muster_scheduler scheduler/agenda scheduler/arrears SOURCES scheduler/agenda_rig.c)
+muster_unit(
+  muster_schedules
+  cron/cron cron/cron_random cron/plan cron/zone/zone cron/zone/zones schedules/doubts
+  schedules/entries)
+muster_unit(
+  muster_cli
+  cli/options cli/pages cli/schedule/entry_options cli/term/job_progress feed/monitor_core
+  input/ndjson schedules/backfill)
+muster_unit(muster_web_auth web/auth/access web/auth/signed_token web/auth/tokens)
+if(MUSTER_WEB)
+  muster_unit(
+    muster_web
+    web/api/errors_fold web/api/metrics web/events/job_text web/events/ring web/history/calendar
+    web/history/queues web/history/workers web/http/problem web/http/query web/request/hide
+    web/request/submit_queue)
+endif()
+
 # For integration.zones.
-add_executable(zone_dump zone_dump.c)
-target_link_libraries(zone_dump PRIVATE muster_scheduler muster_flags)
-set_target_properties(zone_dump PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-muster_unit(client/test_entries muster_scheduler)
-muster_unit(client/test_doubts muster_scheduler)
-muster_unit(client/test_entry_options muster_cli)
-muster_unit(client/test_backfill muster_cli)
-muster_unit(client/test_pages muster_cli)
+add_executable(zone_dump cron/zone/zone_dump.c)
+target_link_libraries(zone_dump PRIVATE muster_cron)
 
 # For integration.job_options. Uses the shared library, as users' programs do.
 add_executable(by_name ${PROJECT_SOURCE_DIR}/tests/consumer/by_name.c)
 target_link_libraries(by_name PRIVATE muster muster_flags)
-set_target_properties(by_name PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -1,10 +1,9 @@
-muster_unit(proto/test_curve muster_conn)
-muster_unit(proto/test_json muster_proto)
-target_link_options(test_proto.json PRIVATE -Wl,--wrap=malloc)
-muster_unit(proto/test_msg muster_proto)
-muster_unit(proto/test_transport muster_conn)
-muster_unit(proto/test_utf8 muster_proto)
-muster_unit(proto/test_vectors muster_proto)
-muster_unit(proto/test_wire muster_proto)
-muster_unit(proto/test_wire_read muster_proto)
-muster_unit(proto/test_yaml muster_yaml)
+muster_unit(muster_proto json/json WRAP malloc)
+muster_unit(muster_proto base/text/utf8 base/wire_read wire/msg wire/vectors wire/wire)
+muster_unit(
+  muster_base
+  base/blob base/buf base/crc32c base/err base/heap base/histogram base/map base/os/log_line
+  base/os/notify base/text/encoding base/text/nearest base/text/search base/text/text model/access
+  model/backoff model/job_state)
+muster_unit(muster_conn conn/curve conn/transport)
+muster_unit(muster_settings settings/yaml/yaml)

@@ -1,47 +1,18 @@
-# The client's tests use it too.
-add_library(fake_broker STATIC ${PROJECT_SOURCE_DIR}/tests/lib/fake_broker.c)
-target_include_directories(fake_broker PUBLIC ${PROJECT_SOURCE_DIR}/tests/lib)
-target_link_libraries(fake_broker PUBLIC muster_proto PkgConfig::ZMQ PkgConfig::CMOCKA)
-
-function(muster_worker_unit path)
-  muster_unit(${path} ${ARGN})
-  string(REGEX REPLACE ".*/test_" "test_worker." target ${path})
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/worker)
-endfunction()
-
-muster_worker_unit(worker/test_pool muster_worker)
-muster_worker_unit(worker/test_results muster_worker)
-foreach(name worker_connect worker_core)
-  muster_worker_unit(worker/test_${name} muster_worker)
-  target_sources(test_worker.${name} PRIVATE core_rig.c)
-endforeach()
-muster_worker_unit(worker/test_reports muster_worker)
-target_sources(test_worker.reports PRIVATE core_rig.c)
-target_link_options(test_worker.reports PRIVATE -Wl,--wrap=pool_reported)
-muster_worker_unit(worker/test_log_questions muster_worker)
-target_sources(test_worker.log_questions PRIVATE core_rig.c)
-muster_worker_unit(worker/test_live_log muster_exec)
-muster_worker_unit(worker/test_capture muster_exec)
-muster_worker_unit(worker/test_progress_text muster_exec)
-muster_worker_unit(worker/test_direct muster_exec)
-muster_worker_unit(worker/test_exec muster_exec)
-target_sources(test_worker.exec PRIVATE exec_rig.c)
-muster_worker_unit(worker/test_reaper muster_exec)
-target_sources(test_worker.reaper PRIVATE exec_rig.c)
-target_link_options(test_worker.reaper PRIVATE -Wl,--wrap=kill,--wrap=poll)
-muster_worker_unit(worker/test_supervisor muster_exec)
-target_sources(test_worker.supervisor PRIVATE exec_rig.c)
-muster_worker_unit(worker/test_worker muster_worker fake_broker)
-muster_worker_unit(worker/test_settings muster_worker muster_yaml)
-target_sources(test_worker.settings PRIVATE ${PROJECT_SOURCE_DIR}/worker/config.c)
-muster_worker_unit(worker/test_program muster_worker fake_broker)
-target_compile_definitions(test_worker.program
-                           PRIVATE MUSTER_WORKER="$<TARGET_FILE:muster-worker>")
+muster_unit(muster_worker lib/report_sender SOURCES lib/core_rig.c WRAP pool_reported)
+muster_unit(
+  muster_worker
+  lib/log_questions lib/worker_connect lib/worker_core SOURCES lib/core_rig.c)
+muster_unit(muster_exec process/reaper SOURCES exec_rig.c WRAP kill poll)
+muster_unit(
+  muster_exec
+  serve/serve_pool SOURCES exec_rig.c WRAP serve_child_tend pthread_cond_wait poll)
+muster_unit(muster_exec exec/exec process/supervisor SOURCES exec_rig.c)
+muster_unit(
+  muster_exec
+  exec/capture exec/progress_text lib/live_log process/no_shell serve/serve_line)
+muster_unit(
+  "muster_worker;muster_client;fake_broker"
+  lib/cores lib/misuse lib/pool lib/results lib/worker program)
+muster_unit("muster_worker;muster_settings" settings SOURCES ${PROJECT_SOURCE_DIR}/worker/config.c)
+target_compile_definitions(test_worker.program PRIVATE MUSTER_WORKER="$<TARGET_FILE:muster-worker>")
 add_dependencies(test_worker.program muster-worker)
-muster_worker_unit(worker/test_serve_line muster_exec)
-muster_worker_unit(worker/test_serve_pool muster_exec)
-target_sources(test_worker.serve_pool PRIVATE exec_rig.c)
-target_link_options(test_worker.serve_pool PRIVATE
-                    -Wl,--wrap=serve_child_tend,--wrap=pthread_cond_wait,--wrap=poll)
-muster_worker_unit(worker/test_misuse muster_worker muster_client fake_broker)
-muster_worker_unit(worker/test_cores muster_worker)

@@ -1,5 +1,5 @@
 /* exec_rig.c: a supervisor and a pool of one. */
-#include "exec_rig.h"
+#include "tests/unit/worker/exec_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,8 +12,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "run.h"
+#include "proto/base/os/clock.h"
+#include "worker/lib/run.h"
 
 #define DEADLINE_MS 30000u
 

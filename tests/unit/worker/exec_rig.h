@@ -1,12 +1,12 @@
 /* exec_rig.h: runs commands as muster-worker does, without a broker: supervisor, pool and one job
  * at a time. */
-#ifndef TESTS_EXEC_RIG_H
-#define TESTS_EXEC_RIG_H
+#ifndef TESTS_UNIT_WORKER_EXEC_RIG_H
+#define TESTS_UNIT_WORKER_EXEC_RIG_H
 
 #include <sys/types.h>
 
-#include "exec.h"
-#include "pool.h"
+#include "worker/exec/exec.h"
+#include "worker/lib/pool.h"
 
 struct exec_rig {
     struct supervisor supervisor;

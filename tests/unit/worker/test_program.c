@@ -15,10 +15,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "fake_broker.h"
-#include "full_pipe.h"
-#include "strs_at.h"
+#include "proto/base/os/clock.h"
+#include "tests/lib/fake_broker.h"
+#include "tests/lib/full_pipe.h"
+#include "tests/lib/strs_at.h"
 
 #define DEADLINE_MS 20000u
 #define ARGS_MAX    16

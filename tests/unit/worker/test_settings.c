@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "config.h"
-#include "endpoint_form.h"
-#include "utf8.h"
+#include "proto/base/text/utf8.h"
+#include "proto/conn/endpoint_form.h"
+#include "worker/config.h"
 
 static struct config c;
 static char why[700];

@@ -1,0 +1,2 @@
+# What submitters say.
+target_sources(muster_core PRIVATE clients.c defaults.c dones.c submits.c waiters.c)

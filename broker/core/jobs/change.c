@@ -1,0 +1,549 @@
+/* change.c: every change of a job that is written, and what happens when it is stored. */
+#include "broker/core/state.h"
+
+static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
+{
+    return core_keep(core, job->session ? job->session->name : end ? end->worker : SLICE_EMPTY);
+}
+
+/* Describes the attempt that has just ended, to be recorded with the change. */
+static struct attempt *attempt_of(struct core *core, struct job *job, enum attempt_outcome outcome,
+                                  const struct run_end *end)
+{
+    struct attempt *a = batch_alloc(core_batch(core), sizeof *a);
+    if (!a) {
+        core_fail(core, "out of memory for an attempt");
+        return NULL;
+    }
+    a->number = ++job->head.attempts;
+    a->run = job->head.run;
+    a->outcome = (uint8_t)outcome;
+    a->exit_status = end ? end->exit_status : -1;
+    a->started_ms = job->started_wall_ms;
+    a->ended_ms = core->wall_ms;
+    a->worker = worker_of(core, job, end);
+    a->progress = progress_take(core, job);
+    if (end) {
+        a->code = core_keep(core, end->code);
+        a->message = core_keep(core, end->message);
+        a->log = core_keep(core, end->log);
+        a->log_bytes = end->log_bytes;
+        a->signal = core_keep(core, end->signal);
+    }
+    return a;
+}
+
+static bool runs(const struct job *job)
+{
+    return job->place == PLACE_OUT && !job->unsent;
+}
+
+/* Removes the job from its place, for good or until the change is stored. Returns true if it was
+ * running there. */
+static bool leave(struct core *core, struct job *job)
+{
+    struct session *s = job->session;
+    bool ran = runs(job);
+    window_leave(core, job);
+    if (s)
+        session_refresh(core, s);
+    return ran;
+}
+
+static struct op *update(struct core *core, struct job *job, uint64_t old_seq, bool ran)
+{
+    struct op *op = core_op(core, OP_UPDATE);
+    op->update.ran = ran;
+    lane_at(core, job->head.lane)->queue->uncommitted_ends += ran;
+    op->update.head = job->head;
+    if (job->head.state == JOB_RUNNING)
+        op->update.head.state = JOB_READY;
+    op->update.old_seq = old_seq;
+    op->update.expires_ms = job->spec->expires_ms;
+    op->update.job = job;
+    job->head.flags |= JOB_HAS_ROW;
+    job->changes++;
+    job->batch = core->batch_last;
+    return op;
+}
+
+/* Whether the store should return the args, because the job can be handed out soon. */
+static bool wants_args(const struct core *core, const struct job *job)
+{
+    return lane_open(lane_at(core, job->head.lane)) &&
+           core->window_bytes < core->options.window_bytes;
+}
+
+/* Not beyond the end of its total_timeout, when it is parked. */
+static void schedule(struct core *core, struct job *job, uint64_t delay_ms)
+{
+    uint64_t now = core_smooth_ms(core), ends = total_ends_ms(&job->head, job->spec);
+    if (ends < now + delay_ms)
+        delay_ms = ends > now ? ends - now : 0;
+    job->head.due_ms = now + delay_ms;
+    job->head.delay_ms = delay_ms;
+    job->head.flags = (uint16_t)(job->head.flags & ~JOB_AT);
+}
+
+static void new_run(struct job *job)
+{
+    job->head.run++;
+    job->head.flags = (uint16_t)(job->head.flags & ~(JOB_SPENT | JOB_LOSS_PARKED |
+                                                     JOB_LOSS_COUNTED | JOB_STARTS_TOTAL));
+}
+
+/* It was handed out but not started, so its total_timeout begins with another run. */
+static void not_started(struct job *job)
+{
+    if (job->head.flags & JOB_STARTS_TOTAL)
+        job->head.begun_ms = 0;
+}
+
+void change_not_lost(struct job *job)
+{
+    if (job->head.flags & JOB_LOSS_COUNTED)
+        job->head.losses--;
+    job->head.flags = (uint16_t)(job->head.flags & ~JOB_LOSS_COUNTED);
+}
+
+/* Call this before counting a failure or loss. If the job has written a checkpoint since the last
+ * one, its counters start again from 0, because long jobs fail now and then. ADVANCES_MAX limits
+ * the total. */
+static void forgive(struct job *job)
+{
+    struct job_head *h = &job->head;
+    uint64_t most = (uint64_t)job->spec->max_attempts * ADVANCES_MAX;
+    uint64_t all = (uint64_t)h->forgiven + h->failures + h->losses + 1;
+    if (h->flags & JOB_ADVANCED && all < most) {
+        h->forgiven += h->failures + h->losses;
+        h->failures = h->losses = 0;
+    }
+    h->flags = (uint16_t)(h->flags & ~JOB_ADVANCED);
+}
+
+/* It was parked, and goes on. */
+static void revived(struct core *core, const struct job *job)
+{
+    if (job->head.flags & JOB_SCHEDULE)
+        run_revived(core, job->spec->schedule, job->head.id);
+}
+
+void change_fail(struct core *core, struct job *job, const struct run_end *end,
+                 enum attempt_outcome outcome, bool park)
+{
+    bool was_parked = job->head.state == JOB_PARKED;
+    struct job_head told = job->head; /* events name the attempt that failed */
+    forgive(job);
+    park = park || job->head.failures + 1 >= job->spec->max_attempts;
+    if (!job_move(core, job, park ? JOB_EV_PARK : JOB_EV_RETRY))
+        return;
+    job->head.failures++;
+    struct attempt *a = attempt_of(core, job, outcome, end);
+    struct slice worker = a ? a->worker : SLICE_EMPTY;
+    new_run(job);
+    if (park)
+        job->head.due_ms = core->wall_ms;
+    else
+        schedule(core, job,
+                 end->has_delay
+                     ? end->delay_ms
+                     : backoff_delay_ms(&job->spec->backoff, job->head.failures, &core->rng));
+    bool ran = leave(core, job);
+    struct op *op = update(core, job, job->head.seq, ran);
+    op->update.attempt = a;
+    op->update.cause = CAUSE_FAILED;
+    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
+    publish_job(core, TOPIC_JOB_FAILED, job->batch, &told, worker, end->code);
+    if (park)
+        publish_job(core, TOPIC_JOB_PARKED, job->batch, &told, worker, end->code);
+    else if (was_parked)
+        revived(core, job);
+}
+
+void change_snooze(struct core *core, struct job *job, const struct run_end *end)
+{
+    bool was_parked = job->head.state == JOB_PARKED;
+    if (!job_move(core, job, JOB_EV_SNOOZE))
+        return;
+    struct attempt *a = attempt_of(core, job, ATTEMPT_SNOOZED, end);
+    new_run(job);
+    schedule(core, job, end->has_delay ? end->delay_ms : job->spec->backoff.base_ms);
+    bool ran = leave(core, job);
+    update(core, job, job->head.seq, ran)->update.attempt = a;
+    if (was_parked)
+        revived(core, job);
+}
+
+/* `attempt` is recorded, unless it is NULL. */
+void change_release(struct core *core, struct job *job, const struct run_end *end)
+{
+    if (!job_move(core, job, JOB_EV_RELEASE))
+        return;
+    const struct attempt *a = end ? attempt_of(core, job, ATTEMPT_RELEASED, end) : NULL;
+    if (!end)
+        not_started(job);
+    new_run(job);
+    bool had_run = leave(core, job);
+    struct op *op = update(core, job, job->head.seq, had_run);
+    op->update.attempt = a;
+    op->update.want = wants_args(core, job);
+    if (a)
+        publish_job(core, TOPIC_JOB_RELEASED, job->batch, &job->head, a->worker, a->code);
+}
+
+void change_give_back(struct core *core, struct job *job, const struct run_end *end)
+{
+    job->head.flags = (uint16_t)(job->head.flags + GIVEN_BACK_ONCE);
+    not_started(job);
+    change_release(core, job, end);
+}
+
+static void park_lost(struct core *core, struct job *job)
+{
+    if (!job_move(core, job, JOB_EV_PARK))
+        return;
+    struct run_end end = {.code = slice_str("lost"),
+                          .message = slice_str("its worker was lost every time it ran this job"),
+                          .exit_status = -1};
+    struct attempt *a = attempt_of(core, job, ATTEMPT_LOST, &end);
+    struct slice worker = a ? a->worker : SLICE_EMPTY;
+    job->head.flags |= JOB_SPENT | JOB_LOSS_PARKED;
+    job->head.due_ms = core->wall_ms;
+    bool ran = leave(core, job);
+    struct op *op = update(core, job, job->head.seq, ran);
+    op->update.attempt = a;
+    op->update.cause = CAUSE_LOST;
+    publish_job(core, TOPIC_JOB_LOST, job->batch, &job->head, worker, end.code);
+    publish_job(core, TOPIC_JOB_PARKED, job->batch, &job->head, worker, end.code);
+}
+
+/* For a run that does not count as lost, since it may never have started. The attempt says why. */
+static struct run_end uncounted(const struct job *job)
+{
+    struct run_end end = {
+        .code = slice_str("prefetched"),
+        .message = slice_str("its worker was lost before it reported this run; it may have run"),
+        .exit_status = -1};
+    if (job->place == PLACE_DOUBT) {
+        end.code = slice_str("broker_restart");
+        end.message =
+            slice_str("the broker restarted, and no worker reported this run; it may have run");
+    }
+    return end;
+}
+
+/* No worker can have started it. */
+static bool never_ran(const struct core *core, const struct job *job)
+{
+    return job->unsent || (job->place == PLACE_DOUBT && !core->may_have_run);
+}
+
+void change_lapse(struct core *core, struct job *job, bool counted)
+{
+    bool never = never_ran(core, job);
+    counted = counted && !job->prefetched && !job->unsent;
+    if (counted) {
+        forgive(job);
+        job->head.losses++;
+        job->head.flags |= JOB_LOSS_COUNTED;
+        if (job->head.losses >= MAX_LOSSES) {
+            park_lost(core, job);
+            return;
+        }
+    }
+    if (!job_move(core, job, JOB_EV_LAPSE))
+        return;
+    if (never)
+        not_started(job);
+    struct run_end end = uncounted(job);
+    struct attempt *a = never ? NULL : attempt_of(core, job, ATTEMPT_LOST, counted ? NULL : &end);
+    struct slice worker = worker_of(core, job, NULL);
+    job->head.flags |= JOB_SPENT;
+    bool ran = leave(core, job);
+    struct op *op = update(core, job, job->head.seq, ran);
+    op->update.attempt = a;
+    op->update.cause = counted ? CAUSE_LOST : CAUSE_NONE;
+    op->update.want = wants_args(core, job);
+    if (worker.len > 0)
+        publish_job(core, TOPIC_JOB_LOST, job->batch, &job->head, worker, SLICE_EMPTY);
+}
+
+static void become_due(struct core *core, struct job *job, bool from_start)
+{
+    uint64_t old_seq = job->head.seq;
+    if (!job_move(core, job, JOB_EV_DUE))
+        return;
+    job->head.seq = core_draw_ids(core, 1);
+    bool ran = leave(core, job);
+    struct op *op = update(core, job, old_seq, ran);
+    op->update.want = wants_args(core, job);
+    op->update.from_start = from_start;
+    struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
+    if (band)
+        band->marked_coming -= marks_cover_submit(core, band, job->head.seq, 1);
+}
+
+void change_overdue(struct core *core, struct job *job)
+{
+    if (is_expired(core, job->spec)) {
+        change_end(core, job, JOB_EV_EXPIRE, NULL);
+        return;
+    }
+    if (!job_move(core, job, JOB_EV_PARK))
+        return;
+    struct run_end end = {.code = slice_str("total_timeout"),
+                          .message = slice_str("its total timeout expired before the next attempt"),
+                          .exit_status = -1};
+    job->started_wall_ms = 0; /* no run ended; the attempt says why there is none */
+    struct attempt *a = attempt_of(core, job, ATTEMPT_TIMEOUT, &end);
+    new_run(job);
+    job->head.due_ms = core->wall_ms;
+    bool ran = leave(core, job);
+    update(core, job, job->head.seq, ran)->update.attempt = a;
+    publish_job(core, TOPIC_JOB_PARKED, job->batch, &job->head, SLICE_EMPTY, end.code);
+}
+
+void change_due(struct core *core, struct job *job)
+{
+    become_due(core, job, false);
+}
+
+static void lift_deadline(struct core *core, struct job *job)
+{
+    struct job_spec like = *job->spec;
+    if (!like.expires_ms)
+        return; /* keep sharing its spec with other jobs */
+    like.expires_ms = 0;
+    struct job_spec *spec = spec_take(core, &like);
+    if (!spec)
+        return;
+    spec_release(job->spec);
+    job->spec = spec;
+}
+
+void change_run_now(struct core *core, struct job *job, bool from_start)
+{
+    lift_deadline(core, job);
+    job->head.due_ms = core->wall_ms;
+    become_due(core, job, from_start);
+}
+
+void change_revive(struct core *core, struct job *job, bool from_start)
+{
+    uint64_t old_seq = job->head.seq;
+    if (!job_move(core, job, JOB_EV_REVIVE))
+        return;
+    new_run(job);
+    job->head.failures = job->head.losses = job->head.forgiven = 0;
+    job->head.begun_ms = 0;
+    job->head.flags = (uint16_t)(job->head.flags & ~JOB_GIVEN_BACK);
+    job->head.seq = core_draw_ids(core, 1);
+    job->head.due_ms = core->wall_ms;
+    lift_deadline(core, job);
+    bool ran = leave(core, job);
+    struct op *op = update(core, job, old_seq, ran);
+    op->update.want = wants_args(core, job);
+    op->update.from_start = from_start;
+    revived(core, job);
+}
+
+void change_adopt(struct core *core, struct job *job)
+{
+    bool was_parked = job->head.state == JOB_PARKED;
+    if (!(job->head.flags & JOB_SPENT) || (was_parked && !job_move(core, job, JOB_EV_REVIVE)))
+        return;
+    change_not_lost(job);
+    job->head.flags = (uint16_t)(job->head.flags & ~(JOB_SPENT | JOB_LOSS_PARKED));
+    update(core, job, job->head.seq, false);
+    if (was_parked)
+        revived(core, job);
+}
+
+void change_regrant(struct core *core, struct job *job)
+{
+    struct band *band = lane_at(core, job->head.lane)->bands[job->head.priority];
+    if (job->head.flags & JOB_SPENT)
+        new_run(job);
+    if (job_begins(job)) {
+        job->head.begun_ms = core_smooth_ms(core);
+        job->head.flags |= JOB_STARTS_TOTAL;
+    }
+    mark_raise(core, band, job->head.seq);
+    update(core, job, job->head.seq, false);
+}
+
+static struct end_row *end_op(struct core *core)
+{
+    struct end_row *row = batch_alloc(core_batch(core), sizeof *row);
+    if (!row) {
+        core_fail(core, "out of memory for the end of a job");
+        return NULL;
+    }
+    struct op *op = core_op(core, OP_END);
+    op->end.rows = row;
+    op->end.count = 1;
+    return row;
+}
+
+static void fill_row(struct core *core, struct job *job, struct end_row *row)
+{
+    row->id = job->head.id;
+    row->seq = job->head.seq;
+    row->lane = job->head.lane;
+    row->run = job->head.run;
+    row->created_ms = job->head.created_ms;
+    row->started_ms = job->started_wall_ms;
+    row->finished_ms = core->wall_ms;
+    row->flags = job->head.flags;
+    row->priority = job->head.priority;
+    row->state = job->head.state;
+    row->ran = runs(job);
+    lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
+    row->job = job;
+    job->changes++;
+    job->batch = core->batch_last;
+}
+
+void change_complete_row(struct core *core, struct job *job, struct end_row *row,
+                         struct slice result, const struct run_end *more)
+{
+    (void)job_move(core, job, JOB_EV_COMPLETE);
+    if (more)
+        row->attempt = attempt_of(core, job, ATTEMPT_COMPLETED, more);
+    fill_row(core, job, row);
+    row->result = result;
+    job_unplace(core, job);
+}
+
+void change_end(struct core *core, struct job *job, enum job_event event, const struct run_end *end)
+{
+    static const uint8_t outcomes[JOB_EV_COUNT] = {[JOB_EV_COMPLETE] = ATTEMPT_COMPLETED,
+                                                   [JOB_EV_DISCARD] = ATTEMPT_CANCELLED,
+                                                   [JOB_EV_CANCEL] = ATTEMPT_CANCELLED};
+    if (!job_move(core, job, event))
+        return;
+    struct end_row *row = end_op(core);
+    if (!row)
+        return;
+    row->worker = worker_of(core, job, end);
+    if (row->worker.len > 0) {
+        row->attempt = attempt_of(core, job, outcomes[event], end);
+    } else if (job->place == PLACE_DOUBT) {
+        struct run_end lost = uncounted(job);
+        row->attempt = attempt_of(core, job, ATTEMPT_LOST, &lost);
+    }
+    fill_row(core, job, row);
+    row->by_hand = event == JOB_EV_CANCEL;
+    if (end) {
+        row->result = end->result;
+        row->code = core_keep(core, end->code);
+        row->message = core_keep(core, end->message);
+    }
+    if (job->place == PLACE_OUT && event == JOB_EV_CANCEL && !job->unsent)
+        grant_stopping(core, job);
+    else
+        (void)leave(core, job);
+}
+
+void change_delete(struct core *core, struct job *job)
+{
+    if (!job_move(core, job, JOB_EV_DELETE))
+        return;
+    struct end_row *row = end_op(core);
+    if (!row)
+        return;
+    fill_row(core, job, row);
+    row->state = JOB_STATE_COUNT;
+    row->by_hand = true;
+    (void)leave(core, job);
+}
+
+/* A job has ended, and this is durable. Everything that waits for the end of a job depends on this
+ * function. Parking counts as an end; the job comes here again after another run, and with
+ * JOB_STATE_COUNT when it is deleted. */
+static void job_ended(struct core *core, const struct job *job, const struct done_row *end)
+{
+    if (job->head.flags & JOB_NOTIFY)
+        done_tell(core, job, end);
+    if (core->waiters.count > 0)
+        waiters_job_ended(core, end->id);
+    if (job->head.flags & JOB_SCHEDULE)
+        run_ended(core, end->id);
+}
+
+static void place_stored(struct core *core, struct job *job, const struct op *op)
+{
+    const struct record *r = op->update.record;
+    if (job->head.state == JOB_READY) {
+        if (r)
+            job_set_args(job, op->memory, r->args, r->checkpoint);
+        window_place(core, job);
+    } else if (job->head.state == JOB_SCHEDULED) {
+        due_place(core, job);
+    } else {
+        struct done_row row = {
+            .number = op->update.done_number, .id = job->head.id, .state = job->head.state};
+        if (op->update.attempt) {
+            row.code = op->update.attempt->code;
+            row.message = op->update.attempt->message;
+        }
+        job_ended(core, job, &row);
+        job_forget(core, job);
+    }
+}
+
+/* The store had already deleted it, for space or because of its age. */
+static void was_gone(struct core *core, struct job *job)
+{
+    if (job->head.flags & JOB_SCHEDULE)
+        run_ended(core, job->head.id);
+    job_forget(core, job);
+}
+
+void on_stored_update(struct core *core, struct op *op)
+{
+    struct job *job = op->update.job;
+    job->changes--;
+    lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
+    if (job->changes == 0 && job->place == PLACE_NONE) {
+        if (op->result == MUSTER_ENOTFOUND)
+            was_gone(core, job);
+        else
+            place_stored(core, job, op);
+    }
+}
+
+static void count_end(struct core *core, const struct end_row *row, const struct job *job)
+{
+    static const uint8_t topics[JOB_STATE_COUNT] = {[JOB_COMPLETED] = TOPIC_JOB_COMPLETED,
+                                                    [JOB_CANCELLED] = TOPIC_JOB_CANCELLED,
+                                                    [JOB_EXPIRED] = TOPIC_JOB_EXPIRED};
+    if (row->state == JOB_STATE_COUNT)
+        return;
+    if (row->state == JOB_COMPLETED) {
+        struct queue *q = lane_at(core, row->lane)->queue;
+        meter_count(core, q, RATE_COMPLETED, 1);
+        meter_latency(core, q, LATENCY_TOTAL, core_us_since(core, row->created_ms));
+    }
+    if (core->watched)
+        publish_job(core, topics[row->state], 0, &job->head, row->worker, row->code);
+}
+
+void on_stored_end(struct core *core, struct op *op)
+{
+    for (uint32_t i = 0; i < op->end.count; i++) {
+        struct end_row *row = &op->end.rows[i];
+        struct job *job = row->job;
+        lane_at(core, row->lane)->queue->uncommitted_ends -= row->ran;
+        count_end(core, row, job);
+        job_ended(core, job,
+                  &(struct done_row){.number = row->done_number,
+                                     .id = row->id,
+                                     .state = row->state,
+                                     .result = row->result,
+                                     .code = row->code,
+                                     .message = row->message});
+        if (--job->changes == 0 && job->place == PLACE_NONE)
+            job_forget(core, job);
+    }
+}

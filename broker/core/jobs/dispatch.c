@@ -1,0 +1,303 @@
+/* dispatch.c: decides which job goes to which session. The free slots of all workers are filled
+ * before anything is prefetched. */
+#include "broker/core/state.h"
+
+/* How many bands one pick may pass over because the session does not handle their kinds. */
+#define ASIDE_MAX 256
+
+void take_slot(struct core *core, struct job *job, struct session *s)
+{
+    window_leave(core, job);
+    job->place = PLACE_OUT;
+    job->session = s;
+    job->listed = 0; /* another session's HELLO had that number */
+    job->prefetched = s->out >= s->slots;
+    job->granted_ms = core_serving_ms(core);
+    job->started_wall_ms = core->wall_ms;
+    list_push_back(&s->jobs, &job->link);
+    s->out++;
+    core->out++;
+    lane_at(core, job->head.lane)->queue->out++;
+    run_clock_add(core, job);
+}
+
+void grant(struct core *core, struct job *job, struct session *s)
+{
+    (void)job_move(core, job, JOB_EV_GRANT);
+    take_slot(core, job, s);
+}
+
+void grant_stopping(struct core *core, struct job *job)
+{
+    lane_at(core, job->head.lane)->queue->out--;
+    job->place = PLACE_STOPPING;
+}
+
+static void sent(struct core *core, struct job *job)
+{
+    job->unsent = false;
+    lane_at(core, job->head.lane)->queue->uncommitted_ends++;
+}
+
+void ungrant(struct core *core, struct job *job)
+{
+    list_remove(&job->link);
+    list_remove(&job->clock);
+    job->session->out--;
+    core->out--;
+    if (job->session->drained && job->session->out == 0 && job->session->route)
+        drain_tell(core, job->session, job->session->batch);
+    core->dispatch_wanted = true; /* a slot is free, even if there was credit before */
+    if (job->place == PLACE_OUT)
+        lane_at(core, job->head.lane)->queue->out--;
+    job->session = NULL;
+    job->place = PLACE_NONE;
+    if (job->unsent)
+        sent(core, job);
+}
+
+/* The same by the session's kinds, if too many bands of other kinds come first. */
+static struct band *pick_by_kind(const struct core *core, const struct queue *q, struct session *s,
+                                 bool prefetch)
+{
+    struct band *best = NULL;
+    for (uint32_t i = 0; i < s->kind_count; i++) {
+        const struct lane *lane = lane_find(core, q->name, s->kinds[i]);
+        for (int p = 0; lane && p < PRIORITY_COUNT; p++) {
+            struct band *band = lane->bands[p];
+            if (band && heap_has(&band->node) && may_start(core, s, band, prefetch) &&
+                (!best || q->open.less(&band->node, &best->node)))
+                best = band;
+        }
+    }
+    return best;
+}
+
+/* Returns the most urgent band in the queue for this session. It may not be ready yet. */
+static struct band *pick_band(struct core *core, struct queue *q, struct session *s, bool prefetch)
+{
+    struct band *aside[ASIDE_MAX], *found = NULL;
+    uint32_t count = 0;
+    while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
+        struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);
+        if (may_start(core, s, band, prefetch)) {
+            found = band;
+        } else {
+            heap_remove(&q->open, &band->node);
+            aside[count++] = band;
+        }
+    }
+    if (!found && count == ASIDE_MAX)
+        found = pick_by_kind(core, q, s, prefetch);
+    while (count > 0)
+        band_refresh(core, aside[--count]);
+    return found;
+}
+
+/* Smooth weighted round robin, as in nginx. If it is a queue's turn, and its next job waits for a
+ * mark, the queue keeps its turn. */
+static struct band *pick_by_weight(struct core *core, struct session *s, bool prefetch)
+{
+    struct session_queue *winner = NULL;
+    int64_t total = 0;
+    for (uint32_t i = 0; i < s->queue_count; i++) {
+        struct session_queue *sq = &s->queues[i];
+        sq->candidate = pick_band(core, sq->queue, s, prefetch);
+        if (!sq->candidate)
+            continue;
+        sq->current += sq->weight;
+        total += sq->weight;
+        if (!winner || sq->current > winner->current)
+            winner = sq;
+    }
+    if (winner && band_ready(winner->candidate)) {
+        winner->current -= total;
+        return winner->candidate;
+    }
+    for (uint32_t i = 0; i < s->queue_count; i++)
+        if (s->queues[i].candidate)
+            s->queues[i].current -= s->queues[i].weight;
+    return NULL;
+}
+
+/* Strict order: the first queue that has something. */
+static struct band *pick_in_order(struct core *core, struct session *s, bool prefetch)
+{
+    for (uint32_t i = 0; i < s->queue_count; i++) {
+        struct band *band = pick_band(core, s->queues[i].queue, s, prefetch);
+        if (band)
+            return band_ready(band) ? band : NULL;
+    }
+    return NULL;
+}
+
+static struct band *pick(struct core *core, struct session *s, bool prefetch)
+{
+    if (s->strict || s->queue_count == 1)
+        return pick_in_order(core, s, prefetch);
+    return pick_by_weight(core, s, prefetch);
+}
+
+static void flush(struct core *core, struct session *s)
+{
+    if (s->grant_count == 0)
+        return;
+    struct action *a = core_emit(core, ACT_JOBS, s->route, 0);
+    a->jobs.hello = s->hello;
+    a->jobs.jobs = s->grants;
+    a->jobs.count = s->grant_count;
+    a->jobs.session = s;
+    core->granted_window += s->grant_count;
+    s->grants = NULL;
+    s->grant_count = 0;
+    s->grant_bytes = 0;
+}
+
+static void gather(struct core *core, struct session *s, struct job *job)
+{
+    if (s->grant_count > 0 &&
+        s->grant_bytes + job->args.len + job->checkpoint.len > BATCH_BYTES_TARGET)
+        flush(core, s);
+    if (!s->grants)
+        s->grants = core_memory(core, 0, BATCH_JOBS_MAX * sizeof *s->grants);
+    if (!s->grants)
+        return;
+    s->grants[s->grant_count++] = job;
+    s->grant_bytes += job->args.len + job->checkpoint.len;
+    if (s->grant_count == BATCH_JOBS_MAX)
+        flush(core, s);
+}
+
+/* Hands the first job of the band to the session. */
+static void hand_out(struct core *core, struct session *s, struct band *band)
+{
+    struct job *job = band_head(band);
+    if (is_overdue(core, &job->head, job->spec)) {
+        change_overdue(core, job);
+    } else if (job->head.flags & JOB_SPENT || job_begins(job)) {
+        change_regrant(core, job);
+        grant(core, job, s);
+        job->unsent = true;
+        lane_at(core, job->head.lane)->queue->uncommitted_ends--;
+    } else {
+        grant(core, job, s);
+        gather(core, s, job);
+    }
+    if (job->place == PLACE_OUT) {
+        meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
+        if (s->faults.count > 0)
+            fault_granted(core, s, job);
+    }
+    if (list_empty(&s->granting))
+        list_push_back(&core->granting, &s->granting);
+}
+
+/* One round over all hungry sessions, with up to `chunk` jobs each. Returns false if nobody got
+ * anything. */
+static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
+{
+    bool any = false;
+    LIST_FOREACH_SAFE (it, &core->hungry) {
+        struct session *s = CONTAINER_OF(it, struct session, hungry);
+        if (core->bands_ready == 0)
+            return any;
+        uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;
+        for (uint32_t i = 0; i < chunk && s->out < most && core->out < core->options.out_max; i++) {
+            struct band *band = pick(core, s, prefetch);
+            if (!band)
+                break;
+            hand_out(core, s, band);
+            any = true;
+        }
+    }
+    return any;
+}
+
+void dispatch(struct core *core)
+{
+    if (!core->dispatch_wanted)
+        return;
+    while (give_round(core, false, 1))
+        ;
+    while (give_round(core, true, 64))
+        ;
+    while (!list_empty(&core->granting)) {
+        struct session *s = CONTAINER_OF(core->granting.next, struct session, granting);
+        list_remove(&s->granting);
+        flush(core, s);
+        session_refresh(core, s);
+    }
+    core->free_credit = core->offered;
+    core->dispatch_wanted = false; /* bands that pick_band put back have just been checked */
+}
+
+/* Its time limits count from now, because the store may have taken long. */
+static void begin_now(struct core *core, struct job *job)
+{
+    job->granted_ms = core_serving_ms(core);
+    job->started_wall_ms = core->wall_ms;
+    if (job->head.flags & JOB_STARTS_TOTAL)
+        job->head.begun_ms = core_smooth_ms(core);
+    list_remove(&job->clock);
+    run_clock_add(core, job);
+}
+
+void send_regrants(struct core *core, struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->op_count; i++) {
+        struct op *op = &batch->ops[i];
+        struct job *job = op->type == OP_UPDATE ? op->update.job : NULL;
+        if (!job || !job->unsent || job->place != PLACE_OUT || job->changes > 0)
+            continue;
+        struct session *s = job->session;
+        sent(core, job);
+        if (session_takes(s)) {
+            begin_now(core, job);
+            gather(core, s, job);
+        } else {
+            change_release(core, job, NULL);
+        }
+    }
+    for (uint32_t i = 0; i < batch->op_count; i++) {
+        struct op *op = &batch->ops[i];
+        struct job *job = op->type == OP_UPDATE ? op->update.job : NULL;
+        if (job && job->place == PLACE_OUT)
+            flush(core, job->session);
+    }
+}
+
+static void take_back(struct core *core, struct job *job)
+{
+    job->session->full = true;
+    if (job->head.flags & JOB_STARTS_TOTAL) { /* the store has this start of its total_timeout */
+        change_release(core, job, NULL);
+        return;
+    }
+    ungrant(core, job);
+    (void)job_move(core, job, JOB_EV_RELEASE);
+    window_place(core, job);
+}
+
+static void started(struct core *core, const struct session *s, struct job *const *jobs,
+                    uint32_t count)
+{
+    bool watched = core_watches(core, TOPIC_JOB_STARTED);
+    for (uint32_t i = 0; i < count; i++) {
+        job_drop_args(jobs[i]);
+        if (watched)
+            publish_job(core, TOPIC_JOB_STARTED, 0, &jobs[i]->head, s->name, SLICE_EMPTY);
+    }
+    core->stats.jobs_granted += count;
+}
+
+void core_sent(struct core *core, const struct action *action, bool sent)
+{
+    struct session *s = action->jobs.session;
+    if (sent) {
+        started(core, s, action->jobs.jobs, action->jobs.count);
+        return;
+    }
+    for (uint32_t i = 0; i < action->jobs.count; i++)
+        take_back(core, action->jobs.jobs[i]);
+    session_refresh(core, s);
+}

@@ -1,0 +1,127 @@
+/* lanes.h: queues, their lanes (one per kind), and the lanes' bands (one per priority). Whatever
+ * holds back jobs holds back whole lanes, so no job is hidden behind one that cannot run. */
+#ifndef BROKER_CORE_JOBS_LANES_H
+#define BROKER_CORE_JOBS_LANES_H
+
+#include "broker/core/core.h"
+#include "broker/core/jobs/jobs.h"
+#include "proto/base/heap.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+
+struct session;
+
+struct queue {
+    struct slice name; /* own memory */
+    bool exists;       /* stored; otherwise a worker has named it, but nothing was submitted yet */
+    bool paused;
+    struct list lanes;
+    struct heap open;         /* bands whose first job may be handed out, by (priority, seq) */
+    uint64_t out;             /* number of running jobs */
+    uint32_t named;           /* sessions that name it; if not stored, it goes with the last */
+    int64_t uncommitted_ends; /* ended runs that are not durable, minus those granted so */
+    uint64_t batch;           /* the last batch that changed it */
+    struct meter *meter;      /* rates and latencies; NULL: nothing happened lately */
+    struct spans *spans;      /* latencies since the start, for metrics; NULL: none */
+};
+
+/* The waiting jobs of a lane with the same priority. Those up to `edge` that have not been handed
+ * out are in memory. Rows after it are the backlog, which is read in pages. */
+struct band {
+    struct lane *lane;
+    uint8_t priority;
+    struct heap_node node;  /* in queue->open */
+    struct list waiting;    /* by seq */
+    struct heap returned;   /* by seq: jobs that came back */
+    struct job *unmarked;   /* first job in `waiting` after `mark`, or NULL */
+    uint32_t resident;      /* number of jobs in `waiting` and `returned` */
+    uint32_t marked;        /* how many of them are at or below `mark` */
+    uint32_t marked_coming; /* jobs at or below `mark` that are being stored */
+    uint64_t mark;          /* the latest one requested */
+    uint64_t mark_stored;   /* the durable one; nothing after it is handed out */
+    uint64_t edge;          /* seq up to which rows are in memory, handed out or gone */
+    bool complete;          /* there are no rows after the edge */
+    bool loading;           /* a page is being read */
+    bool ready;             /* included in core->bands_ready */
+    bool touched;           /* in core->touched: its mark is checked when the batch is sealed */
+    struct list touched_link;
+};
+
+struct lane {
+    uint32_t number;
+    uint64_t serial; /* unlike the number, never reused */
+    struct queue *queue;
+    struct slice kind;                  /* own memory */
+    struct slice key;                   /* queue NUL kind: key in core->lanes_by_name; own memory */
+    struct list link;                   /* in queue->lanes */
+    struct band *bands[PRIORITY_COUNT]; /* created when needed */
+    uint32_t servers;                   /* number of sessions that would take its jobs */
+    uint32_t shunners;                  /* how many of them fail to start this kind */
+    uint16_t stored;                    /* bits of priorities that had rows at the start */
+    uint64_t oldest_ms; /* ready time of the backlog's first job, if known; 0: none */
+    uint64_t batch;     /* the last batch with a SUBMIT to it */
+    /* idle.c: since when it seems to be empty */
+    uint64_t empty_batch, empty_ms; /* 0: it is not */
+    uint64_t ask_ms;                /* do not ask the store about it before this */
+};
+
+/* Copies a text into memory of its own; data is NULL when out of memory. */
+struct slice text_own(struct slice text);
+void text_disown(struct slice text);
+
+struct queue *queue_find(const struct core *core, struct slice name);
+/* Finds or creates a queue; NULL when out of memory. */
+struct queue *queue_get(struct core *core, struct slice name);
+/* A session names the queue; the next function undoes that. */
+void queue_name(struct queue *queue);
+void queue_unname(struct core *core, struct queue *queue);
+struct lane *lane_find(const struct core *core, struct slice queue, struct slice kind);
+struct lane *lane_at(const struct core *core, uint32_t number);
+/* Creates the lane `number`, or with the next free number if it is 0. NULL: LANES_MAX is reached,
+ * or out of memory. */
+struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind, uint32_t number);
+/* No job in memory or in the store may belong to it. */
+void lane_drop(struct core *core, struct lane *lane);
+struct band *band_get(struct core *core, struct lane *lane, uint8_t priority);
+void lanes_fini(struct core *core);
+
+/* The first job of the band, or NULL. */
+struct job *band_head(const struct band *band);
+/* Whether its first job can be handed out now. Otherwise its mark or page is on the way, and later
+ * jobs wait. */
+bool band_ready(const struct band *band);
+/* Call this after any change of the band: moves it to its place in the queue's `open`. */
+void band_refresh(struct core *core, struct band *band);
+/* Makes sure that its mark is checked before the batch is sealed. */
+void band_touch(struct core *core, struct band *band);
+/* Call this after a pause, a resume, or a change of the servers: only open lanes have windows. */
+void lane_changed(struct core *core, struct lane *lane);
+
+/* window.c: how much of a band is in memory */
+
+/* For a stored job that is ready, at the end of the band or back at its old position: puts it into
+ * the window, or drops it from memory. */
+void window_place(struct core *core, struct job *job);
+/* Whether a job that is now stored at the end of this band would go into the window. */
+bool window_takes(const struct core *core, const struct band *band);
+/* Drops all jobs that are only waiting. */
+void window_evict(struct core *core, struct band *band);
+/* Requests a page if there is room and something to load. */
+void window_fill(struct core *core, struct band *band);
+/* Moves a job from its place to PLACE_NONE. If it was in a window, that is filled up again. */
+void window_leave(struct core *core, struct job *job);
+
+/* marks.c */
+/* Counts a job that begins or stops waiting in the band at or below its mark. */
+void mark_enter(struct band *band, struct job *job);
+void mark_leave(struct band *band, struct job *job);
+/* Moves marks ahead of what the free credit will take, with OP_MARKs in the open batch. */
+void marks_advance(struct core *core);
+/* Moves the mark past jobs that are being submitted, and returns how many. The caller subtracts
+ * them from band->marked_coming when they are stored. */
+uint32_t marks_cover_submit(struct core *core, struct band *band, uint64_t first_seq,
+                            uint32_t count);
+/* Moves the mark to `seq` or beyond. */
+void mark_raise(struct core *core, struct band *band, uint64_t seq);
+
+#endif

@@ -1,0 +1,48 @@
+/* may_start.c: whether a job may start, where lane, session and job have to be considered together.
+ */
+#include "broker/core/jobs/may_start.h"
+
+#include "broker/core/state.h"
+
+static bool may_prefetch(const struct job *job)
+{
+    return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins(job);
+}
+
+bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch)
+{
+    if (s->handled != band->lane->serial) {
+        if (!session_handles(s, band->lane))
+            return false;
+        s->handled = band->lane->serial;
+    }
+    if (s->faults.count > 0 && !fault_allows(core, s, band, prefetch))
+        return false;
+    return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
+}
+
+bool is_expired(const struct core *core, const struct job_spec *spec)
+{
+    return spec->expires_ms && core->wall_ms >= spec->expires_ms;
+}
+
+bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec)
+{
+    return is_expired(core, spec) || core_smooth_ms(core) >= total_ends_ms(head, spec);
+}
+
+enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
+{
+    if (lane->queue->paused)
+        return WAITS_PAUSED;
+    if (lane->servers == 0)
+        return drain_keeps(core, lane) ? WAITS_DRAINED : WAITS_NO_WORKER;
+    if (lane->servers == lane->shunners)
+        return WAITS_CANNOT_START;
+    LIST_FOREACH (it, &core->hungry) {
+        const struct session *s = CONTAINER_OF(it, const struct session, hungry);
+        if (session_handles(s, lane) && !fault_shuns(s, lane->kind))
+            return WAITS_BEHIND;
+    }
+    return WAITS_NO_CREDIT;
+}

@@ -1,0 +1,54 @@
+/* may_start.h: whether a job may start. Every reason that can hold back a job is here, from those
+ * that concern most jobs to those that concern few; add new ones to one of these functions. Waiting
+ * jobs are not checked again and again, so whatever changes a condition must call the function
+ * named with it. */
+#ifndef BROKER_CORE_JOBS_MAY_START_H
+#define BROKER_CORE_JOBS_MAY_START_H
+
+#include "broker/core/jobs/sessions.h"
+
+/* The lane: jobs of a closed one are neither handed out nor kept in memory. After a change, call
+ * lane_changed(). */
+static inline bool lane_open(const struct lane *lane)
+{
+    return lane->servers > 0 && !lane->queue->paused;
+}
+
+/* The session: whether any message that starts a job may be sent to it, whether it counts as a
+ * server of its lanes, and whether it gets jobs now. After a change, call session_refresh(). */
+static inline bool session_takes(const struct session *s)
+{
+    return s->welcomed && !s->drained && !s->full;
+}
+
+static inline bool session_serves(const struct session *s)
+{
+    return s->welcomed && !s->drained && (s->state == SESSION_ALIVE || s->state == SESSION_SUSPECT);
+}
+
+static inline bool session_hungers(const struct session *s)
+{
+    return session_takes(s) && s->state == SESSION_ALIVE && s->out < s->credit;
+}
+
+/* The next job in the band, at this session: its kind, what the host fails to start, and what may
+ * wait there. This is checked before each job is handed out; set core->dispatch_wanted to check
+ * again. */
+bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch);
+
+/* When its total_timeout expires, by the clock for delays; UINT64_MAX: it has none, or has not
+ * started. */
+static inline uint64_t total_ends_ms(const struct job_head *head, const struct job_spec *spec)
+{
+    return head->begun_ms && spec->total_timeout_ms ? head->begun_ms + spec->total_timeout_ms
+                                                    : UINT64_MAX;
+}
+
+/* Whether it has expired; then change_overdue() ends it instead. */
+bool is_expired(const struct core *core, const struct job_spec *spec);
+bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec);
+
+/* For people: what holds back the ready jobs of the lane. */
+enum waits_reason lane_waits(const struct core *core, const struct lane *lane);
+
+#endif

@@ -1,0 +1,58 @@
+/* meter.h: rates and latencies of queues over the last seconds, for people; only in memory.
+ *
+ * A queue has a meter while something happens in it. Latencies are computed from the event's time,
+ * without reading a clock, and counted in histograms, which takes a few instructions per job. At
+ * most METER_QUEUES queues have histograms of their own. The others share one, which only counts
+ * for the broker as a whole. Each queue also has its spans: a few coarse buckets, counted since the
+ * broker's start. */
+#ifndef BROKER_CORE_JOBS_METER_H
+#define BROKER_CORE_JOBS_METER_H
+
+#include "broker/core/core.h"
+#include "proto/base/histogram.h"
+#include "proto/base/list.h"
+
+#define METER_QUEUES  1000
+#define METER_SLOTS   3     /* rotating histograms: quantiles are of the last 60 to 90 s */
+#define METER_SLOT_MS 30000 /* how long each is used */
+#define METER_SECONDS 11    /* snapshots of the counts, one per second, for rates over 10 s */
+#define METER_TENS    7     /* one every ten seconds, for rates over a minute */
+
+struct queue;
+
+struct latencies {
+    struct histogram slots[METER_SLOTS][LATENCY_COUNT]; /* microseconds */
+};
+
+struct meter {
+    struct list link; /* in core->meters */
+    struct queue *queue;
+    struct latencies *latencies; /* its own, or core->shared_latencies */
+    uint64_t counts[RATE_COUNT];
+    /* the low bits of the counts at the start of each of the last seconds and tens of seconds */
+    uint32_t seconds[METER_SECONDS][RATE_COUNT], tens[METER_TENS][RATE_COUNT];
+    bool used;           /* since the last second */
+    uint32_t idle_since; /* second */
+};
+
+/* Jobs in the same message usually have the same latency, so this remembers where the last one was
+ * counted. */
+struct meter_memo {
+    const struct queue *queue; /* NULL: none */
+    uint64_t us;
+    uint32_t *count;
+    uint64_t *total, *sum_us; /* in the queue's spans */
+};
+
+/* Returns the queue's meter, and creates it if necessary. Never NULL: when out of memory, returns
+ * one that nobody reads. */
+struct meter *meter_open(struct core *core, struct queue *queue);
+/* Makes core->memos[latency] point to where this latency is counted, until the next tick. */
+void meter_look(struct core *core, struct queue *queue, enum latency latency, uint64_t us);
+/* Advances to the current second: snapshots, rotating histograms, unused meters. */
+void meters_tick(struct core *core);
+void meters_fini(struct core *core);
+/* Reads the queue's meter; all 0 if it has none. */
+void meter_read(const struct core *core, const struct queue *queue, struct figures *ret);
+
+#endif

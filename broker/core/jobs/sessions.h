@@ -1,0 +1,123 @@
+/* sessions.h: worker sessions. The lease belongs to the session: any message on its current route
+ * renews it for all of its jobs. */
+#ifndef BROKER_CORE_JOBS_SESSIONS_H
+#define BROKER_CORE_JOBS_SESSIONS_H
+
+#include "broker/core/jobs/lanes.h"
+
+struct session_queue {
+    struct queue *queue;
+    int64_t weight;
+    int64_t current;        /* smooth weighted round robin */
+    struct band *candidate; /* during a pick */
+};
+
+/* A list of held jobs, collected from the parts of a HELLO. */
+struct held {
+    uint64_t *ids;
+    uint32_t *runs;
+    uint32_t *ms;
+    uint32_t count, cap;
+};
+
+#define FAULT_JOBS 3
+
+/* A kind whose last runs at a session did not start. */
+struct fault {
+    struct slice kind, code, message; /* own memory; code and message of the last one */
+    uint64_t jobs[FAULT_JOBS];        /* different jobs, in a row */
+    uint32_t count;                   /* their number; at FAULT_JOBS, the session shuns the kind */
+    uint32_t pause_ms;                /* between trials */
+    uint64_t trial;                   /* ID of the last job given to it as a trial */
+    uint64_t failed_ms, retry_ms;     /* serving clock: the last failure, and the next trial */
+    uint64_t since_ms;                /* Unix ms: the first one */
+};
+
+struct session {
+    uint8_t id[SESSION_ID_BYTES];
+    struct slice name, host; /* own memory */
+    struct list link;        /* core->sessions, by `heard`, or core->lapsed */
+    struct list hungry;      /* core->hungry: may be given jobs */
+    route_t route;           /* 0: none */
+    uint64_t owner;          /* identifies its key; 0: none, or silent since the broker started */
+    const struct access *access;
+    uint8_t state;     /* enum session_state */
+    bool welcomed;     /* its WELCOME was sent on this route */
+    bool welcome_owed; /* WELCOME waits until everything the session said has been judged */
+    uint64_t welcome_request;
+    bool strict, all_kinds;
+    bool shows_logs;    /* it accepts LOG */
+    bool watches_stall; /* it enforces `stall`; older workers do not */
+    bool full;          /* its socket accepts no more; wait until it sends something */
+    bool serving;       /* included in the servers of its lanes */
+    bool awaited;       /* it was stored before the broker started, and has been silent since */
+    bool drained;       /* a person does not want it to get jobs; drain.c */
+    uint32_t pid, slots, credit, out;
+    uint32_t offered;      /* its part of core->offered */
+    struct list granting;  /* core->granting: it got jobs in this dispatch */
+    uint64_t hello;        /* number of the last HELLO */
+    uint64_t heard;        /* serving clock */
+    uint64_t results_next; /* RESULTS number expected */
+    uint64_t results_told; /* the same, as known to the worker at its last HELLO */
+    uint64_t batch;        /* the last batch that changed it or took its results */
+    uint32_t lookups;      /* pending reads that its next RESULTS_ACK has to wait for */
+    struct session_queue *queues;
+    uint32_t queue_count;
+    struct slice *queue_names, *kinds; /* own memory */
+    uint32_t kind_count;
+    struct strmap kind_set;
+    uint64_t handled;     /* serial of the last lane that it was found to handle; 0: none */
+    struct strmap faults; /* kind -> struct fault: kinds that its host fails to start; faults.c */
+    struct list jobs;     /* at the worker, or stopping */
+    struct job **grants;  /* collected for the next JOBS, in memory of this step */
+    uint32_t grant_count;
+    size_t grant_bytes;
+    struct held held;       /* while the parts of a HELLO arrive */
+    uint64_t hello_pending; /* number of the HELLO whose parts are arriving; 0: none */
+    uint64_t hello_ignored; /* number of a HELLO for which there was no room; 0: none */
+    uint32_t parts_seen;
+};
+
+struct session *session_find(const struct core *core, const uint8_t id[SESSION_ID_BYTES]);
+/* The next message to the session depends on this job, so it waits for the job's last batch. */
+static inline void session_after(struct session *s, const struct job *job)
+{
+    if (job->batch > s->batch)
+        s->batch = job->batch;
+}
+struct session *session_on(const struct core *core, route_t route);
+/* Creates a session that counts as lapsed until its HELLO is complete; NULL when out of memory. */
+struct session *session_new(struct core *core, const uint8_t id[SESSION_ID_BYTES]);
+void session_free(struct core *core, struct session *s);
+/* Writes its row in the open batch, with or without the mark that it lapsed; or drops the row, and
+ * the session with it. */
+void session_write(struct core *core, struct session *s, bool lapsed);
+void session_drop(struct core *core, struct session *s);
+/* Frees its names, queues and kinds, to be replaced by those of a HELLO. */
+void session_labels_free(struct core *core, struct session *s);
+/* Messages to it from now on wait for the open batch, if that changes anything. */
+void session_after_open(const struct core *core, struct session *s);
+/* Frees the list of jobs collected from the parts of a HELLO. */
+void session_drop_held(struct core *core, struct session *s);
+/* Nothing more is accepted from, or sent on, its old route. */
+void session_unroute(struct core *core, struct session *s);
+/* It has sent something, which renews the lease. */
+void session_touch(struct core *core, struct session *s);
+/* Updates its lanes and core->hungry according to what it can take now. */
+void session_refresh(struct core *core, struct session *s);
+bool session_handles(const struct session *s, const struct lane *lane);
+/* Whether a person means this session by `who`: its name, or at least 8 of the first digits that
+ * people see. Empty: all sessions. */
+bool session_meant(const struct session *s, struct slice who);
+/* Publishes that a person has drained or resumed it, and how many jobs are still running there,
+ * when batch `after` is durable. */
+void drain_tell(struct core *core, const struct session *s, uint64_t after);
+/* Whether a session would serve the lane if it were not drained. */
+bool drain_keeps(const struct core *core, const struct lane *lane);
+/* Moves it to core->lapsed, without credit. */
+void session_set_lapsed(struct core *core, struct session *s);
+/* Handles the deadlines of all sessions: suspect, lapsed, forgotten. */
+void sessions_tick(struct core *core);
+uint64_t sessions_deadline(const struct core *core);
+
+#endif

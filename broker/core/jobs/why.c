@@ -1,0 +1,35 @@
+/* why.c: reasons as text, and reporting them. */
+#include "broker/core/jobs/why.h"
+
+#include "broker/core/state.h"
+
+const char *why_text(enum why why)
+{
+    static const char *const texts[WHY_COUNT] = {
+        [WHY_NONE] = "",
+#define WHY(symbol, text) [WHY_##symbol] = text,
+#include "broker/core/jobs/why.def"
+    };
+    return why < WHY_COUNT ? texts[why] : "";
+}
+
+const char *event_name(enum event_type type)
+{
+    static const char *const names[EV_COUNT] = {
+#define EVENT(symbol, name) [EV_##symbol] = #name,
+#include "broker/core/event.def"
+    };
+    return type < EV_COUNT ? names[type] : "";
+}
+
+void tell_ignored(const struct core *core, enum why why, uint64_t id, uint32_t run)
+{
+    const struct session *s = session_on(core, core->handling.route);
+    const struct ignored ignored = {.why = why,
+                                    .event = core->handling.event,
+                                    .route = core->handling.route,
+                                    .worker = s ? s->name : SLICE_EMPTY,
+                                    .id = id,
+                                    .run = run};
+    core->options.ignored(core->options.ctx, &ignored);
+}

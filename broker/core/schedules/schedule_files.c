@@ -1,0 +1,341 @@
+/* schedule_files.c: knows for each source which file is in force, and which ones it replaced.
+ * Several schedulers may have the same file. One that starts with an old copy must not undo what a
+ * newer file has brought. So it has to wait until the others have reported, and takes effect only
+ * if none of them has a newer file. This is how people return to an earlier version. */
+#include <stdlib.h>
+
+#include "broker/core/state.h"
+#include "proto/base/text/text.h"
+
+#define FILES_KEPT   16    /* per source; older ones count as new */
+#define SOURCES_KEPT 10000 /* in addition to those of connected schedulers */
+#define SCOPE_BYTES  8
+
+struct source {
+    struct list link;            /* by last use */
+    struct slice key;            /* scope and name; own memory */
+    uint64_t hashes[FILES_KEPT]; /* of the current file, then of earlier ones, newest first */
+    uint32_t count;
+    struct list readers;
+    uint64_t batch; /* the last one that changed it */
+};
+
+/* A scheduler and the file it is running with. */
+struct reader {
+    struct list link;         /* of its source */
+    struct list waiting_link; /* while it waits for others to report, */
+    uint64_t until;           /* serving clock */
+    uint8_t session[SESSION_ID_BYTES];
+    struct source *source;
+    uint64_t hash;
+    route_t route; /* of its question */
+    uint64_t request, asked_ms;
+    bool refused;
+};
+
+/* 0: the current file; source->count: unknown. */
+static uint32_t age_of(const struct source *s, uint64_t hash)
+{
+    uint32_t at = 0;
+    while (at < s->count && s->hashes[at] != hash)
+        at++;
+    return at;
+}
+
+static bool in_force(const struct reader *r)
+{
+    return r->source->count && r->source->hashes[0] == r->hash;
+}
+
+/* ---- schedulers ---- */
+
+static struct slice session_of(const uint8_t session[SESSION_ID_BYTES])
+{
+    return slice_of(session, SESSION_ID_BYTES);
+}
+
+static void reader_free(struct core *core, struct reader *r)
+{
+    strmap_remove(&core->schedules.readers, session_of(r->session));
+    list_remove(&r->waiting_link);
+    list_remove(&r->link);
+    free(r);
+}
+
+static struct reader *reader_on(const struct core *core, route_t route)
+{
+    const struct client *c = client_on(core, route);
+    return c ? strmap_get(&core->schedules.readers, session_of(c->id)) : NULL;
+}
+
+static bool heard_since(const struct core *core, const struct reader *r, uint64_t ms)
+{
+    const struct client *c = client_find(core, r->session);
+    return c && c->heard > ms;
+}
+
+/* Removes schedulers that have left. */
+static void forget_readers(struct core *core, struct source *s)
+{
+    LIST_FOREACH_SAFE (it, &s->readers) {
+        struct reader *r = CONTAINER_OF(it, struct reader, link);
+        if (!client_find(core, r->session))
+            reader_free(core, r);
+    }
+}
+
+static bool alone(const struct core *core, const struct reader *r)
+{
+    uint64_t lease_ms = core->options.lease_ms;
+    uint64_t since = core->now_ms > lease_ms ? core->now_ms - lease_ms : 0;
+    LIST_FOREACH (it, &r->source->readers) {
+        const struct reader *other = CONTAINER_OF(it, struct reader, link);
+        if (other != r && heard_since(core, other, since))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the scheduler that asks, with its current file. */
+static struct reader *reader_need(struct core *core, const struct event *e, struct source *s)
+{
+    struct reader *r = reader_on(core, e->route);
+    if (r)
+        reader_free(core, r);
+    r = calloc(1, sizeof *r);
+    if (r) {
+        *r = (struct reader){.source = s,
+                             .hash = e->schedule_file.hash,
+                             .route = e->route,
+                             .request = e->request,
+                             .asked_ms = core->now_ms};
+        list_init(&r->waiting_link);
+        memcpy(r->session, client_on(core, e->route)->id, SESSION_ID_BYTES);
+        list_push_back(&s->readers, &r->link);
+    }
+    if (r && strmap_put(&core->schedules.readers, session_of(r->session), r) == 0)
+        return r;
+    core_fail(core, "out of memory for a scheduler");
+    return NULL;
+}
+
+/* ---- sources ---- */
+
+/* Keys for different queues see different schedules, so their files with the same name are
+ * unrelated. */
+static uint64_t scope_of(const struct access *access)
+{
+    uint64_t scope = 0;
+    for (uint32_t i = 0; !access_is_whole(access) && i < access->count; i++)
+        scope += hash_bytes(access->patterns[i]);
+    return scope;
+}
+
+static struct slice name_of(const struct source *s)
+{
+    return slice_of(s->key.data + SCOPE_BYTES, s->key.len - SCOPE_BYTES);
+}
+
+static void store_source(struct core *core, struct source *s, bool drop)
+{
+    uint8_t hashes[FILES_KEPT * sizeof(uint64_t)];
+    for (uint32_t i = 0; i < s->count; i++)
+        column_put_u64(hashes, i, s->hashes[i]);
+    struct slice key = core_keep(core, s->key);
+    struct slice column = core_keep(core, slice_of(hashes, s->count * 8));
+    struct op *op = core_op(core, OP_SCHEDULE);
+    op->schedule.drop = drop;
+    op->schedule.source = key;
+    op->schedule.definition = column;
+    s->batch = core->batch_last;
+}
+
+static void source_free(struct core *core, struct source *s)
+{
+    LIST_FOREACH_SAFE (it, &s->readers) {
+        reader_free(core, CONTAINER_OF(it, struct reader, link));
+    }
+    strmap_remove(&core->schedules.sources, s->key);
+    list_remove(&s->link);
+    text_disown(s->key);
+    free(s);
+}
+
+static void forget_sources(struct core *core)
+{
+    struct schedule_set *set = &core->schedules;
+    LIST_FOREACH_SAFE (it, &set->sources_used) {
+        struct source *s = CONTAINER_OF(it, struct source, link);
+        if (set->sources.count <= SOURCES_KEPT)
+            return;
+        forget_readers(core, s);
+        if (!list_empty(&s->readers))
+            continue;
+        store_source(core, s, true);
+        source_free(core, s);
+    }
+}
+
+static struct source *source_new(struct core *core, struct slice key)
+{
+    struct source *s = calloc(1, sizeof *s);
+    if (s) {
+        list_init(&s->link);
+        list_init(&s->readers);
+        s->key = text_own(key);
+    }
+    if (s && s->key.data && strmap_put(&core->schedules.sources, s->key, s) == 0)
+        return s;
+    if (s)
+        text_disown(s->key);
+    free(s);
+    core_fail(core, "out of memory for a source of schedules");
+    return NULL;
+}
+
+static struct source *source_need(struct core *core, const struct event *e)
+{
+    uint8_t key[SCOPE_BYTES + NAME_MAX_BYTES];
+    struct slice name = e->schedule_file.source;
+    column_put_u64(key, 0, scope_of(e->access));
+    memcpy(key + SCOPE_BYTES, name.data, name.len);
+    struct slice whole = slice_of(key, SCOPE_BYTES + name.len);
+    struct source *s = strmap_get(&core->schedules.sources, whole);
+    if (!s)
+        s = source_new(core, whole);
+    if (!s)
+        return NULL;
+    list_remove(&s->link);
+    list_push_back(&core->schedules.sources_used, &s->link);
+    forget_readers(core, s);
+    return s;
+}
+
+/* ---- the decision ---- */
+
+static void answer(struct core *core, struct reader *r, int error, const char *text)
+{
+    uint64_t after = error ? 0 : r->source->batch;
+    struct action *a = core_emit_after(core, after, ACT_REPLY_CODE, r->route, r->request);
+    a->reply.error = error;
+    a->reply.text = text;
+    list_remove(&r->waiting_link);
+}
+
+/* Makes the reader's file the current one. */
+static void take(struct core *core, struct reader *r)
+{
+    struct source *s = r->source;
+    int refusal = in_force(r) ? 0 : store_refusal(core);
+    if (refusal) {
+        answer(core, r, refusal, NULL);
+        return;
+    }
+    if (!in_force(r)) {
+        uint32_t at = age_of(s, r->hash);
+        if (at == s->count && s->count < FILES_KEPT)
+            s->count++;
+        if (at == FILES_KEPT)
+            at--;
+        memmove(&s->hashes[1], &s->hashes[0], at * sizeof s->hashes[0]);
+        s->hashes[0] = r->hash;
+        store_source(core, s, false);
+    }
+    answer(core, r, 0, NULL);
+}
+
+static bool newer_runs(const struct core *core, const struct reader *r)
+{
+    uint32_t age = age_of(r->source, r->hash);
+    LIST_FOREACH (it, &r->source->readers) {
+        const struct reader *other = CONTAINER_OF(it, struct reader, link);
+        if (age_of(r->source, other->hash) < age && heard_since(core, other, r->asked_ms))
+            return true;
+    }
+    return false;
+}
+
+void core_on_schedule_file(struct core *core, const struct event *e)
+{
+    if (!request_greeted(core, e))
+        return;
+    struct reader *before = reader_on(core, e->route);
+    if (before && !list_empty(&before->waiting_link))
+        answer(core, before, MUSTER_ESTATE, "it was asked again");
+    struct source *s = source_need(core, e);
+    struct reader *r = s ? reader_need(core, e, s) : NULL;
+    if (!r)
+        return;
+    uint64_t now = core_serving_ms(core);
+    bool replaced = !in_force(r) && age_of(s, r->hash) < s->count;
+    r->until = alone(core, r) ? now : now + core->options.lease_ms;
+    if (r->until < core->schedules.files_from)
+        r->until = core->schedules.files_from;
+    if (replaced && !e->schedule_file.changed && now < r->until)
+        list_push_back(&core->schedules.readers_waiting, &r->waiting_link);
+    else
+        take(core, r);
+    forget_sources(core);
+}
+
+void files_tick(struct core *core)
+{
+    LIST_FOREACH_SAFE (it, &core->schedules.readers_waiting) {
+        struct reader *r = CONTAINER_OF(it, struct reader, waiting_link);
+        r->refused = newer_runs(core, r);
+        if (r->refused)
+            answer(core, r, MUSTER_ESTATE, "another scheduler has a newer file of this source");
+        else if (in_force(r) || core_serving_ms(core) >= r->until)
+            take(core, r);
+    }
+}
+
+/* ---- consequences ---- */
+
+bool files_refuse(const struct core *core, route_t route, struct slice source)
+{
+    const struct reader *r = reader_on(core, route);
+    return r && !in_force(r) && slice_eq(name_of(r->source), source);
+}
+
+bool files_outdated(const struct core *core, route_t route)
+{
+    const struct reader *r = reader_on(core, route);
+    uint64_t lease_ms = core->options.lease_ms;
+    uint64_t since = core->now_ms > lease_ms ? core->now_ms - lease_ms : 0;
+    if (!r || !in_force(r))
+        return false;
+    LIST_FOREACH (it, &r->source->readers) {
+        const struct reader *other = CONTAINER_OF(it, struct reader, link);
+        if (other->refused && !in_force(other) && heard_since(core, other, since))
+            return true;
+    }
+    return false;
+}
+
+/* ---- start and end ---- */
+
+void files_boot(struct core *core, const struct boot *boot)
+{
+    core->schedules.files_from = core_serving_ms(core) + core->options.restart_grace_ms;
+    for (uint32_t i = 0; i < boot->source_count; i++) {
+        struct source *s = source_new(core, boot->sources[i].source);
+        if (!s)
+            return;
+        list_push_back(&core->schedules.sources_used, &s->link);
+        s->count = (uint32_t)(boot->sources[i].hashes.len / 8);
+        s->count = s->count < FILES_KEPT ? s->count : FILES_KEPT;
+        for (uint32_t at = 0; at < s->count; at++)
+            s->hashes[at] = slice_u64_at(boot->sources[i].hashes, at);
+    }
+}
+
+void files_fini(struct core *core)
+{
+    struct schedule_set *set = &core->schedules;
+    LIST_FOREACH_SAFE (it, &set->sources_used) {
+        source_free(core, CONTAINER_OF(it, struct source, link));
+    }
+    strmap_fini(&set->sources);
+    strmap_fini(&set->readers);
+}

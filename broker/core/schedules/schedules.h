@@ -1,0 +1,154 @@
+/* schedules.h: schedules, the judged nominal times, and unfinished runs. Only the schedulers know
+ * when a schedule is due. */
+#ifndef BROKER_CORE_SCHEDULES_SCHEDULES_H
+#define BROKER_CORE_SCHEDULES_SCHEDULES_H
+
+#include "broker/core/action.h"
+#include "broker/model/schedule_def.h"
+#include "proto/base/blob.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+
+struct core;
+
+/* A nominal time to be judged. */
+struct fire_item {
+    uint64_t nominal_ms, previous_ms, first_ms;
+    uint32_t count;
+    uint8_t ask;     /* enum fire_ask */
+    uint8_t overlap; /* enum overlap */
+    uint8_t reason;  /* enum fire_reason of a run */
+    uint8_t over;    /* bits of enum fire_verdict: rows that it may replace */
+    bool chained;    /* it is the next time; otherwise a backfill or trigger */
+};
+
+struct schedule {
+    uint32_t number;           /* in the store */
+    uint64_t revision;         /* higher with every change; valid within this epoch */
+    struct list link;          /* in core->schedules, by revision */
+    struct list deleted_link;  /* deleted schedules, also by revision */
+    struct slice name, source; /* own memory */
+    struct slice queue_was;    /* the same, once it is deleted: who may hear of it */
+    struct blob *blob;         /* the definition as received */
+    struct schedule_def def;   /* slices lie in blob */
+    bool deleted;              /* kept for a while, to be reported */
+    bool paused;
+    uint64_t through_ms; /* nominal times up to this one are judged or not owed */
+    uint64_t kept_ms;    /* what may be reported of that when `batch` is stored */
+    uint64_t owed_ms;    /* since it was put, changed or resumed */
+    uint32_t chain;      /* higher when through_ms went back or jumped */
+    uint32_t unstored;   /* runs, and times that wait, which are being stored */
+    struct list notes;   /* verdicts of the chain that are being stored, oldest first */
+    struct ledger_row last;
+    uint64_t trigger_ms; /* nominal time of the last run by hand */
+    uint64_t batch;      /* the last batch that changed it */
+
+    /* runs, as far as overlap needs them */
+    uint64_t *runs; /* ids; also in core->schedule_runs */
+    uint32_t run_count, run_cap;
+    bool may_expire;          /* some of them may be expired */
+    uint64_t waiting_ms;      /* a nominal time that waits for them to end; 0: none */
+    struct list waiting_link; /* in core->schedules_waiting: it could run now */
+    bool waiting_sent;        /* its job is being stored */
+    bool reading;             /* its runs are being read; then `held` is judged */
+    struct fire_item held;
+    uint64_t looked_ms;  /* cancel_old: the time searched for in the ledger, */
+    bool looked_has_row; /* whether it was found, */
+    bool looked_full;    /* and whether the queue accepts no jobs */
+    uint64_t known_ms;   /* a backfill judged while nobody waited; whoever asks next is told */
+};
+
+struct schedule_set {
+    struct strmap by_name;
+    struct idmap by_number, by_revision;
+    struct list all;     /* by revision, deleted ones too */
+    struct list deleted; /* by revision */
+    struct list waiting; /* waiting runs that could start */
+    struct list polls;   /* SCHEDULES that wait for changes */
+    struct idmap runs;   /* job id -> struct schedule */
+    uint64_t revision;   /* the highest */
+    uint64_t forgotten;  /* deleted schedules up to this revision are no longer reported */
+    uint32_t poll_count, deleted_count;
+    uint64_t polls_due; /* no poll times out before this */
+    uint64_t bytes;     /* of definitions */
+    uint32_t high;      /* highest number ever used */
+
+    /* files that schedulers put: schedule_files.c */
+    struct strmap sources;
+    struct list sources_used; /* by last use */
+    struct strmap readers;    /* schedulers with a file, by session */
+    struct list readers_waiting;
+    uint64_t files_from; /* serving clock: until then, earlier schedulers may come back */
+};
+
+void schedules_init(struct core *core);
+void schedules_fini(struct core *core);
+void schedules_boot(struct core *core, const struct boot *boot);
+void schedules_tick(struct core *core);
+/* As if all had changed, for schedulers whose keys now reach others. */
+void schedules_tell_again(struct core *core);
+/* Returns when schedules_tick() has something to do; monotonic ms, UINT64_MAX: never. */
+uint64_t schedules_deadline(const struct core *core);
+/* Nominal times up to this one are judged or not owed when the schedule's last batch is stored,
+ * even if the store refuses something else in it. */
+static inline uint64_t schedule_certain_ms(const struct schedule *s)
+{
+    return s->kept_ms > s->owed_ms ? s->kept_ms : s->owed_ms;
+}
+/* Stores whether it is paused and what is not owed. Its runs stay as they are, unless they are
+ * added to the operation. */
+struct op *schedule_store_state(struct core *core, struct schedule *s);
+/* Tells the feed, once batch `after` is stored; `row` may be NULL. */
+void publish_schedule(struct core *core, enum topic topic, uint64_t after, const struct schedule *s,
+                      const struct ledger_row *row, struct slice code);
+
+/* ---- schedule_files.c ---- */
+void files_boot(struct core *core, const struct boot *boot);
+void files_fini(struct core *core);
+void files_tick(struct core *core);
+/* Whether the sender's file of this source is not the current one, so that it may change
+ * nothing. */
+bool files_refuse(const struct core *core, route_t route, struct slice source);
+/* Whether the sender's file is the current one, and another scheduler runs with an older one. */
+bool files_outdated(const struct core *core, route_t route);
+
+/* ---- schedule_list.c ---- */
+/* Returns the number of the schedule whose ledger a client requests. False: it may not read it, or
+ * there is none, and has been told so. */
+bool schedule_named(struct core *core, const struct event *event, struct op *ledger);
+void polls_answer(struct core *core);
+void polls_tick(struct core *core);
+void polls_fini(struct core *core);
+
+/* ---- fire.c ---- */
+/* Starts a waiting run, if nothing holds it back any more. */
+void fire_waiting(struct core *core, struct schedule *s);
+/* The jobs that a run will cancel have been read. */
+void fire_found(struct core *core, struct op *op);
+/* An OP_SUBMIT with a verdict is stored, or refused. */
+void fire_submitted(struct core *core, const struct op *op);
+
+/* ---- runs.c ---- */
+/* Returns 0 or MUSTER_ENOMEM. Runs above SCHEDULE_RUNS_MAX are not considered. */
+int run_add(struct core *core, struct schedule *s, uint64_t id);
+/* A run has ended, or never existed. Does not start a waiting run. */
+void run_drop(struct core *core, struct schedule *s, uint64_t id);
+/* The same, but starts the waiting run if there are no others. */
+void run_remove(struct core *core, struct schedule *s, uint64_t id);
+void runs_forget(struct core *core, struct schedule *s);
+/* Copies them into the open batch, for the store. NULL: the core has failed. */
+uint64_t *runs_copy(struct core *core, const struct schedule *s);
+/* A parked run of the schedule goes on: it was retried, or its last worker reported after all. */
+void run_revived(struct core *core, struct slice schedule, uint64_t id);
+/* A job of a schedule has ended, durably. */
+void run_ended(struct core *core, uint64_t id);
+/* Whether the ledger still has to be searched for the item, and its runs to be read: nothing is
+ * cancelled for a time that was already judged. */
+bool runs_read_row(struct core *core, struct schedule *s, const struct fire_item *item);
+/* Jobs expire only when somebody looks at them, so this checks whether a run that should have
+ * expired is in the way. True: the item is judged when that is known and stored. */
+bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *item);
+/* Cancels all runs, which must be in memory. */
+void runs_cancel(struct core *core, struct schedule *s);
+
+#endif

@@ -1,0 +1,192 @@
+/* not_resident.c: what workers say about jobs that are not in memory, because they were parked
+ * after losses or ended long ago. The store is asked, and nothing is acknowledged before it has
+ * answered. */
+#include "broker/core/state.h"
+
+#define NOT_RESIDENT_MAX 200000 /* jobs looked up at the same time; one HELLO may exceed it */
+
+struct not_resident {
+    uint8_t session[SESSION_ID_BYTES];
+    const struct access *access; /* of the session, which may be gone by then */
+    uint64_t hello;
+    bool results; /* RESULTS; otherwise jobs listed in a HELLO */
+    uint32_t count;
+    struct blob *frame;
+    uint64_t *ids; /* of the OP_JOBS */
+    struct not_resident_job {
+        uint64_t id;
+        uint32_t run, ms;
+        uint8_t outcome;
+        struct run_end end;
+    } ones[];
+};
+
+static struct not_resident *ask(struct core *core, struct session *s, uint32_t count,
+                                const struct event *like)
+{
+    struct not_resident *jobs =
+        batch_alloc(core_batch(core), sizeof *jobs + count * sizeof jobs->ones[0]);
+    struct request *request = request_new(core, like);
+    uint64_t *ids = batch_alloc(core_batch(core), count * sizeof *ids);
+    if (!jobs || !request || !ids) {
+        core_fail(core, "out of memory for late results");
+        return NULL;
+    }
+    memcpy(jobs->session, s->id, SESSION_ID_BYTES);
+    jobs->access = access_for_store(core, s->access);
+    jobs->hello = s->hello;
+    jobs->count = count;
+    jobs->ids = ids;
+    request->not_resident = jobs;
+    struct op *op = core_op(core, OP_JOBS);
+    op->jobs.ids = ids;
+    op->jobs.count = count;
+    op->owner = request;
+    s->lookups++;
+    core->not_resident += count;
+    return jobs;
+}
+
+bool not_resident_full(const struct core *core)
+{
+    return core->not_resident >= NOT_RESIDENT_MAX;
+}
+
+static struct slice result_at(const struct event *e, uint32_t at)
+{
+    struct slice lengths = e->results.result_lengths;
+    size_t offset = 0;
+    if (!lengths.len)
+        return SLICE_EMPTY;
+    for (uint32_t i = 0; i < at; i++)
+        offset += slice_u32_at(lengths, i);
+    return slice_of(e->results.results.data + offset, slice_u32_at(lengths, at));
+}
+
+void not_resident_results(struct core *core, struct session *s, const struct event *e,
+                          const uint32_t *missing, uint32_t count)
+{
+    struct not_resident *jobs = ask(core, s, count, e);
+    if (!jobs)
+        return;
+    struct slice worker = core_keep(core, s->name);
+    jobs->results = true;
+    jobs->frame = e->results.frame;
+    if (jobs->frame && batch_hold(core_batch(core), jobs->frame) != 0)
+        core_fail(core, "out of memory for late results");
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t at = missing[i];
+        struct not_resident_job *one = &jobs->ones[i];
+        one->id = jobs->ids[i] = job_refs_id(&e->results.jobs, at);
+        one->run = job_refs_run(&e->results.jobs, at);
+        one->outcome = e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
+        one->end = run_end_of(e, at, result_at(e, at));
+        one->end.worker = worker;
+    }
+}
+
+void not_resident_held(struct core *core, struct session *s, const uint64_t *held_ids,
+                       const uint32_t *runs, const uint32_t *ms, uint32_t count)
+{
+    struct event like = {.type = EV_WORKER_HELLO, .route = s->route};
+    struct not_resident *jobs = ask(core, s, count, &like);
+    if (!jobs)
+        return;
+    for (uint32_t i = 0; i < count; i++) {
+        jobs->ones[i].id = jobs->ids[i] = held_ids[i];
+        jobs->ones[i].run = runs[i];
+        jobs->ones[i].ms = ms[i];
+    }
+}
+
+static void judge_result(struct core *core, struct session *s, const struct not_resident *jobs,
+                         const struct not_resident_job *one, struct job *job)
+{
+    enum why refused = job ? result_refused(core, job, one->run, s, jobs->access) : WHY_NO_JOB;
+    if (refused) {
+        result_stale(core, refused, one->id, one->run);
+        return;
+    }
+    if (jobs->frame && batch_hold(core_batch(core), jobs->frame) != 0)
+        core_fail(core, "out of memory for late results");
+    apply_outcome(core, job, one->outcome, &one->end);
+}
+
+/* A job that waits for another run, or was parked after losses, continues where its last run is
+ * listed. */
+static void judge_held(struct core *core, struct session *s, const struct not_resident *jobs,
+                       const struct not_resident_job *one, struct job *job)
+{
+    if (!s || s->hello != jobs->hello || !s->route) {
+        ignore(core, WHY_OLD_HELLO, one->id, one->run);
+        return;
+    }
+    if (!job)
+        ignore(core, WHY_NO_JOB, one->id, one->run);
+    if (job && held_keep(core, s, jobs->access, job, one->run, one->ms))
+        session_refresh(core, s);
+    else
+        tell_abandon(core, s, one->id, one->run, job ? job->batch : 0);
+}
+
+/* The job was cancelled before the broker restarted, and its run has not stopped yet. It is watched
+ * like any other that is stopping, unless RESULTS were accepted that the worker does not know
+ * about: they may have ended this run, and will not be sent again. (The history does not say
+ * whether the job had a key, but the store knows.) */
+static bool goes_on_stopping(struct core *core, struct session *s, const struct not_resident *jobs,
+                             const struct not_resident_job *one, const struct job_view *view)
+{
+    const struct lane *lane = NULL;
+    if (s && s->hello == jobs->hello && s->route && s->results_told == s->results_next &&
+        view->error == 0 && view->head.state == JOB_CANCELLED && view->head.run == one->run)
+        lane = lane_find(core, view->queue, view->kind);
+    if (!lane || !access_selects(jobs->access, SLICE_EMPTY, SLICE_EMPTY, view->queue, view->kind))
+        return false;
+    struct job_head head = view->head;
+    head.lane = lane->number;
+    head.flags |= JOB_KEYED;
+    head.attempts++; /* the history counts those before the last */
+    struct job *job = job_load(core, &head, &view->spec);
+    if (!job)
+        return true;
+    take_slot(core, job, s);
+    grant_stopping(core, job);
+    job->listed = s->hello;
+    struct op *op = core_op(core, OP_STOPPED);
+    op->stopped.id = one->id;
+    op->stopped.goes_on = true;
+    tell_stop(core, job);
+    session_refresh(core, s);
+    return true;
+}
+
+void not_resident_found(struct core *core, struct op *op)
+{
+    const struct request *request = op->owner;
+    const struct not_resident *jobs = request->not_resident;
+    struct session *s = session_find(core, jobs->session);
+    core->not_resident -= jobs->count;
+    for (uint32_t i = 0; i < jobs->count; i++) {
+        const struct not_resident_job *one = &jobs->ones[i];
+        struct job *job = job_find(core, one->id);
+        if (!job)
+            job = job_from_view(core, &op->jobs.views[i]);
+        if (jobs->results)
+            judge_result(core, s, jobs, one, job);
+        else if (job || !goes_on_stopping(core, s, jobs, one, &op->jobs.views[i]))
+            judge_held(core, s, jobs, one, job);
+        if (s && job)
+            session_after(s, job);
+        if (job)
+            job_seen(core, job);
+    }
+    if (!s)
+        return;
+    session_after_open(core, s);
+    if (s->lookups == 0 || --s->lookups > 0 || !s->route)
+        return;
+    if (s->welcome_owed)
+        hello_welcome(core, s);
+    else
+        results_acknowledge(core, s);
+}

@@ -1,0 +1,164 @@
+/* reports.c: progress and checkpoints of running jobs. Progress stays in memory, and is stored with
+ * the attempt when it ends. A checkpoint is stored, and passed to the job's next run. */
+#include <stdlib.h>
+
+#include "broker/core/state.h"
+
+struct session *reporter(struct core *core, const struct event *e)
+{
+    struct session *s = session_on(core, e->route);
+    if (!s) {
+        ignore(core, WHY_NOT_GREETED, 0, 0);
+        core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
+        return NULL;
+    }
+    session_touch(core, s);
+    return s;
+}
+
+/* Whether this run is still at the session, as far as is known. */
+static enum why run_refused(const struct core *core, const struct job *job, uint32_t run,
+                            const struct session *s)
+{
+    enum why why = result_refused(core, job, run, s, s->access);
+    return !why && job->place != PLACE_OUT ? WHY_NOT_GIVEN : why;
+}
+
+/* ---- progress ---- */
+
+void progress_forget(struct job *job)
+{
+    free(job->progress);
+    job->progress = NULL;
+}
+
+struct progress progress_take(struct core *core, struct job *job)
+{
+    if (!job->progress)
+        return (struct progress){0};
+    struct progress last = *job->progress;
+    last.text = core_keep(core, last.text);
+    progress_forget(job);
+    return last;
+}
+
+/* The text follows the numbers, with room for the longest one. A `done` above the total means all
+ * of it. */
+static void keep_progress(struct core *core, struct job *job, const struct progress *p)
+{
+    uint64_t all = p->total ? p->total : PROGRESS_PERCENT_ALL;
+    uint64_t done = p->done < all ? p->done : all;
+    struct progress_mark first = {p->at_ms, done, p->total};
+    if (job->progress)
+        first = job->progress->first;
+    else
+        job->progress = malloc(sizeof *job->progress + PROGRESS_TEXT_BYTES);
+    if (!job->progress) {
+        core_fail(core, "out of memory for progress");
+        return;
+    }
+    uint8_t *text = (uint8_t *)(job->progress + 1);
+    *job->progress = *p;
+    job->progress->done = done;
+    job->progress->first = first;
+    if (p->text.len)
+        memcpy(text, p->text.data, p->text.len);
+    job->progress->text = slice_of(text, p->text.len);
+}
+
+static void publish_progress(struct core *core, const struct job *job, const struct session *s)
+{
+    struct action *a = publish_job(core, TOPIC_PROGRESS, 0, &job->head, s->name, SLICE_EMPTY);
+    if (!a)
+        return;
+    a->event.attempt = job->head.attempts + 1; /* as people see it, unlike in job.* events */
+    a->event.progress = *job->progress;
+    a->event.progress.text = core_copy(core, 0, job->progress->text);
+}
+
+void core_on_progress(struct core *core, const struct event *e)
+{
+    struct session *s = reporter(core, e);
+    size_t text_at = 0;
+    for (uint32_t i = 0; s && i < e->progress.jobs.count; i++) {
+        uint64_t id = job_refs_id(&e->progress.jobs, i);
+        uint32_t run = job_refs_run(&e->progress.jobs, i);
+        uint32_t len = e->progress.text_lengths.len ? slice_u32_at(e->progress.text_lengths, i) : 0;
+        struct progress p = {
+            .at_ms = core->wall_ms,
+            .done = slice_u64_at(e->progress.done, i),
+            .total = e->progress.totals.len ? slice_u64_at(e->progress.totals, i) : 0,
+            .text = slice_of(e->progress.texts.data + text_at, len),
+        };
+        text_at += len;
+        struct job *job = job_find(core, id);
+        enum why why = job ? run_refused(core, job, run, s) : WHY_NO_JOB;
+        if (why) {
+            ignore(core, why, id, run);
+            continue;
+        }
+        keep_progress(core, job, &p);
+        publish_progress(core, job, s);
+    }
+}
+
+/* ---- checkpoints ---- */
+
+/* A parked job may have been lost while its run continued; the store knows. */
+static bool take_checkpoint(struct core *core, const struct session *s, struct checkpoint *c)
+{
+    struct job *job = job_find(core, c->id);
+    c->known = job && job->head.state != JOB_PARKED;
+    enum why why = c->known ? run_refused(core, job, c->run, s) : WHY_NONE;
+    if (why)
+        ignore(core, why, c->id, c->run);
+    else if (c->known)
+        job->head.flags |= JOB_ADVANCED;
+    return !why;
+}
+
+static void acknowledge(struct core *core, const struct event *e, uint64_t after)
+{
+    struct slice ids = core_copy(core, after, e->checkpoint.jobs.ids);
+    struct slice runs = core_copy(core, after, e->checkpoint.jobs.runs);
+    struct slice numbers = core_copy(core, after, e->checkpoint.numbers);
+    struct action *a = core_emit_after(core, after, ACT_CHECKPOINT_ACK, e->route, 0);
+    a->checkpoint.ids = ids;
+    a->checkpoint.runs = runs;
+    a->checkpoint.numbers = numbers;
+}
+
+void core_on_checkpoint(struct core *core, const struct event *e)
+{
+    struct session *s = reporter(core, e);
+    uint32_t n = e->checkpoint.jobs.count, count = 0;
+    const uint8_t *value = e->checkpoint.values.data;
+    struct checkpoint *rows = s ? batch_alloc(core_batch(core), n * sizeof *rows) : NULL;
+    if (!rows) {
+        if (s)
+            core_fail(core, "out of memory for checkpoints");
+        return;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        struct checkpoint *c = &rows[count];
+        uint32_t len = slice_u32_at(e->checkpoint.lengths, i);
+        *c = (struct checkpoint){.id = job_refs_id(&e->checkpoint.jobs, i),
+                                 .run = job_refs_run(&e->checkpoint.jobs, i),
+                                 .number = slice_u32_at(e->checkpoint.numbers, i),
+                                 .value = slice_of(value, len)};
+        count += take_checkpoint(core, s, c);
+        value += len;
+    }
+    if (count == 0) {
+        acknowledge(core, e, 0);
+        return;
+    }
+    const struct access *access = access_for_store(core, s->access);
+    struct op *op = core_op(core, OP_CHECKPOINT);
+    op->checkpoint.rows = rows;
+    op->checkpoint.count = count;
+    op->checkpoint.access = access;
+    if (batch_hold(core_batch(core), e->checkpoint.frame) != 0)
+        core_fail(core, "out of memory for checkpoints");
+    acknowledge(core, e, core->batch_last);
+}

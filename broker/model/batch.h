@@ -1,0 +1,462 @@
+/* batch.h: what the core asks the store to do, and how the store answers.
+ *
+ * A batch is a list of operations that one transaction carries out in order, either all or none.
+ * The core fills it and hands it over; the store thread adds the answers and returns it (STORED).
+ * Meanwhile nobody else touches it. Slices refer to the batch's arena, or to blobs that it
+ * holds. */
+#ifndef BROKER_MODEL_BATCH_H
+#define BROKER_MODEL_BATCH_H
+
+#include "broker/model/job.h"
+#include "broker/model/job_request.h"
+#include "proto/model/access.h"
+#include "proto/model/schedule.h"
+
+enum op_type {
+#define OP(symbol, name, access, answer) OP_##symbol,
+#include "broker/model/ops.def"
+    OP_TYPE_COUNT
+};
+
+/* A client session that sends anything is asked for at least this often (OP_CLIENT), which counts
+ * as use. */
+#define CLIENT_USE_MS (6 * 3600000u)
+
+/* A row as read for the window, without attempts. */
+struct record {
+    struct job_head head;
+    struct job_spec spec; /* meta lies in the page's blob */
+    /* in the page's blob; empty if not requested */
+    struct slice args, checkpoint;
+};
+
+/* A checkpoint reported by a run. */
+struct checkpoint {
+    uint64_t id;
+    uint32_t run, number; /* of the run: 1, 2, ... */
+    bool known;           /* the core knows the job and this run; otherwise the store checks */
+    struct slice value;   /* one msgpack value */
+};
+
+/* Special states for OP_LIST: any; or parked or waiting for another attempt after a failure. */
+enum { LIST_ANY = -1, LIST_FAILED = -2 };
+
+/* More filters for OP_LIST. All 0: none. */
+struct job_search {
+    struct slice text; /* words, as for sought_begin() */
+    bool no_values;    /* do not search args and results for them */
+    uint64_t end;      /* only IDs below this one; 0: no limit */
+    bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */
+    uint64_t since_ms, until_ms; /* until_ms 0: now */
+    const struct access *within; /* only these queues; NULL: all */
+    struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
+};
+
+/* Everything about one job, for people. */
+struct job_view {
+    int error; /* 0, MUSTER_ENOTFOUND, or MUSTER_EGONE (finished and no longer kept) */
+    uint64_t id;
+    struct job_head head; /* head.state is the stored state */
+    struct job_spec spec;
+    struct slice queue, kind, args, checkpoint, result, code, message, worker;
+    uint64_t started_ms, finished_ms; /* 0: not known */
+    struct attempt *attempts;
+    uint32_t attempt_count;
+    /* filled in by the core for a job in memory */
+    uint8_t waits;            /* enum waits_reason, 0: none */
+    bool running;             /* shown as running, by `worker` since started_ms */
+    bool stall_unwatched;     /* the job runs on an older worker that does not enforce `stall` */
+    bool stopping;            /* cancelled, but its run has not ended yet */
+    uint8_t order;            /* enum order_effect: the result of an order about it */
+    struct progress progress; /* of the current run, or of the last one that reported any */
+};
+
+enum order_effect { ORDER_NONE, ORDER_CHANGED, ORDER_UNCHANGED };
+
+struct queue_counters {
+    /* totals since the queue was created, committed together with what they count */
+    uint64_t submitted, completed, cancelled, expired; /* jobs */
+    uint64_t failed, lost;                             /* attempts */
+    uint64_t parked_total;                             /* jobs ever parked */
+    uint64_t trimmed; /* parked jobs deleted to save space or because of their age */
+    /* current numbers */
+    uint64_t ready; /* stored as ready: includes the running ones */
+    uint64_t scheduled, parked;
+};
+
+struct queue_info {
+    struct slice name;
+    bool paused;
+    struct queue_counters counters;
+};
+
+/* A finished job in OP_END. For the frequent case, a plain completion, nothing but this row is
+ * created. */
+struct end_row {
+    uint64_t id, seq; /* its lane row, if it has one */
+    uint32_t lane;
+    uint32_t run;
+    uint64_t created_ms, started_ms, finished_ms;
+    uint16_t flags; /* JOB_HAS_ROW, JOB_NOTIFY and JOB_KEYED say which rows exist */
+    uint8_t priority;
+    uint8_t state;       /* enum job_state when it ends; JOB_STATE_COUNT: deleted, no history */
+    struct slice result; /* msgpack, or empty */
+    /* the last attempt if there is more to say than worker and times, otherwise NULL */
+    const struct attempt *attempt;
+    struct slice worker;        /* name of who ran it last; may be empty */
+    struct slice code, message; /* why it did not complete */
+    uint64_t done_number; /* with JOB_NOTIFY: out, number given to this end in its client session */
+    bool by_hand;         /* a person cancelled or deleted it: its idempotency key is free again */
+    bool ran;             /* it ended a run; by hand: one that goes on until OP_STOPPED */
+    void *job;            /* the core's own */
+};
+
+/* Which total goes up with the update. */
+enum update_cause { CAUSE_NONE, CAUSE_FAILED, CAUSE_LOST, CAUSE_COUNT };
+
+/* What was decided for a nominal time of a schedule. */
+struct ledger_row {
+    uint64_t nominal_ms; /* Unix ms; model/schedule.h says what other than whole seconds means */
+    uint64_t judged_ms;
+    uint64_t job;      /* fired: its id */
+    uint64_t first_ms; /* a row for many: the first of them; 0: it is one */
+    uint32_t count;    /* a row for many: how many; 0: it is one */
+    uint8_t verdict;   /* enum fire_verdict, below VERDICT_STORED_COUNT */
+    uint8_t reason;    /* enum fire_reason */
+};
+
+/* A row to be written, and the schedule's state after it. The store is the judge: result is
+ * MUSTER_EINUSE when the nominal time has a row that may not be replaced (a chained one counts as
+ * judged all the same), and MUSTER_ESTATE, with nothing done, when the chain is broken. */
+struct verdict_op {
+    uint32_t schedule; /* number */
+    bool chained;      /* previous_ms must be the schedule's through_ms, which this row then is */
+    uint64_t previous_ms;
+    uint8_t over; /* bits of enum fire_verdict: rows that may be replaced */
+    struct ledger_row row;
+    uint64_t keep_ms;    /* rows judged before this may go: a few with each operation */
+    uint64_t waiting_ms; /* the nominal time that waits after this; 0: none */
+    uint64_t *runs; /* runs that may be alive after this, in the arena; also the new one's id */
+    uint32_t run_count;
+    void *owner; /* the core's own */
+};
+
+struct broker; /* who calls the core */
+struct action;
+/* Answers what a client has asked: see the event ASK. */
+typedef void answer_fn(struct broker *b, const struct action *a);
+
+/* What all operations have, and what one of its type is told and answers: each time that it is
+ * carried out it sets all of its answer. */
+struct op {
+    uint8_t type;                /* enum op_type */
+    int result;                  /* out: 0, or why nothing happened (submits, schedules) */
+    void *owner;                 /* for the core's own use */
+    answer_fn *answer;           /* for an ASK; NULL: the core handles the answer itself */
+    const struct access *access; /* of whoever asks, in the arena; NULL: all queues */
+    struct blob *memory; /* out: memory for the answer; valid as long as the batch's content */
+    union {
+        struct {
+            uint32_t lane;
+            bool drop;
+            struct slice queue, kind;
+        } lane;
+        struct {
+            struct slice name;
+            bool paused;
+        } queue;
+        struct {
+            const struct defaults *row; /* in the arena; without defaults, the row is deleted */
+        } defaults;
+        struct {
+            uint32_t lane;
+            uint8_t priority;
+            uint64_t seq;
+        } mark;
+        struct {
+            uint8_t session[SESSION_ID_BYTES];
+            bool drop, lapsed, drained;
+            uint64_t results_next; /* RESULTS number expected next, when this was written */
+            struct slice name;
+        } worker;
+        struct {
+            uint8_t session[SESSION_ID_BYTES];
+            /* OP_CLIENT out: if confirmed is 0, the session is unknown */
+            uint64_t confirmed;
+            /* SUBMITs after `confirmed` whose outcome is known, by rising number */
+            struct client_number *numbers;
+            uint32_t number_count;
+            uint64_t done_taken, done_last; /* last confirmed end, and last end */
+            uint64_t done_confirmed;        /* in: the last end that the session has */
+        } client;
+        struct {
+            struct job_spec *spec;
+            uint32_t lane, count;
+            uint8_t priority;
+            uint8_t state; /* JOB_READY, or JOB_SCHEDULED at due_ms */
+            uint16_t flags;
+            uint64_t first_id; /* ids first_id, first_id + 256, ...; a ready job's seq is its id */
+            uint64_t created_ms, due_ms, delay_ms;
+            struct slice arg_lengths, args; /* COL32 and bytes, in a blob that the batch holds */
+            struct slice key_lengths, keys; /* empty: no idempotency keys */
+            bool temporary_keys;            /* as in SUBMIT */
+            /* no run from before the broker's start can still be going on */
+            bool settled;
+            uint8_t session[SESSION_ID_BYTES];
+            /* of the client session; number 0: no session (tests, scheduler) */
+            uint64_t number, confirmed;
+            uint8_t *outcomes; /* out, in the arena: enum submit_outcome; NULL: all new */
+            uint64_t *ids;     /* out, in the arena, if there are outcomes: ID of each job */
+            struct slice
+                rows; /* COL64, in the arena: from the store's inbox; empty: not from there */
+            /* for a run of a schedule (count 1, JOB_SCHEDULE): both row and job, or neither */
+            const struct verdict_op *verdict;
+        } submit;
+        struct {
+            struct job_head head;          /* the new head */
+            uint64_t old_seq;              /* lane row before this, if it has no row by ID */
+            uint8_t cause;                 /* enum update_cause */
+            uint64_t expires_ms;           /* as in its spec, unless a person removed it */
+            bool from_start;               /* delete its checkpoint */
+            bool want;                     /* return the record with args */
+            const struct attempt *attempt; /* to record, or NULL */
+            struct record *record;         /* out with want */
+            uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
+            void *job;                     /* for the core's own use, */
+            bool ran;                      /* and so is this: it ended a run */
+        } update;
+        struct {
+            struct end_row *rows;
+            uint32_t count;
+        } end;
+        struct {
+            uint64_t id;
+            bool goes_on; /* it is still running */
+            uint32_t run;
+            struct slice log; /* of this run, as its worker reported it; empty: none */
+            uint64_t log_bytes;
+        } stopped;
+        struct {
+            const struct checkpoint *rows;
+            uint32_t count;
+            const struct access *access; /* of the worker, in the arena; NULL: all queues */
+        } checkpoint;
+        struct {
+            uint32_t lane;
+            uint8_t priority;
+            uint64_t after;               /* seq */
+            uint32_t max_rows, max_bytes; /* at least one row is returned, whatever its size */
+            struct record *records;       /* out */
+            uint32_t count;
+            bool end;      /* out: there are no more rows */
+            uint64_t last; /* out: seq of the last row examined */
+        } page;
+        struct {
+            uint64_t after_ms, after_id;
+            uint32_t max_rows;
+            struct record *records; /* out: heads and specs, no args */
+            uint32_t count;
+            bool end;
+        } due;
+        struct {
+            const uint64_t *ids;
+            uint32_t count;
+            bool lane_probe;        /* also look for plain waiting jobs in every lane */
+            struct job_view *views; /* out: one per ID */
+        } jobs;
+        struct {
+            int state; /* enum job_state, LIST_ANY or LIST_FAILED */
+            struct slice queue, kind;
+            const uint64_t *running; /* for JOB_READY: running jobs to leave out, sorted */
+            uint32_t running_count;
+            uint64_t after, before; /* IDs between these; before 0: no upper limit */
+            uint32_t limit;
+            struct job_search search;
+            /* out, up to about 8 MiB, by rising ID, or with `before` by falling ID */
+            struct job_view *views;
+            uint32_t count;
+            bool more;
+            uint64_t last; /* everything up to this one was examined */
+        } list;
+        struct {
+            struct slice queue, kind; /* empty: any */
+            uint64_t upto;            /* highest ID wanted */
+            uint32_t limit;           /* maximum number; for rows by ID, fewer are requested */
+            struct match_at {         /* position of the walk; all 0: the beginning */
+                bool by_id;           /* rows by ID, by seq, after the plain jobs of all lanes */
+                uint8_t priority;
+                uint32_t lane;
+                uint64_t seq;       /* the last one examined */
+            } from, at;             /* in, out */
+            struct record *records; /* out: heads and specs, no args */
+            uint32_t count;
+            bool more; /* out: continue from `at` */
+        } match;
+        struct {
+            struct oldest_lane { /* in the arena */
+                uint32_t lane;
+                uint32_t max_rows; /* for each priority */
+                /* only rows after this one for each priority; UINT64_MAX: skip the priority */
+                uint64_t after[PRIORITY_COUNT];
+                struct oldest_row { /* out, in the arena */
+                    uint64_t id, due_ms;
+                } * rows;
+                uint32_t row_count;
+            } * lanes;
+            uint32_t count;
+        } oldest;
+        struct {
+            struct idle_lane { /* in the arena */
+                uint32_t lane;
+                bool empty; /* out: it has no job in any state */
+            } * lanes;
+            uint32_t count;
+        } idle;
+        struct {
+            struct queue_info *infos; /* out */
+            uint32_t count;
+        } queues;
+        struct {
+            uint8_t session[SESSION_ID_BYTES];
+            uint64_t number; /* OP_DONE_TAKEN: confirmed up to this one; OP_DONE: those after it */
+            uint32_t limit;
+            struct done_row { /* out */
+                uint64_t number, id;
+                uint8_t state;
+                struct slice result, code, message;
+            } * rows;
+            uint32_t count;
+        } done;
+        struct {
+            /* its number, which is never reused; 0: this is about the files of a source, and the
+             * definition is a COL64 of their hashes */
+            uint32_t schedule;
+            bool drop;
+            struct slice name, source, definition; /* definition: SCHEDULE as on the wire */
+        } schedule;
+        struct {
+            uint32_t schedule;
+            bool paused;
+            /* replaces through_ms if it is higher: earlier nominal times are not owed */
+            uint64_t owed_from_ms;
+            uint64_t *runs; /* as in a verdict; NULL: they stay as they are */
+            uint32_t run_count;
+        } schedule_state;
+        struct {
+            const struct verdict_op *verdict;
+        } verdict;
+        struct {
+            uint32_t schedule;
+            struct slice name;           /* for ASK: the core looks up the number */
+            uint64_t before_ms, from_ms; /* only times before the first, from the second on */
+            uint32_t limit;
+            struct slice queue;      /* where a run is to be submitted; may be empty */
+            struct ledger_row *rows; /* out, newest first */
+            uint32_t count;
+            bool more;
+            bool full; /* out: that queue accepts no jobs, because of its parked ones */
+        } ledger;
+    };
+};
+
+/* A SUBMIT number with a stored outcome: what its SUBMIT_ACK said. */
+struct client_number {
+    uint64_t number;
+    uint64_t first_id;
+    uint32_t count;
+    uint8_t *outcomes; /* NULL: all new */
+    uint64_t *ids;     /* NULL: first_id, first_id + 256, ... */
+};
+
+struct batch {
+    uint64_t number;  /* 1, 2, ... since the start */
+    uint64_t wall_ms; /* Unix ms when it was sealed */
+    uint64_t id_high; /* highest ID or sequence number drawn so far */
+    struct op *ops;
+    uint32_t op_count, op_cap;
+    struct blob **blobs; /* held until the batch is freed */
+    uint32_t blob_count, blob_cap;
+    struct batch_chunk *chunks; /* the arena; whoever has the batch may allocate from it */
+    void *held;                 /* for the core's own use: actions that wait for this batch */
+    uint64_t read_cost;         /* for the core's own use: cost of the clients' questions in it */
+    struct batch *next;         /* for its current owner */
+    /* out */
+    uint64_t commit_us; /* duration of the transaction, which may contain other batches */
+    uint64_t disk_used, disk_free;
+    int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
+    uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */
+};
+
+struct batch *batch_new(void); /* NULL when out of memory */
+void batch_free(struct batch *b);
+/* Empties it for reuse: drops answers and blobs, but keeps the memory. */
+void batch_reset(struct batch *b);
+/* A new zeroed operation, or NULL; the pointer is valid until the next one. */
+struct op *batch_op(struct batch *b, enum op_type type);
+bool op_writes(const struct op *op); /* whether it changes the store */
+/* Returns zeroed memory that is valid as long as the batch's content; NULL when out of memory. */
+void *batch_alloc(struct batch *b, size_t size);
+struct slice batch_copy(struct batch *b, struct slice bytes);
+/* Holds a reference to the blob until the batch is reset or freed. 0 or MUSTER_ENOMEM. */
+int batch_hold(struct batch *b, struct blob *blob);
+
+/* Restoring a backup adds a worker whose session is all zeros. It stands for those who got jobs
+ * after the backup was taken, until no job is in doubt. */
+static inline bool session_is_unknown(const uint8_t session[SESSION_ID_BYTES])
+{
+    static const uint8_t zeros[SESSION_ID_BYTES];
+    return memcmp(session, zeros, sizeof zeros) == 0;
+}
+
+/* What the store knows when it opens, from which the core starts. Arrays are valid until
+ * boot_free. */
+struct boot {
+    uint64_t epoch; /* already increased and stored for this start */
+    uint64_t id_high;
+    struct boot_lane {
+        uint32_t lane;
+        uint16_t priorities; /* bits: priorities that may have rows */
+        struct slice queue, kind;
+    } * lanes;
+    uint32_t lane_count;
+    struct queue_info *queues;
+    uint32_t queue_count;
+    struct boot_mark {
+        uint32_t lane;
+        uint8_t priority;
+        uint64_t seq;
+    } * marks;
+    uint32_t mark_count;
+    struct boot_worker {
+        uint8_t session[SESSION_ID_BYTES];
+        bool lapsed, drained;
+        uint64_t results_next;
+        struct slice name;
+    } * workers;
+    uint32_t worker_count;
+    struct defaults *defaults;
+    uint32_t defaults_count;
+    struct boot_schedule {
+        uint32_t number;
+        bool paused;
+        uint64_t through_ms; /* nominal times up to this one are judged or not owed */
+        uint64_t waiting_ms; /* the one that waits for the end of a run; 0: none */
+        struct slice name, source, definition;
+        uint64_t *runs; /* IDs of its unfinished jobs */
+        uint32_t run_count;
+        struct ledger_row last;         /* the latest chained row; judged_ms 0: there is none */
+        const struct schedule_def *def; /* the parsed definition, added by whoever can parse it */
+    } * schedules;
+    uint32_t schedule_count;
+    uint32_t schedule_high; /* highest number ever used */
+    struct boot_source {
+        struct slice source, hashes; /* as in the operation */
+    } * sources;
+    uint32_t source_count;
+    /* rows at or below the marks that are not spent: heads and specs without args */
+    struct record *doubt;
+    uint32_t doubt_count;
+    struct blob *memory; /* contains all of the above */
+};
+
+#endif

@@ -1,0 +1,94 @@
+/* job.h: a job, in memory and for the store. */
+#ifndef BROKER_MODEL_JOB_H
+#define BROKER_MODEL_JOB_H
+
+#include "broker/model/job_spec.h"
+#include "proto/model/job_state.h"
+
+/* Stored, so a bit never changes its meaning. */
+enum job_flag {
+    /* its last run was handed out and lost; the next one needs a new run number, and so a commit */
+    JOB_SPENT = 1,
+    JOB_LOSS_PARKED = 2, /* parked only because of losses; a late result still counts */
+    JOB_NOTIFY = 4,      /* its client session is told when it ends */
+    JOB_KEYED = 8,       /* holds an idempotency key */
+    JOB_HAS_ROW = 16,    /* has a row by ID; otherwise its only row is the lane's */
+    /* due_ms follows the wall clock; without this, it is a delay and follows the monotonic clock */
+    JOB_AT = 32,
+    JOB_SCHEDULE = 64, /* created by a schedule: has a row by ID, and its end matters there */
+    JOB_GIVEN_BACK = 128 | 256, /* how many hosts in a row could not start it, up to 3 */
+    JOB_ADVANCED = 512,         /* it has written a checkpoint since it last failed or was lost */
+    JOB_STARTS_TOTAL = 1024,    /* its total_timeout counts from the start of this run */
+    JOB_LOSS_COUNTED = 2048,    /* `losses` includes its last run, unless a worker still has it */
+};
+#define GIVEN_BACK_MAX  3
+#define GIVEN_BACK_ONCE (JOB_GIVEN_BACK / GIVEN_BACK_MAX) /* the lower of its two bits */
+
+/* What identifies a job, and what changes during its life: the head of its record. */
+struct job_head {
+    uint64_t id;
+    uint64_t seq;        /* order within its priority in the lane; for a plain job, its ID */
+    uint64_t created_ms; /* Unix ms */
+    uint64_t due_ms;     /* Unix ms: scheduled for, or ready or parked since */
+    uint64_t begun_ms;   /* Unix ms: its first start, if it has a total_timeout; 0: none yet */
+    uint64_t delay_ms;   /* the requested delay for due_ms; 0: none, or JOB_AT */
+    uint32_t lane;
+    uint32_t run;      /* fencing number, 1 for the first */
+    uint32_t failures; /* counted against max_attempts */
+    uint32_t losses;   /* counted against MAX_LOSSES */
+    uint32_t forgiven; /* failures and losses that no longer count, because it made progress */
+    uint32_t attempts; /* attempts recorded, of any outcome */
+    uint16_t flags;    /* enum job_flag */
+    uint8_t priority;
+    uint8_t state; /* enum job_state; a running job is stored as ready */
+};
+
+/* Whether it is parked, or waits for another attempt after a failure. */
+static inline bool job_has_failed(const struct job_head *head)
+{
+    return head->state == JOB_PARKED || (head->state == JOB_SCHEDULED && head->failures > 0);
+}
+
+static inline uint32_t job_given_back(const struct job_head *head)
+{
+    return (head->flags & JOB_GIVEN_BACK) / GIVEN_BACK_ONCE;
+}
+
+enum attempt_outcome {
+    ATTEMPT_COMPLETED,
+    ATTEMPT_FAILED,
+    ATTEMPT_LOST,
+    ATTEMPT_TIMEOUT,
+    ATTEMPT_SNOOZED,
+    ATTEMPT_RELEASED,
+    ATTEMPT_CANCELLED,
+    ATTEMPT_OUTCOME_COUNT
+};
+
+/* One report of a handler. */
+struct progress_mark {
+    uint64_t at_ms;       /* Unix ms; 0: none */
+    uint64_t done, total; /* as below */
+};
+
+/* The latest progress of a run. */
+struct progress {
+    uint64_t at_ms;       /* Unix ms; 0: none reported */
+    uint64_t done, total; /* total 0: done is hundredths of a percent; or PROGRESS_COUNT */
+    struct slice text;
+    struct progress_mark first; /* of this run; not stored */
+};
+
+/* A recorded run of a job. Slices are borrowed. */
+struct attempt {
+    uint32_t number; /* 1, 2, ... in the order of recording */
+    uint32_t run;
+    uint8_t outcome;               /* enum attempt_outcome */
+    int16_t exit_status;           /* -1: none */
+    uint64_t started_ms, ended_ms; /* Unix ms; 0: not known */
+    struct slice worker, code, message, log, signal;
+    uint64_t log_bytes; /* size of everything it logged; 0: unknown */
+    struct progress progress;
+};
+
+#endif

@@ -1,0 +1,62 @@
+/* job_request.h: options requested for a job by a submit, a schedule, or the defaults of a kind or
+ * queue. These are the options in job_options.def, except those that differ from job to job. */
+#ifndef BROKER_MODEL_JOB_REQUEST_H
+#define BROKER_MODEL_JOB_REQUEST_H
+
+#include "broker/model/job_spec.h"
+#include "proto/model/job_options.h"
+
+/* For a row of job_options.def, ASKED_<place>(KIND, ...) is `...` if struct asked itself has the
+ * member, which is then a number. What the job keeps is in its spec, and the queue next to it. */
+#define ASKED_KEPT(KIND, ...)
+#define ASKED_SUBMIT(KIND, ...)
+#define ASKED_ALONE(KIND, ...)
+#define ASKED_BOTH(KIND, ...) ASKED_##KIND(__VA_ARGS__)
+#define ASKED_NAME(...)
+#define ASKED_NUMBER(...)   __VA_ARGS__
+#define ASKED_DURATION(...) __VA_ARGS__
+
+struct asked {
+    /* JOB_OPTION_BIT() of those that were given; for a submit, also of those that get no default */
+    uint32_t said;
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    ASKED_##place(KIND, uint64_t member;)
+#include "proto/model/job_options.def"
+    struct job_spec spec;
+};
+
+/* Defaults for the jobs of a kind or queue. */
+struct defaults {
+    struct slice name;
+    bool of_kind; /* otherwise of a queue */
+    struct asked asked;
+};
+
+/* All options have their usual values. */
+static inline struct asked asked_nothing(void)
+{
+    return (struct asked){
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    ASKED_##place(KIND, .member = (unsaid), )
+#include "proto/model/job_options.def"
+        .spec = job_spec_default};
+}
+
+/* JOB_OPTION_BIT() of the options with unusual values. */
+static inline uint32_t asked_unusual(const struct asked *a)
+{
+    uint32_t options = 0, kept = job_spec_unusual(&a->spec);
+#define UNUSUAL_KEPT(KIND, member, unsaid) (kept >> SPEC_BIT_##member & 1)
+#define UNUSUAL_ALONE                      UNUSUAL_KEPT
+#define UNUSUAL_BOTH(KIND, member, unsaid) UNUSUAL_##KIND(member, unsaid)
+#define UNUSUAL_SUBMIT(...)                0
+#define UNUSUAL_NAME(...)                  0
+#define UNUSUAL_NUMBER(member, unsaid)     (a->member != (unsaid))
+#define UNUSUAL_DURATION(member, unsaid)   (a->member != (unsaid))
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    options |= UNUSUAL_##place(KIND, member, unsaid) ? JOB_OPTION_BIT(JOB_OPTION_##key) : 0;
+#include "proto/model/job_options.def"
+    return options;
+}
+
+#endif

@@ -1,0 +1,34 @@
+/* schedule_def.h: the definition of a schedule. When it is due is up to the schedulers; which job
+ * it creates is up to the core. */
+#ifndef BROKER_MODEL_SCHEDULE_DEF_H
+#define BROKER_MODEL_SCHEDULE_DEF_H
+
+#include "broker/model/job.h"
+#include "broker/model/job_request.h"
+#include "proto/model/schedule.h"
+
+/* A decoded SCHEDULE message. Slices are borrowed from `bytes`. */
+struct schedule_def {
+    struct slice name;
+    struct slice bytes; /* the whole SCHEDULE as received, for schedulers */
+    /* when it is due: only compared here */
+    struct slice cron, timezone;
+    uint64_t every_s, start_ms, end_ms;
+    /* which job */
+    struct slice queue, kind, args;
+    struct asked asked;
+    /* what happens to a nominal time */
+    uint8_t overlap;  /* enum overlap */
+    uint8_t catch_up; /* enum catch_up */
+    uint64_t window_ms, jitter_ms;
+    bool paused; /* initially */
+};
+
+/* How late a run may be. */
+static inline uint64_t schedule_def_window_ms(const struct schedule_def *def)
+{
+    bool short_one = def->catch_up == CATCH_UP_NONE && def->window_ms > CATCH_UP_NONE_WINDOW_MS;
+    return short_one ? CATCH_UP_NONE_WINDOW_MS : def->window_ms;
+}
+
+#endif

@@ -1,0 +1,80 @@
+/* bind_addresses.c: addresses of this machine. */
+#include "broker/net/bind_addresses.h"
+
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Such a socket also accepts IPv4, but IPv6 may be disabled. */
+static bool has_ipv6(void)
+{
+    const struct sockaddr_in6 any = {.sin6_family = AF_INET6};
+    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool works = bind(fd, (const struct sockaddr *)&any, sizeof any) == 0;
+    (void)close(fd);
+    return works;
+}
+
+/* Whether other hosts can use the address: link-local ones need an interface name. */
+static bool is_lasting(const struct sockaddr *address)
+{
+    if (!address || (address->sa_family != AF_INET && address->sa_family != AF_INET6))
+        return false;
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)address;
+    return address->sa_family == AF_INET || !IN6_IS_ADDR_LINKLOCAL(&v6->sin6_addr);
+}
+
+static void of_interface(const struct host_port *of, struct addresses *ret)
+{
+    struct ifaddrs *all;
+    struct host_port number = *of;
+    ret->count = 0;
+    if (getifaddrs(&all))
+        return;
+    for (const struct ifaddrs *it = all; it; it = it->ifa_next) {
+        struct addresses one;
+        if (strcmp(it->ifa_name, of->host) != 0 || !is_lasting(it->ifa_addr))
+            continue;
+        socklen_t size = it->ifa_addr->sa_family == AF_INET ? sizeof(struct sockaddr_in)
+                                                            : sizeof(struct sockaddr_in6);
+        if (!getnameinfo(it->ifa_addr, size, number.host, sizeof number.host, NULL, 0,
+                         NI_NUMERICHOST) &&
+            addresses_of_number(&number, &one) && ret->count < ADDRESSES_MAX)
+            memcpy(ret->text[ret->count++], one.text[0], ADDRESS_BYTES);
+    }
+    freeifaddrs(all);
+}
+
+int places_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
+                size_t why_size)
+{
+    struct host_port of;
+    *ret_named = false;
+    if (!host_port_split(endpoint, &of)) { /* ipc:// without a file */
+        ret->count = 1;
+        (void)snprintf(ret->text[0], ADDRESS_BYTES, "%s", endpoint);
+        return 0;
+    }
+    if (strcmp(of.host, "*") == 0)
+        (void)snprintf(of.host, sizeof of.host, "%s", has_ipv6() ? "::" : "0.0.0.0");
+    if (addresses_of_number(&of, ret))
+        return 0;
+    if (if_nametoindex(of.host))
+        of_interface(&of, ret);
+    else
+        *ret_named = addresses_of_name(&of, ret) == 0;
+    if (ret->count)
+        return 0;
+    (void)snprintf(why, why_size,
+                   "cannot bind %s: there is no such host, and no network interface with that name "
+                   "has an address",
+                   endpoint);
+    return MUSTER_EIO;
+}

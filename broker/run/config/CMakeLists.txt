@@ -1,0 +1,2 @@
+# The settings of musterd.
+target_sources(muster_run PRIVATE config.c endpoint.c options.c)

@@ -1,0 +1,5 @@
+# From frames to events.
+target_sources(
+  muster_run PRIVATE
+  backup_task.c cancel_cursor.c handover.c ledger.c translate.c translate_hello.c translate_jobs.c
+  translate_options.c translate_reports.c translate_schedules.c)

@@ -1,0 +1,25 @@
+/* ledger.c: handles LEDGER, which returns what became of a schedule's nominal times. */
+#include "broker/run/in/translate_parts.h"
+#include "broker/run/out/apply.h"
+#include "broker/run/out/reply_schedules.h"
+
+static void answer_ledger(struct broker *b, const struct action *a)
+{
+    const struct op *read = a->answer.read;
+    struct msg msg = {.type = MSG_REPLY, .reply = {.more = read->ledger.more}};
+    buf_reset(&b->body);
+    reply_ledger(&b->body, read->ledger.rows, read->ledger.count);
+    apply_body(b, a->route, a->request, &msg);
+}
+
+int take_ledger(struct request *r)
+{
+    const struct msg_ledger *m = &r->msg->ledger;
+    uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
+    struct op *read = answered_from_store(r, answer_ledger, OP_LEDGER, limit);
+    read->ledger.name = m->name;
+    read->ledger.before_ms = MSG_OR(ledger, m, before_ms, UINT64_MAX);
+    read->ledger.from_ms = m->from_ms;
+    read->ledger.limit = limit;
+    return check_name(r, "name", m->name);
+}

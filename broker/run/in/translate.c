@@ -1,0 +1,344 @@
+/* translate.c: which message may come from which side, and the short ones. */
+#include "broker/run/in/translate.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/run/in/cancel_cursor.h"
+#include "broker/run/in/translate_parts.h"
+#include "proto/base/text/search.h"
+#include "proto/wire/wire.h"
+
+int refuse(struct request *r, int error, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(r->why, WHY_BYTES, format, args);
+    va_end(args);
+    return error;
+}
+
+void about(struct request *r, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(r->translator->about, ABOUT_BYTES, format, args);
+    va_end(args);
+}
+
+/* Describes jobs by ID, or by filter. */
+static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
+                       struct slice kind)
+{
+    char first[JOB_ID_TEXT_BYTES] = "";
+    r->translator->by_ids = ids.len > 0;
+    if (ids.len) {
+        job_id_format(slice_u64_at(ids, 0), first);
+        if (ids.len == 8)
+            about(r, "%s %s", verb, first);
+        else
+            about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
+    } else {
+        about(r, "%s all queue=%.*s kind=%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind));
+    }
+}
+
+int check_name(struct request *r, const char *field, struct slice name)
+{
+    if (name_valid(name))
+        return 0;
+    return refuse(r, MUSTER_EINVAL,
+                  "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
+                  "digit",
+                  field, NAME_MAX_BYTES);
+}
+
+int check_filter(struct request *r, const char *field, struct slice name)
+{
+    return name.len ? check_name(r, field, name) : 0;
+}
+
+int take_nothing(struct request *r)
+{
+    (void)r;
+    return 0;
+}
+
+int take_queues(struct request *r)
+{
+    r->event->queues.metrics = r->msg->queues.metrics;
+    return 0;
+}
+
+int take_done_ack(struct request *r)
+{
+    r->event->done_ack.number = r->msg->done_ack.number;
+    return 0;
+}
+
+int take_get(struct request *r)
+{
+    r->event->ids.ids = r->msg->get.ids;
+    return 0;
+}
+
+int take_wait(struct request *r)
+{
+    const struct msg_wait *wait = &r->msg->wait;
+    r->event->ids.ids = wait->ids;
+    r->event->ids.hold_ms =
+        wait->has & MSG_BIT(wait, hold_ms) ? (uint32_t)wait->hold_ms : REPLY_HOLD_MS;
+    if (r->event->ids.hold_ms == 0)
+        r->event->ids.hold_ms = 1; /* answer at once; to the core, 0 means no limit of its own */
+    return 0;
+}
+
+/* By filter: a slice, starting at the cursor. */
+static int take_cancel_all(struct request *r)
+{
+    const struct msg_cancel *cancel = &r->msg->cancel;
+    enum job_state state = JOB_STATE_COUNT;
+    bool known = !cancel->state.len || job_state_parse(cancel->state, &state) == 0;
+    if (!known || (cancel->state.len && state > JOB_RUNNING))
+        return refuse(r, MUSTER_EINVAL,
+                      "state: only scheduled, ready and running jobs can be cancelled");
+    r->event->type = EV_CANCEL_ALL;
+    r->event->cancel_all.state = cancel->state.len ? (int)state : -1;
+    r->event->cancel_all.queue = cancel->queue;
+    r->event->cancel_all.kind = cancel->kind;
+    r->event->cancel_all.upto = 0;
+    r->event->cancel_all.from = (struct match_at){0};
+    if (cancel->cursor.len && cancel_cursor_decode(cancel->cursor, &r->event->cancel_all.from,
+                                                   &r->event->cancel_all.upto) != 0)
+        return refuse(r, MUSTER_EINVAL, "invalid cursor");
+    int error = check_filter(r, "queue", cancel->queue);
+    return error ? error : check_filter(r, "kind", cancel->kind);
+}
+
+int take_cancel(struct request *r)
+{
+    const struct msg_cancel *cancel = &r->msg->cancel;
+    about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind);
+    if ((cancel->ids.len != 0) == (cancel->all != 0))
+        return refuse(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
+    if (cancel->all)
+        return take_cancel_all(r);
+    r->event->ids.ids = cancel->ids;
+    return 0;
+}
+
+int take_log(struct request *r)
+{
+    const struct msg_log *log = &r->msg->log;
+    r->event->log.id = log->id;
+    r->event->log.attempt = (uint32_t)log->attempt;
+    r->event->log.offset = log->offset;
+    r->event->log.hold_ms = (uint32_t)log->hold_ms;
+    return 0;
+}
+
+static const struct access *take_patterns(struct translator *t, const struct strs *strs)
+{
+    size_t cursor = 0;
+    uint32_t count = 0;
+    while (count < QUEUES_PER_WORKER && strs_next(strs, &cursor, &t->queues[count]))
+        count++;
+    t->within = (struct access){.patterns = t->queues, .count = count};
+    return &t->within;
+}
+
+/* IDs contain the time of the submit, so nothing outside of that range is examined. */
+static int take_search(struct request *r, const struct msg_list *list)
+{
+    struct sought words;
+    struct job_search *search = &r->event->list.search;
+    uint64_t since = list->since && !list->ended ? job_id_at(list->since) - 1 : 0;
+    if (since > list->after)
+        r->event->list.after = since;
+    *search = (struct job_search){.text = list->text,
+                                  .no_values = list->no_values != 0,
+                                  .end = list->until ? job_id_at(list->until) : 0,
+                                  .ended = list->ended != 0,
+                                  .since_ms = list->since,
+                                  .until_ms = list->until,
+                                  .key = list->key};
+    if (list->queues.count)
+        search->within = take_patterns(r->translator, &list->queues);
+    if (!sought_begin(&words, list->text))
+        return refuse(r, MUSTER_EINVAL, "text: at most %d words can be looked for", SOUGHT_WORDS);
+    return 0;
+}
+
+int take_list(struct request *r)
+{
+    const struct msg_list *list = &r->msg->list;
+    enum job_state state;
+    if (list->state.len && job_state_parse(list->state, &state))
+        return refuse(r, MUSTER_EINVAL, "unknown state \"%.*s\"", SLICE_FMT(list->state));
+    r->event->list.state = list->state.len ? (int)state : -1;
+    r->event->list.queue = list->queue;
+    r->event->list.kind = list->kind;
+    r->event->list.after = list->after;
+    r->event->list.before = list->before;
+    r->event->list.limit = list->limit ? (uint32_t)list->limit : LIST_DEFAULT;
+    int error = take_search(r, list);
+    error = error ? error : check_filter(r, "queue", list->queue);
+    return error ? error : check_filter(r, "kind", list->kind);
+}
+
+int take_parked(struct request *r)
+{
+    const struct msg_parked *parked = &r->msg->parked;
+    static const char *const words[] = {[PARKED_RETRY] = "retry",
+                                        [PARKED_DELETE] = "delete",
+                                        [PARKED_RUN_NOW] = "run now",
+                                        [PARKED_FROM_START] = "run from the start",
+                                        [PARKED_RETRY_FROM_START] = "retry from the start"};
+    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind);
+    if ((parked->ids.len != 0) == (parked->all != 0))
+        return refuse(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
+    r->event->parked.action = (uint8_t)parked->action;
+    r->event->parked.all = parked->all != 0;
+    r->event->parked.ids = parked->ids;
+    r->event->parked.queue = parked->queue;
+    r->event->parked.kind = parked->kind;
+    r->event->parked.after = parked->after;
+    int error = check_filter(r, "queue", parked->queue);
+    return error ? error : check_filter(r, "kind", parked->kind);
+}
+
+int take_pause(struct request *r)
+{
+    r->event->pause.queue = r->msg->pause.queue;
+    r->event->pause.paused = r->msg->pause.paused != 0;
+    about(r, "%s %.*s", r->event->pause.paused ? "pause" : "resume",
+          SLICE_FMT(r->msg->pause.queue));
+    int error = check_name(r, "queue", r->msg->pause.queue);
+    return error ? error : check_access(r, r->msg->pause.queue);
+}
+
+int take_drain(struct request *r)
+{
+    r->event->drain.who = r->msg->drain.worker;
+    r->event->drain.drained = r->msg->drain.drained != 0;
+    about(r, "%s worker %.*s", r->event->drain.drained ? "drain" : "resume",
+          SLICE_FMT(r->msg->drain.worker));
+    return check_name(r, "worker", r->msg->drain.worker);
+}
+
+int answered_by(struct request *r, answer_fn *answer)
+{
+    r->event->ask.answer = answer;
+    r->event->ask.read = NULL;
+    return 0;
+}
+
+struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,
+                               uint64_t read_cost)
+{
+    struct op *op = &r->translator->read;
+    *op = (struct op){.type = (uint8_t)read};
+    r->event->ask.answer = answer;
+    r->event->ask.read = op;
+    r->event->ask.read_cost = read_cost;
+    r->event->ask.frame = r->frame;
+    return op;
+}
+
+/* What a message becomes, and who may send it. */
+struct row {
+    int (*take)(struct request *r); /* NULL: this side does not send it */
+    enum event_type event;
+    uint8_t roles; /* 1 << enum role */
+    bool whole;    /* it needs a key for all queues */
+    bool audited;
+};
+
+enum { ANY = 0, WHOLE = 1, QUIET = 0, AUDITED = 1 };
+
+static const struct row rows[SIDE_COUNT][MSG_TYPE_MAX] = {
+#define RECEIVED(side, message, take, event, worker, client, monitor, admin, whole, audited)       \
+    [SIDE_##side][MSG_##message] = {take, EV_##event,                                              \
+                                    (worker) << AS_WORKER | (client) << AS_CLIENT |                \
+                                        (monitor) << AS_MONITOR | (admin) << AS_ADMIN,             \
+                                    whole, audited},
+#include "broker/run/in/received.def"
+};
+
+static const char *const side_names[SIDE_COUNT] = {"the backend, where workers connect",
+                                                   "the frontend, where clients connect"};
+
+/* Whether the sender's key allows the message at all. Queues are checked where they are read. */
+static int check_sender(struct request *r, const struct row *row)
+{
+    const struct translator *t = r->translator;
+    struct principal *key = r->sender;
+    /* HELLO and HEARTBEAT renew leases: messages of one peer must not cause jobs of others to run
+     * twice. DONE_ACK answers the broker, and is not repeated. */
+    bool always =
+        r->msg->type == MSG_HELLO || r->msg->type == MSG_HEARTBEAT || r->msg->type == MSG_DONE_ACK;
+    if (key && !quota_take(&key->messages, t->key_rate, t->now_ms) && !always)
+        return refuse(r, MUSTER_EBUSY, "more than %" PRIu64 " messages per second (key-rate)",
+                      t->key_rate);
+    if (!key || !key->roles)
+        return refuse(r, MUSTER_EDENIED, "this key was removed from the broker's keys file");
+    if (!(key->roles & row->roles))
+        return refuse(r, MUSTER_EDENIED, "the key %s has the role %s, which may not do this (%s)",
+                      key->name, principal_role(key), msg_type_name(r->msg->type));
+    if (row->whole && !access_is_whole(&key->access))
+        return refuse(r, MUSTER_EDENIED,
+                      "the key %s is for some queues only, and this concerns all (%s)", key->name,
+                      msg_type_name(r->msg->type));
+    return 0;
+}
+
+int check_access(struct request *r, struct slice queue)
+{
+    if (access_covers(&r->sender->access, queue))
+        return 0;
+    return refuse(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"", r->sender->name,
+                  SLICE_FMT(queue));
+}
+
+static int take(struct request *r, enum side side, struct blob *frame, struct msg *msg)
+{
+    int error = wire_decode(frame->bytes, msg, r->why, WHY_BYTES);
+    if (error)
+        return error;
+    const struct row *row = &rows[side][msg->type];
+    if (!row->take)
+        return refuse(r, MUSTER_EUNKNOWN_TYPE, "%s is not allowed here: this is %s",
+                      msg_type_name(msg->type), side_names[side]);
+    error = check_sender(r, row);
+    if (error)
+        return error;
+    r->event->type = row->event;
+    r->event->request = msg->request;
+    r->event->access = &r->sender->access;
+    r->translator->audited = row->audited;
+    return row->take(r);
+}
+
+int translate(struct translator *t, const struct sender *from, struct blob *frame,
+              struct event *ret, struct refusal *ret_refusal)
+{
+    struct msg *msg = &t->msg;
+    msg->type = MSG_NONE;
+    msg->submit.number = 0;
+    ret_refusal->why[0] = '\0';
+    t->audited = t->by_ids = false;
+    t->about[0] = '\0';
+    struct request request = {t, msg, from->key, frame, ret, ret_refusal->why};
+    int error = take(&request, from->side, frame, msg);
+    ret->route = from->route;
+    if (error) {
+        bool submit = from->side == SIDE_CLIENT && msg->type == MSG_SUBMIT;
+        ret_refusal->error = error;
+        ret_refusal->type = msg->type;
+        ret_refusal->request = msg->request;
+        ret_refusal->number = submit ? msg->submit.number : 0;
+    }
+    return error;
+}

@@ -1,0 +1,176 @@
+/* translate_options.c: the options that SUBMIT, SCHEDULE and DEFAULTS_SET have in common. */
+#include <inttypes.h>
+
+#include "broker/run/in/translate_parts.h"
+#include "proto/model/traceparent.h"
+#include "proto/wire/option_fields.h"
+
+/* Position in struct asked; bytes 0: it has none. */
+static const struct {
+    size_t at, bytes;
+} members[JOB_OPTIONS] = {
+#define MEMBER(member)                                                                             \
+    {                                                                                              \
+        offsetof(struct asked, member), sizeof(((struct asked *)0)->member)                        \
+    }
+#define IN_KEPT(KIND, member) MEMBER(spec.member)
+#define IN_ALONE              IN_KEPT
+#define IN_BOTH(KIND, member) IN_##KIND(member)
+#define IN_NUMBER(member)     MEMBER(member)
+#define IN_DURATION(member)   MEMBER(member)
+#define IN_NAME(member)                                                                            \
+    {                                                                                              \
+        0                                                                                          \
+    }
+#define IN_SUBMIT(KIND, member) IN_NAME(member)
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    [JOB_OPTION_##key] = IN_##place(KIND, member),
+#include "proto/model/job_options.def"
+};
+
+/* A message with options. */
+struct asking {
+    const void *message;
+    uint64_t has, no_default; /* bits of the message */
+    size_t places;            /* offset of its positions in the rows of the options */
+};
+
+static int take_number(struct request *r, enum job_option option, uint64_t value, void *ret)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    uint32_t small = (uint32_t)value;
+    if (value < row->least)
+        return refuse(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
+                      row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
+    if (members[option].bytes == sizeof small)
+        memcpy(ret, &small, sizeof small);
+    else
+        memcpy(ret, &value, sizeof value);
+    return 0;
+}
+
+static int take_trace(struct request *r, enum job_option option, const struct slice *from,
+                      void *ret)
+{
+    const char *fault = from->len ? traceparent_fault(*from) : NULL;
+    memcpy(ret, from, sizeof *from);
+    return fault ? refuse(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault) : 0;
+}
+
+/* Reads the four members, starting with the first. Absent ones have their usual values. */
+static void take_backoff(const uint64_t *from, uint64_t has, uint64_t first, struct backoff *ret)
+{
+    ret->kind = (uint8_t)from[0];
+    if (has & first << 1)
+        ret->base_ms = from[1];
+    if (has & first << 2)
+        ret->cap_ms = from[2];
+    if (has & first << 3)
+        ret->jitter_permille = (uint16_t)from[3];
+}
+
+/* Returns its bits in the message. */
+static uint64_t bits_of(enum job_option option, const struct job_option_place *place)
+{
+    return job_option_rows[option].kind == JOB_OPTION_IS_BACKOFF ? place->bit * 0xf : place->bit;
+}
+
+/* Whether it was given: 0 means absent if it is the usual value. */
+static bool is_said(enum job_option option, const void *from)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    if (row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_TRACE)
+        return ((const struct slice *)from)->len > 0;
+    return row->kind == JOB_OPTION_IS_BACKOFF || *(const uint64_t *)from || row->unsaid;
+}
+
+static int take_option(struct request *r, enum job_option option, const struct asking *a,
+                       struct asked *ret)
+{
+    const struct job_option_place *place =
+        (const void *)((const char *)&job_option_rows[option] + a->places);
+    const void *from = (const char *)a->message + place->at;
+    void *to = (char *)ret + members[option].at;
+    uint64_t bits = members[option].bytes ? bits_of(option, place) : 0;
+    if (a->no_default & bits || (a->has & bits && is_said(option, from)))
+        ret->said |= JOB_OPTION_BIT(option);
+    if (!(a->has & bits))
+        return 0;
+    switch (job_option_rows[option].kind) {
+    case JOB_OPTION_IS_NUMBER:
+    case JOB_OPTION_IS_DURATION:
+        return take_number(r, option, *(const uint64_t *)from, to);
+    case JOB_OPTION_IS_META:
+        memcpy(to, from, members[option].bytes);
+        break;
+    case JOB_OPTION_IS_TRACE:
+        return take_trace(r, option, from, to);
+    case JOB_OPTION_IS_BACKOFF:
+        take_backoff(from, a->has, place->bit, to);
+        break;
+    case JOB_OPTION_IS_NAME:
+    case JOB_OPTION_IS_TIME:
+    case JOB_OPTION_IS_KEY:
+        break; /* each has its own rules */
+    }
+    return 0;
+}
+
+static int take_options(struct request *r, const struct asking *a, struct asked *ret)
+{
+    int error = 0;
+    *ret = asked_nothing();
+    for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
+        error = take_option(r, i, a, ret);
+    return error;
+}
+
+int take_submit_options(struct request *r, const struct msg_submit *m, struct asked *ret)
+{
+    bool usual = m->priority == PRIORITY_DEFAULT; /* released clients always send it */
+    uint64_t has = usual ? m->has & ~MSG_BIT(submit, priority) : m->has;
+    return take_options(
+        r, &(struct asking){m, has, m->no_default, offsetof(struct job_option_row, submit)}, ret);
+}
+
+int take_schedule_options(struct request *r, const struct msg_schedule *m, struct asked *ret)
+{
+    return take_options(
+        r, &(struct asking){m, m->has, m->no_default, offsetof(struct job_option_row, schedule)},
+        ret);
+}
+
+/* ---- defaults ---- */
+
+static uint32_t options_of(uint64_t fields)
+{
+    uint32_t options = 0;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        if (fields & bits_of(i, &job_option_rows[i].defaults))
+            options |= JOB_OPTION_BIT(i);
+    return options;
+}
+
+int take_defaults_set(struct request *r)
+{
+    const struct msg_defaults_set *m = &r->msg->defaults_set;
+    struct defaults *set = &r->event->defaults.set;
+    bool of_kind = m->kind.len > 0;
+    const char *what = of_kind ? "kind" : "queue";
+    struct slice name = of_kind ? m->kind : m->queue;
+    about(r, "%s defaults %s=%.*s", m->unset ? "unset" : "set", what, SLICE_FMT(name));
+    if (m->kind.len && m->queue.len)
+        return refuse(r, MUSTER_EINVAL, "use either kind or queue, not both");
+    int error = check_name(r, what, name);
+    /* Every field that is present counts, even with its usual value, because it overrides the
+     * queue's default */
+    struct asking a = {m, m->has, m->has, offsetof(struct job_option_row, defaults)};
+    if (!error)
+        error = take_options(r, &a, &set->asked);
+    set->name = name;
+    set->of_kind = of_kind;
+    r->event->defaults.unset = options_of(m->unset);
+    if (!error && !set->asked.said && !r->event->defaults.unset)
+        error = refuse(r, MUSTER_EINVAL, "nothing to set or unset");
+    return error;
+}

@@ -1,0 +1,55 @@
+/* translate_parts.h: shared by the files of translate.c. */
+#ifndef BROKER_RUN_IN_TRANSLATE_PARTS_H
+#define BROKER_RUN_IN_TRANSLATE_PARTS_H
+
+#include "broker/run/in/translate.h"
+#include "proto/base/err.h"
+#include "proto/base/text/text.h"
+
+/* A message that is being converted to an event. */
+struct request {
+    struct translator *translator;
+    const struct msg *msg;
+    struct principal *sender;
+    struct blob *frame;
+    struct event *event;
+    char *why; /* WHY_BYTES */
+};
+
+/* Writes `why` and returns `error`, which refuses the frame. */
+int refuse(struct request *r, int error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+int check_name(struct request *r, const char *field, struct slice name);
+
+int check_filter(struct request *r, const char *field, struct slice name);
+/* Whether the sender's key includes the queue. */
+int check_access(struct request *r, struct slice queue);
+/* Describes an order for the audit log. */
+void about(struct request *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+#define AT_MAX_MS 253402300799999ull /* the last millisecond of the year 9999 */
+
+#define MSG_OR(message, from, field, absent)                                                       \
+    ((from)->has & MSG_BIT(message, field) ? (from)->field : (absent))
+
+/* Checks the job's options in the message, and copies them to *ret. Absent ones have their usual
+ * values. */
+int take_submit_options(struct request *r, const struct msg_submit *m, struct asked *ret);
+int take_schedule_options(struct request *r, const struct msg_schedule *m, struct asked *ret);
+
+/* There are two ways to handle a message that becomes an ASK. Here, `answer` is called when the
+ * core has accepted the sender, and answers the action's route and request with apply_body() or
+ * apply_reply(), at once or later. Until it returns, the message is in b->translator.msg. */
+int answered_by(struct request *r, answer_fn *answer);
+/* The same with a read operation before it. The caller fills it in, with slices of the frame or
+ * static ones. Then `answer` gets it as a->answer.read, but the message is gone. `read_cost` is the
+ * approximate number of rows that the store examines. */
+struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,
+                               uint64_t read_cost);
+
+/* Each fills in the event for its message, and returns 0 or the result of refuse(). */
+#define RECEIVED(side, message, take, event, worker, client, monitor, admin, whole, audited)       \
+    int take(struct request *r);
+#include "broker/run/in/received.def"
+
+#endif

@@ -1,0 +1,103 @@
+/* health_report.c: adds what only this folder knows to what the core has judged. */
+#include "broker/run/out/health_report.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "broker/run/log.h"
+#include "broker/run/out/pairs.h"
+#include "broker/run/pg/outage.h"
+
+#define LOOK_MS      1000
+#define STOPPED_MS   3000   /* the intake needs less to connect again */
+#define WAITING_MS   60000  /* a job from SQL should be taken by then */
+#define TOOK_OVER_MS 600000 /* how long a takeover is reported */
+#define FINDINGS_MAX (HEALTH_REASONS + 2)
+
+struct findings {
+    uint32_t count;
+    struct {
+        const char *code;
+        char text[SERVING_WHY_BYTES + 64];
+    } list[FINDINGS_MAX];
+};
+
+__attribute__((format(printf, 3, 4))) static void add(struct findings *f, const char *code,
+                                                      const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(f->list[f->count].text, sizeof f->list->text, format, args);
+    va_end(args);
+    f->list[f->count++].code = code;
+}
+
+static void find_reasons(struct findings *f, const struct broker *b,
+                         const struct intake_status *intake)
+{
+    struct health health;
+    core_get_health(b->core, &health);
+    if (away_reason(b))
+        add(f, "database_away", "%s", away_reason(b));
+    else if (intake->stopped_ms >= STOPPED_MS && away_over_ms(b) >= STOPPED_MS)
+        add(f, "sql_jobs_stopped", "jobs from SQL have not been taken for %" PRIu64 " s: %s",
+            intake->stopped_ms / 1000, intake->why);
+    for (uint32_t i = 0; i < health.count; i++)
+        add(f, health.reasons[i].code, "%s", health.reasons[i].text);
+}
+
+static void find_warnings(struct findings *f, const struct broker *b,
+                          const struct intake_status *intake)
+{
+    const struct pair_warning *standby = pair_warning(b);
+    uint64_t served_ms = b->now_ms - b->started_ms;
+    if (standby)
+        add(f, standby->code, "%s", standby->text);
+    if (b->serving.stood_by && served_ms < TOOK_OVER_MS)
+        add(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
+            served_ms / 1000);
+    if (intake->oldest_ms >= WAITING_MS)
+        add(f, "sql_jobs_wait", "a job from SQL has been waiting in muster.inbox for %" PRIu64 " s",
+            intake->oldest_ms / 1000);
+    if (intake->refused)
+        add(f, "sql_jobs_refused", "%" PRIu64 " %s refused: muster.inbox has the reason",
+            intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
+}
+
+static void put_findings(struct buf *out, const char *key, const struct findings *f)
+{
+    wire_cstr(out, key);
+    wire_array(out, f->count);
+    for (uint32_t i = 0; i < f->count; i++) {
+        wire_map(out, 2);
+        put_text(out, "code", slice_str(f->list[i].code));
+        put_text(out, "text", slice_str(f->list[i].text));
+    }
+}
+
+void health_report_look(struct broker *b)
+{
+    if (!b->intake || b->now_ms < b->inbox_looked_ms + LOOK_MS)
+        return;
+    b->inbox_looked_ms = b->now_ms;
+    struct intake_status intake = intake_status(b->intake);
+    bool late = intake.oldest_ms >= WAITING_MS;
+    if (late && !b->inbox_late)
+        log_write(LEVEL_WARN, "jobs from SQL are waiting in muster.inbox",
+                  LOG_FIELDS(log_number("count", intake.waiting),
+                             log_number("oldest_s", intake.oldest_ms / 1000)));
+    b->inbox_late = late;
+}
+
+void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake)
+{
+    struct findings reasons = {0}, warnings = {0};
+    find_reasons(&reasons, b, intake);
+    find_warnings(&warnings, b, intake);
+    wire_map(out, 2 + (warnings.count > 0));
+    put_bool(out, "healthy", reasons.count == 0);
+    put_findings(out, "reasons", &reasons);
+    if (warnings.count)
+        put_findings(out, "warnings", &warnings);
+}

@@ -1,0 +1,12 @@
+/* health_report.h: writes the broker's health. A reason makes it unhealthy; a warning does not. */
+#ifndef BROKER_RUN_OUT_HEALTH_REPORT_H
+#define BROKER_RUN_OUT_HEALTH_REPORT_H
+
+#include "broker/run/pg/intake.h"
+
+/* Logs when jobs from SQL begin to wait too long. Call once per turn. */
+void health_report_look(struct broker *b);
+/* Appends the map. */
+void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake);
+
+#endif

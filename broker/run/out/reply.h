@@ -1,0 +1,31 @@
+/* reply.h: writes jobs, queues, workers and figures as msgpack maps, with the names that people see
+ * in JSON. The buffer keeps the first error. */
+#ifndef BROKER_RUN_OUT_REPLY_H
+#define BROKER_RUN_OUT_REPLY_H
+
+#include "broker/run/broker.h"
+
+/* nil for a job that was not found; {id, error} if only an error is known. */
+void reply_job(struct buf *out, const struct job_view *view);
+void reply_jobs(struct buf *out, const struct job_view *views, uint32_t count);
+/* The item of a `progress` event. */
+void reply_progress_event(struct buf *out, const struct action *a, const char *topic);
+void reply_log(struct buf *out, const struct action *a);
+/* {cancelled, running} */
+void reply_cancelled(struct buf *out, uint64_t count, uint64_t running);
+void reply_queues(struct buf *out, const struct queue_view *queues, uint32_t count);
+/* The workers that match `who`, as for core_worker_next(). */
+void reply_workers(struct buf *out, const struct core *core, struct slice who);
+/* If queues is NULL, the store hangs, and figures that only it knows are nil. */
+void reply_stats(struct buf *out, struct broker *b, const struct queue_view *queues,
+                 uint32_t count);
+/* Pairs of a map: rates and latencies. */
+#define REPLY_FIGURES 9
+void reply_figures(struct buf *out, const struct figures *figures);
+/* {queues, workers} */
+void reply_snapshot(struct buf *out, const struct core *core, const struct queue_view *queues,
+                    uint32_t count);
+/* {kind or queue, and each option that has a default} */
+void reply_defaults(struct buf *out, const struct defaults *d);
+
+#endif

@@ -1,0 +1,466 @@
+/* intake.c: the thread gives the loop everything that it has read, and waits until the core has
+ * answered all of it. Jobs that were stored have left the inbox by then; those that are still there
+ * were refused. */
+#include "broker/run/pg/intake.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "broker/run/drops.h"
+#include "broker/run/log.h"
+#include "broker/run/loop.h"
+#include "broker/run/pg/intake_submit.h"
+#include "proto/base/text/text.h"
+
+#define BUSY_MS   10    /* between two reads while jobs arrive */
+#define NOTICE_MS 500   /* after this time without a job, muster.submit() has to wake the thread */
+#define SLEEP_MS  500   /* between two reads from then on */
+#define AGAIN_MS  1000  /* pause after an error of the database */
+#define WHOLE_MS  60000 /* between two reads from the first row, to find rows that were skipped */
+#define REST      10    /* pause after such a read, as a multiple of its duration */
+#define COUNT_MS  1000  /* between two counts of the rows */
+#define HANGS_MS  3000  /* after so long without an answer, jobs count as not being taken */
+#define HELD_MS   1000  /* so do jobs that the core refuses for at least this long */
+#define LINES_MAX 10    /* refusals that are logged one by one between two counts */
+
+struct submit {
+    struct blob *frame;
+    char kind[NAME_MAX_BYTES + 1]; /* for the log */
+    uint32_t first, count;         /* of x->ids and x->outcomes */
+    int error;
+    uint32_t retry_ms; /* 0: it can never be taken */
+    char why[WHY_BYTES];
+};
+
+struct intake {
+    pthread_t thread;
+    pthread_mutex_t lock; /* guards the members up to `stop` */
+    pthread_cond_t answered;
+    struct inbox_counts counts;
+    uint64_t counted_ms;
+    uint64_t asking_ms;  /* since when the thread has been using the database; 0: it is not */
+    uint64_t stopped_ms; /* since when jobs have not been taken; 0: they are */
+    char why[SERVING_WHY_BYTES];
+    uint32_t left; /* SUBMITs without an answer; until it is 0, the loop owns what follows */
+    bool stop;
+    int given_fd, stop_fd;
+    struct submit submits[INBOX_ROWS];
+    uint32_t count;
+    struct buf ids; /* COL64 */
+    uint8_t outcomes[INBOX_ROWS];
+    /* only used by the thread */
+    struct inbox *inbox;
+    struct draft draft;
+    bool alone;               /* one job per SUBMIT, to find out which one is refused */
+    bool found;               /* the last read found rows, so there may be more */
+    bool asleep;              /* muster.submit() has to wake the thread */
+    uint64_t since_ms;        /* when the last job arrived, or `asleep` changed */
+    uint64_t whole_ms;        /* when to read from the first row again */
+    uint64_t began_ms;        /* when the current read from the first row began; 0: there is none */
+    uint64_t count_ms;        /* when to count the rows again */
+    uint64_t refusals;        /* since the last count */
+    uint64_t held_ms;         /* when the core last refused jobs for now; 0: they have been taken */
+    char held_why[WHY_BYTES]; /* empty if that concerned only some queues or kinds */
+};
+
+/* ---- status ---- */
+
+/* Call with the lock held. */
+static void note_stopped(struct intake *x, uint64_t since_ms, const char *why)
+{
+    snprintf(x->why, sizeof x->why, "%s", why);
+    if (x->stopped_ms)
+        return;
+    x->stopped_ms = since_ms;
+    log_write(LEVEL_WARN, "cannot take jobs from SQL; trying again each second",
+              LOG_FIELDS(log_text("reason", why)));
+}
+
+/* `why` is NULL if jobs are being taken. */
+static void report(struct intake *x, const char *why)
+{
+    pthread_mutex_lock(&x->lock);
+    x->asking_ms = 0;
+    if (why) {
+        note_stopped(x, clock_ms(), why);
+    } else if (x->stopped_ms) {
+        log_write(LEVEL_INFO, "taking jobs from SQL again",
+                  LOG_FIELDS(log_number("stopped_ms", clock_ms() - x->stopped_ms)));
+        x->stopped_ms = 0;
+        x->why[0] = '\0';
+    }
+    pthread_mutex_unlock(&x->lock);
+}
+
+struct intake_status intake_status(struct intake *x)
+{
+    struct intake_status s = {0};
+    if (!x)
+        return s;
+    pthread_mutex_lock(&x->lock);
+    uint64_t now_ms = clock_ms();
+    if (x->asking_ms && now_ms - x->asking_ms > HANGS_MS)
+        note_stopped(x, x->asking_ms, "PostgreSQL does not answer");
+    if (x->stopped_ms)
+        s.stopped_ms = now_ms > x->stopped_ms ? now_ms - x->stopped_ms : 1;
+    memcpy(s.why, x->why, sizeof s.why);
+    s.waiting = x->counts.waiting;
+    s.oldest_ms = s.waiting ? x->counts.oldest_ms + (now_ms - x->counted_ms) : 0;
+    s.refused = x->counts.refused;
+    pthread_mutex_unlock(&x->lock);
+    return s;
+}
+
+static int count_if_due(struct intake *x, uint64_t now_ms)
+{
+    struct inbox_counts counts;
+    if (now_ms < x->count_ms)
+        return 0;
+    if (x->refusals > LINES_MAX)
+        log_write(LEVEL_WARN, "more jobs from SQL were refused; see muster.inbox",
+                  LOG_FIELDS(log_number("count", x->refusals - LINES_MAX)));
+    x->refusals = 0;
+    int error = inbox_count(x->inbox, x->held_ms != 0, &counts);
+    if (error)
+        return error;
+    x->count_ms = now_ms + COUNT_MS + REST * (clock_ms() - now_ms);
+    pthread_mutex_lock(&x->lock);
+    x->counts = counts;
+    x->counted_ms = clock_ms();
+    pthread_mutex_unlock(&x->lock);
+    return 0;
+}
+
+/* ---- reading ---- */
+
+static int refuse_row(struct intake *x, uint64_t id, struct slice kind, const char *why)
+{
+    int error = inbox_refuse(x->inbox, id, why);
+    if (!error && ++x->refusals <= LINES_MAX)
+        log_write(LEVEL_WARN, "a job from SQL was refused; it stays in muster.inbox",
+                  LOG_FIELDS(log_number("id", id), {.key = "kind", .text = kind},
+                             log_text("reason", why)));
+    return error;
+}
+
+static int end_submit(struct intake *x)
+{
+    if (!x->draft.count)
+        return 0;
+    struct submit *s = &x->submits[x->count];
+    *s = (struct submit){.count = x->draft.count};
+    s->first = (uint32_t)(x->ids.len / 8) - s->count;
+    snprintf(s->kind, sizeof s->kind, "%.*s", SLICE_FMT(buf_slice(&x->draft.kind)));
+    s->frame = draft_end(&x->draft);
+    x->count += s->frame != NULL;
+    return s->frame ? 0 : MUSTER_ENOMEM;
+}
+
+static int take_row(void *user, const struct inbox_row *row)
+{
+    char why[WHY_BYTES] = "";
+    struct intake *x = user;
+    x->found = true;
+    if (row->fault)
+        return refuse_row(x, row->id, row->kind, row->fault);
+    int error = x->alone ? end_submit(x) : 0;
+    if (!error)
+        error = draft_add(&x->draft, row, why, sizeof why);
+    if (error == MUSTER_EFULL) {
+        error = end_submit(x);
+        if (!error)
+            error = draft_add(&x->draft, row, why, sizeof why);
+    }
+    if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
+        return refuse_row(x, row->id, row->kind, why);
+    return error ? error : buf_u64(&x->ids, row->id);
+}
+
+/* Returns false if the thread has to stop. */
+static bool hand_over(struct intake *x)
+{
+    pthread_mutex_lock(&x->lock);
+    x->asking_ms = 0;
+    x->left = x->count;
+    if (x->left)
+        (void)eventfd_write(x->given_fd, 1);
+    while (x->left && !x->stop)
+        pthread_cond_wait(&x->answered, &x->lock);
+    x->asking_ms = clock_ms();
+    bool stop = x->stop;
+    pthread_mutex_unlock(&x->lock);
+    return !stop;
+}
+
+static int refuse(struct intake *x, const struct submit *s, uint32_t at, const char *why)
+{
+    return refuse_row(x, slice_u64_at(buf_slice(&x->ids), at), slice_str(s->kind), why);
+}
+
+/* Jobs refused for now are tried again when all rows are read again. */
+static void hold(struct intake *x, const struct submit *s)
+{
+    uint64_t now_ms = clock_ms(), again_ms = now_ms + s->retry_ms;
+    x->whole_ms = again_ms < x->whole_ms ? again_ms : x->whole_ms;
+    if (s->retry_ms < HELD_MS)
+        return;
+    x->held_ms = now_ms;
+    if (s->error != MUSTER_EPARKED_FULL && s->error != MUSTER_ELANES)
+        memcpy(x->held_why, s->why, sizeof x->held_why);
+}
+
+/* *ret_alone: one of several jobs can never be accepted. */
+static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
+{
+    int error = 0;
+    if (s->error && s->retry_ms)
+        hold(x, s);
+    else if (s->error && s->count > 1)
+        *ret_alone = true;
+    else if (s->error)
+        error = refuse(x, s, s->first, s->why);
+    for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++)
+        if (x->outcomes[i] == SUBMIT_CONFLICT)
+            error = refuse(x, s, i, "another job of this queue has the same idempotency key");
+    return error;
+}
+
+/* Frees the frames that were not handed over. */
+static void drop_frames(struct intake *x)
+{
+    for (uint32_t i = 0; i < x->count; i++)
+        blob_unref(x->submits[i].frame);
+    x->count = 0;
+}
+
+static int look(struct intake *x)
+{
+    bool alone = false;
+    x->found = false;
+    x->count = 0;
+    draft_reset(&x->draft);
+    buf_reset(&x->ids);
+    int error = inbox_read(x->inbox, take_row, x);
+    if (!error)
+        error = end_submit(x);
+    if (error)
+        drop_frames(x);
+    if (error || !hand_over(x))
+        return error;
+    for (uint32_t i = 0; i < x->count && !error; i++)
+        error = judge(x, &x->submits[i], &alone);
+    if (alone)
+        inbox_step_back(x->inbox);
+    x->alone = alone;
+    return error;
+}
+
+/* ---- when ---- */
+
+static int begin_if_due(struct intake *x, uint64_t now_ms)
+{
+    if (x->found || now_ms < x->whole_ms) /* the current read continues to its end first */
+        return 0;
+    int error = inbox_begin(x->inbox);
+    x->began_ms = now_ms;
+    x->whole_ms = now_ms + WHOLE_MS;
+    return error ? error : inbox_sleep(x->inbox, x->asleep);
+}
+
+static void end_whole(struct intake *x, uint64_t now_ms)
+{
+    uint64_t rested_ms = now_ms + REST * (now_ms - x->began_ms);
+    if (x->began_ms && x->whole_ms < rested_ms)
+        x->whole_ms = rested_ms;
+    if (x->held_ms < x->began_ms) {
+        x->held_ms = 0;
+        x->held_why[0] = '\0';
+    }
+    x->began_ms = 0;
+}
+
+/* NOTIFY locks the whole database during the commit, so it is not used while many jobs arrive. Jobs
+ * of transactions that did not yet see `asleep` are found by the slower reads. */
+static int sleep_or_wake(struct intake *x, uint64_t now_ms, int *ret_wait_ms)
+{
+    bool found = x->found;
+    uint64_t quiet_ms = now_ms - x->since_ms;
+    bool asleep = x->asleep ? !found || quiet_ms > BUSY_MS * 10 : !found && quiet_ms > NOTICE_MS;
+    bool changes = asleep != x->asleep;
+    x->asleep = asleep;
+    if (found || changes)
+        x->since_ms = now_ms;
+    *ret_wait_ms = found || changes ? 0 : asleep && quiet_ms > NOTICE_MS ? SLEEP_MS : BUSY_MS;
+    return changes ? inbox_sleep(x->inbox, asleep) : 0;
+}
+
+/* Returns false if the thread has to stop. */
+static bool begin_round(struct intake *x)
+{
+    pthread_mutex_lock(&x->lock);
+    x->asking_ms = clock_ms();
+    bool stop = x->stop;
+    pthread_mutex_unlock(&x->lock);
+    return !stop;
+}
+
+static void start_over(struct intake *x, int error)
+{
+    report(x, error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
+    x->found = false;
+    x->began_ms = x->whole_ms = 0;
+}
+
+static void *run(void *arg)
+{
+    struct intake *x = arg;
+    while (begin_round(x)) {
+        int wait_ms = AGAIN_MS;
+        int error = begin_if_due(x, clock_ms());
+        if (!error)
+            error = count_if_due(x, clock_ms());
+        if (!error)
+            error = look(x);
+        if (!error && !x->found)
+            end_whole(x, clock_ms());
+        if (!error)
+            error = sleep_or_wake(x, clock_ms(), &wait_ms);
+        if (error)
+            start_over(x, error);
+        else
+            report(x, *x->held_why ? x->held_why : NULL);
+        if (wait_ms)
+            inbox_wait(x->inbox, x->stop_fd, wait_ms);
+    }
+    return NULL;
+}
+
+/* ---- the loop's side ---- */
+
+/* If `outcomes` is NULL, all jobs are new. */
+static void answer(struct intake *x, uint64_t number, int error, uint32_t retry_ms, const char *why,
+                   const uint8_t *outcomes)
+{
+    struct submit *s = &x->submits[number - 1];
+    s->error = error;
+    s->retry_ms = retry_ms;
+    snprintf(s->why, sizeof s->why, "%s", why);
+    for (uint32_t i = 0; i < s->count; i++)
+        x->outcomes[s->first + i] = outcomes ? outcomes[i] : (uint8_t)SUBMIT_NEW;
+    pthread_mutex_lock(&x->lock);
+    if (--x->left == 0)
+        pthread_cond_signal(&x->answered);
+    pthread_mutex_unlock(&x->lock);
+}
+
+void intake_stored(struct intake *x, const struct action *a)
+{
+    answer(x, a->submit_ack.number, 0, 0, "", a->submit_ack.outcomes);
+}
+
+void intake_refused(struct intake *x, const struct action *a)
+{
+    const char *why = a->busy.text ? a->busy.text : err_text(a->busy.reason);
+    answer(x, a->busy.number, a->busy.reason, a->busy.retry_ms, why, NULL);
+}
+
+int intake_fd(const struct intake *x)
+{
+    return x ? x->given_fd : -1;
+}
+
+static void submit(struct broker *b, uint32_t at)
+{
+    static struct principal database = {.name = "", .roles = (1u << ROLE_COUNT) - 1};
+    const struct sender from = {.side = SIDE_CLIENT, .key = &database};
+    struct intake *x = b->intake;
+    const struct submit s = x->submits[at]; /* a copy: once answered, it belongs to the thread */
+    struct event event;
+    int error = translate(&b->translator, &from, s.frame, &event, &b->refusal);
+    if (error) {
+        drops_count(b, SIDE_CLIENT, &b->refusal);
+        answer(x, at + 1, error, 0, b->refusal.why, NULL);
+    } else {
+        event.submit.number = at + 1;
+        event.submit.rows = slice_of(x->ids.data + 8 * (size_t)s.first, 8 * (size_t)s.count);
+        loop_step(b, &event);
+    }
+    blob_unref(s.frame);
+}
+
+void intake_turn(struct broker *b)
+{
+    eventfd_t given;
+    uint64_t key_rate = b->translator.key_rate;
+    if (eventfd_read(b->intake->given_fd, &given))
+        return;
+    pthread_mutex_lock(&b->intake->lock);
+    uint32_t count = b->intake->left;
+    pthread_mutex_unlock(&b->intake->lock);
+    b->translator.key_rate = 0; /* the limit is for clients */
+    for (uint32_t i = 0; i < count; i++)
+        submit(b, i);
+    b->translator.key_rate = key_rate;
+}
+
+/* ---- start and end ---- */
+
+static void intake_free(struct intake *x)
+{
+    inbox_free(x->inbox);
+    draft_fini(&x->draft);
+    buf_fini(&x->ids);
+    pthread_cond_destroy(&x->answered);
+    pthread_mutex_destroy(&x->lock);
+    if (x->given_fd >= 0)
+        close(x->given_fd);
+    if (x->stop_fd >= 0)
+        close(x->stop_fd);
+    free(x);
+}
+
+int intake_start(struct intake **ret, const struct config *config, uint64_t max_memory,
+                 struct serving *serving)
+{
+    struct intake *x = calloc(1, sizeof *x);
+    if (!x)
+        return MUSTER_ENOMEM;
+    pthread_mutex_init(&x->lock, NULL);
+    pthread_cond_init(&x->answered, NULL);
+    buf_init(&x->ids, sizeof(uint64_t) * INBOX_ROWS);
+    draft_init(&x->draft, config->max_payload, max_memory);
+    x->asleep = true;
+    x->since_ms = clock_ms();
+    x->given_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    x->stop_fd = eventfd(0, EFD_CLOEXEC);
+    x->inbox = inbox_new(config->store, (uint32_t)config->shard, x->draft.args_max, serving);
+    int error = x->given_fd < 0 || x->stop_fd < 0 ? MUSTER_EIO : 0;
+    if (!error && (!x->inbox || pthread_create(&x->thread, NULL, run, x) != 0))
+        error = MUSTER_ENOMEM;
+    if (error)
+        intake_free(x);
+    else
+        *ret = x;
+    return error;
+}
+
+void intake_stop(struct intake **intake)
+{
+    struct intake *x = *intake;
+    eventfd_t given;
+    if (!x)
+        return;
+    pthread_mutex_lock(&x->lock);
+    x->stop = true;
+    pthread_cond_signal(&x->answered);
+    pthread_mutex_unlock(&x->lock);
+    (void)eventfd_write(x->stop_fd, 1);
+    pthread_join(x->thread, NULL);
+    if (eventfd_read(x->given_fd, &given) == 0)
+        drop_frames(x);
+    intake_free(x);
+    *intake = NULL;
+}

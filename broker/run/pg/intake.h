@@ -1,0 +1,39 @@
+/* intake.h: takes the jobs that muster.submit() has put into PostgreSQL. A thread reads them and
+ * makes SUBMITs of them, like those of a client, which the loop gives to the core. The commit that
+ * stores the jobs also deletes them from the inbox. */
+#ifndef BROKER_RUN_PG_INTAKE_H
+#define BROKER_RUN_PG_INTAKE_H
+
+#include "broker/run/broker.h"
+
+struct intake;
+
+/* The counts are of this shard, stop at 10,000, and are about a second old. While jobs are not
+ * being taken, they may be older, and are 0 if the inbox could never be read. */
+struct intake_status {
+    uint64_t stopped_ms;         /* for how long jobs have not been taken; 0: they are */
+    char why[SERVING_WHY_BYTES]; /* empty while they are taken */
+    uint64_t waiting;            /* committed rows that are not jobs yet */
+    uint64_t oldest_ms;          /* since the oldest of them was submitted; 0: none waits */
+    uint64_t refused;            /* rows that stay in the inbox with a reason */
+};
+
+/* `max_memory`: the broker's limit in bytes; no row makes it reach that. MUSTER_ENOMEM, MUSTER_EIO.
+ */
+int intake_start(struct intake **ret, const struct config *config, uint64_t max_memory,
+                 struct serving *serving) MUSTER_MUSTCHECK;
+/* Call after the loop has ended. */
+void intake_stop(struct intake **intake);
+
+/* For any thread; does not wait for the database. All zero if `x` is NULL. */
+struct intake_status intake_status(struct intake *x);
+
+/* Returns a descriptor that is readable when intake_turn() has work; -1 without an intake. */
+int intake_fd(const struct intake *x);
+void intake_turn(struct broker *b);
+
+/* Call with the core's answer to one of the SUBMITs. */
+void intake_stored(struct intake *x, const struct action *a);  /* ACT_SUBMIT_ACK */
+void intake_refused(struct intake *x, const struct action *a); /* ACT_BUSY */
+
+#endif

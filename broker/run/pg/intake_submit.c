@@ -1,0 +1,232 @@
+/* intake_submit.c: checks only what it takes to make a message of a row: size and types. The values
+ * are checked when the message is translated, like those of a client. */
+#include "broker/run/pg/intake_submit.h"
+
+#include <stdio.h>
+
+#include "proto/base/limits.h"
+#include "proto/json/json.h"
+#include "proto/json/json_mend.h"
+#include "proto/model/backoff.h"
+#include "proto/wire/option_fields.h"
+
+#define VALUE_MAX (1u << 30) /* PostgreSQL's limit */
+#define KEPT_MAX  (1u << 20) /* larger buffers are freed after use */
+#define BUFFERS   9
+
+#define JSON_PER_BYTE 8 /* of msgpack: PostgreSQL writes "false, " for one byte */
+#define MEMORY_PER_BYTE                                                                            \
+    16 /* of JSON: several copies exist at once, beside all else in the broker */
+#define MEMORY_PER_VALUE 1024 /* the same for a parsed value, which takes up to 300 bytes */
+#define WAITED_STEP_MS   10   /* jobs submitted within this time share a SUBMIT and its delay */
+
+static struct buf *const *buffers_of(struct draft *d, struct buf *ret[BUFFERS])
+{
+    struct buf *all[] = {&d->kind, &d->options, &d->arg_lengths, &d->args,  &d->key_lengths,
+                         &d->keys, &d->one,     &d->frame,       &d->packed};
+    memcpy(ret, all, sizeof all);
+    return ret;
+}
+
+static uint32_t smaller(uint64_t a, uint64_t b)
+{
+    return (uint32_t)(a < b ? a : b);
+}
+
+void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory)
+{
+    struct buf *all[BUFFERS];
+    *d = (struct draft){.args_max =
+                            smaller(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE),
+                        .values_max = smaller(max_payload, max_memory / MEMORY_PER_VALUE)};
+    for (int i = 0; i < BUFFERS; i++)
+        buf_init(buffers_of(d, all)[i], VALUE_MAX);
+}
+
+void draft_fini(struct draft *d)
+{
+    struct buf *all[BUFFERS];
+    for (int i = 0; i < BUFFERS; i++)
+        buf_fini(buffers_of(d, all)[i]);
+}
+
+void draft_reset(struct draft *d)
+{
+    struct buf *all[BUFFERS];
+    for (int i = 0; i < BUFFERS; i++)
+        buf_clear(buffers_of(d, all)[i], KEPT_MAX);
+    d->count = 0;
+}
+
+/* ---- options ---- */
+
+static int put_backoff(struct slice text, struct msg_submit *ret, char *why, size_t why_size)
+{
+    char copy[128], wrong[BACKOFF_WHY_SIZE];
+    struct backoff b;
+    snprintf(copy, sizeof copy, "%.*s", SLICE_FMT(text));
+    int error = backoff_read(copy, &b, wrong);
+    if (error)
+        snprintf(why, why_size, "backoff: %s", wrong);
+    else
+        job_option_put_backoff(ret, &b);
+    return error;
+}
+
+/* A delay and `expires_in` count from the submit, so this subtracts the time that the job has
+ * waited for its transaction or for a broker. */
+static void put_number(struct draft *d, enum job_option option, uint64_t value)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    if (value && (option == JOB_OPTION_delay || option == JOB_OPTION_expires_in)) {
+        value = value > d->waited_ms + row->least ? value - d->waited_ms : row->least;
+        d->timed = true;
+    }
+    if (job_option_is_own(option, value)) {
+        d->asked.no_default |= row->submit.bit;
+        return;
+    }
+    memcpy((char *)&d->asked + row->submit.at, &value, sizeof value);
+    d->asked.has |= row->submit.bit;
+}
+
+static int put_option(struct draft *d, struct slice key, const struct wire_token *value, char *why,
+                      size_t why_size)
+{
+    enum job_option option = job_option_of(key);
+    if (slice_is(key, "temporary_keys") && value->kind == WIRE_UINT) {
+        d->asked.temporary_keys = value->uint;
+        d->asked.has |= MSG_BIT(submit, temporary_keys);
+        return 0;
+    }
+    if (option == JOB_OPTIONS || option == JOB_OPTION_idempotency_key) {
+        snprintf(why, why_size, "options: there is no option \"%.*s\"", SLICE_FMT(key));
+        return MUSTER_EINVAL;
+    }
+    const struct job_option_row *row = &job_option_rows[option];
+    bool text = JOB_OPTION_HAS_TEXT(row->kind);
+    if (value->kind != (text ? WIRE_STR : WIRE_UINT)) {
+        snprintf(why, why_size, "%s: must be %s", row->key, text ? "a text" : "a whole number");
+        return MUSTER_EINVAL;
+    }
+    if (row->kind == JOB_OPTION_IS_BACKOFF)
+        return put_backoff(value->bytes, &d->asked, why, why_size);
+    if (!text)
+        put_number(d, option, value->uint);
+    else if (job_option_is_own(option, value->bytes.len))
+        d->asked.no_default |= row->submit.bit;
+    else
+        memcpy((char *)&d->asked + row->submit.at, &value->bytes, sizeof value->bytes);
+    return 0;
+}
+
+static int put_options(struct draft *d, struct slice json, char *why, size_t why_size)
+{
+    struct wire_token map, key, value;
+    buf_reset(&d->packed);
+    int error = json_to_msgpack((const char *)json.data, json.len, &d->packed, why, why_size);
+    if (error)
+        return error;
+    struct wire_reader r = {buf_slice(&d->packed)};
+    bool whole = !wire_read(&r, &map) && map.kind == WIRE_MAP;
+    for (uint32_t i = 0; whole && !error && i < map.count; i++) {
+        whole = !wire_read(&r, &key) && !wire_read(&r, &value);
+        error = whole ? put_option(d, key.bytes, &value, why, why_size) : 0;
+    }
+    if (!whole)
+        snprintf(why, why_size, "options: must be an object");
+    return whole ? error : MUSTER_EINVAL;
+}
+
+/* ---- rows ---- */
+
+static int put(struct buf *b, struct slice bytes)
+{
+    return buf_append(b, bytes.data, bytes.len);
+}
+
+/* Rounded down, so that no job starts early. */
+static uint64_t waited_ms_of(const struct inbox_row *row)
+{
+    return row->waited_ms / WAITED_STEP_MS * WAITED_STEP_MS;
+}
+
+static bool goes_along(const struct draft *d, const struct inbox_row *row)
+{
+    return d->count < BATCH_JOBS_MAX && d->args.len + d->one.len <= BATCH_BYTES_TARGET &&
+           (!d->timed || d->waited_ms == waited_ms_of(row)) &&
+           slice_eq(buf_slice(&d->kind), row->kind) &&
+           slice_eq(buf_slice(&d->options), row->options);
+}
+
+static int begin_with(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
+{
+    d->waited_ms = waited_ms_of(row);
+    d->timed = false;
+    d->asked = (struct msg_submit){.queue = slice_str("default")};
+    int error = put_options(d, row->options, why, why_size);
+    if (error)
+        return error;
+    return put(&d->kind, row->kind) || put(&d->options, row->options) ? MUSTER_ENOMEM : 0;
+}
+
+/* Each value but the outermost is followed by a comma, or is the last of its array or object. */
+static size_t count_values(struct slice json)
+{
+    const char *text = (const char *)json.data;
+    size_t count = 0;
+    char before = 0;
+    for (size_t at = 0; at < json.len;) {
+        char c = text[at];
+        count += c == ',' || (before == '[' && c != ']') || (before == '{' && c != '}');
+        before = c;
+        at = c == '"' ? json_string_end(text, json.len, at) : at + 1;
+    }
+    return count;
+}
+
+static int pack_args(struct draft *d, struct slice json, char *why, size_t why_size)
+{
+    char wrong[200] = "";
+    buf_reset(&d->one);
+    if (json.len > d->values_max && count_values(json) > d->values_max) {
+        snprintf(why, why_size, "args: more than %u values are beyond max-payload or max-memory",
+                 d->values_max);
+        return MUSTER_ETOOBIG;
+    }
+    int error =
+        json_to_msgpack_wide((const char *)json.data, json.len, &d->one, wrong, sizeof wrong);
+    if (error)
+        snprintf(why, why_size, "args: %s", wrong);
+    return error;
+}
+
+int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
+{
+    int error = pack_args(d, row->args, why, why_size);
+    if (!error && !d->count)
+        error = begin_with(d, row, why, why_size);
+    else if (!error && !goes_along(d, row))
+        error = MUSTER_EFULL;
+    if (error)
+        return error;
+    d->count++;
+    error = buf_u32(&d->arg_lengths, (uint32_t)d->one.len) || put(&d->args, buf_slice(&d->one)) ||
+            buf_u32(&d->key_lengths, (uint32_t)row->key.len) || put(&d->keys, row->key);
+    return error ? MUSTER_ENOMEM : 0;
+}
+
+struct blob *draft_end(struct draft *d)
+{
+    struct msg msg = {.type = MSG_SUBMIT, .submit = d->asked};
+    msg.submit.number = 1; /* the loop sets the real one */
+    msg.submit.kind = buf_slice(&d->kind);
+    msg.submit.count = d->count;
+    msg.submit.arg_lengths = buf_slice(&d->arg_lengths);
+    msg.submit.args = buf_slice(&d->args);
+    msg.submit.key_lengths = buf_slice(&d->key_lengths);
+    msg.submit.keys = buf_slice(&d->keys);
+    struct blob *frame = wire_encode(&d->frame, &msg) ? NULL : blob_copy(buf_slice(&d->frame));
+    draft_reset(d);
+    return frame;
+}

@@ -1,0 +1,95 @@
+/* verify.h: checks that every record of every table is valid, and that the tables are
+ * consistent. */
+#ifndef BROKER_STORE_BACKUP_VERIFY_H
+#define BROKER_STORE_BACKUP_VERIFY_H
+
+#include "broker/store/tables/record.h"
+#include "proto/base/map.h"
+
+#define VERIFY_TEXT_BYTES 256
+
+struct verify {
+    /* set by the caller; the functions may be NULL */
+    struct engine *engine;
+    void (*on_problem)(void *user, const char *text);
+    void (*on_progress)(void *user, uint64_t records); /* called from time to time */
+    void *user;
+
+    /* results */
+    uint64_t problems;
+    char first[VERIFY_TEXT_BYTES]; /* the first of them */
+    uint64_t rows[TABLE_COUNT], records;
+    uint64_t ready, scheduled, parked, finished; /* jobs */
+    uint64_t epoch, id_high;
+    uint8_t store_id[16];
+
+    /* internal; verify_records() starts and ends with them empty */
+    struct idmap lanes;   /* number -> struct lane_tally */
+    struct strmap queues; /* name -> struct queue_tally */
+    uint64_t id_seen;     /* the highest id or sequence number */
+    struct {
+        uint8_t session[SESSION_ID_BYTES];
+        bool known, exists;
+        struct client_record record;
+    } client; /* the last one looked up, since its rows are adjacent */
+    uint32_t schedule_high, schedule_seen;
+    struct strmap schedules; /* all names so far, with their struct schedule_tally */
+    struct {
+        uint32_t number;
+        bool exists;
+    } schedule; /* the last one looked up */
+};
+
+/* Returns 0 even if there are problems. Errors: MUSTER_EDAMAGED (the engine cannot continue),
+ * MUSTER_EIO, MUSTER_ENOMEM. Call within a transaction. */
+int verify_records(struct verify *v) MUSTER_MUSTCHECK;
+
+/* Counts and reports a problem: the table, the key in hex, and what is wrong. */
+void verify_problem(struct verify *v, enum table table, struct slice key, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
+/* ---- between verify.c, verify_job.c and verify_schedule.c ---- */
+
+/* Notes that an id or sequence number is in use. */
+void verify_saw_id(struct verify *v, uint64_t id);
+/* Finds and opens a row that must exist. *ret_good is false if it is missing or damaged; damage is
+ * reported when its own table is checked. */
+int verify_look_up(struct verify *v, enum table table, struct slice key, struct dec *ret,
+                   bool *ret_good);
+
+/* Reports that the row cannot be decoded. Returns 0. */
+int verify_damaged(struct verify *v, enum table table, struct slice key);
+
+struct schedule_tally {
+    uint32_t number;
+    struct slice name; /* owned */
+};
+
+struct queue_tally {
+    struct slice name; /* owned */
+    bool has_row;
+    struct queue_record record;
+    uint64_t ready, scheduled, parked, parked_bytes;
+};
+
+struct lane_tally {
+    uint32_t number;
+    uint16_t priorities, priorities_seen;
+    uint64_t rows, rows_seen;
+    struct queue_tally *queue;
+};
+
+/* Each function checks one row of its table. Returns 0, even for a problem, or a fatal error. */
+int verify_ready(struct verify *v, struct slice key, struct slice value);
+int verify_job(struct verify *v, struct slice key, struct slice value);
+int verify_due(struct verify *v, struct slice key, struct slice value);
+int verify_parked(struct verify *v, struct slice key, struct slice value);
+int verify_parked_at(struct verify *v, struct slice key, struct slice value);
+int verify_attempt(struct verify *v, struct slice key, struct slice value);
+int verify_history(struct verify *v, struct slice key, struct slice value);
+int verify_schedule(struct verify *v, struct slice key, struct slice value);
+int verify_schedule_state(struct verify *v, struct slice key, struct slice value);
+int verify_schedule_gone(struct verify *v, struct slice key, struct slice value);
+int verify_ledger(struct verify *v, struct slice key, struct slice value);
+
+#endif

@@ -1,0 +1,65 @@
+/* files.h: files of backups and of the data directory: paths, folders, whole-file checksums. */
+#ifndef BROKER_STORE_ENGINE_FILES_H
+#define BROKER_STORE_ENGINE_FILES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+#define FILE_PATH_BYTES 4096
+
+#define DATA_FILE        "data.mdb"
+#define LOCK_FILE        "lock"
+#define LMDB_LOCK_FILE   "lock.mdb"
+#define BACKUP_FILE      "backup.mdb"
+#define BACKUP_UNREADY   "backup.mdb.unfinished"
+#define MANIFEST_FILE    "MANIFEST"
+#define MANIFEST_UNREADY "MANIFEST.unfinished"
+#define DATA_UNREADY     "data.mdb.unfinished"
+#define DATA_MOVED       "data.mdb.moved" /* after its jobs were moved to PostgreSQL */
+
+/* A filesystem. */
+struct disk {
+    uint64_t bytes, free; /* free: for this user */
+};
+/* Size of a filesystem without a limit, or that does not report one: it is never full. */
+#define DISK_UNKNOWN (1ull << 44)
+
+struct disk file_disk(int fd);
+/* The filesystem of a folder. */
+struct disk folder_disk(const char *directory);
+
+/* Writes "cannot <what> <path>: <why>" for errno to `why`. Returns MUSTER_ENOSPACE for a full disk,
+ * MUSTER_EDENIED, MUSTER_ENOTFOUND, or otherwise MUSTER_EIO. */
+int file_failed(char *why, size_t why_size, const char *what, const char *path);
+/* Builds directory/name. Returns MUSTER_EINVAL if it is too long. */
+int file_path(char ret[FILE_PATH_BYTES], const char *directory, const char *name, char *why,
+              size_t why_size) MUSTER_MUSTCHECK;
+bool file_exists(const char *directory, const char *name);
+
+/* Provides an empty folder. An existing one may only contain lost+found and the file `besides` (or
+ * NULL). A missing one is created (0700) if its parent exists; then *ret_made is true. */
+int folder_for_new(const char *directory, const char *besides, bool *ret_made, char *why,
+                   size_t why_size) MUSTER_MUSTCHECK;
+
+/* Called from time to time by file_copy() and file_sum() with the bytes done so far. If it returns
+ * an error, they stop and return it. */
+typedef int file_step(void *user, uint64_t bytes);
+
+/* Computes the size and CRC-32C of a file. `step` may be NULL. */
+int file_sum(const char *path, uint64_t *ret_bytes, uint32_t *ret_sum, file_step *step, void *user,
+             char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Copies a file to a new one (0600) and syncs it. The checksum is that of the bytes read. */
+int file_copy(const char *from, const char *to, uint64_t *ret_bytes, uint32_t *ret_sum,
+              file_step *step, void *user, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Writes a small new file (0600) and syncs it. */
+int file_write(const char *path, const char *text, size_t len, char *why,
+               size_t why_size) MUSTER_MUSTCHECK;
+int file_sync(const char *path, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Renames directory/from to directory/to. */
+int file_rename(const char *directory, const char *from, const char *to, char *why,
+                size_t why_size) MUSTER_MUSTCHECK;
+
+#endif

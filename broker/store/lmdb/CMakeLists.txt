@@ -1,0 +1,5 @@
+# The engine in a data directory.
+target_sources(
+  muster_store PRIVATE
+  guard.c lmdb_check.c lmdb_file.c lock_page.c store_lmdb.c store_lmdb_room.c)
+target_link_libraries(muster_store PRIVATE PkgConfig::LMDB)

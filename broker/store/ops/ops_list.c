@@ -1,0 +1,516 @@
+/* ops_list.c: lists jobs by ascending or descending id. Merges three sources: rows by id, plain
+ * jobs in each lane, and history.
+ *
+ * Each source is a stream of ids, and a heap orders the streams by their next id. A stream may only
+ * know a bound for its next id, and continues its search when it reaches the top. So a call can
+ * stop after any number of rows, and `last` is an id up to which nothing was missed. */
+#include <stdlib.h>
+
+#include "broker/store/ops/view.h"
+#include "proto/base/heap.h"
+#include "proto/base/list.h"
+#include "proto/base/order.h"
+#include "proto/base/text/search.h"
+
+#define LOOK_MAX      20000      /* rows examined per call, after the first one of each stream */
+#define SEARCH_MAX    (1u << 20) /* bytes searched for words per call: takes some milliseconds */
+#define SEARCH_JOB    100        /* the cost of each job, in bytes */
+#define REFS_AT_ONCE  256        /* references that a stream skips before others get their turn */
+#define VIEW_BYTES    (8u << 20) /* per page */
+#define ROW_SPREAD_MS 10000      /* a history row's jobs may have ended this much after its time */
+
+enum stream_kind { STREAM_LANE, STREAM_JOBS, STREAM_PARKED, STREAM_HISTORY };
+
+struct stream {
+    struct heap_node node;
+    enum stream_kind kind;
+    bool exact, over;
+    uint64_t id;       /* of its next job; if not exact, only a bound */
+    struct lane *lane; /* STREAM_LANE */
+    uint8_t priority;
+    struct history_entry entry; /* STREAM_HISTORY */
+};
+
+struct listing {
+    struct store *s;
+    struct op *op;
+    bool falling;
+    uint64_t end; /* only lists ids below this one */
+    struct page *page;
+    struct cursor ready, jobs, parked;
+    struct stream *streams;
+    size_t stream_count, stream_cap;
+    struct heap heap;
+    uint32_t looks, view_cap;
+    size_t searched;
+    struct sought words;
+};
+
+static struct stream *stream_of(struct heap_node *node)
+{
+    return CONTAINER_OF(node, struct stream, node);
+}
+
+static bool earlier(const struct heap_node *a, const struct heap_node *b)
+{
+    const struct stream *l = CONTAINER_OF(a, const struct stream, node);
+    const struct stream *r = CONTAINER_OF(b, const struct stream, node);
+    return l->id < r->id;
+}
+
+static bool later(const struct heap_node *a, const struct heap_node *b)
+{
+    return earlier(b, a);
+}
+
+/* The next and the previous id in list order. */
+static uint64_t id_behind(const struct listing *l, uint64_t id)
+{
+    return l->falling ? id - 1 : id + 1;
+}
+
+static uint64_t id_ahead(const struct listing *l, uint64_t id)
+{
+    return l->falling ? id + 1 : id - 1;
+}
+
+static bool has_ended(enum job_state state)
+{
+    return state != JOB_SCHEDULED && state != JOB_READY && state != JOB_RUNNING;
+}
+
+/* Failed jobs are scheduled or parked, and all of these have rows by id. */
+static bool wants_state(const struct op *op, enum job_state state)
+{
+    if (op->list.search.ended && !has_ended(state))
+        return false;
+    int wanted = op->list.state == LIST_FAILED ? JOB_SCHEDULED : op->list.state;
+    return wanted == LIST_ANY || wanted == (int)state;
+}
+
+/* Running jobs are stored as ready; only the core knows which ones are running. */
+static bool state_fits(const struct op *op, uint8_t state)
+{
+    return op->list.state == LIST_ANY || op->list.state == state ||
+           (op->list.state == JOB_RUNNING && state == JOB_READY);
+}
+
+static bool end_fits(const struct op *op, uint64_t ended_ms)
+{
+    const struct job_search *search = &op->list.search;
+    return !search->ended ||
+           (ended_ms >= search->since_ms && (!search->until_ms || ended_ms < search->until_ms));
+}
+
+static bool head_fits(const struct op *op, const struct job_head *head)
+{
+    if (op->list.search.ended && (!has_ended(head->state) || !end_fits(op, head->due_ms)))
+        return false; /* parked since then */
+    if (op->list.state == LIST_FAILED)
+        return job_has_failed(head);
+    return state_fits(op, head->state);
+}
+
+static bool runs(const struct op *op, uint64_t id)
+{
+    return op->list.running_count &&
+           bsearch(&id, op->list.running, op->list.running_count, sizeof id, order_u64) != NULL;
+}
+
+static bool names_fit(const struct op *op, struct slice queue, struct slice kind)
+{
+    return access_selects(op->access, op->list.queue, op->list.kind, queue, kind) &&
+           access_covers(op->list.search.within, queue);
+}
+
+/* ---- words ---- */
+
+static void search_job(struct listing *l)
+{
+    l->searched += SEARCH_JOB;
+    sought_reset(&l->words);
+}
+
+static bool in_text(struct listing *l, struct slice text)
+{
+    l->searched += text.len;
+    return sought_in_text(&l->words, text);
+}
+
+static bool in_value(struct listing *l, struct slice value)
+{
+    if (l->op->list.search.no_values)
+        return false;
+    l->searched += value.len;
+    return sought_in_value(&l->words, value);
+}
+
+/* Includes the last attempt, which has the error that users see. */
+static int record_has_words(struct listing *l, const struct record *r, const struct lane *lane,
+                            bool *ret)
+{
+    struct key k;
+    struct dec d;
+    struct attempt last;
+    *ret = !l->words.count;
+    if (*ret)
+        return 0;
+    search_job(l);
+    *ret = in_text(l, lane->kind) || in_value(l, r->args) || in_text(l, r->spec.meta);
+    if (*ret || !r->head.attempts)
+        return 0;
+    struct slice key = key_pair(&k, r->head.id, r->head.attempts);
+    int error = row_get(l->s, TABLE_ATTEMPT, key, &d);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (!attempt_decode(&d, &last))
+        return store_damaged(l->s, TABLE_ATTEMPT, key);
+    *ret = in_text(l, last.code) || in_text(l, last.message);
+    return 0;
+}
+
+static bool history_has_words(struct listing *l, const struct history_peek *job)
+{
+    if (!l->words.count)
+        return true;
+    search_job(l);
+    return in_text(l, job->kind) || in_text(l, job->code) || in_text(l, job->message) ||
+           in_value(l, job->args) || in_value(l, job->result) || in_text(l, job->meta);
+}
+
+/* ---- streams: each looks for its next id, starting with stream->id ---- */
+
+static int lane_from(struct listing *l, const struct stream *x)
+{
+    struct key k;
+    uint64_t id = l->falling ? x->id + 1 : x->id;
+    struct slice key = key_ready(&k, x->lane->number, x->priority, id);
+    return l->falling ? cursor_before(&l->ready, key) : cursor_seek(&l->ready, key);
+}
+
+static int seek_lane(struct listing *l, struct stream *x)
+{
+    struct key k;
+    int error = lane_from(l, x);
+    (void)key_ready(&k, x->lane->number, x->priority, 0);
+    for (int refs = 0; !error; refs++) {
+        struct slice key = l->ready.key;
+        if (key.len != KEY_READY_BYTES || memcmp(key.data, k.bytes, 5) != 0)
+            break;
+        x->id = key_u64_at(key, 5);
+        x->exact = row_kind(l->ready.value) != ROW_REF;
+        if (x->exact || refs == REFS_AT_ONCE)
+            return 0;
+        l->looks++;
+        x->id = id_behind(l, x->id);
+        error = l->falling ? lane_from(l, x) : cursor_next(&l->ready);
+    }
+    x->over = true;
+    return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(l->s, error);
+}
+
+static int seek_by_id(struct listing *l, struct cursor *c, struct stream *x)
+{
+    struct key k;
+    int error =
+        l->falling ? cursor_before(c, key_u64(&k, x->id + 1)) : cursor_seek(c, key_u64(&k, x->id));
+    if (!error && c->key.len != 8)
+        return store_damaged(l->s, c->table, c->key);
+    x->over = error == MUSTER_ENOTFOUND;
+    x->exact = true;
+    if (!error)
+        x->id = key_u64_at(c->key, 0);
+    return x->over ? 0 : error;
+}
+
+static int seek_history(struct listing *l, struct stream *x)
+{
+    x->exact = true;
+    x->over = !(l->falling ? history_before(l->s, x->id + 1, &x->entry)
+                           : history_after(l->s, x->id - 1, &x->entry));
+    x->id = x->over ? 0 : x->entry.id;
+    return 0;
+}
+
+static int seek_any(struct listing *l, struct stream *x)
+{
+    switch (x->kind) {
+    case STREAM_LANE:
+        return seek_lane(l, x);
+    case STREAM_JOBS:
+        return seek_by_id(l, &l->jobs, x);
+    case STREAM_PARKED:
+        return seek_by_id(l, &l->parked, x);
+    case STREAM_HISTORY:
+        return seek_history(l, x);
+    }
+    return 0;
+}
+
+static int stream_seek(struct listing *l, struct stream *x)
+{
+    x->over = x->exact = false;
+    int error = seek_any(l, x);
+    x->over = x->over || (l->falling ? x->id <= l->op->list.after : x->id >= l->end);
+    return error;
+}
+
+static int add_stream(struct listing *l, struct stream x)
+{
+    if (l->stream_count == l->stream_cap)
+        return store_misuse(l->s, "more streams than counted", l->stream_cap);
+    x.id = id_behind(l, l->op->list.last);
+    int error = stream_seek(l, &x);
+    if (error || x.over)
+        return error;
+    struct stream *kept = &l->streams[l->stream_count++];
+    *kept = x;
+    return heap_push(&l->heap, &kept->node) == 0 ? 0 : store_nomem(l->s);
+}
+
+static int add_lanes(struct listing *l)
+{
+    int error = 0;
+    size_t at = 0;
+    for (struct lane *lane; !error && (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;) {
+        if (lane->dropped || !names_fit(l->op, lane->queue_name, lane->kind))
+            continue;
+        for (uint8_t p = 0; p < PRIORITY_COUNT && !error; p++)
+            if (lane->priorities & 1u << p)
+                error = add_stream(
+                    l, (struct stream){.kind = STREAM_LANE, .lane = lane, .priority = p});
+    }
+    return error;
+}
+
+static int add_streams(struct listing *l)
+{
+    const struct op *op = l->op;
+    int error = 0;
+    size_t at = 0, lanes = 0;
+    for (struct lane *lane; (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;)
+        lanes += (size_t)__builtin_popcount(lane->priorities);
+    l->stream_cap = lanes + 3;
+    l->streams = calloc(l->stream_cap, sizeof(*l->streams));
+    if (!l->streams)
+        return store_nomem(l->s);
+    bool waiting = wants_state(op, JOB_READY) || wants_state(op, JOB_RUNNING);
+    if (waiting)
+        error = add_lanes(l);
+    if (!error && (waiting || wants_state(op, JOB_SCHEDULED)))
+        error = add_stream(l, (struct stream){.kind = STREAM_JOBS});
+    else if (!error && wants_state(op, JOB_PARKED))
+        error = add_stream(l, (struct stream){.kind = STREAM_PARKED});
+    bool finished = wants_state(op, JOB_COMPLETED) || wants_state(op, JOB_CANCELLED) ||
+                    wants_state(op, JOB_EXPIRED);
+    if (!error && finished)
+        error = add_stream(l, (struct stream){.kind = STREAM_HISTORY});
+    return error;
+}
+
+/* ---- the current job of a stream ---- */
+
+static int place_for_view(struct listing *l, struct job_view **ret)
+{
+    struct op *op = l->op;
+    if (op->list.count == l->view_cap) {
+        uint32_t cap = l->view_cap ? l->view_cap * 2 : 16;
+        struct job_view *bigger = page_alloc(l->page, cap * sizeof(*bigger));
+        if (!bigger)
+            return store_nomem(l->s);
+        if (op->list.count)
+            memcpy(bigger, op->list.views, op->list.count * sizeof(*bigger));
+        op->list.views = bigger;
+        l->view_cap = cap;
+    }
+    *ret = &op->list.views[op->list.count];
+    return 0;
+}
+
+static int list_history(struct listing *l, const struct stream *x)
+{
+    const struct op *op = l->op;
+    const struct job_search *search = &op->list.search;
+    struct job_view *view;
+    struct history_peek job;
+    if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
+        return 0;
+    if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
+        search->within || search->ended || l->words.count) {
+        int error = history_peek(l->s, &x->entry, &job);
+        if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind) ||
+            !end_fits(op, job.finished_ms) || !history_has_words(l, &job))
+            return error;
+    }
+    int error = place_for_view(l, &view);
+    if (!error)
+        error = history_view(l->s, &x->entry, l->page, view);
+    l->op->list.count += !error;
+    return error;
+}
+
+static int list_record(struct listing *l, const struct record *r)
+{
+    struct key k;
+    struct lane *lane;
+    struct job_view *view;
+    bool wanted;
+    int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
+    if (error || !head_fits(l->op, &r->head) || runs(l->op, r->head.id) ||
+        !names_fit(l->op, lane->queue_name, lane->kind))
+        return error;
+    error = record_has_words(l, r, lane, &wanted);
+    if (error || !wanted)
+        return error;
+    error = place_for_view(l, &view);
+    if (!error)
+        error = view_of_record(l->s, r, l->page, view);
+    l->op->list.count += !error;
+    return error;
+}
+
+static int list_lane(struct listing *l, const struct stream *x)
+{
+    struct key k;
+    struct slice value;
+    struct record r;
+    bool ref;
+    struct slice key = key_ready(&k, x->lane->number, x->priority, x->id);
+    int error = engine_get(l->s->engine, TABLE_READY, key, &value);
+    if (error)
+        return store_failed(l->s, error);
+    error = ready_decode(l->s, key, value, &r, &ref);
+    return error ? error : list_record(l, &r);
+}
+
+static int list_one(struct listing *l, const struct stream *x)
+{
+    struct record r;
+    if (x->kind == STREAM_HISTORY)
+        return list_history(l, x);
+    if (x->kind == STREAM_LANE)
+        return list_lane(l, x);
+    int error = job_get(l->s, x->id, &r);
+    if (error == MUSTER_ENOTFOUND) {
+        struct key k;
+        return store_damaged(l->s, TABLE_JOB, key_u64(&k, x->id));
+    }
+    return error ? error : list_record(l, &r);
+}
+
+static bool enough(const struct listing *l)
+{
+    return l->op->list.count >= l->op->list.limit || l->looks >= LOOK_MAX ||
+           l->searched >= SEARCH_MAX || page_used(l->page) >= VIEW_BYTES;
+}
+
+/* Never moves backwards: a stream that only knows a bound may be behind. */
+static void pass_to(struct listing *l, uint64_t id)
+{
+    uint64_t *last = &l->op->list.last;
+    if (l->falling ? id < *last : id > *last)
+        *last = id;
+}
+
+static int merge(struct listing *l)
+{
+    struct heap_node *top;
+    int error = 0;
+    while (!error && !enough(l) && (top = heap_top(&l->heap)) != NULL) {
+        struct stream *x = stream_of(top);
+        l->looks++;
+        if (x->exact) {
+            error = list_one(l, x);
+            l->op->list.last = x->id;
+            x->id = id_behind(l, x->id);
+        }
+        if (!error)
+            error = stream_seek(l, x);
+        if (x->over)
+            heap_remove(&l->heap, top);
+        else
+            heap_update(&l->heap, top);
+    }
+    top = heap_top(&l->heap);
+    l->op->list.more = top != NULL;
+    bool full = l->op->list.count >= l->op->list.limit; /* the next may be none of the asker's */
+    if (top && !error && !full)
+        pass_to(l, id_ahead(l, stream_of(top)->id));
+    return error;
+}
+
+static int open_cursors(struct listing *l)
+{
+    struct engine *e = l->s->engine;
+    int error = cursor_open(&l->ready, e, TABLE_READY);
+    if (!error)
+        error = cursor_open(&l->jobs, e, TABLE_JOB);
+    if (!error)
+        error = cursor_open(&l->parked, e, TABLE_PARKED);
+    return error ? store_failed(l->s, error) : 0;
+}
+
+static int list_keyed(struct listing *l, struct slice queue)
+{
+    uint64_t id;
+    struct record r;
+    struct stream x = {.kind = STREAM_HISTORY};
+    int error = key_holder(l->s, queue, l->op->list.search.key, &id);
+    if (error)
+        return error;
+    error = job_get(l->s, id, &r);
+    if (!error)
+        return list_record(l, &r);
+    return error == MUSTER_ENOTFOUND && history_find(l->s, id, &x.entry) ? list_history(l, &x)
+                                                                         : error;
+}
+
+static int list_by_key(struct listing *l)
+{
+    int error = 0;
+    size_t at = 0;
+    for (struct queue *queue; !error && (queue = strmap_next(&l->s->queues, &at)) != NULL;) {
+        error = list_keyed(l, queue->name);
+        error = error == MUSTER_ENOTFOUND ? 0 : error;
+    }
+    return error;
+}
+
+static int list(struct listing *l)
+{
+    l->op->list.views = NULL;
+    l->op->list.count = 0;
+    l->op->list.more = false;
+    l->op->list.last = l->falling ? l->op->list.before : l->op->list.after;
+    if (l->falling && l->end < l->op->list.last)
+        l->op->list.last = l->end;
+    if (l->op->list.after == UINT64_MAX)
+        return 0;
+    if (!sought_begin(&l->words, l->op->list.search.text))
+        return store_misuse(l->s, "more to look for than there can be", 0);
+    int error = history_flush(l->s);
+    if (l->op->list.search.key.len)
+        return error ? error : list_by_key(l);
+    if (!error)
+        error = open_cursors(l);
+    if (!error)
+        error = add_streams(l);
+    return error ? error : merge(l);
+}
+
+int op_list(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct listing l = {.s = s, .op = op, .falling = op->list.before, .page = page_new()};
+    if (!l.page)
+        return store_nomem(s);
+    l.end = op->list.search.end ? op->list.search.end : UINT64_MAX;
+    heap_init(&l.heap, l.falling ? later : earlier);
+    int error = list(&l);
+    cursor_close(&l.ready);
+    cursor_close(&l.jobs);
+    cursor_close(&l.parked);
+    heap_fini(&l.heap);
+    free(l.streams);
+    return page_answer(l.page, op, error ? store_failed(s, error) : 0);
+}

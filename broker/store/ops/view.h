@@ -1,0 +1,11 @@
+/* view.h: collects everything that users see of a job from its record and attempts. */
+#ifndef BROKER_STORE_OPS_VIEW_H
+#define BROKER_STORE_OPS_VIEW_H
+
+#include "broker/store/inner.h"
+
+/* Copies what `r` borrows into `page`, and reads the attempts if the job has a row by id. */
+int view_of_record(struct store *s, const struct record *r, struct page *page,
+                   struct job_view *ret) MUSTER_MUSTCHECK;
+
+#endif

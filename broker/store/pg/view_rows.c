@@ -1,0 +1,105 @@
+/* view_rows.c: replaces rows instead of updating them, so that the columns are listed only where
+ * the table is created. */
+#include "broker/store/pg/view_rows.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/pg/db.h"
+#include "proto/base/buf.h"
+#include "proto/base/text/text.h"
+
+#define IDS_BYTES  (1u << 20)
+#define TRIM_LEAST 1000 /* new jobs between two deletions of the oldest */
+
+struct job_rows {
+    struct db db;
+    const char *address;
+    uint32_t shard, keep;
+    uint64_t added; /* since the oldest were deleted; also counts replaced ones */
+    struct buf ids; /* as an array of PostgreSQL */
+};
+
+struct job_rows *job_rows_new(const char *address, uint32_t shard, uint32_t keep,
+                              struct serving *serving)
+{
+    struct job_rows *r = calloc(1, sizeof *r);
+    if (!r)
+        return NULL;
+    r->address = address;
+    r->shard = shard;
+    r->keep = keep;
+    r->db.serving = serving;
+    r->db.part = SERVING_PARTS; /* nobody waits for it */
+    buf_init(&r->ids, IDS_BYTES);
+    return r;
+}
+
+void job_rows_free(struct job_rows *r)
+{
+    if (!r)
+        return;
+    db_close(&r->db);
+    buf_fini(&r->ids);
+    free(r);
+}
+
+const char *job_rows_error(const struct job_rows *r)
+{
+    return r->db.error;
+}
+
+/* An earlier connection, perhaps of another broker, may still have an old page to write. Commits
+ * need no sync, because everything can be written again. */
+static int connect(struct job_rows *r)
+{
+    char name[DB_NAME_BYTES];
+    snprintf(name, sizeof name, "musterd views of shard %u", r->shard);
+    bool new;
+    int error = db_connect(&r->db, r->address, name, &new);
+    return error || !new ? error
+                         : db_run(&r->db,
+                                  "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                                  " WHERE datname = current_database() AND usename = current_user"
+                                  " AND application_name = '%s' AND pid <> pg_backend_pid();"
+                                  " SET synchronous_commit = off",
+                                  name);
+}
+
+static int put_ids(struct job_rows *r, struct slice ids)
+{
+    char id[JOB_ID_TEXT_BYTES];
+    buf_reset(&r->ids);
+    for (size_t i = 0; i < ids.len / 8; i++) {
+        job_id_format(slice_u64_at(ids, i), id);
+        buf_printf(&r->ids, "%c%s", i ? ',' : '{', id);
+    }
+    return buf_printf(&r->ids, "%s", ids.len ? "}" : "{}") || buf_append(&r->ids, "", 1);
+}
+
+static int trim(struct job_rows *r)
+{
+    r->added = 0;
+    return db_run(&r->db,
+                  "DELETE FROM muster.job_rows WHERE shard = %u AND id <= (SELECT id FROM"
+                  " muster.job_rows WHERE shard = %u ORDER BY id DESC OFFSET %u LIMIT 1)",
+                  r->shard, r->shard, r->keep);
+}
+
+int job_rows_replace(struct job_rows *r, const struct job_rows_page *page)
+{
+    char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
+    int error = connect(r);
+    if (!error && put_ids(r, page->ids))
+        error = MUSTER_ENOMEM;
+    if (error)
+        return error;
+    job_id_format(page->low, low);
+    job_id_format(page->high, high);
+    r->added += page->ids.len / 8;
+    error = db_send(&r->db, page->jobs, (const char *)r->ids.data,
+                    "SELECT muster.replace_job_rows(%u, '%s', '%s', $2,"
+                    " convert_from($1, 'UTF8')::jsonb, to_timestamp(nullif(%llu, 0) / 1000.0))",
+                    r->shard, low, high, (unsigned long long)page->complete_ms);
+    return error || r->added < r->keep / 10 + TRIM_LEAST ? error : trim(r);
+}

@@ -1,0 +1,5 @@
+# Rows and records.
+target_sources(
+  muster_store PRIVATE
+  attempts.c checkpoints.c claim.c clients.c codec.c history.c history_index.c history_read.c
+  ledger.c meta.c page.c places.c record.c rows.c schedules.c state.c value_hash.c)

@@ -1,0 +1,169 @@
+/* claim.c: idempotency keys: (queue, key) -> the job that holds it.
+ *
+ * Jobs do not know their keys. When someone cancels or deletes a job that has one, a row in the
+ * same table (empty queue name, job's id) marks the key as free. Its `hash` is the broker epoch
+ * from which this applies, once the runs from before that epoch are settled; 0: immediately. */
+#include "broker/store/inner.h"
+#include "broker/store/tables/value_hash.h"
+
+#define TEMPORARY_AGE_MS 600000
+
+static struct slice key_of(struct key *k, struct slice queue, struct slice key)
+{
+    k->len = 0;
+    key_add_bytes(k, queue);
+    key_add_u8(k, 0);
+    key_add_bytes(k, key);
+    return key_slice(k);
+}
+
+static struct slice key_freed(struct key *k, uint64_t id)
+{
+    k->len = 0;
+    key_add_u8(k, 0);
+    key_add_u64(k, id);
+    return key_slice(k);
+}
+
+static int get(struct store *s, struct slice key, struct key_record *ret)
+{
+    struct dec d;
+    int error = row_get(s, TABLE_KEY, key, &d);
+    if (!error && !key_decode(&d, ret))
+        return store_damaged(s, TABLE_KEY, key);
+    return error;
+}
+
+static int put(struct store *s, struct slice key, const struct key_record *r)
+{
+    struct enc e;
+    int error = row_begin(s, KEY_BOUND, &e);
+    if (error)
+        return error;
+    key_encode(&e, r);
+    s->keys_added++;
+    return row_put(s, &e, TABLE_KEY, key, PUT_SET);
+}
+
+/* Whether the row is old, and its job is gone. */
+static int has_expired(struct store *s, const struct key_record *r, bool *ret)
+{
+    struct key k;
+    struct slice job;
+    *ret = false;
+    if (r->created_ms + s->options.key_age_ms >= s->now_ms)
+        return 0;
+    int error = engine_get(s->engine, TABLE_JOB, key_u64(&k, r->id), &job);
+    *ret = error == MUSTER_ENOTFOUND;
+    return error && !*ret ? store_failed(s, error) : 0;
+}
+
+int key_is_over(struct store *s, struct slice key, const struct key_record *r, bool *ret)
+{
+    struct key k;
+    struct key_record freed;
+    int error = has_expired(s, r, ret);
+    if (error || !*ret || slice_eq(key, key_freed(&k, r->id)))
+        return error;
+    error = get(s, key_slice(&k), &freed);
+    if (!error)
+        *ret = freed.hash == 0; /* otherwise the cancelled job may still be running */
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+static int is_free(struct store *s, const struct key_record *r, bool settled, bool *ret)
+{
+    struct key k;
+    struct key_record freed;
+    int error = get(s, key_freed(&k, r->id), &freed);
+    if (error == MUSTER_ENOTFOUND)
+        return has_expired(s, r, ret);
+    *ret = !error && (freed.hash == 0 || (settled && freed.hash <= s->epoch));
+    return error;
+}
+
+/* A temporary key is backdated so that only its own time is left of the usual age. Its row is then
+ * like any other, and older programs read it correctly. */
+static uint64_t created_ms(const struct store *s, const struct claim *c)
+{
+    uint64_t age_ms = s->options.key_age_ms;
+    uint64_t back_ms = c->temporary && age_ms > TEMPORARY_AGE_MS ? age_ms - TEMPORARY_AGE_MS : 0;
+    return s->now_ms > back_ms ? s->now_ms - back_ms : 0;
+}
+
+static uint64_t body_hash(const struct claim *c)
+{
+    uint64_t parts[3] = {hash_bytes(c->queue), hash_bytes(c->kind), hash_bytes(c->args)};
+    uint8_t bytes[sizeof(parts)];
+    struct enc e = {bytes};
+    for (int i = 0; i < 3; i++)
+        enc_u64(&e, parts[i]);
+    return hash_bytes(slice_of(bytes, sizeof(bytes)));
+}
+
+int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint64_t *ret_id)
+{
+    struct key k;
+    struct key_record r;
+    bool free = true;
+    struct slice key = key_of(&k, c->queue, c->key);
+    int error = get(s, key, &r);
+    if (!error)
+        error = is_free(s, &r, c->settled, &free);
+    if (error && error != MUSTER_ENOTFOUND)
+        return error;
+    struct key_record own = {.id = c->id, .hash = body_hash(c), .created_ms = created_ms(s, c)};
+    bool same_bytes = !free && r.hash == own.hash;
+    if (!same_bytes && value_hash(c->args, hash_bytes(c->kind), &own.value_hash))
+        return store_nomem(s);
+    if (!free) {
+        bool same = same_bytes || (r.value_hash && r.value_hash == own.value_hash);
+        *ret_outcome = same ? SUBMIT_DUPLICATE : SUBMIT_CONFLICT;
+        *ret_id = r.id;
+        return 0;
+    }
+    *ret_outcome = SUBMIT_NEW;
+    *ret_id = c->id;
+    return put(s, key, &own);
+}
+
+int key_holder(struct store *s, struct slice queue, struct slice key, uint64_t *ret_id)
+{
+    struct key k;
+    struct key_record r;
+    int error = get(s, key_of(&k, queue, key), &r);
+    if (!error)
+        *ret_id = r.id;
+    return error;
+}
+
+/* A ready job from before the broker started is in doubt, since it may have been handed out, unless
+ * JOB_SPENT says that this run was lost. */
+int key_free(struct store *s, const struct job_head *head, bool runs)
+{
+    struct key k;
+    bool doubt =
+        head->state == JOB_READY && !(head->flags & JOB_SPENT) && head->seq <= s->id_high_before;
+    uint64_t epoch = runs ? s->epoch + 1 : doubt ? s->epoch : 0;
+    if (!(head->flags & JOB_KEYED))
+        return 0;
+    return put(s, key_freed(&k, head->id),
+               &(struct key_record){.id = head->id, .hash = epoch, .created_ms = s->now_ms});
+}
+
+int op_stopped(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct key k;
+    struct key_record r;
+    struct slice key = key_freed(&k, op->stopped.id), log = op->stopped.log;
+    int error =
+        log.len ? history_add_log(s, op->stopped.id, op->stopped.run, log, op->stopped.log_bytes)
+                : 0;
+    if (!error)
+        error = get(s, key, &r);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    r.hash = op->stopped.goes_on ? s->epoch + 1 : 0;
+    return put(s, key, &r);
+}

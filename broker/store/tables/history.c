@@ -1,0 +1,381 @@
+/* history.c: packs finished jobs into rows, and trims rows.
+ *
+ * A row has: u32 number of jobs, u32 bytes of names, u64 base time, u64 newest time; then a u64 id
+ * per job, a u32 offset per job, the names, and the jobs. A job has: mask, state and priority,
+ * indexes of its queue and kind names, times relative to the base, and the fields in its mask. A
+ * plain completion takes about 25 bytes. */
+#include "broker/store/tables/history.h"
+
+#include <stdlib.h>
+
+#include "broker/store/inner.h"
+#include "broker/store/tables/history_row.h"
+
+/* Keeps rows small enough for LMDB to store them without contiguous overflow pages, which are hard
+ * to find in a fragmented file. */
+#define ROW_TARGET  1900
+#define BUF_MAX     (256u << 20)
+#define TRIM_ROWS   64  /* deleted in one commit, besides as many as it writes */
+#define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
+#define PLAIN_USUAL 64
+
+void history_init(struct history *h)
+{
+    *h = (struct history){.first = 1, .next = 1, .next_committed = 1, .first_new = 1};
+    history_index_init(&h->index);
+    buf_init(&h->ids, BUF_MAX);
+    buf_init(&h->offsets, BUF_MAX);
+    buf_init(&h->names, BUF_MAX);
+    buf_init(&h->jobs_packed, BUF_MAX);
+    buf_init(&h->grown, BUF_MAX);
+}
+
+void history_fini(struct history *h)
+{
+    history_index_fini(&h->index);
+    buf_fini(&h->ids);
+    buf_fini(&h->offsets);
+    buf_fini(&h->names);
+    buf_fini(&h->jobs_packed);
+    buf_fini(&h->grown);
+    free(h->infos);
+    free(h->pending);
+    history_init(h);
+}
+
+static struct history_row *info_of(struct history *h, uint64_t row)
+{
+    return &h->infos[row & (h->info_cap - 1)];
+}
+
+uint64_t history_newest_ms(struct store *s, const struct history_entry *entry)
+{
+    return info_of(&s->history, entry->row)->newest_ms;
+}
+
+uint32_t history_row_bytes(struct store *s, uint64_t id)
+{
+    struct history_entry entry;
+    return history_find(s, id, &entry) ? info_of(&s->history, entry.row)->bytes : 0;
+}
+
+/* Makes space in the ring for all rows before `end`. */
+static int reserve_infos(struct store *s, uint64_t end)
+{
+    struct history *h = &s->history;
+    if (end - h->first <= h->info_cap)
+        return 0;
+    size_t cap = h->info_cap ? h->info_cap : 256;
+    while (cap < end - h->first)
+        cap *= 2;
+    struct history_row *infos = calloc(cap, sizeof(*infos));
+    if (!infos)
+        return store_nomem(s);
+    for (uint64_t row = h->first; row < h->next; row++)
+        infos[row & (cap - 1)] = *info_of(h, row);
+    free(h->infos);
+    h->infos = infos;
+    h->info_cap = cap;
+    return 0;
+}
+
+int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint32_t jobs,
+                     uint32_t bytes)
+{
+    struct history *h = &s->history;
+    if (!h->jobs && !h->bytes)
+        h->first = h->first_new = h->next = number;
+    int error = reserve_infos(s, number + 1);
+    if (error)
+        return error;
+    *info_of(h, number) =
+        (struct history_row){.newest_ms = newest_ms, .jobs = jobs, .bytes = bytes};
+    h->next = h->next_committed = number + 1;
+    h->jobs = h->jobs_new = h->jobs + jobs;
+    h->bytes = h->bytes_new = h->bytes + bytes;
+    return 0;
+}
+
+static uint32_t add_name(struct history *h, struct slice name)
+{
+    uint8_t length[VAR_BYTES_MAX];
+    struct enc e = {length};
+    enc_var(&e, name.len);
+    buf_append(&h->names, length, (size_t)(e.at - length));
+    buf_append(&h->names, name.data, name.len);
+    return h->name_count++;
+}
+
+/* Returns the index of a lane's name in the row being packed. */
+static uint32_t name_of(struct history *h, struct history_name *known, struct slice name)
+{
+    if (known->row != h->next)
+        *known = (struct history_name){.row = h->next, .index = add_name(h, name)};
+    return known->index;
+}
+
+static uint32_t worker_of(struct history *h, struct slice name)
+{
+    uint64_t hash = hash_bytes(name);
+    struct history_worker *w = &h->workers[hash % HISTORY_WORKERS];
+    if (w->name.row == h->next && w->hash == hash &&
+        slice_eq(name, slice_of(h->names.data + w->offset, w->len)))
+        return w->name.index;
+    *w = (struct history_worker){.hash = hash, .len = (uint32_t)name.len};
+    w->name = (struct history_name){.row = h->next, .index = add_name(h, name)};
+    w->offset = (uint32_t)(h->names.len - name.len);
+    return w->name.index;
+}
+
+static uint32_t mask_of(const struct history_job *j)
+{
+    return (j->started_ms ? HISTORY_STARTED : 0) | (j->run != 1 ? HISTORY_RUN : 0) |
+           (j->failures ? HISTORY_FAILURES : 0) | (j->losses ? HISTORY_LOSSES : 0) |
+           (j->attempts ? HISTORY_ATTEMPTS : 0) | (j->worker.len ? HISTORY_WORKER : 0) |
+           (j->code.len || j->message.len ? HISTORY_REASON : 0) |
+           (j->result.len ? HISTORY_RESULT : 0) | (j->spec.len ? HISTORY_SPEC : 0) |
+           (j->last ? HISTORY_LAST : 0) | (j->earlier.len ? HISTORY_EARLIER : 0);
+}
+
+static void encode(struct history *h, struct enc *e, const struct history_job *j)
+{
+    uint32_t mask = mask_of(j);
+    enc_var(e, mask);
+    enc_u8(e, (unsigned)j->state << 4 | j->priority);
+    enc_var(e, name_of(h, &j->lane->queue_in_history, j->lane->queue_name));
+    enc_var(e, name_of(h, &j->lane->kind_in_history, j->lane->kind));
+    enc_zigzag(e, (int64_t)(h->base_ms - j->finished_ms));
+    enc_zigzag(e, (int64_t)(j->finished_ms - j->created_ms));
+    if (mask & HISTORY_STARTED)
+        enc_zigzag(e, (int64_t)(j->finished_ms - j->started_ms));
+    if (mask & HISTORY_RUN)
+        enc_var(e, j->run);
+    if (mask & HISTORY_FAILURES)
+        enc_var(e, j->failures);
+    if (mask & HISTORY_LOSSES)
+        enc_var(e, j->losses);
+    if (mask & HISTORY_ATTEMPTS)
+        enc_var(e, j->attempts);
+    if (mask & HISTORY_WORKER)
+        enc_var(e, worker_of(h, j->worker));
+    if (mask & HISTORY_REASON) {
+        enc_bytes(e, j->code);
+        enc_bytes(e, j->message);
+    }
+    if (mask & HISTORY_RESULT)
+        enc_bytes(e, j->result);
+    if (mask & HISTORY_SPEC)
+        enc_bytes(e, j->spec);
+    if (mask & HISTORY_LAST)
+        attempt_encode(e, j->last);
+    if (mask & HISTORY_EARLIER)
+        enc_bytes(e, j->earlier);
+    if (j->args.len)
+        enc_bytes(e, j->args);
+}
+
+static size_t job_size_bound(const struct history_job *j)
+{
+    return PLAIN_MAX + j->code.len + j->message.len + j->result.len + j->spec.len + j->earlier.len +
+           j->args.len + (j->last ? attempt_bound(j->last) : 0);
+}
+
+static size_t row_size(const struct history *h)
+{
+    return h->ids.len + h->offsets.len + h->names.len + h->jobs_packed.len;
+}
+
+static int remember(struct store *s, uint64_t id)
+{
+    struct history *h = &s->history;
+    if (h->pending_count == h->pending_cap) {
+        size_t cap = h->pending_cap ? h->pending_cap * 2 : 1024;
+        struct history_entry *bigger = realloc(h->pending, cap * sizeof(*bigger));
+        if (!bigger)
+            return store_nomem(s);
+        h->pending = bigger;
+        h->pending_cap = cap;
+    }
+    uint32_t place = (uint32_t)(h->ids.len / 8);
+    h->pending[h->pending_count++] =
+        (struct history_entry){.id = id, .row = (uint32_t)h->next, .place = place};
+    h->pending_sorted = false;
+    return 0;
+}
+
+int history_add(struct store *s, const struct history_job *job)
+{
+    struct history *h = &s->history;
+    size_t bound = job_size_bound(job);
+    int error =
+        job->last && !attempt_is_plain(job->last) ? format_need(s, STORE_FORMAT_LONG_WORK) : 0;
+    bool full = row_size(h) + bound - PLAIN_MAX + PLAIN_USUAL > ROW_TARGET;
+    if (!error && h->ids.len && (full || job->log_follows))
+        error = history_flush(s);
+    if (!error)
+        error = remember(s, job->id);
+    if (error)
+        return error;
+    if (!h->ids.len)
+        h->base_ms = s->now_ms;
+    uint8_t *place = buf_reserve(&h->jobs_packed, bound);
+    if (!place)
+        return store_nomem(s);
+    buf_u64(&h->ids, job->id);
+    buf_u32(&h->offsets, (uint32_t)h->jobs_packed.len);
+    struct enc e = {place};
+    encode(h, &e, job);
+    h->jobs_packed.len += (size_t)(e.at - place);
+    if (h->ids.error || h->offsets.error || h->names.error)
+        return store_nomem(s);
+    return job->log_follows ? history_flush(s) : 0;
+}
+
+static void begin_row(struct history *h)
+{
+    h->name_count = 0;
+    buf_reset(&h->ids);
+    buf_reset(&h->offsets);
+    buf_reset(&h->names);
+    buf_reset(&h->jobs_packed);
+}
+
+int history_flush(struct store *s)
+{
+    struct history *h = &s->history;
+    if (!h->ids.len)
+        return 0;
+    struct enc e;
+    struct key k;
+    int error = reserve_infos(s, h->next + 1);
+    if (!error)
+        error = row_begin(s, HISTORY_ROW_HEAD + row_size(h), &e);
+    if (error)
+        return error;
+    uint32_t jobs = (uint32_t)(h->ids.len / 8);
+    enc_u32(&e, jobs);
+    enc_u32(&e, (uint32_t)h->names.len);
+    enc_u64(&e, h->base_ms);
+    enc_u64(&e, h->base_ms);
+    enc_raw(&e, buf_slice(&h->ids));
+    enc_raw(&e, buf_slice(&h->offsets));
+    enc_raw(&e, buf_slice(&h->names));
+    enc_raw(&e, buf_slice(&h->jobs_packed));
+    error = row_put(s, &e, TABLE_HISTORY, key_u64(&k, h->next), PUT_NEW);
+    if (error)
+        return error;
+    *info_of(h, h->next) = (struct history_row){
+        .newest_ms = h->base_ms, .jobs = jobs, .bytes = (uint32_t)s->scratch.len};
+    h->jobs_new += jobs;
+    h->bytes_new += s->scratch.len;
+    h->next++;
+    begin_row(h);
+    return 0;
+}
+
+static int count_growth(struct store *s, uint64_t row, uint64_t more)
+{
+    struct history *h = &s->history;
+    info_of(h, row)->bytes += (uint32_t)more;
+    h->bytes_new += more;
+    buf_u64(&h->grown, row);
+    buf_u64(&h->grown, more);
+    return h->grown.error ? store_nomem(s) : 0;
+}
+
+int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log,
+                    uint64_t log_bytes)
+{
+    struct history_entry entry;
+    struct history_last last;
+    struct enc e;
+    struct key k;
+    int error = log_bytes ? format_need(s, STORE_FORMAT_LONG_WORK) : 0;
+    if (!error)
+        error = history_flush(s);
+    if (error || !history_find(s, id, &entry))
+        return error;
+    error = history_last(s, &entry, &last);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (last.attempt.run != run || last.attempt.log.len)
+        return 0;
+    last.attempt.log = log_tail(log, LOG_LAST_BYTES);
+    last.attempt.log_bytes = log_bytes;
+    error = row_begin(s, last.before.len + attempt_bound(&last.attempt) + last.after.len, &e);
+    if (error)
+        return error;
+    enc_raw(&e, last.before);
+    attempt_encode(&e, &last.attempt);
+    enc_raw(&e, last.after);
+    error = row_put(s, &e, TABLE_HISTORY, key_u64(&k, last.number), PUT_SET);
+    return error ? error
+                 : count_growth(s, last.number,
+                                s->scratch.len - info_of(&s->history, last.number)->bytes);
+}
+
+int history_trim(struct store *s)
+{
+    struct history *h = &s->history;
+    const struct store_options *o = &s->options;
+    uint64_t oldest_ms = s->now_ms > o->retain_age_ms ? s->now_ms - o->retain_age_ms : 0;
+    uint64_t most = TRIM_ROWS + h->next - h->next_committed;
+    for (uint64_t n = 0; n < most && h->first_new < h->next; n++) {
+        const struct history_row *info = info_of(h, h->first_new);
+        bool too_many = h->jobs_new > o->retain_jobs || h->bytes_new > o->retain_bytes;
+        if (!too_many && info->newest_ms >= oldest_ms)
+            break;
+        struct key k;
+        int error = row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new));
+        if (error)
+            return error;
+        h->jobs_new -= info->jobs;
+        h->bytes_new -= info->bytes;
+        h->first_new++;
+    }
+    return 0;
+}
+
+static void forget_packed(struct history *h)
+{
+    h->pending_count = 0;
+    h->pending_sorted = false;
+    begin_row(h);
+    buf_reset(&h->grown);
+    memset(h->checked, 0, sizeof(h->checked));
+}
+
+/* If there is no memory for an index entry, its job counts as trimmed, which history may do at any
+ * time. */
+void history_committed(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t before = h->jobs + h->pending_count;
+    history_sort(h->pending, h->pending_count);
+    if (history_index_add(&h->index, h->pending, h->pending_count, (uint32_t)h->first_new) != 0)
+        before -= h->pending_count;
+    h->first = h->first_new;
+    h->next_committed = h->next;
+    h->jobs = h->jobs_new;
+    h->bytes = h->bytes_new;
+    if (before > h->jobs)
+        history_index_trimmed(&h->index, before - h->jobs, (uint32_t)h->first);
+    forget_packed(h);
+}
+
+/* The row numbers of the aborted transaction will be reused, so the names remembered for them are
+ * invalid. */
+void history_aborted(struct store *s)
+{
+    struct history *h = &s->history;
+    for (size_t i = 0; i < HISTORY_WORKERS; i++)
+        h->workers[i].name.row = 0;
+    for (size_t at = 0; at + 16 <= h->grown.len; at += 16)
+        info_of(h, slice_u64_at(buf_slice(&h->grown), at / 8))->bytes -=
+            (uint32_t)slice_u64_at(buf_slice(&h->grown), at / 8 + 1);
+    forget_packed(h);
+    h->first_new = h->first;
+    h->jobs_new = h->jobs;
+    h->bytes_new = h->bytes;
+    h->next = h->next_committed;
+}

@@ -1,0 +1,130 @@
+/* history.h: finished jobs, packed into rows of many jobs, with an index of their ids in memory.
+ *
+ * A row contains the ids, offsets, each name that its jobs use, and the jobs. Rows are numbered in
+ * the order in which they are written, and trimmed as a whole, oldest first. */
+#ifndef BROKER_STORE_TABLES_HISTORY_H
+#define BROKER_STORE_TABLES_HISTORY_H
+
+#include "broker/model/batch.h"
+#include "broker/store/tables/history_index.h"
+#include "broker/store/tables/page.h"
+#include "broker/store/tables/record.h"
+
+#define HISTORY_WORKERS 64
+#define HISTORY_CHECKED 64
+
+struct store;
+struct lane;
+
+/* The index of a name in the row being packed; only valid while `row` is that row. */
+struct history_name {
+    uint64_t row;
+    uint32_t index;
+};
+
+/* A finished job to be added. */
+struct history_job {
+    uint64_t id, created_ms, started_ms, finished_ms;
+    uint32_t run, failures, losses, attempts;
+    uint8_t priority, state;
+    struct lane *lane;
+    struct slice worker, code, message, result;
+    struct slice spec;          /* encoded by spec_encode(); empty: all defaults */
+    const struct attempt *last; /* NULL: nothing but worker, started and finished */
+    struct slice earlier;       /* encoded by attempt_encode(), each after its length */
+    struct slice args;          /* encoded last, where older programs ignore them */
+    bool log_follows;           /* its run goes on; gets a row of its own, for history_add_log() */
+};
+
+/* The recorded last attempt of a job that is alone in its row. Only valid until the next write. */
+struct history_last {
+    uint64_t number; /* of the row */
+    struct attempt attempt;
+    struct slice before, after; /* the rest of the row */
+};
+
+struct history_row { /* for trimming */
+    uint64_t newest_ms;
+    uint32_t jobs, bytes;
+};
+
+struct history {
+    /* rows `first` to `next` - 1 exist; infos is a ring of their sizes */
+    uint64_t first, next, next_committed;
+    struct history_row *infos;
+    size_t info_cap;
+    uint64_t jobs, bytes;
+    struct history_index index;
+
+    /* for the current transaction */
+    uint64_t first_new; /* rows before it are deleted by this transaction */
+    uint64_t jobs_new, bytes_new;
+    struct history_entry *pending; /* jobs in rows that this transaction adds */
+    size_t pending_count, pending_cap;
+    bool pending_sorted;
+
+    /* the row being packed */
+    uint64_t base_ms;
+    struct buf ids, offsets, names, jobs_packed;
+    struct buf grown; /* u64 row, u64 bytes added to it by this transaction, to undo it */
+    uint32_t name_count;
+    struct history_worker { /* recently used worker names, by hash; others are written again */
+        uint64_t hash;
+        struct history_name name;
+        uint32_t offset, len; /* in `names` */
+    } workers[HISTORY_WORKERS];
+
+    uint64_t checked[HISTORY_CHECKED]; /* rows whose checksum this transaction has verified */
+};
+
+void history_init(struct history *h);
+void history_fini(struct history *h);
+/* Reads the ids of all rows. */
+int history_load(struct store *s) MUSTER_MUSTCHECK;
+/* Adds a row to the totals when the store is opened. Call in the order of row numbers. */
+int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint32_t jobs,
+                     uint32_t bytes) MUSTER_MUSTCHECK;
+/* Adds a job to the row being packed, and writes the row if it is full. */
+int history_add(struct store *s, const struct history_job *job) MUSTER_MUSTCHECK;
+/* Adds what a run logged that went on after its job had been cancelled, if the job is still there.
+ */
+int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log,
+                    uint64_t log_bytes) MUSTER_MUSTCHECK;
+/* MUSTER_ENOTFOUND: the job shares its row, or only the times of its last attempt are recorded. */
+int history_last(struct store *s, const struct history_entry *entry,
+                 struct history_last *ret) MUSTER_MUSTCHECK;
+/* Writes the row being packed. Call before reading, and at the end of the transaction. */
+int history_flush(struct store *s) MUSTER_MUSTCHECK;
+/* Deletes the oldest rows that exceed the limits of age, count or size, but only a limited number
+ * more per call than this transaction has added. */
+int history_trim(struct store *s) MUSTER_MUSTCHECK;
+/* Call after the transaction. */
+void history_committed(struct store *s);
+void history_aborted(struct store *s);
+
+/* Whether a job is in the history. Call history_flush() first. */
+bool history_find(struct store *s, uint64_t id, struct history_entry *ret);
+/* Finds the entry with the lowest id > after; false if there is none. */
+bool history_after(struct store *s, uint64_t after, struct history_entry *ret);
+/* Finds the entry with the highest id < before; false if there is none. */
+bool history_before(struct store *s, uint64_t before, struct history_entry *ret);
+/* Whether all jobs of a row, whose checksum was verified, can be decoded. *ret_ids gets its column
+ * of ids, 8 bytes each. */
+bool history_row_good(struct dec content, struct slice *ret_ids);
+/* Fills a view with strings in `page`. */
+int history_view(struct store *s, const struct history_entry *entry, struct page *page,
+                 struct job_view *ret) MUSTER_MUSTCHECK;
+/* The values that filters need; slices are valid until the next write. */
+struct history_peek {
+    uint8_t state;
+    uint64_t finished_ms;
+    struct slice queue, kind, args, result, code, message, meta;
+};
+int history_peek(struct store *s, const struct history_entry *entry,
+                 struct history_peek *ret) MUSTER_MUSTCHECK;
+/* The size of the row that has the job; 0: none. */
+uint32_t history_row_bytes(struct store *s, uint64_t id);
+/* When the newest job of its row ended. */
+uint64_t history_newest_ms(struct store *s, const struct history_entry *entry);
+
+#endif

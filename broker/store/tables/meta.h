@@ -1,0 +1,23 @@
+/* meta.h: table meta: data about the store itself. */
+#ifndef BROKER_STORE_TABLES_META_H
+#define BROKER_STORE_TABLES_META_H
+
+#include "broker/store/inner.h"
+
+#define META_FORMAT        "format"   /* number: the lowest STORE_FORMAT that can read it */
+#define META_ID            "store_id" /* 16 random bytes, generated when the store was created */
+#define META_EPOCH         "epoch"    /* number: how often it was started */
+#define META_ID_HIGH       "id_high"  /* number: no higher id or sequence number was ever used */
+#define META_SCHEDULE_HIGH "schedule_high" /* number: the highest schedule number ever used */
+#define META_COPY          "copy"          /* number and epoch of a commit; see pg/copy.h */
+/* followed by a source's key: hashes of its files, 8 bytes each: the current one, then those it
+ * replaced */
+#define META_SOURCE "source "
+
+/* 0 if there is no such row. */
+int meta_get_number(struct store *s, const char *name, uint64_t *ret) MUSTER_MUSTCHECK;
+int meta_put_number(struct store *s, const char *name, uint64_t value) MUSTER_MUSTCHECK;
+/* Checks the format of an existing store, or initializes a new one. Call within a transaction. */
+int meta_check(struct store *s) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,189 @@
+/* cmd_brokers.c: lists the brokers and their standbys, and lets a standby take over. */
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/term/table.h"
+#include "client/lib/brokers.h"
+#include "proto/base/os/clock.h"
+#include "proto/json/json.h"
+
+#define HANDOVER_MS 10000 /* without --timeout */
+#define AGAIN_MS    50
+#define ATTEMPT_MS  250 /* the first attempt to find the new broker; each further one gets more */
+
+/* Returns 0 or an error; the caller releases *ret. */
+static int ask_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_t **ret)
+{
+    struct msg request = {.type = MSG_STATS};
+    muster_reply_t *reply = NULL;
+    int error = brokers_ask(cli->client, index, &request, timeout_ms, &reply);
+    *ret = error ? NULL : msgpack_to_jansson(reply_body(reply));
+    muster_reply_destroy(&reply);
+    return error;
+}
+
+/* Returns a row for one broker, from its figures. */
+static json_t *ask_broker(struct cli *cli, size_t index)
+{
+    static const char *const told[] = {"shard", "epoch", "host", "standbys", "version"};
+    json_t *stats, *row = json_object();
+    (void)ask_stats(cli, index, cli_timeout_ms(cli), &stats);
+    (void)json_object_set_new(row, "endpoint", json_string(brokers_at(cli->client, index)));
+    (void)json_object_set_new(row, "state", json_string(stats ? "serving" : "away"));
+    for (size_t i = 0; i < sizeof told / sizeof told[0]; i++) {
+        json_t *value = json_object_get(stats, told[i]);
+        (void)json_object_set_new(row, told[i], value ? json_incref(value) : json_null());
+    }
+    json_decref(stats);
+    return row;
+}
+
+static int run_brokers(struct cli *cli, const void *values, char **args, int count)
+{
+    static const struct table_column columns[] = {
+        {"ENDPOINT", "endpoint", TABLE_TEXT}, {"SHARD", "shard", TABLE_NUMBER},
+        {"STATE", "state", TABLE_TEXT},       {"HOST", "host", TABLE_TEXT},
+        {"STANDBYS", "standbys", TABLE_TEXT}, {"EPOCH", "epoch", TABLE_NUMBER},
+        {"VERSION", "version", TABLE_TEXT},   {0}};
+    struct muster_broker_info info;
+    (void)values;
+    (void)args;
+    (void)count;
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = muster_client_ready(cli->client, cli_timeout_ms(cli), &info);
+    if (error)
+        return cli_reply_error(cli, error, NULL, "");
+    cli_tell_alike(cli);
+    json_t *rows = json_array();
+    for (size_t i = 0; brokers_at(cli->client, i); i++)
+        (void)json_array_append_new(rows, ask_broker(cli, i));
+    if (cli->json)
+        table_print_json(rows);
+    else
+        table_print(cli, columns, rows);
+    json_decref(rows);
+    return 0;
+}
+
+static const char *host_of(const json_t *stats)
+{
+    const char *host = json_string_value(json_object_get(stats, "host"));
+    return host ? host : "?";
+}
+
+static json_int_t epoch_of(const json_t *stats)
+{
+    return json_integer_value(json_object_get(stats, "epoch"));
+}
+
+static int request_handover(struct cli *cli)
+{
+    struct msg request = {.type = MSG_HANDOVER};
+    muster_reply_t *reply = NULL;
+    int error = brokers_ask(cli->client, 0, &request, cli_timeout_ms(cli), &reply);
+    int status = error ? cli_reply_error(cli, error, reply, "") : 0;
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* Waits for a broker of another epoch. *ret: the last figures that were seen, or NULL if nobody
+ * answers. Each attempt has a new connection: closing the first one tells the broker that its
+ * answer has arrived, and a new one does not pause before it connects. */
+static int await_other(struct cli *cli, const json_t *before, json_t **ret)
+{
+    uint64_t until_ms = clock_ms() + (cli->timeout.given ? cli->timeout.value : HANDOVER_MS);
+    *ret = NULL;
+    for (uint64_t attempt_ms = ATTEMPT_MS;; attempt_ms += attempt_ms / 2) {
+        muster_client_destroy(&cli->client);
+        (void)poll(NULL, 0, AGAIN_MS);
+        uint64_t now_ms = clock_ms();
+        int status = now_ms < until_ms ? cli_open(cli) : 0;
+        if (status || now_ms >= until_ms)
+            return status;
+        json_decref(*ret);
+        int error =
+            ask_stats(cli, 0, until_ms - now_ms < attempt_ms ? until_ms - now_ms : attempt_ms, ret);
+        if (!error && epoch_of(*ret) != epoch_of(before))
+            return 0;
+    }
+}
+
+static int tell_taken_back(const struct cli *cli, const json_t *after)
+{
+    bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
+    return cli_error(cli, MUSTER_ENOTFOUND, "%s serves again, because the standby %s; see its log",
+                     host_of(after), connected ? "lags behind" : "is gone");
+}
+
+/* With only the address of the old broker, silence is all that a handover can show. */
+static int tell_silence(const struct cli *cli, const json_t *before)
+{
+    if (strchr(cli->broker, ','))
+        return cli_error(cli, MUSTER_ETIMEOUT,
+                         "%s has stopped serving, but no broker serves yet; see the logs of both",
+                         host_of(before));
+    cli_remark(cli,
+               "%s has stopped serving; to see whether the standby has taken over, name both: "
+               "--broker tcp://HOST1:PORT,HOST2:PORT",
+               host_of(before));
+    return EXIT_DONE;
+}
+
+static int tell_outcome(const struct cli *cli, const json_t *before, const json_t *after)
+{
+    if (!after)
+        return tell_silence(cli, before);
+    if (epoch_of(after) == epoch_of(before))
+        return cli_error(cli, MUSTER_ETIMEOUT,
+                         "%s has not handed over yet; muster brokers shows when it has",
+                         host_of(before));
+    if (json_is_false(json_object_get(after, "took_over")) &&
+        strcmp(host_of(after), host_of(before)) == 0)
+        return tell_taken_back(cli, after);
+    json_t *outcome = json_pack("{s:s, s:I}", "host", host_of(after), "epoch", epoch_of(after));
+    if (cli->json) {
+        table_print_json(outcome);
+    } else {
+        cli_put(stdout, host_of(after), "");
+        puts(" has taken over");
+    }
+    json_decref(outcome);
+    return EXIT_DONE;
+}
+
+static int run_handover(struct cli *cli, const void *values, char **args, int count)
+{
+    json_t *before, *after = NULL;
+    (void)values;
+    (void)args;
+    (void)count;
+    int status = cli_open_one(cli, "brokers handover");
+    if (status)
+        return status;
+    int error = ask_stats(cli, 0, cli_timeout_ms(cli), &before);
+    status = error ? cli_reply_error(cli, error, NULL, "") : request_handover(cli);
+    if (!status)
+        status = await_other(cli, before, &after);
+    if (!status)
+        status = tell_outcome(cli, before, after);
+    json_decref(before);
+    json_decref(after);
+    return status;
+}
+
+const struct cli_command cmd_brokers = {
+    .run = run_brokers,
+    .details = "STANDBYS are the hosts of brokers that are ready to take over; this needs\n"
+               "PostgreSQL (musterd --store).",
+};
+const struct cli_command cmd_brokers_handover = {
+    .run = run_handover,
+    .details =
+        "Use this before maintenance. The old broker becomes a standby, and running jobs\n"
+        "continue. Waits up to 10 s (--timeout), and says who serves then. Exit status 3: no\n"
+        "standby took over; 6: time ran out.",
+};

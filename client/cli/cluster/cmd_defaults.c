@@ -1,0 +1,303 @@
+/* cmd_defaults.c: defaults set, list and unset. Every broker has its own, so all are changed. */
+#include <stdio.h>
+
+#include "client/cli/cluster/defaults.h"
+#include "client/cli/commands.h"
+#include "client/cli/term/table.h"
+#include "client/lib/brokers.h"
+#include "proto/json/json.h"
+
+#define FAULTS_MAX 20
+
+static const struct table_column columns[] = {
+    {"KIND", "kind", TABLE_TEXT},
+    {"QUEUE", "queue", TABLE_TEXT},
+    {"DEFAULTS", "defaults", TABLE_TEXT},
+    {0},
+};
+
+/* Only the rows of options that can have a default. */
+#define ROW_SUBMIT(KIND, ...)
+#define ROW_ALONE(KIND, ...)
+#define ROW_KEPT(KIND, ...) __VA_ARGS__
+#define ROW_BOTH(KIND, ...) ROW_##KIND(__VA_ARGS__)
+#define ROW_NAME(...)
+#define ROW_NUMBER(...)   __VA_ARGS__
+#define ROW_DURATION(...) __VA_ARGS__
+
+struct set_values {
+    const char *kind, *queue, *file;
+    const char *asked[JOB_OPTIONS];
+};
+
+static const struct option_row set_rows[] = {
+    {"kind", OPTION_NAME, "KIND", "for jobs of this kind, in any queue",
+     offsetof(struct set_values, kind), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "for jobs in this queue whose kind has none",
+     offsetof(struct set_values, queue), 0, 0},
+    {"file", OPTION_TEXT, "FILE", "for all kinds and queues in a YAML file; - is standard input",
+     offsetof(struct set_values, file), 0, 0},
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    ROW_##place(KIND,                                                                              \
+                {flag, OPTION_TEXT, argument, about,                                               \
+                 offsetof(struct set_values, asked[JOB_OPTION_##key]), 0, 0}, )
+#include "proto/model/job_options.def"
+    {0},
+};
+
+struct unset_values {
+    const char *kind, *queue;
+    bool asked[JOB_OPTIONS];
+};
+
+static const struct option_row unset_rows[] = {
+    {"kind", OPTION_NAME, "KIND", "of this kind", offsetof(struct unset_values, kind), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "of this queue", offsetof(struct unset_values, queue), 0, 0},
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    ROW_##place(KIND,                                                                              \
+                {flag, OPTION_FLAG, NULL, "this one, and not all",                                 \
+                 offsetof(struct unset_values, asked[JOB_OPTION_##key]), 0, 0}, )
+#include "proto/model/job_options.def"
+    {0},
+};
+
+/* ---- output ---- */
+
+/* Adds "max_attempts=5 backoff=exponential:2s:1h" to the JSON keys. */
+static void add_text(json_t *row)
+{
+    struct buf text;
+    const char *key;
+    json_t *value;
+    buf_init(&text, SIZE_MAX / 2);
+    json_object_foreach(row, key, value)
+    {
+        char *cell = table_cell(value);
+        if (strcmp(key, "kind") != 0 && strcmp(key, "queue") != 0)
+            buf_printf(&text, "%s%s=%s", text.len ? " " : "", key, cell ? cell : "?");
+        free(cell);
+    }
+    (void)json_object_set_new(row, "defaults", json_stringn((const char *)text.data, text.len));
+    buf_fini(&text);
+}
+
+static void print_rows(const struct cli *cli, json_t *rows)
+{
+    size_t i;
+    json_t *row;
+    if (cli->json) {
+        table_print_json(rows);
+        return;
+    }
+    json_array_foreach(rows, i, row) add_text(row);
+    table_print(cli, columns, rows);
+}
+
+/* ---- asking each broker ---- */
+
+static int tell_failed(const struct cli *cli, const char *endpoint, int error,
+                       const muster_reply_t *reply)
+{
+    if (error == MUSTER_EUNKNOWN_TYPE)
+        return cli_error(cli, error, "the broker at %s is too old for defaults; upgrade it",
+                         endpoint);
+    if (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT)
+        return cli_error(cli, error, "no broker answers at %s; repeat this command when it is back",
+                         endpoint);
+    if (error == MUSTER_EHANDSHAKE)
+        return cli_error(cli, error, "%s: %s", endpoint, err_text(error));
+    return cli_reply_error(cli, error, reply, endpoint);
+}
+
+struct order {
+    struct cli *cli;
+    const struct msg_defaults_set *sets;
+    size_t count;
+    json_t *rows;    /* the current ones, from the first broker where everything succeeded */
+    struct buf done; /* its endpoint, and those of the others that succeeded */
+};
+
+static int order_at(struct order *o, size_t broker, const char *endpoint)
+{
+    json_t *rows = json_array();
+    int error = 0, status = 0;
+    for (size_t i = 0; i < o->count && !error; i++) {
+        muster_reply_t *reply;
+        struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = o->sets[i]};
+        error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
+        if (error)
+            status = tell_failed(o->cli, endpoint, error, reply);
+        else
+            (void)json_array_append_new(rows, msgpack_to_jansson(reply_body(reply)));
+        muster_reply_destroy(&reply);
+    }
+    if (!error)
+        buf_printf(&o->done, "%s%s", o->done.len ? ", " : "", endpoint);
+    if (!error && !o->rows)
+        o->rows = json_incref(rows);
+    json_decref(rows);
+    return status;
+}
+
+/* If one cannot be reached, the others are changed anyway; the command can be repeated. */
+static int order(struct cli *cli, const struct msg_defaults_set *sets, size_t count)
+{
+    struct order o = {.cli = cli, .sets = sets, .count = count};
+    const char *endpoint;
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    buf_init(&o.done, SIZE_MAX / 2);
+    for (size_t i = 0; (endpoint = brokers_at(cli->client, i)); i++) {
+        int failed = order_at(&o, i, endpoint);
+        status = status ? status : failed;
+    }
+    if (status && o.done.len)
+        cli_remark(cli, "done at %.*s, but not at all brokers", SLICE_FMT(buf_slice(&o.done)));
+    if (o.rows)
+        print_rows(cli, o.rows);
+    json_decref(o.rows);
+    buf_fini(&o.done);
+    return status;
+}
+
+/* ---- set and unset ---- */
+
+/* Determines whose defaults are meant. */
+static int take_name(const struct cli *cli, const char *command, const char *kind,
+                     const char *queue, struct msg_defaults_set *ret)
+{
+    if (kind && queue)
+        return cli_usage(cli, command,
+                         "%s takes either --kind or --queue, not both; the defaults of a kind "
+                         "apply in all queues",
+                         command);
+    if (!kind && !queue)
+        return cli_usage(cli, command, "%s needs --kind or --queue", command);
+    ret->kind = slice_str(kind);
+    ret->queue = slice_str(queue);
+    return 0;
+}
+
+static int set_file(struct cli *cli, const char *file_name)
+{
+    const char *path = strcmp(file_name, "-") == 0 ? "/dev/stdin" : file_name;
+    struct defaults_file file;
+    struct yaml_faults faults;
+    char why[DEFAULTS_WHY_SIZE + 300];
+    int status = 0;
+    yaml_faults_init(&faults, FAULTS_MAX);
+    int error = defaults_file_read(&file, path, &faults);
+    for (uint32_t i = 0; i < faults.count; i++) {
+        yaml_fault_print(&faults.list[i], path, why, sizeof why);
+        status = cli_error(cli, MUSTER_EINVAL, "%s", why);
+    }
+    if (!error && file.count > 0)
+        status = order(cli, file.sets, file.count);
+    else if (!status)
+        status = cli_error(cli, error ? error : MUSTER_EINVAL, "%s: %s", path,
+                           error ? err_text(error) : "there are no defaults in it");
+    defaults_file_fini(&file);
+    yaml_faults_fini(&faults);
+    return status;
+}
+
+static int run_set(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct set_values *v = values;
+    struct msg_defaults_set set = {0};
+    char why[DEFAULTS_WHY_SIZE];
+    (void)args;
+    (void)count;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        if (v->asked[i] && defaults_read(&set, i, v->asked[i], true, why))
+            return cli_usage(cli, "defaults set", "%s", why);
+    if (v->file && (v->kind || v->queue || set.has))
+        return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
+    if (v->file)
+        return set_file(cli, v->file);
+    int status = take_name(cli, "defaults set", v->kind, v->queue, &set);
+    if (status)
+        return status;
+    if (!set.has)
+        return cli_usage(cli, "defaults set", "specify an option to set, such as --max-attempts 5");
+    return order(cli, &set, 1);
+}
+
+static int run_unset(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct unset_values *v = values;
+    struct msg_defaults_set set = {0};
+    (void)args;
+    (void)count;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        if (v->asked[i])
+            set.unset |= job_option_rows[i].defaults.bit;
+    if (!set.unset)
+        set.unset = UINT64_MAX;
+    int status = take_name(cli, "defaults unset", v->kind, v->queue, &set);
+    return status ? status : order(cli, &set, 1);
+}
+
+/* ---- list ---- */
+
+/* Lists those of the first broker that answers; the others should be the same. */
+static int run_list(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)args;
+    (void)count;
+    muster_reply_t *first = NULL;
+    const char *endpoint, *told = NULL;
+    int status = cli_open(cli), failed = 0;
+    for (size_t i = 0; !status && (endpoint = brokers_at(cli->client, i)); i++) {
+        muster_reply_t *reply;
+        struct msg m = {.type = MSG_DEFAULTS};
+        int error = brokers_ask(cli->client, i, &m, cli_timeout_ms(cli), &reply);
+        if (error)
+            failed = tell_failed(cli, endpoint, error, reply);
+        else if (first && !slice_eq(reply_body(first), reply_body(reply)))
+            cli_remark(cli, "the brokers at %s and %s have different defaults; set them again",
+                       told, endpoint);
+        if (error || first) {
+            muster_reply_destroy(&reply);
+            continue;
+        }
+        first = reply;
+        told = endpoint;
+    }
+    json_t *rows = first ? msgpack_to_jansson(reply_body(first)) : NULL;
+    if (rows && json_array_size(rows) == 0)
+        cli_note(cli, "no defaults; jobs have the options they were submitted with, or muster's "
+                      "own defaults");
+    if (rows)
+        print_rows(cli, rows);
+    json_decref(rows);
+    muster_reply_destroy(&first);
+    return status ? status : failed;
+}
+
+const struct cli_command cmd_defaults_set = {
+    .rows = set_rows,
+    .values_size = sizeof(struct set_values),
+    .run = run_set,
+    .details =
+        "For jobs submitted from now on, including those of schedules. What the submit says\n"
+        "takes precedence, then the default of the kind, of the queue, and muster's own.\n"
+        "Other options keep their defaults. If a broker was down, repeat the command. A file:\n"
+        "\n"
+        "  kinds:\n"
+        "    email.send: {max_attempts: 5, backoff: exponential:2s:1h}\n"
+        "  queues:\n"
+        "    mail: {run_timeout: 5m}",
+};
+const struct cli_command cmd_defaults_list = {
+    .run = run_list,
+};
+const struct cli_command cmd_defaults_unset = {
+    .rows = unset_rows,
+    .values_size = sizeof(struct unset_values),
+    .run = run_unset,
+    .details = "Removes all defaults of the kind or queue, or only those named, such as\n"
+               "--max-attempts. Jobs that were already submitted keep their options.",
+};

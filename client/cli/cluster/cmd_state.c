@@ -1,0 +1,175 @@
+/* cmd_state.c: queues and the broker's figures; pause and resume. */
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/queue_names.h"
+#include "client/cli/term/table.h"
+#include "client/lib/brokers.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+
+static const struct table_column queue_columns[] = {
+    {"QUEUE", "queue", TABLE_TEXT},
+    {"PAUSED", "paused", TABLE_TEXT},
+    {"READY", "ready", TABLE_NUMBER},
+    {"RUNNING", "running", TABLE_NUMBER},
+    {"SCHEDULED", "scheduled", TABLE_NUMBER},
+    {"PARKED", "parked", TABLE_NUMBER},
+    {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
+    {"IN/S", "submitted_per_s", TABLE_RATE},
+    {"OUT/S", "completed_per_s", TABLE_RATE},
+    {"FAIL/S", "failed_per_s", TABLE_RATE},
+    {"WAIT", "wait_ms.p95", TABLE_MS},
+    {"RUN", "run_ms.p95", TABLE_MS},
+    {0},
+};
+
+typedef int ask_fn(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply);
+
+/* Asks, and prints JSON or, for people, returns the body as a tree. `of_one`: the answer concerns
+ * one broker. */
+static int ask(struct cli *cli, ask_fn *question, bool of_one, json_t **ret_tree)
+{
+    muster_reply_t *reply;
+    *ret_tree = NULL;
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = question(cli->client, cli_timeout_ms(cli), &reply);
+    if (error)
+        status = cli_reply_error(cli, error, reply, "");
+    else if (of_one)
+        cli_tell_one(cli, brokers_replied(cli->client, reply));
+    if (!error && cli->json)
+        cli_print_json(reply_body(reply));
+    else if (!error && !(*ret_tree = msgpack_to_jansson(reply_body(reply))))
+        status = cli_unreadable(cli);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static void print_rows(const struct cli *cli, const json_t *tree,
+                       const struct table_column *columns, const char *none)
+{
+    if (tree && json_array_size(tree) == 0)
+        cli_note(cli, "%s", none);
+    if (tree)
+        table_print(cli, columns, tree);
+}
+
+static int run_queues(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)args;
+    (void)count;
+    json_t *tree;
+    int status = ask(cli, muster_queues, false, &tree);
+    print_rows(cli, tree, queue_columns,
+               "no queues: a queue is created when its first job is submitted");
+    json_decref(tree);
+    return status;
+}
+
+/* Prints lines "a.b value" for all figures, padded to `width`; if told is false, only measures the
+ * names. Returns the width of the longest one. */
+static int each_figure(const struct cli *cli, const char *prefix, const json_t *tree, int width,
+                       bool told)
+{
+    const char *key;
+    json_t *value;
+    int widest = 0;
+    json_object_foreach((json_t *)tree, key, value)
+    {
+        char name[128];
+        int used = snprintf(name, sizeof name, "%s%s%s", prefix, *prefix ? "." : "", key);
+        if (json_is_object(value))
+            used = each_figure(cli, name, value, width, told);
+        else if (told)
+            table_print_field(cli, width, name, value);
+        widest = used > widest ? used : widest;
+    }
+    return widest;
+}
+
+static int run_stats(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)args;
+    (void)count;
+    json_t *tree;
+    int status = ask(cli, muster_stats, true, &tree);
+    if (tree) {
+        (void)json_object_del(tree, "topic"); /* it belongs to the event with the same figures */
+        (void)each_figure(cli, "", tree, each_figure(cli, "", tree, 0, false), true);
+    }
+    json_decref(tree);
+    return status;
+}
+
+static int set_paused(struct cli *cli, const char *command, const char *queue, bool paused)
+{
+    char meant[QUEUE_MEANT_BYTES];
+    muster_reply_t *reply;
+    if (!name_valid(slice_str(queue)))
+        return cli_usage(cli, command, "invalid queue name \"%s\"", queue);
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = muster_pause(cli->client, queue, paused, cli_timeout_ms(cli), &reply);
+    if (error == MUSTER_ENOTFOUND && queue_is_missing(cli, queue, meant))
+        status = cli_error(cli, error,
+                           "there is no queue %s%s; a queue is created when its first job is "
+                           "submitted",
+                           queue, meant);
+    else if (error)
+        status = cli_reply_error(cli, error, reply, queue);
+    else if (cli->json)
+        printf("{\"queue\":\"%s\",\"paused\":%s}\n", queue, paused ? "true" : "false");
+    else
+        printf("%s %s\n", queue, paused ? "paused" : "resumed");
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int run_pause(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    return set_paused(cli, "pause", args[0], true);
+}
+
+static int run_resume(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    return set_paused(cli, "resume", args[0], false);
+}
+
+const struct cli_command cmd_queues = {
+    .run = run_queues,
+    .of_all = true,
+    .details =
+        "READY, RUNNING, SCHEDULED and PARKED count jobs. OLDEST is how long the oldest ready job\n"
+        "has been waiting. IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts\n"
+        "failed per second over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute\n"
+        "waited, and ran, no longer than this. --json has more.",
+};
+const struct cli_command cmd_stats = {
+    .run = run_stats,
+    .details =
+        "docs/operations.md says which of them to watch. To follow them, use muster monitor\n"
+        "broker.stats. disk_free_bytes is about the broker's own disk, not PostgreSQL's.",
+};
+const struct cli_command cmd_pause = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_pause,
+    .details =
+        "Running jobs continue. New jobs are accepted and wait. The pause survives restarts.",
+};
+const struct cli_command cmd_resume = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_resume,
+    .details = "Waiting jobs start at once, in the usual order.",
+};

@@ -1,0 +1,78 @@
+/* cmd_web_token.c: creates a token for muster web, which is printed once, and stores its hash. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/cluster/role_options.h"
+#include "client/cli/commands.h"
+#include "client/web/auth/tokens.h"
+#include "proto/settings/setting_table.h"
+
+#define COMMAND "web token"
+
+struct token_values {
+    const char *role, *queues, *schedules, *file;
+};
+
+static const struct option_row rows[] = {
+    {"role", OPTION_TEXT, "ROLE",
+     "read; submit, which may also submit jobs; or operate, which may do everything",
+     offsetof(struct token_values, role), 0, 0},
+    {"queue", OPTION_TEXT, "PATTERNS", "comma-separated queues it may use: mail,report.* (all)",
+     offsetof(struct token_values, queues), 0, 0},
+    {"schedule", OPTION_TEXT, "PATTERNS", "schedules it may use, and nothing else",
+     offsetof(struct token_values, schedules), 0, 0},
+    {"tokens", OPTION_TEXT, "FILE", "the file that muster web reads; created if missing",
+     offsetof(struct token_values, file), 0, 0},
+    {0},
+};
+
+static int run_token(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct token_values *v = values;
+    struct token token = {.name = ""};
+    struct patterns queues, schedules;
+    char text[TOKEN_TEXT_BYTES], why[700];
+    size_t role;
+    (void)count;
+    if (!name_valid(slice_str(args[0])))
+        return cli_usage(cli, COMMAND, "invalid name \"%s\": use " NAME_RULE, args[0]);
+    if (!v->role || !v->file)
+        return cli_usage(cli, COMMAND, "%s",
+                         v->role ? "--tokens is required: the file that muster web reads"
+                                 : "--role is required: read, submit or operate");
+    int status = role_option(cli, COMMAND, v->role, web_role_names, WEB_ROLE_COUNT, &role);
+    if (!status)
+        status = patterns_option(cli, COMMAND, "queue", v->queues, &queues);
+    if (!status)
+        status = patterns_option(cli, COMMAND, "schedule", v->schedules, &schedules);
+    if (status)
+        return status;
+    (void)snprintf(token.name, sizeof token.name, "%s", args[0]);
+    token.role = (enum web_role)role;
+    token.queues = (struct access){.patterns = queues.each, .count = queues.count};
+    token.schedules = (struct access){.patterns = schedules.each, .count = schedules.count};
+    if (token_make(text, token.hash))
+        return cli_error(cli, MUSTER_EIO, "the system provides no random numbers");
+    int error = tokens_add(v->file, &token, why, sizeof why);
+    if (error)
+        return cli_error(cli, error == MUSTER_EINVAL ? MUSTER_EIO : error, "%s", why);
+    if (cli->json)
+        printf("{\"name\":\"%s\",\"role\":\"%s\",\"token\":\"%s\"}\n", token.name, v->role, text);
+    else
+        puts(text);
+    explicit_bzero(text, sizeof text);
+    cli_note(cli, "this is shown only once; muster web accepts it after a reload (SIGHUP)");
+    return EXIT_DONE;
+}
+
+const struct cli_command cmd_web_token = {
+    .rows = rows,
+    .values_size = sizeof(struct token_values),
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_token,
+    .details = "Prints the token and adds its hash to the file. Programs send it as\n"
+               "  Authorization: Bearer TOKEN\n"
+               "To revoke it, delete its line and reload muster web. Example:\n"
+               "  muster web token shop --role submit --queue 'shop.*' --tokens tokens",
+};

@@ -1,0 +1,301 @@
+/* cmd_workers.c: workers and what they run; drain and resume. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/term/job_progress.h"
+#include "client/cli/term/table.h"
+#include "client/lib/client.h"
+#include "proto/base/text/nearest.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+
+static const struct table_column columns[] = {
+    {"WORKER", "name", TABLE_TEXT},
+    {"STATE", "state", TABLE_TEXT},
+    {"HOST", "host", TABLE_TEXT},
+    {"PID", "pid", TABLE_NUMBER},
+    {"SLOTS", "slots", TABLE_NUMBER},
+    {"BUSY", "running", TABLE_NUMBER},
+    {"QUEUES", "queues", TABLE_TEXT},
+    {"KINDS", "kinds", TABLE_TEXT},
+    {"JOBS", "jobs", TABLE_TEXT},
+    {"SESSION", "session", TABLE_TEXT},
+    {0},
+};
+
+static const struct table_column failing_columns[] = {
+    {"FAILING ON", "worker", TABLE_TEXT},
+    {"KIND", "kind", TABLE_TEXT},
+    {"SINCE", "since", TABLE_TEXT},
+    {"RETRY AT", "retry_at", TABLE_TEXT},
+    {"CODE", "code", TABLE_TEXT},
+    {"MESSAGE", "message", TABLE_TEXT},
+    {0},
+};
+
+/* ---- workers ---- */
+
+/* Converts lists to text, which can be cut. */
+static void join(json_t *worker, const char *key)
+{
+    char *text = table_cell(json_object_get(worker, key));
+    (void)json_object_set_new(worker, key, json_string(text ? text : "?"));
+    free(text);
+}
+
+/* Leaves out a column if the table is too wide. */
+static void drop_if_wide(const struct cli *cli, struct table_column *shown, const json_t *workers,
+                         const char *key)
+{
+    if (table_width(shown, workers) <= table_room(cli))
+        return;
+    while (strcmp(shown->key, key) != 0)
+        shown++;
+    do
+        shown[0] = shown[1];
+    while ((++shown)->title);
+}
+
+static void print_workers(const struct cli *cli, const json_t *workers)
+{
+    struct table_column shown[sizeof columns / sizeof columns[0]];
+    size_t w;
+    json_t *worker;
+    memcpy(shown, columns, sizeof columns);
+    json_array_foreach(workers, w, worker)
+    {
+        join(worker, "kinds");
+        join(worker, "queues");
+    }
+    drop_if_wide(cli, shown, workers, "jobs");
+    table_trim(cli, shown, workers, "kinds", 24);
+    drop_if_wide(cli, shown, workers, "pid");
+    drop_if_wide(cli, shown, workers, "host");
+    table_trim(cli, shown, workers, "kinds", 12);
+    table_trim(cli, shown, workers, "queues", 7);
+    table_squeeze(cli, shown, workers, "name", 14);
+    table_print(cli, shown, workers);
+}
+
+/* Lists kinds that hosts cannot start, one per row, below the workers. */
+static void print_failing(const struct cli *cli, const json_t *workers)
+{
+    size_t w, f;
+    json_t *worker, *failing, *rows = json_array();
+    json_array_foreach(workers, w, worker)
+    {
+        json_array_foreach(json_object_get(worker, "failing"), f, failing)
+        {
+            (void)json_object_set(failing, "worker", json_object_get(worker, "name"));
+            (void)json_array_append(rows, failing);
+        }
+    }
+    if (json_array_size(rows) > 0)
+        (void)putchar('\n');
+    table_trim(cli, failing_columns, rows, "message", 10);
+    table_print(cli, failing_columns, rows);
+    json_decref(rows);
+}
+
+/* Prints a line for each run that has reported progress. */
+static void print_progress(const struct cli *cli, const json_t *workers)
+{
+    static const struct table_column told[] = {{"RUNNING", "id", TABLE_TEXT},
+                                               {"ON", "worker", TABLE_TEXT},
+                                               {"PROGRESS", "text", TABLE_TEXT},
+                                               {0}};
+    size_t w, j;
+    json_t *worker, *job, *rows = json_array();
+    json_array_foreach(workers, w, worker)
+    {
+        json_array_foreach(json_object_get(worker, "progress"), j, job)
+        {
+            char text[JOB_PROGRESS_TEXT_BYTES];
+            job_progress_text(job, 0, text);
+            (void)json_object_set(job, "worker", json_object_get(worker, "name"));
+            (void)json_object_set_new(job, "text", json_string(text));
+            (void)json_array_append(rows, job);
+        }
+    }
+    if (json_array_size(rows) > 0)
+        (void)putchar('\n');
+    table_trim(cli, told, rows, "text", 40);
+    table_print(cli, told, rows);
+    json_decref(rows);
+}
+
+static int run_workers(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)args;
+    (void)count;
+    muster_reply_t *reply;
+    json_t *workers = NULL;
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = muster_workers(cli->client, cli_timeout_ms(cli), &reply);
+    if (error)
+        status = cli_reply_error(cli, error, reply, "");
+    else if (cli->json)
+        cli_print_json(reply_body(reply));
+    else if (!(workers = msgpack_to_jansson(reply_body(reply))))
+        status = cli_unreadable(cli);
+    if (workers && json_array_size(workers) == 0)
+        cli_note(cli, "no workers are connected");
+    if (workers) {
+        print_workers(cli, workers);
+        print_progress(cli, workers);
+        print_failing(cli, workers);
+    }
+    json_decref(workers);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* ---- drain and resume ---- */
+
+/* With keys, a worker's name begins with that of its key: "worker-2/w2". */
+static bool ends_as(const char *name, const char *who)
+{
+    const char *own = strchr(name, '/');
+    return own && strcmp(own + 1, who) == 0;
+}
+
+/* Suggests a worker with a similar name, or with these too few digits of its session. */
+static int not_found(const struct cli *cli, const char *who)
+{
+    struct nearest nearest;
+    char hint[NEAREST_HINT_SIZE];
+    muster_reply_t *reply;
+    size_t i;
+    json_t *worker, *workers = NULL;
+    const char *meant = NULL;
+    nearest_init(&nearest, slice_str(who));
+    if (!muster_workers(cli->client, cli_timeout_ms(cli), &reply))
+        workers = msgpack_to_jansson(reply_body(reply));
+    json_array_foreach(workers, i, worker)
+    {
+        nearest_offer(&nearest, json_text(worker, "name"));
+        if (ends_as(json_text(worker, "name"), who))
+            meant = json_text(worker, "name");
+        else if (strncmp(json_text(worker, "session"), who, strlen(who)) == 0)
+            meant = json_text(worker, "session");
+    }
+    const char *near = meant ? meant : nearest_close(&nearest);
+    int status = cli_error(cli, MUSTER_ENOTFOUND, "%s: no connected worker has this name%s", who,
+                           nearest_hint(near, hint));
+    json_decref(workers);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int tell_failed(const struct cli *cli, const char *who, int error,
+                       const muster_reply_t *reply)
+{
+    if (error == MUSTER_ENOTFOUND)
+        return not_found(cli, who);
+    if (error == MUSTER_EUNKNOWN_TYPE)
+        return cli_error(cli, error,
+                         "this broker is too old to drain single workers; upgrade it, or send "
+                         "SIGTERM to the worker, which drains and stops it");
+    return cli_reply_error(cli, error, reply, who);
+}
+
+static void print_worker(const json_t *worker, bool drained)
+{
+    json_int_t jobs = json_integer_value(json_object_get(worker, "running"));
+    printf("%s (session %s) ", json_text(worker, "name"), json_text(worker, "session"));
+    if (!drained && strcmp(json_text(worker, "state"), "draining") == 0)
+        printf("resumed, but it is shutting down\n");
+    else if (!drained)
+        printf("resumed\n");
+    else if (jobs)
+        printf("draining: %" JSON_INTEGER_FORMAT " job%s still run%s\n", jobs, jobs == 1 ? "" : "s",
+               jobs == 1 ? "s" : "");
+    else
+        printf("drained; nothing is running there\n");
+}
+
+static int print_told(const struct cli *cli, const muster_reply_t *reply, bool drained)
+{
+    size_t i;
+    json_t *worker, *workers = msgpack_to_jansson(reply_body(reply));
+    if (!json_is_array(workers)) {
+        json_decref(workers);
+        return cli_unreadable(cli);
+    }
+    if (cli->json)
+        table_print_json(workers);
+    else
+        json_array_foreach(workers, i, worker) print_worker(worker, drained);
+    json_decref(workers);
+    return 0;
+}
+
+static int run_order(struct cli *cli, const char *who, bool drained)
+{
+    muster_reply_t *reply;
+    if (!name_valid(slice_str(who)))
+        return cli_usage(cli, drained ? "workers drain" : "workers resume",
+                         "invalid worker name \"%s\"", who);
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = client_drain(cli->client, who, drained, cli_timeout_ms(cli), &reply);
+    if (reply && !*muster_reply_code(reply))
+        status = print_told(cli, reply, drained);
+    if (error)
+        status = tell_failed(cli, who, error, reply);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int run_drain(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    return run_order(cli, args[0], true);
+}
+
+static int run_resume(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    return run_order(cli, args[0], false);
+}
+
+const struct cli_command cmd_workers = {
+    .run = run_workers,
+    .of_all = true,
+    .details = "A worker that misses three heartbeats is suspect and gets no more jobs; after its "
+               "lease it\n"
+               "is lost, and its jobs run elsewhere. SLOTS is how many jobs it can run at once, "
+               "BUSY how many\n"
+               "it has. FAILING ON lists workers that could not start a kind of job: after three "
+               "such jobs\n"
+               "they get one only now and then, at RETRY AT, until one runs. A narrow terminal "
+               "shows fewer\n"
+               "columns; --json has everything.",
+};
+const struct cli_command cmd_workers_drain = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_drain,
+    .of_all = true,
+    .details = "WORKER is a name, which may match several workers, or at least 8 digits of a "
+               "session. Running\n"
+               "jobs continue; when muster workers shows none, you can stop the worker. It stays "
+               "drained until\n"
+               "it is resumed or its process ends, even if it reconnects.",
+};
+const struct cli_command cmd_workers_resume = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_resume,
+    .of_all = true,
+    .details =
+        "WORKER is a name, which may match several workers, or at least 8 digits of a session.",
+};

@@ -1,0 +1,367 @@
+/* cmd_jobs.c: commands with job IDs: show, wait, cancel. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/interrupt.h"
+#include "client/cli/jobs/jobs.h"
+#include "client/cli/jobs/queue_names.h"
+#include "client/cli/jobs/search.h"
+#include "client/cli/jobs/waiting.h"
+#include "client/cli/term/progress.h"
+#include "client/lib/client.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/json/json.h"
+
+/* ---- show ---- */
+
+static int tell_one(const struct cli *cli, const muster_reply_t *reply, const char *word)
+{
+    int error = 0;
+    struct slice entry = packed_first(reply);
+    if (!packed_job_check(entry, reply, &error))
+        return cli_error(cli, error, "job %s: %s", word, jobs_error_text(error));
+    if (cli->json) {
+        cli_print_json(entry);
+        return EXIT_DONE;
+    }
+    return jobs_print_one(cli, entry)
+               ? EXIT_DONE
+               : cli_error(cli, MUSTER_EPROTO, "the broker's answer is not a job");
+}
+
+static int show_id(struct cli *cli, uint64_t id, const char *word)
+{
+    muster_reply_t *reply;
+    int error = muster_get(cli->client, &id, 1, cli_timeout_ms(cli), &reply), status;
+    if (error && !(reply && reply_body(reply).len))
+        status = cli_reply_error(cli, error, reply, word);
+    else
+        status = tell_one(cli, reply, word);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int show(struct cli *cli, const char *command, char **words)
+{
+    uint64_t *ids;
+    int status = cli_ids(cli, command, words, 1, &ids);
+    if (status)
+        return status;
+    status = cli_open(cli);
+    if (!status)
+        status = show_id(cli, ids[0], words[0]);
+    free(ids);
+    return status;
+}
+
+struct show_values {
+    const char *key, *queue;
+};
+
+static const struct option_row show_rows[] = {
+    {"idempotency-key", OPTION_TEXT, "KEY", "the job with this key, instead of an ID",
+     offsetof(struct show_values, key), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "with a key: its queue, if several have such a job",
+     offsetof(struct show_values, queue), 0, 0},
+    {0},
+};
+
+/* A broker that is away may have the job. */
+static int no_such_key(const struct cli *cli, const char *key)
+{
+    int status = search_whole(cli);
+    return status ? status
+                  : cli_error(
+                        cli, MUSTER_ENOTFOUND,
+                        "no job has the idempotency key \"%s\"; a finished job keeps its key for "
+                        "24 hours after the submit, or for 10 minutes if the key was generated",
+                        key);
+}
+
+static int show_by_key(struct cli *cli, const struct show_values *v)
+{
+    muster_reply_t *reply;
+    const struct muster_filter filter = {.queue = v->queue, .limit = LIST_MAX};
+    const struct client_search search = {.key = v->key};
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &reply);
+    uint32_t count = error ? 0 : packed_list_of(reply).count;
+    uint64_t id = packed_id(packed_first(reply));
+    if (error)
+        status = cli_reply_error(cli, error, reply, v->key);
+    else if (count == 0)
+        status = no_such_key(cli, v->key);
+    else if (count > 1)
+        status = cli_usage(cli, "show", "%u queues have a job with this key: add --queue", count);
+    else if (!id)
+        status = cli_error(cli, MUSTER_EPROTO, "the broker's answer is not a job");
+    muster_reply_destroy(&reply);
+    return status ? status : show_id(cli, id, v->key);
+}
+
+static int run_show(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct show_values *v = values;
+    if ((count == 1) == (v->key != NULL) || (v->queue && !v->key))
+        return cli_usage(cli, "show", "give either a job ID or --idempotency-key");
+    return v->key ? show_by_key(cli, v) : show(cli, "show", args);
+}
+
+static int run_parked_show(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    return show(cli, "parked show", args);
+}
+
+const struct cli_command cmd_show = {
+    .rows = show_rows,
+    .values_size = sizeof(struct show_values),
+    .max_args = 1,
+    .run = run_show,
+    .details = "For a waiting job, it says why it waits. Finished jobs are kept for a while,\n"
+               "without their args. --json has all fields.",
+};
+const struct cli_command cmd_parked_show = {.min_args = 1, .max_args = 1, .run = run_parked_show};
+
+/* ---- wait and cancel ---- */
+
+/* The time limit is for all jobs together. */
+static int wait_some(void *waiting, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    struct waiting *w = waiting;
+    uint64_t passed_ms = clock_ms() - w->line.begun_ms, left_ms = MUSTER_FOREVER;
+    if (timeout_ms != MUSTER_FOREVER)
+        left_ms = timeout_ms > passed_ms ? timeout_ms - passed_ms : 0;
+    return waiting_for(w, ids, count, left_ms, ret_reply);
+}
+
+static int cancel_some(void *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                       muster_reply_t **ret_reply)
+{
+    return muster_cancel(((struct cli *)cli)->client, ids, count, timeout_ms, ret_reply);
+}
+
+/* If some jobs did not complete, the exit status is 1, for commands where no state is an error by
+ * itself. */
+static int each(struct cli *cli, const char *command, jobs_ask_fn *ask, void *user,
+                uint64_t timeout_ms, char **args, int count, unsigned wanted)
+{
+    uint64_t *ids;
+    int status = cli_ids(cli, command, args, count, &ids);
+    if (status)
+        return status;
+    status = cli_open(cli);
+    if (!status) {
+        struct jobs_out out;
+        jobs_begin(&out, cli, true, wanted);
+        out.idle = "nothing to cancel";
+        status = jobs_each(&out, ask, user, ids, (size_t)count, timeout_ms);
+        int missing = jobs_end(&out);
+        if (!status && !missing && wanted == JOBS_ANY_STATE && out.unhappy)
+            status = EXIT_JOBS;
+        status = status ? status : missing;
+    }
+    free(ids);
+    return status;
+}
+
+static int run_wait(struct cli *cli, const void *values, char **args, int count)
+{
+    struct waiting waiting;
+    (void)values;
+    waiting_begin(&waiting, cli, (size_t)count);
+    if (waiting_shown(&waiting) && count == 1)
+        interrupt_say("job %s continues; to wait again: muster wait %s", args[0], args[0]);
+    else if (waiting_shown(&waiting))
+        interrupt_say("the jobs continue; repeat the command to wait again");
+    return each(cli, "wait", wait_some, &waiting, cli_wait_ms(cli), args, count, JOBS_ANY_STATE);
+}
+
+/* ---- cancel by filter ---- */
+
+struct cancel_values {
+    bool all;
+    const char *queue, *kind, *state;
+    struct search_values found;
+};
+
+static const struct option_row cancel_rows[] = {
+    {"queue", OPTION_NAME, "QUEUE", "all jobs of this queue", offsetof(struct cancel_values, queue),
+     0, 0},
+    {"kind", OPTION_NAME, "KIND", "all jobs of this kind; with --queue, those that match both",
+     offsetof(struct cancel_values, kind), 0, 0},
+    {"state", OPTION_TEXT, "STATE", "only jobs that are scheduled, ready or running",
+     offsetof(struct cancel_values, state), 0, 0},
+    SEARCH_ROWS(struct cancel_values, found),
+    {"all", OPTION_FLAG, NULL, "all jobs of all queues", offsetof(struct cancel_values, all), 0, 0},
+    {0},
+};
+
+struct cancelled { /* so far */
+    uint64_t count, running;
+    struct progress progress;
+    struct cli *cli;
+};
+
+static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t *reply)
+{
+    json_t *body = msgpack_to_jansson(reply_body(reply));
+    const json_t *count = body ? json_object_get(body, "cancelled") : NULL;
+    const json_t *running = body ? json_object_get(body, "running") : NULL;
+    bool good = json_is_integer(count) && json_is_integer(running);
+    if (good) {
+        c->count += (uint64_t)json_integer_value(count);
+        c->running += (uint64_t)json_integer_value(running);
+    }
+    json_decref(body);
+    return good ? EXIT_DONE : cli_unreadable(cli);
+}
+
+/* The broker cancels a limited slice at a time, and says where to continue. */
+static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
+{
+    struct muster_filter filter = {.state = v->state, .queue = v->queue, .kind = v->kind};
+    muster_reply_t *before = NULL, *reply;
+    bool more = true;
+    int status = EXIT_DONE;
+    while (more && !status) {
+        int error = muster_cancel_all(cli->client, &filter, before, cli_timeout_ms(cli), &reply);
+        if (error)
+            progress_clear(&c->progress);
+        status = error ? cli_reply_error(cli, error, reply, "") : add_slice(cli, c, reply);
+        more = !error && muster_reply_more(reply, NULL);
+        muster_reply_destroy(&before);
+        before = reply;
+        progress_show(&c->progress, 0, c->count, "jobs cancelled", clock_ms());
+    }
+    muster_reply_destroy(&before);
+    progress_clear(&c->progress);
+    if (status)
+        cli_note(cli, "repeat the command to cancel the rest");
+    return status;
+}
+
+/* ---- with --text, --since or --until ---- */
+
+static int cancel_listed(void *cancelled, const uint64_t *ids, size_t count)
+{
+    struct cancelled *c = cancelled;
+    muster_reply_t *reply;
+    struct slice job;
+    int ignored, error = muster_cancel(c->cli->client, ids, count, cli_timeout_ms(c->cli), &reply);
+    struct packed_list jobs = packed_list_of(reply);
+    while (packed_list_next(&jobs, &job)) {
+        if (!packed_job_check(job, reply, &ignored) || !packed_bool(job, "changed", true))
+            continue;
+        c->count++;
+        c->running += packed_bool(job, "stopping", false);
+    }
+    if (error)
+        progress_clear(&c->progress);
+    int status = error ? cli_reply_error(c->cli, error, reply, "") : 0;
+    muster_reply_destroy(&reply);
+    progress_show(&c->progress, 0, c->count, "jobs cancelled", clock_ms());
+    return status;
+}
+
+static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t before,
+                       struct cancelled *c)
+{
+    static const char *const states[] = {"scheduled", "ready", "running"};
+    int status = 0;
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    for (size_t i = 0; i < sizeof states / sizeof states[0] && !status; i++) {
+        struct muster_filter filter = {.state = states[i], .queue = v->queue, .kind = v->kind};
+        if (!v->state || strcmp(v->state, states[i]) == 0)
+            status = search_find(cli, &v->found, filter, before, &ids);
+    }
+    status = status ? status : search_take(&ids, cancel_listed, c);
+    buf_fini(&ids);
+    return status;
+}
+
+/* Jobs may change their state while they are looked for, so it looks until there are no more. */
+static int cancel_found(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
+{
+    uint64_t before, count;
+    int status = search_begin(cli, &before);
+    do {
+        count = c->count;
+        status = status ? status : cancel_once(cli, v, before, c);
+    } while (!status && c->count > count);
+    status = status ? status : search_whole(cli);
+    progress_clear(&c->progress);
+    if (status)
+        cli_note(cli, "repeat the command to cancel the rest");
+    return status;
+}
+
+static int cancel_matching(struct cli *cli, const struct cancel_values *v)
+{
+    struct cancelled c = {.cli = cli};
+    enum job_state state;
+    if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
+        return cli_usage(cli, "cancel", "--state is scheduled, ready or running, not \"%s\"",
+                         v->state);
+    int status = search_check(cli, "cancel", &v->found);
+    status = status ? status : cli_open(cli);
+    if (status)
+        return status;
+    progress_begin(&c.progress, !cli->json, 0, clock_ms());
+    status = search_given(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
+    if (cli->json)
+        printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
+    else if (c.running)
+        printf("cancelled %" PRIu64 " jobs, %" PRIu64 " of them running\n", c.count, c.running);
+    else
+        printf("cancelled %" PRIu64 " job%s\n", c.count, c.count == 1 ? "" : "s");
+    if (!status && !c.count)
+        (void)queue_tell_missing(cli, v->queue);
+    return status;
+}
+
+static int run_cancel(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct cancel_values *v = values;
+    bool filtered = v->queue || v->kind || v->state || search_given(&v->found);
+    if (count > 0 ? filtered || v->all : !filtered && !v->all)
+        return cli_usage(cli, "cancel", "cancel needs IDs, or --queue, --kind or --all");
+    if (count == 0 && v->all && (v->queue || v->kind))
+        return cli_usage(cli, "cancel", "--all cannot be combined with --queue or --kind");
+    if (count == 0 && !v->all && !v->queue && !v->kind)
+        return cli_usage(cli, "cancel",
+                         "--state, --text, --since and --until need --queue, --kind or --all");
+    if (count == 0)
+        return cancel_matching(cli, v);
+    return each(cli, "cancel", cancel_some, cli, cli_timeout_ms(cli), args, count,
+                1u << JOB_CANCELLED);
+}
+
+const struct cli_command cmd_wait = {
+    .min_args = 1,
+    .max_args = -1,
+    .run = run_wait,
+    .details = "Prints the jobs when all of them have ended. The exit status is 1 if one of them\n"
+               "was parked, cancelled or expired, and 6 after --timeout. By default it waits\n"
+               "without limit.",
+};
+const struct cli_command cmd_cancel = {
+    .rows = cancel_rows,
+    .values_size = sizeof(struct cancel_values),
+    .max_args = -1,
+    .run = run_cancel,
+    .details =
+        "The processes of a running job get SIGTERM, and SIGKILL after 10 s. With a filter,\n"
+        "it cancels all matching jobs that were submitted before the command began; repeat it\n"
+        "after an interruption to cancel the rest. Parked jobs have ended already: see muster\n"
+        "parked delete.",
+};

@@ -1,0 +1,135 @@
+/* cmd_list.c: list, and parked list. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/jobs.h"
+#include "client/cli/jobs/queue_names.h"
+#include "client/cli/jobs/search.h"
+#include "proto/base/limits.h"
+
+struct list_values {
+    const char *state, *queue, *kind, *after, *before;
+    bool newest, ended;
+    struct search_values found;
+    struct option_number limit;
+};
+
+static const struct option_row list_rows[] = {
+    {"state", OPTION_TEXT, "STATE",
+     "scheduled, ready, running, completed, cancelled, expired or parked",
+     offsetof(struct list_values, state), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "only this queue", offsetof(struct list_values, queue), 0, 0},
+    {"kind", OPTION_NAME, "KIND", "only this kind", offsetof(struct list_values, kind), 0, 0},
+    SEARCH_ROWS(struct list_values, found),
+    {"ended", OPTION_FLAG, NULL, "only jobs that have ended; --since and --until apply to the end",
+     offsetof(struct list_values, ended), 0, 0},
+    {"limit", OPTION_COUNT, "N", "maximum number of jobs (100)",
+     offsetof(struct list_values, limit), 1, 1000000000},
+    {"after", OPTION_TEXT, "ID", "only IDs above this one", offsetof(struct list_values, after), 0,
+     0},
+    {"newest", OPTION_FLAG, NULL, "newest first", offsetof(struct list_values, newest), 0, 0},
+    {"before", OPTION_TEXT, "ID", "newest first, only IDs below this one",
+     offsetof(struct list_values, before), 0, 0},
+    {0},
+};
+
+static int refuse_state(const struct cli *cli, const char *command, const char *state)
+{
+    static const char failed[] = "; failed jobs are parked, or scheduled until they are retried";
+    static const char *const others[][2] = {
+        {"failed", failed}, {"error", failed}, {"retry", failed}, {"retrying", failed}};
+    const char *more = "";
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        more = strcmp(others[i][0], state) == 0 ? others[i][1] : more;
+    return cli_usage(cli, command, "--state is %s, not \"%s\"%s", list_rows[0].help, state, more);
+}
+
+/* Asks page after page until the limit. `before` 0: by rising id. */
+static int list_pages(struct cli *cli, struct jobs_out *out, struct muster_filter *filter,
+                      const struct client_search *search, uint64_t before, uint64_t limit,
+                      bool *ret_more)
+{
+    uint64_t *place = before ? &before : &filter->after, timeout_ms = cli_timeout_ms(cli);
+    *ret_more = false;
+    while (out->count < limit) {
+        uint64_t left = limit - out->count;
+        filter->limit = (uint32_t)(left < LIST_MAX ? left : LIST_MAX);
+        muster_reply_t *reply;
+        int error = client_list(cli->client, filter, search, before, timeout_ms, &reply);
+        int status = error ? cli_reply_error(cli, error, reply, "") : jobs_add(out, reply, NULL, 0);
+        *ret_more = !error && muster_reply_more(reply, place);
+        muster_reply_destroy(&reply);
+        if (status || !*ret_more)
+            return status;
+    }
+    return EXIT_DONE;
+}
+
+/* A script gets only the jobs that it has asked for, but must know if that is not what it gets. */
+static void tell_more(const struct cli *cli, const struct list_values *v, bool newest)
+{
+    char text[160];
+    (void)snprintf(text, sizeof text,
+                   "there are more; use a higher --limit%s, or --%s with the last ID",
+                   newest ? "" : ", --newest", newest ? "before" : "after");
+    if (v->limit.given)
+        cli_note(cli, "%s", text);
+    else
+        cli_remark(cli, "%s", text);
+}
+
+static int list(struct cli *cli, const char *command, const struct list_values *v,
+                const char *state)
+{
+    struct muster_filter filter = {.state = state, .queue = v->queue, .kind = v->kind};
+    enum job_state known;
+    if (state && job_state_parse(slice_str(state), &known))
+        return refuse_state(cli, command, state);
+    if (v->after && muster_id_parse(v->after, &filter.after))
+        return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
+    if (search_check(cli, command, &v->found))
+        return EXIT_USAGE;
+    struct client_search search = search_of(&v->found);
+    search.ended = v->ended;
+    uint64_t before = v->newest ? UINT64_MAX : 0;
+    if (v->before && muster_id_parse(v->before, &before))
+        return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);
+    before += v->before && !before;
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    struct jobs_out out;
+    jobs_begin(&out, cli, false, JOBS_ANY_STATE);
+    bool more;
+    uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
+    status = list_pages(cli, &out, &filter, &search, before, limit, &more);
+    (void)jobs_end(&out);
+    if (!status && more)
+        tell_more(cli, v, before != 0);
+    else if (!status && out.count == 0 && cli->terminal && !queue_tell_missing(cli, v->queue))
+        cli_note(cli, "no jobs");
+    return status;
+}
+
+static int run_list(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)args;
+    (void)count;
+    const struct list_values *v = values;
+    return list(cli, "list", v, v->state);
+}
+
+static int run_parked_list(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)args;
+    (void)count;
+    return list(cli, "parked list", values, "parked");
+}
+
+const struct cli_command cmd_list = {
+    .rows = list_rows, .values_size = sizeof(struct list_values), .run = run_list, .of_all = true};
+const struct cli_command cmd_parked_list = {.rows = list_rows + 1, /* without --state */
+                                            .values_size = sizeof(struct list_values),
+                                            .run = run_parked_list,
+                                            .of_all = true};

@@ -1,0 +1,310 @@
+/* cmd_parked.c: orders for failed jobs: retry, parked retry and parked delete. */
+#include <stdlib.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/jobs.h"
+#include "client/cli/jobs/queue_names.h"
+#include "client/cli/jobs/search.h"
+#include "proto/base/limits.h"
+
+#define RETRIED (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)
+
+struct parked_values {
+    bool from_start;
+    bool all;
+    const char *queue, *kind;
+    struct search_values found;
+};
+
+static const struct option_row retry_rows[] = {
+    {"from-start", OPTION_FLAG, NULL, "start over instead of resuming from the checkpoint",
+     offsetof(struct parked_values, from_start), 0, 0},
+    {"all", OPTION_FLAG, NULL, "all jobs that match the filters",
+     offsetof(struct parked_values, all), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
+     offsetof(struct parked_values, queue), 0, 0},
+    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
+     offsetof(struct parked_values, kind), 0, 0},
+    SEARCH_ROWS(struct parked_values, found),
+    {0},
+};
+
+/* The order, and the words if there was nothing to do. */
+struct order {
+    enum muster_parked_action action;
+    const char *command, *idle, *none;
+};
+static const struct order retry = {MUSTER_PARKED_RUN_NOW, "retry", "it has not failed",
+                                   "no failed jobs"};
+static const struct order retry_from_start = {MUSTER_PARKED_FROM_START, "retry",
+                                              "it has not failed", "no failed jobs"};
+static const struct order parked_retry = {
+    MUSTER_PARKED_RETRY, "parked retry",
+    "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
+static const struct order parked_retry_from_start = {
+    MUSTER_PARKED_RETRY_FROM_START, "parked retry",
+    "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
+static const struct order parked_delete = {MUSTER_PARKED_DELETE, "parked delete",
+                                           "nothing to delete", "no parked jobs"};
+
+/* ---- retry ---- */
+
+/* The broker handles a limited slice at a time, and says where to continue. */
+static int retry_all(struct cli *cli, const struct order *order, struct jobs_out *out,
+                     const struct parked_values *v)
+{
+    struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
+    for (;;) {
+        muster_reply_t *reply;
+        int error =
+            muster_parked_all(cli->client, order->action, &filter, cli_timeout_ms(cli), &reply);
+        int status = error ? cli_reply_error(cli, error, reply, "") : jobs_add(out, reply, NULL, 0);
+        bool more = !error && muster_reply_more(reply, &filter.after);
+        muster_reply_destroy(&reply);
+        if (status || !more)
+            return status;
+    }
+}
+
+static int retry_some(struct cli *cli, const struct order *order, struct jobs_out *out,
+                      const uint64_t *ids, size_t count)
+{
+    int status = 0;
+    for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST) {
+        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+        muster_reply_t *reply;
+        int error =
+            muster_parked(cli->client, order->action, ids + at, some, cli_timeout_ms(cli), &reply);
+        if (reply_body(reply).len)
+            status = jobs_add(out, reply, ids + at, some);
+        if (!status && error)
+            status = cli_reply_error(cli, error, reply, "");
+        muster_reply_destroy(&reply);
+    }
+    return status;
+}
+
+struct retrying {
+    struct jobs_out *out;
+    const struct order *order;
+};
+
+/* Others that wait have not failed, and stay as they are. */
+static int retry_listed(void *retrying, const uint64_t *ids, size_t count)
+{
+    struct jobs_out *out = ((struct retrying *)retrying)->out;
+    enum muster_parked_action action = ((struct retrying *)retrying)->order->action;
+    muster_reply_t *reply;
+    int error =
+        muster_parked(out->cli->client, action, ids, count, cli_timeout_ms(out->cli), &reply);
+    int status = reply_body(reply).len ? jobs_add(out, reply, NULL, 0) : 0;
+    if (!status && error)
+        status = cli_reply_error(out->cli, error, reply, "");
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int retry_found(struct cli *cli, const struct order *order, struct jobs_out *out,
+                       const struct parked_values *v)
+{
+    struct muster_filter filter = {.state = "parked", .queue = v->queue, .kind = v->kind};
+    struct retrying r = {out, order};
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
+    filter.state = "scheduled"; /* until their next attempt */
+    if (!status && (order == &retry || order == &retry_from_start))
+        status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
+    status = status ? status : search_take(&ids, retry_listed, &r);
+    status = status ? status : search_whole(cli);
+    buf_fini(&ids);
+    return status;
+}
+
+/* ---- delete ---- */
+
+/* Prints the deleted jobs of a list, as they were before. Others may have deleted some meanwhile,
+ * which is an error if these were `named`. */
+static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
+                        const muster_reply_t *after, bool named)
+{
+    int ignored;
+    struct packed_list old = packed_list_of(before), new = packed_list_of(after);
+    struct slice was, is;
+    while (packed_list_next(&old, &was)) {
+        if (packed_job_state(was) != JOB_PARKED || !packed_list_next(&new, &is))
+            continue;
+        if (packed_job_check(is, after, &ignored))
+            continue;
+        if (packed_bool(is, "changed", true)) /* older brokers do not say it */
+            jobs_take(out, was);
+        else if (named)
+            jobs_miss(out, packed_id(was), MUSTER_EGONE);
+    }
+    jobs_flush(out);
+    return 0;
+}
+
+/* Deletes the parked jobs in a list; others are errors. `ids` names missing jobs; NULL if none can
+ * be missing. */
+static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const uint64_t *ids)
+{
+    uint64_t parked[IDS_PER_REQUEST];
+    uint32_t parked_count = 0;
+    struct packed_list entries = packed_list_of(list);
+    struct slice entry;
+    for (uint32_t i = 0; i < IDS_PER_REQUEST && packed_list_next(&entries, &entry); i++) {
+        int error = MUSTER_EPROTO;
+        uint64_t id = packed_id(entry);
+        if (!packed_job_check(entry, list, &error) || !id) {
+            if (ids)
+                jobs_miss(out, ids[i], error);
+        } else if (packed_job_state(entry) != JOB_PARKED) {
+            jobs_refuse(out, entry);
+        } else {
+            parked[parked_count++] = id;
+        }
+    }
+    if (parked_count == 0)
+        return 0;
+    muster_reply_t *reply;
+    int error = muster_parked(out->cli->client, MUSTER_PARKED_DELETE, parked, parked_count,
+                              cli_timeout_ms(out->cli), &reply);
+    int status = error ? cli_reply_error(out->cli, error, reply, "")
+                       : tell_deleted(out, list, reply, ids != NULL);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int delete_some(struct cli *cli, struct jobs_out *out, const uint64_t *ids, size_t count)
+{
+    for (size_t at = 0; at < count; at += IDS_PER_REQUEST) {
+        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+        muster_reply_t *list;
+        int error = muster_get(cli->client, ids + at, some, cli_timeout_ms(cli), &list);
+        int status = error && !(list && reply_body(list).len)
+                         ? cli_reply_error(cli, error, list, "")
+                         : delete_listed(out, list, ids + at);
+        muster_reply_destroy(&list);
+        if (status)
+            return status;
+    }
+    return 0;
+}
+
+static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked_values *v)
+{
+    struct muster_filter filter = {
+        .state = "parked", .queue = v->queue, .kind = v->kind, .limit = LIST_MAX};
+    const struct client_search search = search_of(&v->found);
+    for (;;) {
+        muster_reply_t *list;
+        int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &list);
+        int status = error ? cli_reply_error(cli, error, list, "") : delete_listed(out, list, NULL);
+        bool more = !error && muster_reply_more(list, &filter.after);
+        muster_reply_destroy(&list);
+        if (status || !more)
+            return status ? status : search_whole(cli);
+    }
+}
+
+/* ---- both ---- */
+
+/* "no parked jobs of kind K in queue Q" */
+static void tell_none(const struct cli *cli, const struct order *order,
+                      const struct parked_values *v)
+{
+    if (!cli->json && !queue_tell_missing(cli, v->queue)) /* [] is enough */
+        cli_remark(cli, "%s%s%s%s%s%s", order->none, v->kind ? " of kind " : "",
+                   v->kind ? v->kind : "", v->queue ? " in queue " : "", v->queue ? v->queue : "",
+                   search_given(&v->found) ? " match these options" : "");
+}
+
+static int carry_out(struct cli *cli, const struct order *order, const struct parked_values *v,
+                     const uint64_t *ids, size_t count)
+{
+    bool remove = order->action == MUSTER_PARKED_DELETE;
+    struct jobs_out out;
+    int status;
+    jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : RETRIED);
+    out.says = remove ? "deleted" : NULL;
+    out.retried = out.strict = !remove;
+    out.idle = order->idle;
+    out.sum = v->all && cli->terminal && !cli->json;
+    if (remove)
+        status = v->all ? delete_all(cli, &out, v) : delete_some(cli, &out, ids, count);
+    else
+        status = !v->all                   ? retry_some(cli, order, &out, ids, count)
+                 : search_given(&v->found) ? retry_found(cli, order, &out, v)
+                                           : retry_all(cli, order, &out, v);
+    int missing = jobs_end(&out);
+    if (out.summed)
+        printf("%s %zu job%s\n", remove ? "deleted" : "retried", out.summed,
+               out.summed == 1 ? "" : "s");
+    if (v->all && !status && !missing && out.count == 0)
+        tell_none(cli, order, v);
+    return status ? status : missing;
+}
+
+static int run(struct cli *cli, const struct order *order, const void *values, char **args,
+               int count)
+{
+    const struct parked_values *v = values;
+    uint64_t *ids = NULL;
+    if (v->all == (count > 0))
+        return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
+    if (!v->all && (v->queue || v->kind || search_given(&v->found)))
+        return cli_usage(cli, order->command,
+                         "--queue, --kind, --text, --since and --until need --all");
+    int status = search_check(cli, order->command, &v->found);
+    if (!status && !v->all)
+        status = cli_ids(cli, order->command, args, count, &ids);
+    status = status ? status : cli_open(cli);
+    status = status ? status : carry_out(cli, order, v, ids, (size_t)count);
+    free(ids);
+    return status;
+}
+
+static int run_retry(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct parked_values *v = values;
+    return run(cli, v->from_start ? &retry_from_start : &retry, values, args, count);
+}
+
+static int run_parked_retry(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct parked_values *v = values;
+    return run(cli, v->from_start ? &parked_retry_from_start : &parked_retry, values, args, count);
+}
+
+static int run_parked_delete(struct cli *cli, const void *values, char **args, int count)
+{
+    return run(cli, &parked_delete, values, args, count);
+}
+
+const struct cli_command cmd_retry = {
+    .rows = retry_rows,
+    .values_size = sizeof(struct parked_values),
+    .max_args = -1,
+    .run = run_retry,
+    .details =
+        "A job that waits for its next attempt starts it at once and keeps its failure count. A\n"
+        "parked job starts with no failures or losses counted. In both cases the job no longer\n"
+        "expires, and it resumes from its last checkpoint if it has one. Exit status 5: a job has\n"
+        "not failed, and was left unchanged.",
+};
+const struct cli_command cmd_parked_retry = {
+    .rows = retry_rows,
+    .values_size = sizeof(struct parked_values),
+    .max_args = -1,
+    .run = run_parked_retry,
+    .details = "The jobs become ready again, with no failures or losses counted. Their earlier\n"
+               "attempts stay visible. muster retry also works for jobs that wait for their next\n"
+               "attempt.",
+};
+const struct cli_command cmd_parked_delete = {
+    .rows = retry_rows + 1,
+    .values_size = sizeof(struct parked_values),
+    .max_args = -1,
+    .run = run_parked_delete,
+};

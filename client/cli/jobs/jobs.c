@@ -1,0 +1,312 @@
+/* jobs.c: prints jobs as tables, lines or JSON, or a single one with its attempts and log. */
+#include "client/cli/jobs/jobs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/term/job_progress.h"
+#include "client/cli/term/table.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+static const struct table_column job_columns[] = {
+    {"ID", "id", TABLE_TEXT},
+    {"KIND", "kind", TABLE_TEXT},
+    {"QUEUE", "queue", TABLE_TEXT},
+    {"STATE", "state", TABLE_TEXT},
+    {"PRIO", "priority", TABLE_NUMBER},
+    {"FAILED", "failures", TABLE_NUMBER},
+    {"LOST", "losses", TABLE_NUMBER},
+    {"CREATED", "created_at", TABLE_TEXT},
+    {"ERROR", "error_text", TABLE_TEXT},
+    {0},
+};
+
+static const struct table_column attempt_columns[] = {
+    {"ATTEMPT", "attempt", TABLE_NUMBER}, {"OUTCOME", "outcome", TABLE_TEXT},
+    {"WORKER", "worker", TABLE_TEXT},     {"STARTED", "started_at", TABLE_TEXT},
+    {"ENDED", "ended_at", TABLE_TEXT},    {"CODE", "code", TABLE_TEXT},
+    {"MESSAGE", "message", TABLE_TEXT},   {0},
+};
+
+/* ---- one job ---- */
+
+/* Adds "code: message" for an object that has them. */
+static void add_error_text(json_t *job)
+{
+    json_t *error = json_object_get(job, "error");
+    const char *code = json_string_value(json_object_get(error, "code"));
+    const char *message = json_string_value(json_object_get(error, "message"));
+    if (code)
+        (void)json_object_set_new(
+            job, "error_text",
+            json_sprintf("%s%s%s", code, message && *message ? ": " : "", message ? message : ""));
+}
+
+static void print_log(const struct cli *cli, const char *log)
+{
+    printf("\n%slog of the last attempt%s\n", cli_colour(cli, "bold"), cli_colour(cli, "reset"));
+    while (*log) {
+        size_t len = strcspn(log, "\n");
+        char *line = strndup(log, len);
+        printf("  ");
+        cli_put(stdout, line ? line : "?", "\t");
+        (void)putchar('\n');
+        free(line);
+        log += len + (log[len] == '\n');
+    }
+}
+
+static void print_attempts(const struct cli *cli, const json_t *attempts)
+{
+    if (json_array_size(attempts) == 0)
+        return;
+    (void)putchar('\n');
+    table_print(cli, attempt_columns, attempts);
+    const json_t *last = json_array_get(attempts, json_array_size(attempts) - 1);
+    const char *log = json_string_value(json_object_get(last, "log"));
+    if (log && *log)
+        print_log(cli, log);
+}
+
+/* Prints where the values of options come from: "kind: max_attempts, backoff". */
+static void print_set_by(const struct cli *cli, json_t *set_by)
+{
+    static const char *const from[] = {"submit", "kind", "queue"};
+    const char *title = "set_by", *key;
+    json_t *who;
+    for (size_t i = 0; i < sizeof from / sizeof from[0]; i++) {
+        struct buf line;
+        buf_init(&line, SIZE_MAX / 2);
+        json_object_foreach(set_by, key, who)
+        {
+            if (json_is_string(who) && strcmp(json_string_value(who), from[i]) == 0)
+                buf_printf(&line, "%s%s", line.len ? ", " : "", key);
+        }
+        if (line.len) {
+            json_t *text = json_sprintf("%s: %.*s", from[i], SLICE_FMT(buf_slice(&line)));
+            table_print_field(cli, TABLE_FIELD_WIDTH, title, text);
+            json_decref(text);
+            title = "";
+        }
+        buf_fini(&line);
+    }
+}
+
+/* Prints a value of the submitter or the handler, as it was stored. */
+static void print_value(const struct cli *cli, struct slice entry, const char *key)
+{
+    struct wire_reader r = {packed_value(entry, key)};
+    struct wire_token token;
+    struct buf text;
+    if (wire_read(&r, &token) || token.kind == WIRE_NIL)
+        return;
+    buf_init(&text, SIZE_MAX / 2);
+    if (!msgpack_to_json(packed_value(entry, key), &text) && !buf_append(&text, "", 1)) {
+        printf("%s%-*s%s ", cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, key,
+               cli_colour(cli, "reset"));
+        cli_put(stdout, (const char *)text.data, "");
+        (void)putchar('\n');
+    }
+    buf_fini(&text);
+}
+
+static void print_progress(const struct cli *cli, const json_t *job)
+{
+    char text[JOB_PROGRESS_TEXT_BYTES];
+    job_progress_text(job, clock_wall_ms(), text);
+    json_t *value = *text ? json_string(text) : NULL;
+    table_print_field(cli, TABLE_FIELD_WIDTH, "progress", value);
+    json_decref(value);
+}
+
+bool jobs_print_one(const struct cli *cli, struct slice entry)
+{
+    static const char *const plain[] = {"id",       "kind",       "queue",        "state",
+                                        "priority", "schedule",   "nominal_time", "created_at",
+                                        "run_at",   "started_at", "finished_at",  "expires_at",
+                                        "worker",   "stopping",   "failures",
+#define SHOW_KEPT(key) #key,
+#define SHOW_ALONE     SHOW_KEPT
+#define SHOW_BOTH(key)
+#define SHOW_SUBMIT(key)
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    SHOW_##place(key)
+#include "proto/model/job_options.def"
+                                        "losses"};
+    json_t *job = msgpack_to_jansson(entry);
+    if (!job)
+        return false;
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+        table_print_field(cli, TABLE_FIELD_WIDTH, plain[i], json_object_get(job, plain[i]));
+    if (json_is_string(json_object_get(job, "unwatched")))
+        printf("%-*s its worker is older and does not watch %s\n", TABLE_FIELD_WIDTH, "",
+               json_string_value(json_object_get(job, "unwatched")));
+    print_progress(cli, job);
+    const json_t *waits = json_object_get(job, "waits");
+    table_print_field(cli, TABLE_FIELD_WIDTH, "waits", json_object_get(waits, "reason"));
+    table_print_field(cli, TABLE_FIELD_WIDTH, "", json_object_get(waits, "text"));
+    const json_t *error = json_object_get(job, "error");
+    table_print_field(cli, TABLE_FIELD_WIDTH, "error", json_object_get(error, "code"));
+    table_print_field(cli, TABLE_FIELD_WIDTH, "", json_object_get(error, "message"));
+    print_set_by(cli, json_object_get(job, "set_by"));
+    print_value(cli, entry, "args");
+    print_value(cli, entry, "checkpoint");
+    print_value(cli, entry, "result");
+    print_attempts(cli, json_object_get(job, "attempts"));
+    json_decref(job);
+    return true;
+}
+
+/* ---- many jobs ---- */
+
+void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigned wanted)
+{
+    *out = (struct jobs_out){.cli = cli, .brief = brief, .wanted = wanted, .page = json_array()};
+    if (cli->json)
+        (void)putchar('[');
+}
+
+const char *jobs_error_text(int error)
+{
+    if (error == MUSTER_EGONE) /* the broker does not know which */
+        return "it has finished and is no longer kept, or was never submitted";
+    return error == MUSTER_ENOTFOUND ? "there is no such job" : err_text(error);
+}
+
+void jobs_miss(struct jobs_out *out, uint64_t id, int error)
+{
+    char text[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(id, text);
+    jobs_flush(out);
+    int status = cli_error(out->cli, error, "job %s: %s", text, jobs_error_text(error));
+    out->status = out->status ? out->status : status;
+}
+
+/* An ended job may have failed before. */
+static const char *why_idle(const struct jobs_out *out, enum job_state state)
+{
+    bool over = state == JOB_EXPIRED || state == JOB_CANCELLED;
+    return out->retried && over ? "submit it again" : out->idle;
+}
+
+void jobs_refuse(struct jobs_out *out, struct slice entry)
+{
+    const char *idle = why_idle(out, packed_job_state(entry));
+    jobs_flush(out);
+    int status = cli_error(
+        out->cli, MUSTER_ESTATE, "job %.*s is %.*s%s%s", SLICE_FMT(packed_text(entry, "id")),
+        SLICE_FMT(packed_text(entry, "state")), idle ? ": " : "", idle ? idle : "");
+    out->status = out->status ? out->status : status;
+}
+
+void jobs_take(struct jobs_out *out, struct slice entry)
+{
+    enum job_state state = packed_job_state(entry);
+    bool refused =
+        !(out->wanted & 1u << state) || (out->strict && !packed_bool(entry, "changed", true));
+    out->unhappy =
+        out->unhappy || state == JOB_PARKED || state == JOB_CANCELLED || state == JOB_EXPIRED;
+    if (out->cli->json && out->count)
+        (void)putchar(',');
+    if (out->cli->json)
+        cli_print_json_raw(entry);
+    else if (!refused)
+        (void)json_array_append_new(out->page, msgpack_to_jansson(entry));
+    out->count++;
+    if (refused)
+        jobs_refuse(out, entry);
+}
+
+/* Prints a job as one line. */
+static void print_brief(const struct jobs_out *out, const json_t *job)
+{
+    const char *state = json_string_value(json_object_get(job, "state"));
+    const char *error = json_string_value(json_object_get(job, "error_text"));
+    const char *id = json_string_value(json_object_get(job, "id"));
+    const char *stopping = json_is_true(json_object_get(job, "stopping")) ? " (stopping)" : "";
+    const char *already = json_is_false(json_object_get(job, "changed")) ? " already" : "";
+    if (out->retried || (error && state && strcmp(error, state) == 0))
+        error = NULL; /* it is over, or would only repeat "cancelled" */
+    state = out->says ? out->says : state ? state : "?";
+    const char *colour = table_state_colour(out->cli, state);
+    cli_put(stdout, id ? id : "?", "");
+    printf(" %s", colour);
+    cli_put(stdout, state, "");
+    printf("%s%s%s%s", *colour ? cli_colour(out->cli, "reset") : "", already, stopping,
+           error ? "  " : "");
+    cli_put(stdout, error ? error : "", "");
+    (void)putchar('\n');
+}
+
+void jobs_flush(struct jobs_out *out)
+{
+    size_t index;
+    json_t *job;
+    if (out->sum)
+        out->summed += json_array_size(out->page);
+    json_array_foreach(out->page, index, job)
+    {
+        add_error_text(job);
+        if (out->brief && !out->sum)
+            print_brief(out, job);
+    }
+    if (!out->brief)
+        table_print_part(out->cli, job_columns, out->page, out->widths);
+    (void)json_array_clear(out->page);
+}
+
+int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *ids, size_t count)
+{
+    struct wire_reader r = {reply_body(reply)};
+    struct wire_token array;
+    if (wire_read(&r, &array) || array.kind != WIRE_ARRAY || (ids && array.count != count))
+        return cli_error(out->cli, MUSTER_EPROTO, "the broker's answer does not list these jobs");
+    for (uint32_t i = 0; i < array.count; i++) {
+        struct slice entry;
+        int error;
+        if (wire_skip(&r, &entry))
+            return cli_unreadable(out->cli);
+        if (!ids && !packed_bool(entry, "changed", true))
+            continue; /* an order for all matching jobs, which had nothing to do for this one */
+        if (packed_job_check(entry, reply, &error))
+            jobs_take(out, entry);
+        else if (ids)
+            jobs_miss(out, ids[i], error);
+    }
+    jobs_flush(out);
+    return 0;
+}
+
+int jobs_end(struct jobs_out *out)
+{
+    jobs_flush(out);
+    if (out->cli->json)
+        printf("]\n");
+    json_decref(out->page);
+    return out->status;
+}
+
+int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
+              uint64_t timeout_ms)
+{
+    for (size_t at = 0; at < count; at += IDS_PER_REQUEST) {
+        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+        muster_reply_t *reply;
+        int error = ask(user, ids + at, some, timeout_ms, &reply);
+        int status = 0;
+        if (reply && reply_body(reply).len)
+            status = jobs_add(out, reply, ids + at, some);
+        if (!status && error)
+            status =
+                cli_reply_error(out->cli, error, reply,
+                                reply && error == MUSTER_ETIMEOUT ? "not all jobs have ended" : "");
+        muster_reply_destroy(&reply);
+        if (status)
+            return status;
+    }
+    return 0;
+}

@@ -1,0 +1,58 @@
+/* jobs.h: prints jobs for people or programs. */
+#ifndef CLIENT_CLI_JOBS_JOBS_H
+#define CLIENT_CLI_JOBS_JOBS_H
+
+#include <jansson.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
+
+#define JOBS_ANY_STATE (~0u)
+
+/* Prints jobs page by page, as a table or a JSON array. */
+struct jobs_out {
+    const struct cli *cli;
+    bool brief; /* people get "ID state" for each job instead of the table */
+    bool sum;   /* with brief: prints nothing and only counts them in `summed` */
+    size_t summed;
+    const char *says; /* with brief: this text instead of the state, or NULL */
+    bool retried;     /* after an order to retry, do not repeat earlier errors */
+    const char *idle; /* for an order: "nothing to retry", if a job is not in the right state */
+    bool strict;      /* this also applies to jobs that the order did not change */
+    unsigned wanted;  /* states (1 << enum job_state) that are not errors after the command */
+    size_t count;     /* printed jobs */
+    bool unhappy;     /* some job is parked, cancelled or expired */
+    int status;       /* for the first job that was missing or in another state */
+    json_t *page;     /* for people: not printed yet */
+    int widths[TABLE_COLUMNS_MAX]; /* of the table so far */
+};
+
+void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigned wanted);
+/* One job. */
+void jobs_take(struct jobs_out *out, struct slice entry);
+/* Explains an error for a job. */
+const char *jobs_error_text(int error);
+/* Reports an ID without a job. */
+void jobs_miss(struct jobs_out *out, uint64_t id, int error);
+/* Reports a job to which the command does not apply because of its state. People get nothing else
+ * about it. */
+void jobs_refuse(struct jobs_out *out, struct slice entry);
+/* Prints the page for people. */
+void jobs_flush(struct jobs_out *out);
+/* Prints the jobs in a reply. `ids` (may be NULL) are those requested, to name missing ones.
+ * Returns 0, or the exit status if the body is not valid. */
+int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *ids, size_t count);
+/* Returns the exit status: that for missing jobs and those in another state, otherwise 0. */
+int jobs_end(struct jobs_out *out);
+
+/* Calls `ask` for up to IDS_PER_REQUEST IDs at a time, and prints the jobs. */
+typedef int jobs_ask_fn(void *user, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                        muster_reply_t **ret_reply);
+int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
+              uint64_t timeout_ms);
+
+/* Prints a job with all details, for people. Returns false if it cannot be read. */
+bool jobs_print_one(const struct cli *cli, struct slice entry);
+
+#endif

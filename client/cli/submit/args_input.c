@@ -1,0 +1,73 @@
+/* args_input.c: reads the ARGS on a command line. */
+#include "client/cli/submit/args_input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/os/file.h"
+#include "proto/base/text/lookalike.h"
+#include "proto/json/json.h"
+
+static int read_file(const struct cli *cli, const char *word, struct buf *text)
+{
+    bool standard = strcmp(word, "-") == 0;
+    const char *name = standard ? "standard input" : word + 1;
+    int fd = standard ? STDIN_FILENO : open(word + 1, O_RDONLY | O_CLOEXEC);
+    int error = fd < 0 ? MUSTER_EIO : file_read_all(fd, text);
+    int status = 0;
+    if (error == MUSTER_EIO)
+        status = cli_usage(cli, "submit", "cannot read %s: %s", name, strerror(errno));
+    else if (error == MUSTER_ETOOBIG)
+        status = cli_usage(cli, "submit", "%s: larger than the limit of %zu MiB for ARGS", name,
+                           ARGS_INPUT_MAX >> 20);
+    else if (error)
+        status = cli_usage(cli, "submit", "%s: %s", name, err_text(error));
+    if (fd >= 0 && !standard)
+        (void)close(fd);
+    return status;
+}
+
+int args_input_read(const struct cli *cli, const char *word, struct buf *text)
+{
+    if (word && (word[0] == '@' || strcmp(word, "-") == 0))
+        return read_file(cli, word, text);
+    word = word ? word : "{}";
+    return buf_append(text, word, strlen(word)) ? cli_error(cli, MUSTER_ENOMEM, "out of memory")
+                                                : 0;
+}
+
+/* Advice for text without double quotes, which shells remove, and some languages do not use. None
+ * if `why` names a lookalike character. */
+static const char *find_advice(struct slice text, const char *why)
+{
+    static const struct {
+        char has;
+        const char *advice;
+    } rows[] = {
+        {'"', ""},
+        {'\'', " (JSON needs double quotes; put single quotes around them for the shell: '{\"to\": "
+               "\"Ada\"}')"},
+        {'{',
+         " (the shell removes double quotes; put single quotes around them: '{\"to\": \"Ada\"}')"},
+    };
+    if (lookalike_told(why))
+        return "";
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (text.len && memchr(text.data, rows[i].has, text.len))
+            return rows[i].advice;
+    return " (a string needs quotes: '\"text\"')";
+}
+
+int args_input_convert(const struct cli *cli, const char *word, struct slice text, struct buf *out)
+{
+    char why[256];
+    if (!json_to_msgpack((const char *)text.data, text.len, out, why, sizeof why))
+        return 0;
+    if (word && !*word)
+        return cli_usage(cli, "submit", "ARGS is empty; leave it out for {}");
+    if (word && (word[0] == '@' || strcmp(word, "-") == 0))
+        return cli_usage(cli, "submit", "%s is not JSON: %s", word, why);
+    return cli_usage(cli, "submit", "ARGS is not JSON: %s%s", why, find_advice(text, why));
+}

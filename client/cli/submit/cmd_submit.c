@@ -1,0 +1,171 @@
+/* cmd_submit.c: submit: its options, and which of its two forms to use. */
+#include <assert.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/submit/retype.h"
+#include "client/cli/submit/submit.h"
+#include "client/input/line_key.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/shell_word.h"
+#include "proto/base/text/text.h"
+
+#define ROW(name, kind, argument, help, field)                                                     \
+    {                                                                                              \
+        name, kind, argument, help, offsetof(struct submit_values, field), 0, 0                    \
+    }
+
+static const struct option_row rows[] = {
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    ROW(flag, OPTION_TEXT, argument, about, asked[JOB_OPTION_##key]),
+#include "proto/model/job_options.def"
+    ROW("key-by", OPTION_TEXT, "RULE",
+        "with --file, derive each line's key from its place or content (place)", key_by),
+    ROW("wait", OPTION_FLAG, NULL,
+        "wait for the job and print its result; with --file, wait for all jobs", wait),
+    ROW("file", OPTION_TEXT, "FILE", "file with one job per line, as JSON (- is standard input)",
+        file),
+    ROW("ids", OPTION_FLAG, NULL, "with --file, print the jobs' IDs in the order of the lines",
+        ids),
+    {0},
+};
+
+struct new_job submit_job(const struct submit_values *v, const char *kind)
+{
+    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    char why[JOB_OPTION_WHY_SIZE];
+    int error = 0;
+    for (unsigned i = 0; i < JOB_OPTIONS; i++)
+        if (v->asked[i])
+            error |= job_option_set(&job.options, (enum job_option)i, v->asked[i], why);
+    assert(!error);
+    return job;
+}
+
+bool submit_by_content(const struct submit_values *v)
+{
+    return v->key_by && strcmp(v->key_by, "content") == 0;
+}
+
+static int check_file_values(const struct cli *cli, const struct submit_values *v)
+{
+    if (v->key_by && !submit_by_content(v) && strcmp(v->key_by, "place") != 0)
+        return cli_usage(cli, "submit", "--key-by is place or content, not \"%s\"", v->key_by);
+    if (v->key_by && !v->asked[JOB_OPTION_idempotency_key])
+        return cli_usage(cli, "submit", "--key-by needs --idempotency-key");
+    if (!v->file && (v->key_by || v->ids))
+        return cli_usage(cli, "submit", "--%s needs --file", v->ids ? "ids" : "key-by");
+    return 0;
+}
+
+/* Maximum length of --idempotency-key, to which lines add something. */
+static size_t key_room(const struct submit_values *v)
+{
+    if (!v->file)
+        return KEY_MAX_BYTES;
+    return KEY_MAX_BYTES - (submit_by_content(v) ? LINE_KEY_CONTENT_BYTES : LINE_KEY_PLACE_BYTES);
+}
+
+static int refuse_option(const struct cli *cli, enum job_option option, const char *text,
+                         const char *why)
+{
+    char word[SHELL_WORD_BYTES];
+    bool words = option == JOB_OPTION_at && !strstr(why, "write it"); /* "tomorrow", or 13:00 */
+    return cli_usage(cli, "submit", "--%s: %s%s%s%s", rows[option].name, why,
+                     words ? "; try --at \"$(date -Is -d " : "",
+                     words ? shell_word(text, word) : "", words ? ")\"" : "");
+}
+
+/* Reports options that are valid but do not do what people may expect. */
+static void warn(const struct cli *cli, const struct submit_values *v,
+                 const struct job_options *options)
+{
+    uint64_t expires_ms = options->values[JOB_OPTION_expires_in].number;
+    if (expires_ms && options->values[JOB_OPTION_delay].number >= expires_ms)
+        cli_remark(cli, "the job will never run: it expires before its delay is over");
+    if (cli->timeout.given && !v->wait && !v->asked[JOB_OPTION_run_timeout])
+        cli_note(cli, "--timeout limits only how long to wait for the broker; for the job's time "
+                      "limit, use --run-timeout");
+}
+
+static int check_values(const struct cli *cli, const struct submit_values *v)
+{
+    struct job_options options = job_options_unsaid;
+    char why[JOB_OPTION_WHY_SIZE];
+    for (unsigned i = 0; i < JOB_OPTIONS; i++)
+        if (v->asked[i] && job_option_set(&options, (enum job_option)i, v->asked[i], why))
+            return refuse_option(cli, (enum job_option)i, v->asked[i], why);
+    const char *key = v->asked[JOB_OPTION_idempotency_key];
+    if (key && strlen(key) > key_room(v))
+        return cli_usage(cli, "submit", "--idempotency-key: longer than %zu bytes, with --file",
+                         key_room(v));
+    warn(cli, v, &options);
+    return check_file_values(cli, v);
+}
+
+/* Handlers may be in the same directory, with the names of kinds. */
+static bool is_file_of_jobs(const char *word)
+{
+    struct stat about;
+    return stat(word, &about) == 0 && S_ISREG(about.st_mode) && !(about.st_mode & 0111);
+}
+
+/* "submit rows.ndjson" submits a job of that kind, which nobody handles. As ARGS, it is refused. */
+static void tell_file(const struct cli *cli, char **args, int count, int status)
+{
+    char word[SHELL_WORD_BYTES], option[SHELL_WORD_BYTES + 8], again[RETYPE_BYTES];
+    const char *last = args[count - 1];
+    if ((count > 1 && status != EXIT_USAGE) || !is_file_of_jobs(last))
+        return;
+    (void)snprintf(option, sizeof option, "--file %s", shell_word(last, word));
+    cli_retype(cli, last, option, NULL, again);
+    cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
+}
+
+static int submit(struct cli *cli, const struct submit_values *v, char **args, int count)
+{
+    int status = check_values(cli, v);
+    if (status)
+        return status;
+    if (count > 0 && !name_valid(slice_str(args[0])))
+        return cli_usage(cli, "submit", "invalid kind \"%s\": use " NAME_RULE, args[0]);
+    if (v->file && count > 1)
+        return cli_usage(cli, "submit", "ARGS cannot be combined with --file");
+    if (v->file)
+        return submit_file(cli, v, count ? args[0] : NULL);
+    if (count == 0)
+        return cli_usage(cli, "submit", "submit needs a KIND, or --file");
+    return submit_single(cli, v, args, count);
+}
+
+static int run_submit(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct submit_values *v = values;
+    int status = submit(cli, v, args, count);
+    bool handled = v->wait && status == EXIT_DONE;
+    if (count > 0 && !v->file && !handled)
+        tell_file(cli, args, count, status);
+    return status;
+}
+
+const struct cli_command cmd_submit = {
+    .rows = rows,
+    .values_size = sizeof(struct submit_values),
+    .max_args = 2,
+    .run = run_submit,
+    .surplus = "ARGS is one word, in single quotes: '{\"to\": \"Ada\"}'",
+    .details =
+        "ARGS is any JSON value, - for standard input, or @FILE; {} by default. Prints the job's "
+        "ID\n"
+        "or, with --wait, its result; then the exit status is 1 if the job did not complete.\n"
+        "\n"
+        "--file reads one JSON object per line with the keys kind and args, and options as keys, "
+        "such\n"
+        "as max_attempts for --max-attempts. Options on the command line apply to lines without "
+        "them.\n"
+        "Invalid lines are reported and the others submitted; the exit status is then 1. With\n"
+        "--idempotency-key, you can repeat the command to submit what is missing.\n"
+        "\n"
+        "The value none selects muster's own default instead of the one set for the kind or queue.",
+};

@@ -1,0 +1,407 @@
+/* file_results.c: keeps the job of each line until its ID is printed and it has ended. */
+#include "client/cli/submit/file_results.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/jobs/waiting.h"
+#include "client/cli/submit/refusals.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/cond.h"
+
+#define QUIET_MS 1000   /* if nothing has ended for this time, the rest may have expired */
+#define LOOK_MS  10000  /* between two checks of the same job */
+#define RARE_MS  600000 /* the same for a job that cannot expire */
+#define DRAW_MS  100
+
+void followed_init(struct followed *f, struct cli *cli, bool ids, bool wait,
+                   struct progress *progress)
+{
+    *f = (struct followed){.cli = cli, .ids = ids, .wait = wait, .progress = progress};
+    (void)pthread_mutex_init(&f->lock, NULL);
+    cond_init(&f->all_ended);
+    list_init(&f->unprinted);
+    list_init(&f->open);
+    list_init(&f->lost);
+    buf_init(&f->duplicates, SIZE_MAX / 2);
+}
+
+static struct followed_job *job_of(struct followed_state *state)
+{
+    return CONTAINER_OF(state, struct followed_job, state);
+}
+
+static void free_state(struct followed_state *state)
+{
+    list_remove(&state->order);
+    list_remove(&state->open);
+    free(job_of(state));
+}
+
+void followed_fini(struct followed *f)
+{
+    LIST_FOREACH_SAFE (it, &f->unprinted)
+        free_state(CONTAINER_OF(it, struct followed_state, order));
+    LIST_FOREACH_SAFE (open, &f->open)
+        free_state(CONTAINER_OF(open, struct followed_state, open));
+    LIST_FOREACH_SAFE (lost, &f->lost)
+        free_state(CONTAINER_OF(lost, struct followed_state, open));
+    buf_fini(&f->duplicates);
+}
+
+/* ---- ids ---- */
+
+static void free_if_done(struct followed_state *state)
+{
+    if (state->answered && list_empty(&state->order) && list_empty(&state->open))
+        free_state(state);
+}
+
+static void print_id(struct followed *f, uint64_t id)
+{
+    char text[MUSTER_ID_TEXT_BYTES] = "";
+    if (id)
+        muster_id_format(id, text);
+    if (!f->cli->json)
+        puts(text);
+    else if (id)
+        printf("%s\"%s\"", f->printed ? "," : "", text);
+    else
+        printf("%snull", f->printed ? "," : "");
+    f->printed++;
+}
+
+/* An ID is printed after those of all lines before it. */
+static void print_ids(struct followed *f)
+{
+    bool any = false;
+    LIST_FOREACH_SAFE (it, &f->unprinted) {
+        struct followed_state *state = CONTAINER_OF(it, struct followed_state, order);
+        if (!state->answered)
+            break;
+        print_id(f, state->id);
+        list_remove(it);
+        free_if_done(state);
+        any = true;
+    }
+    if (any && list_empty(&f->unprinted))
+        (void)fflush(stdout); /* whoever sent the line may be waiting for it */
+}
+
+/* ---- from line to end ---- */
+
+static struct followed_job *make(struct followed *f, uint64_t line)
+{
+    bool followed = f->ids || f->wait;
+    struct followed_job *job = malloc(sizeof *job + followed * sizeof *job->state);
+    if (!job)
+        return NULL;
+    *job = (struct followed_job){.followed = f, .line = line};
+    if (!followed)
+        return job;
+    job->state[0] = (struct followed_state){0};
+    list_init(&job->state[0].order);
+    list_init(&job->state[0].open);
+    return job;
+}
+
+struct followed_job *followed_add(struct followed *f, uint64_t line)
+{
+    struct followed_job *job = make(f, line);
+    if (!job || !f->ids)
+        return job;
+    (void)pthread_mutex_lock(&f->lock);
+    list_push_back(&f->unprinted, &job->state[0].order);
+    (void)pthread_mutex_unlock(&f->lock);
+    return job;
+}
+
+void followed_skip(struct followed *f, uint64_t line)
+{
+    struct followed_job *job = f->ids ? make(f, line) : NULL;
+    if (!job)
+        return;
+    list_push_back(&f->unprinted, &job->state[0].order);
+    followed_answer(job, NULL);
+}
+
+void followed_answer(struct followed_job *job, const struct muster_ack *ack)
+{
+    struct followed *f = job->followed;
+    struct followed_state *state = job->state;
+    bool there = ack && !ack->error;
+    f->jobs += there;
+    if (!f->ids && !f->wait) {
+        free(job);
+        return;
+    }
+    state->answered = true;
+    state->id = there ? ack->id : 0;
+    if (f->wait && there && ack->duplicate)
+        (void)buf_append(&f->duplicates, &ack->id, sizeof ack->id);
+    else if (f->wait && there)
+        list_push_back(&f->open, &state->open);
+    if (f->ids)
+        print_ids(f);
+    else
+        free_if_done(state);
+}
+
+static void count_end(struct followed *f, const char *id, struct slice state, struct slice code,
+                      struct slice message)
+{
+    enum job_state known;
+    f->ended++;
+    f->ended_ms = clock_ms();
+    *f->obstacle = '\0';
+    if (job_state_parse(state, &known))
+        return;
+    f->states[known]++;
+    if (known == JOB_COMPLETED || f->told++ >= told_max(f->cli))
+        return;
+    progress_clear(f->progress);
+    (void)cli_error_code(f->cli, EXIT_JOBS, job_state_name(known), "job %s is %s%s%.*s%s%.*s", id,
+                         job_state_name(known), code.len ? ": " : "", SLICE_FMT(code),
+                         message.len ? ": " : "", SLICE_FMT(message));
+}
+
+void followed_end(void *user, const struct muster_end *end)
+{
+    struct followed_job *job = user;
+    struct followed *f = job->followed;
+    char id[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(end->id, id);
+    (void)pthread_mutex_lock(&f->lock);
+    f->gone -= job->state[0].lost;
+    f->ended -= job->state[0].lost;
+    count_end(f, id, slice_str(end->state), slice_str(end->code), slice_str(end->message));
+    list_remove(&job->state[0].open);
+    free_if_done(job->state);
+    if (list_empty(&f->open))
+        (void)pthread_cond_signal(&f->all_ended);
+    (void)pthread_mutex_unlock(&f->lock);
+}
+
+/* ---- waiting ---- */
+
+static void draw(struct followed *f)
+{
+    char line[sizeof f->obstacle + 64];
+    if (!*f->obstacle) {
+        progress_show(f->progress, f->ended, f->ended, "jobs ended", clock_ms());
+        return;
+    }
+    (void)snprintf(line, sizeof line, "%" PRIu64 " of %" PRIu64 " ended: %s", f->ended, f->jobs,
+                   f->obstacle);
+    progress_line(f->progress, line, clock_ms());
+}
+
+/* If a terminal shows no end for a while, asks why the oldest job waits. Unlocks meanwhile. */
+static void look_for_obstacle(struct followed *f, uint64_t left_ms)
+{
+    muster_reply_t *reply;
+    if (!f->progress->shown || list_empty(&f->open) || clock_ms() - f->ended_ms < QUIET_MS)
+        return;
+    uint64_t id = CONTAINER_OF(f->open.next, struct followed_state, open)->id;
+    (void)pthread_mutex_unlock(&f->lock);
+    int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
+    (void)pthread_mutex_lock(&f->lock);
+    if (!error)
+        waiting_put_obstacle(packed_first(reply), f->obstacle, sizeof f->obstacle);
+    else if (error == MUSTER_ENOBROKER)
+        cli_put_absence(f->cli, f->cli->broker, f->obstacle);
+    muster_reply_destroy(&reply);
+    draw(f);
+}
+
+/* A job that is missing twice is gone, unless its end was on its way. */
+static void judge(struct followed *f, struct followed_state *state, bool missing)
+{
+    if (missing && state->missing) {
+        state->lost = true;
+        f->gone++;
+        f->ended++;
+        list_remove(&state->open);
+        list_push_back(&f->lost, &state->open);
+    }
+    state->missing = missing;
+}
+
+/* Takes the answer. Jobs that were asked for are still in the order of `ids`, and have this
+ * `look_ms`; some may have ended meanwhile. */
+static void take_look(struct followed *f, const uint64_t *ids, uint64_t look_ms,
+                      const muster_reply_t *reply)
+{
+    struct packed_list jobs = packed_list_of(reply);
+    struct slice job;
+    LIST_FOREACH_SAFE (it, &f->open) {
+        struct followed_state *state = CONTAINER_OF(it, struct followed_state, open);
+        if (state->look_ms != look_ms)
+            continue;
+        bool there = packed_list_next(&jobs, &job);
+        for (; there && *ids != state->id; ids++)
+            there = packed_list_next(&jobs, &job);
+        if (!there)
+            return;
+        ids++;
+        bool missing = packed_job_gone(job, reply);
+        if (!missing && !packed_text(job, "expires_at").len &&
+            !packed_text(job, "total_timeout").len)
+            state->look_ms += RARE_MS;
+        judge(f, state, missing);
+    }
+}
+
+/* Jobs expire only when somebody looks at them. Unlocks meanwhile. Returns whether there are more
+ * to check now. */
+static bool look_at_expired(struct followed *f, uint64_t left_ms)
+{
+    uint64_t ids[IDS_PER_REQUEST] = {0}, now_ms = clock_ms();
+    size_t count = 0;
+    muster_reply_t *reply;
+    if (now_ms - f->ended_ms < QUIET_MS)
+        return false;
+    LIST_FOREACH (it, &f->open) {
+        struct followed_state *state = CONTAINER_OF(it, struct followed_state, open);
+        if (state->look_ms > now_ms)
+            continue;
+        state->look_ms = now_ms + LOOK_MS;
+        ids[count++] = state->id;
+        if (count == IDS_PER_REQUEST)
+            break;
+    }
+    if (count == 0)
+        return false;
+    (void)pthread_mutex_unlock(&f->lock);
+    int error = muster_get(f->cli->client, ids, count,
+                           left_ms < CLI_TIMEOUT_MS ? left_ms : CLI_TIMEOUT_MS, &reply);
+    (void)pthread_mutex_lock(&f->lock);
+    if (!error)
+        take_look(f, ids, now_ms + LOOK_MS, reply);
+    muster_reply_destroy(&reply);
+    return !error && count == IDS_PER_REQUEST;
+}
+
+static int late(const struct followed *f)
+{
+    progress_clear(f->progress);
+    return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not ended",
+                     f->jobs - f->ended, f->jobs);
+}
+
+static int await_open(struct followed *f, uint64_t begun_ms)
+{
+    uint64_t looked_ms = begun_ms, limit_ms = cli_wait_ms(f->cli), passed_ms = 0;
+    bool more = false;
+    (void)pthread_mutex_lock(&f->lock);
+    while (!list_empty(&f->open) && passed_ms < limit_ms) {
+        if (!more)
+            (void)cond_wait_until(&f->all_ended, &f->lock, clock_ms() + DRAW_MS);
+        draw(f);
+        if (more || clock_ms() - looked_ms >= QUIET_MS) {
+            if (!more)
+                look_for_obstacle(f, limit_ms - passed_ms);
+            more = look_at_expired(f, limit_ms - passed_ms);
+            looked_ms = clock_ms();
+        }
+        passed_ms = clock_ms() - begun_ms;
+    }
+    int status = list_empty(&f->open) ? 0 : late(f);
+    (void)pthread_mutex_unlock(&f->lock);
+    return status;
+}
+
+/* Counts ends in a reply of WAIT. */
+static void count_ends(struct followed *f, const muster_reply_t *reply)
+{
+    struct packed_list jobs = packed_list_of(reply);
+    struct slice job;
+    while (packed_list_next(&jobs, &job)) {
+        int error;
+        char id[MUSTER_ID_TEXT_BYTES];
+        struct slice why = packed_value(job, "error");
+        bool there = packed_job_check(job, reply, &error);
+        f->gone += !there;
+        f->ended += !there;
+        (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(packed_text(job, "id")));
+        if (there)
+            count_end(f, id, packed_text(job, "state"), packed_text(why, "code"),
+                      packed_text(why, "message"));
+    }
+}
+
+static int await_duplicates(struct followed *f, uint64_t begun_ms)
+{
+    const uint64_t *ids = (const uint64_t *)(const void *)f->duplicates.data;
+    size_t count = f->duplicates.len / sizeof *ids, at = 0;
+    struct waiting waiting;
+    waiting_begin(&waiting, f->cli, f->jobs);
+    while (at < count) {
+        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+        uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
+        muster_reply_t *reply;
+        if (passed_ms >= limit_ms)
+            return late(f);
+        uint64_t left_ms = limit_ms == MUSTER_FOREVER ? limit_ms : limit_ms - passed_ms;
+        waiting.ended = f->ended;
+        progress_clear(f->progress);
+        int error = waiting_shown(&waiting)
+                        ? waiting_for(&waiting, ids + at, some, left_ms, &reply)
+                        : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
+        bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
+        bool there = !some_missing && reply_body(reply).len;
+        int status = 0;
+        if (there)
+            count_ends(f, reply);
+        else if (error != MUSTER_ETIMEOUT)
+            status = cli_reply_error(f->cli, error, reply, "");
+        at += there ? some : 0;
+        muster_reply_destroy(&reply);
+        if (status)
+            return status;
+        draw(f);
+    }
+    return 0;
+}
+
+static int status_of(const struct followed *f)
+{
+    if (f->states[JOB_PARKED] || f->states[JOB_CANCELLED] || f->states[JOB_EXPIRED])
+        return EXIT_JOBS;
+    if (!f->gone)
+        return EXIT_DONE;
+    return cli_error(f->cli, MUSTER_EGONE,
+                     "the broker no longer has %" PRIu64 " of the jobs: they have finished and are "
+                     "not kept, or the broker now has other data, such as a backup",
+                     f->gone);
+}
+
+int followed_await(struct followed *f)
+{
+    uint64_t begun_ms = clock_ms();
+    (void)pthread_mutex_lock(&f->lock);
+    progress_begin(f->progress, true, f->jobs, begun_ms);
+    (void)pthread_mutex_unlock(&f->lock);
+    int status = await_open(f, begun_ms);
+    status = status ? status : await_duplicates(f, begun_ms);
+    (void)pthread_mutex_lock(&f->lock); /* jobs may still be ending */
+    progress_clear(f->progress);
+    (void)pthread_mutex_unlock(&f->lock);
+    return status ? status : status_of(f);
+}
+
+void followed_print_ends(const struct followed *f, FILE *out)
+{
+    static const enum job_state ends[] = {JOB_COMPLETED, JOB_PARKED, JOB_CANCELLED, JOB_EXPIRED};
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        const char *name = job_state_name(ends[i]);
+        uint64_t count = f->states[ends[i]];
+        if (f->cli->json)
+            fprintf(out, ",\"%s\":%" PRIu64, name, count);
+        else if (count || ends[i] == JOB_COMPLETED)
+            fprintf(out, ", %" PRIu64 " %s", count, name);
+    }
+}

@@ -1,0 +1,23 @@
+/* submit.h: shared by the two forms of `submit`. */
+#ifndef CLIENT_CLI_SUBMIT_SUBMIT_H
+#define CLIENT_CLI_SUBMIT_SUBMIT_H
+
+#include "client/cli/cli.h"
+#include "client/lib/new_job.h"
+
+struct submit_values {
+    const char *asked[JOB_OPTIONS]; /* the job's options as text */
+    const char *file, *key_by;
+    bool wait, ids;
+};
+
+/* Returns a job with these options, which have been checked and are borrowed. */
+struct new_job submit_job(const struct submit_values *v, const char *kind);
+/* Whether the keys of a file's lines are derived from their content. */
+bool submit_by_content(const struct submit_values *v);
+/* submit KIND [ARGS]. */
+int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count);
+/* submit --file. */
+int submit_file(struct cli *cli, const struct submit_values *v, const char *kind);
+
+#endif

@@ -1,0 +1,468 @@
+/* submit_file.c: submit --file: one job per line, with limited memory, as fast as the broker
+ * accepts them. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/interrupt.h"
+#include "client/cli/submit/file_results.h"
+#include "client/cli/submit/refusals.h"
+#include "client/cli/submit/retype.h"
+#include "client/cli/submit/submit.h"
+#include "client/cli/term/progress.h"
+#include "client/input/format_hints.h"
+#include "client/input/line_key.h"
+#include "client/input/lines.h"
+#include "client/input/ndjson.h"
+#include "client/lib/client.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/shell_word.h"
+#include "proto/json/json.h"
+
+#define LINE_SLACK_BYTES 65536 /* a line may contain more than its args */
+#define LOOK_AGAIN_MS    100
+#define LINES_PER_LOOK   1000
+#define QUIET_MS         1000 /* without an acknowledgement; then one is told what for */
+#define LAST_ANSWERS_MS  2000 /* after Ctrl-C */
+#define COUNT_MS         1000 /* for counting the rest of a file */
+
+struct bulk {
+    struct cli *cli;
+    const struct submit_values *values;
+    struct new_job defaults;
+    struct muster_broker_info broker;
+    struct lines lines;
+    struct ndjson_line line;
+    struct line_keys keys;
+    struct progress progress;
+    struct followed followed; /* its lock is that of all below: acknowledgements come on another
+                                 thread */
+    struct refusals refusals;
+    uint64_t sent, submitted, duplicates, answered;
+    uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
+    uint64_t left_from;   /* the first line that was not sent; 0: all were */
+    uint64_t answered_ms; /* when the last answer arrived, or nothing was outstanding */
+    const char *away;     /* a broker that jobs wait for, as reported */
+};
+
+static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
+
+static void lock(struct bulk *b)
+{
+    (void)pthread_mutex_lock(&b->followed.lock);
+}
+
+static void unlock(struct bulk *b)
+{
+    (void)pthread_mutex_unlock(&b->followed.lock);
+}
+
+static void add_unknown(struct bulk *b, uint64_t line)
+{
+    if (b->unknown++ == 0 || line < b->unknown_first)
+        b->unknown_first = line;
+    if (line > b->unknown_last)
+        b->unknown_last = line;
+}
+
+static void on_ack(void *user, const struct muster_ack *ack)
+{
+    struct followed_job *job = user;
+    struct bulk *b = &bulk;
+    lock(b);
+    b->answered++;
+    if (ack->error == MUSTER_ECLOSED)
+        add_unknown(b, job->line); /* we stopped before the answer */
+    else if (ack->error == MUSTER_ECONFLICT && job->keyed && !b->keys.by_content)
+        refusals_add_moved(&b->refusals, job->line, ack->error, ack->text);
+    else if (ack->error)
+        refusals_add(&b->refusals, job->line, ack->error, ack->text);
+    else if (ack->duplicate)
+        b->duplicates++;
+    else
+        b->submitted++;
+    followed_answer(job, ack);
+    b->answered_ms = clock_ms(); /* after all output, which may have had to wait */
+    unlock(b);
+}
+
+/* Draws the bar, and returns how long there has been no acknowledgement. */
+static uint64_t show_progress(struct bulk *b)
+{
+    lock(b);
+    uint64_t now = clock_ms();
+    progress_show(&b->progress, b->lines.offset, b->submitted + b->duplicates, "jobs", now);
+    uint64_t quiet_ms = now - b->answered_ms;
+    unlock(b);
+    return quiet_ms;
+}
+
+/* Jobs may wait for a broker that cannot be reached, because their keys belong to it. Reports that
+ * once. */
+static const char *check_away(struct bulk *b)
+{
+    const char *away = client_awaited(b->cli->client);
+    if (!away || away == b->away)
+        return away;
+    b->away = away;
+    progress_clear(&b->progress);
+    cli_remark(b->cli,
+               "jobs are waiting for the broker at %s, which does not answer; their idempotency "
+               "keys belong to it",
+               away);
+    return away;
+}
+
+/* If nothing was acknowledged for --timeout, reports why. Returns 0 while there is time. */
+static int check_patience(struct bulk *b)
+{
+    uint64_t quiet_ms = show_progress(b);
+    const char *away = quiet_ms >= QUIET_MS ? check_away(b) : NULL;
+    if (quiet_ms < cli_timeout_ms(b->cli))
+        return 0;
+    struct muster_client_status status;
+    (void)muster_client_status(b->cli->client, &status);
+    progress_clear(&b->progress);
+    if (!status.connected)
+        return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s no longer answers",
+                         b->cli->broker);
+    if (away)
+        return cli_error(b->cli, MUSTER_ENOBROKER,
+                         "the broker at %s, to which idempotency keys belong, does not answer",
+                         away);
+    if (status.error)
+        return cli_error(b->cli, status.error, "the broker takes no new jobs at the moment: %s",
+                         err_text(status.error));
+    return cli_error(b->cli, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
+}
+
+/* Waits until there is room, as long as acknowledgements arrive, and until Ctrl-C. Returns 0 or the
+ * exit status. */
+static int send_job(struct bulk *b, struct new_job *job, int *ret_error)
+{
+    lock(b);
+    if (b->sent == b->answered)
+        b->answered_ms = clock_ms(); /* nothing was outstanding, so the time starts now */
+    b->sent++;
+    unlock(b);
+    job->nonblocking = true;
+    for (;;) {
+        *ret_error = client_submit(b->cli->client, job);
+        if (*ret_error != MUSTER_EFULL)
+            return 0;
+        (void)muster_client_await_room(b->cli->client, LOOK_AGAIN_MS);
+        int status = interrupt_caught() ? EXIT_JOBS : check_patience(b);
+        if (status)
+            return status;
+    }
+}
+
+static void skip_job(struct bulk *b, uint64_t line, int error, const char *why)
+{
+    lock(b);
+    refusals_add(&b->refusals, line, error, why);
+    followed_skip(&b->followed, line);
+    unlock(b);
+}
+
+/* Sends the job in b->line. Returns 0, or the exit status if it is pointless to continue. */
+static int take_job(struct bulk *b, bool keyed)
+{
+    struct new_job *job = &b->line.job;
+    uint64_t number = b->lines.number;
+    struct followed_job *followed = followed_add(&b->followed, number);
+    if (!followed)
+        return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
+    followed->keyed = keyed;
+    job->on_ack = on_ack;
+    job->on_end = b->values->wait ? followed_end : NULL;
+    job->user = followed;
+    int error, status = send_job(b, job, &error);
+    if (!status && !error)
+        return 0;
+    lock(b);
+    b->sent--;
+    if (!status)
+        refusals_add(&b->refusals, number, error, err_text(error));
+    followed_answer(followed, NULL);
+    unlock(b);
+    return status;
+}
+
+/* Handles a valid or wrong line. Returns 0, or the exit status if it is pointless to continue. */
+static int take_line(struct bulk *b, struct slice text)
+{
+    char why[512], key[KEY_MAX_BYTES + 1];
+    uint64_t number = b->lines.number;
+    if (number % LINES_PER_LOOK == 0)
+        (void)show_progress(b);
+    if (ndjson_is_blank(text))
+        return 0;
+    int error =
+        ndjson_parse(&b->line, (const char *)text.data, text.len, &b->defaults, why, sizeof why);
+    struct new_job *job = &b->line.job;
+    if (!error && job->args.len > b->broker.max_payload) {
+        error = MUSTER_ETOOBIG;
+        (void)snprintf(why, sizeof why,
+                       "args: %zu bytes are over the broker's limit of %u (max-payload)",
+                       job->args.len, b->broker.max_payload);
+    }
+    if (error) {
+        skip_job(b, number, error, why);
+        return 0;
+    }
+    struct job_value *own = &job->options.values[JOB_OPTION_idempotency_key];
+    bool keyed = b->keys.key && !own->text;
+    if (keyed && line_keys_make(&b->keys, number, text, key))
+        return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
+    if (keyed)
+        *own = (struct job_value){key, strlen(key)};
+    return take_job(b, keyed);
+}
+
+/* Refuses a file as a whole if it cannot have one job per line. Returns 0 or the exit status. */
+static int check_begin(struct bulk *b, const char *kind)
+{
+    char why[NOT_LINES_BYTES], again[RETYPE_BYTES] = "";
+    bool no_kind, other = false;
+    struct slice begin;
+    int error = lines_ahead(&b->lines, &begin);
+    if (error == MUSTER_EINVAL)
+        (void)snprintf(why, sizeof why, "is %s", b->lines.other);
+    else if (error || !(other = not_lines(begin, b->values->file, &no_kind, why)))
+        return 0; /* reading on will report the error */
+    if (other)
+        cli_retype(b->cli, b->values->file, "-", kind || !no_kind ? NULL : "KIND", again);
+    bool input = strcmp(b->values->file, "-") == 0;
+    return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL), "%s %s%s%s",
+                          input ? "standard input" : b->values->file, why, other ? " | " : "",
+                          again);
+}
+
+/* Reads until the end or Ctrl-C, which looks like the end of a stream. */
+static int read_all(struct bulk *b)
+{
+    for (;;) {
+        struct slice text;
+        int error = lines_next(&b->lines, &text);
+        int status = 0;
+        bool end = error == MUSTER_ENOTFOUND;
+        if (end && (b->progress.total || !interrupt_caught()))
+            return 0;
+        if (interrupt_caught()) {
+            b->left_from = b->lines.number ? b->lines.number + end : 0;
+            return EXIT_JOBS;
+        }
+        if (error == MUSTER_ETOOBIG) {
+            char why[160];
+            (void)snprintf(why, sizeof why,
+                           "longer than %zu bytes: args may have %u (the broker's max-payload)",
+                           b->lines.line_max, b->broker.max_payload);
+            skip_job(b, b->lines.number, error, why);
+        } else if (error) {
+            progress_clear(&b->progress);
+            b->left_from = b->lines.number + 1;
+            return cli_error(b->cli, error, "cannot read %s: %s", b->values->file, strerror(errno));
+        } else {
+            status = take_line(b, text);
+        }
+        if (status) {
+            b->left_from = b->lines.number;
+            return status;
+        }
+    }
+}
+
+/* Waits for outstanding acknowledgements, until Ctrl-C. */
+static int finish(struct bulk *b)
+{
+    while (!interrupt_caught() && muster_client_flush(b->cli->client, LOOK_AGAIN_MS, NULL)) {
+        int status = check_patience(b);
+        if (status)
+            return status;
+    }
+    return 0;
+}
+
+/* With --ids, standard output contains nothing else. */
+static void tell_sum(struct bulk *b)
+{
+    FILE *out = b->followed.ids && !b->cli->json ? stderr : stdout;
+    progress_clear(&b->progress);
+    fprintf(out,
+            b->cli->json ? "\"submitted\":%" PRIu64 ",\"duplicates\":%" PRIu64
+                           ",\"refused\":%" PRIu64
+                         : "%" PRIu64 " submitted, %" PRIu64 " duplicates, %" PRIu64 " refused",
+            b->submitted, b->duplicates, b->refusals.count);
+    if (b->followed.wait)
+        followed_print_ends(&b->followed, out);
+    fputs(b->cli->json ? "}\n" : "\n", out);
+}
+
+static const char repeat_with_key[] =
+    "repeat the command to submit them: --idempotency-key prevents duplicates";
+
+static void tell_unknown(const struct bulk *b)
+{
+    bool one = b->unknown == 1;
+    char lines[64];
+    (void)snprintf(lines, sizeof lines, one ? " %" PRIu64 : "s %" PRIu64 " to %" PRIu64,
+                   b->unknown_first, b->unknown_last);
+    cli_remark(b->cli,
+               "%" PRIu64 " job%s, in line%s, %s sent but not acknowledged: see whether the broker "
+               "has %s (muster list --newest) before you submit %s again. With --idempotency-key "
+               "from the first run on, you could just repeat the command",
+               b->unknown, one ? "" : "s", lines, one ? "was" : "were", one ? "it" : "them",
+               one ? "it" : "them");
+}
+
+/* Counts the lines that were not sent; 0: unknown, since it may take long, above all if they come
+ * from a program. */
+static uint64_t count_left(struct bulk *b)
+{
+    struct slice text;
+    uint64_t count = b->left_from == b->lines.number; /* that one was read */
+    uint64_t until_ms = clock_ms() + COUNT_MS;
+    int error = b->progress.total ? 0 : MUSTER_EIO;
+    while (!error && clock_ms() < until_ms) {
+        error = lines_next(&b->lines, &text);
+        count += error ? error == MUSTER_ETOOBIG : !ndjson_is_blank(text);
+        error = error == MUSTER_ETOOBIG ? 0 : error;
+    }
+    return error == MUSTER_ENOTFOUND ? count : 0;
+}
+
+/* How to submit the lines that were not sent. */
+static void put_way_on(const struct bulk *b, char *out, size_t out_size)
+{
+    char word[SHELL_WORD_BYTES], again[RETYPE_BYTES];
+    bool input = strcmp(b->values->file, "-") == 0;
+    cli_retype(b->cli, b->values->file, "-", NULL, again);
+    if (b->keys.key)
+        (void)snprintf(out, out_size, "%s", repeat_with_key);
+    else
+        (void)snprintf(out, out_size, "to continue there: %stail -n +%" PRIu64 "%s%s | %s",
+                       input ? "... | " : "", b->left_from, input ? "" : " ",
+                       input ? "" : shell_word(b->values->file, word), again);
+}
+
+static void tell_left(struct bulk *b)
+{
+    char way_on[SHELL_WORD_BYTES + RETYPE_BYTES + 80], many[32];
+    uint64_t count = count_left(b);
+    (void)snprintf(many, sizeof many, "%" PRIu64, count);
+    put_way_on(b, way_on, sizeof way_on);
+    cli_remark(b->cli, "%s line%s from line %" PRIu64 " on %s not submitted; %s",
+               count ? many : "the", count == 1 ? "" : "s", b->left_from,
+               count == 1 ? "was" : "were", way_on);
+}
+
+/* Reports the rest after the last line. */
+static void tell_rest(struct bulk *b)
+{
+    const char *key = b->keys.by_content ? NULL : b->keys.key;
+    refusals_end(&b->refusals, key, b->submitted);
+    if (b->unknown && !b->keys.key)
+        tell_unknown(b);
+    else if (b->unknown)
+        cli_remark(b->cli, "%" PRIu64 " jobs were sent but not acknowledged; %s", b->unknown,
+                   repeat_with_key);
+    if (b->left_from)
+        tell_left(b);
+}
+
+static int open_file(const struct cli *cli, const char *name, int *ret_fd, uint64_t *ret_size)
+{
+    struct stat about;
+    *ret_size = 0;
+    *ret_fd = strcmp(name, "-") == 0 ? dup(STDIN_FILENO) : open(name, O_RDONLY | O_CLOEXEC);
+    if (*ret_fd < 0 || fstat(*ret_fd, &about))
+        return cli_usage(cli, "submit", "cannot read %s: %s", name, strerror(errno));
+    if (S_ISDIR(about.st_mode))
+        return cli_usage(cli, "submit", "cannot read %s: %s", name, strerror(EISDIR));
+    if (S_ISREG(about.st_mode))
+        *ret_size = (uint64_t)about.st_size;
+    return 0;
+}
+
+/* From now on, Ctrl-C ends the waiting, not the jobs. Repeating the command waits again, if it does
+ * not submit the jobs twice. */
+static void prepare_interrupt(const struct bulk *b)
+{
+    interrupt_release();
+    if (!b->values->wait || !b->progress.shown)
+        return;
+    interrupt_say("submitted jobs continue; %s",
+                  b->keys.key       ? "repeat the command to wait again"
+                  : b->followed.ids ? "to wait again: muster wait ID... with the IDs above"
+                                    : "to wait again: muster wait ID... with the IDs from muster "
+                                      "list. Repeating the command would submit them again");
+}
+
+static void begin(struct bulk *b, int fd, uint64_t size)
+{
+    const struct submit_values *v = b->values;
+    size_t line_max = (size_t)b->broker.max_payload * JSON_GROWTH + LINE_SLACK_BYTES;
+    lines_init(&b->lines, fd, line_max);
+    ndjson_init(&b->line, line_max);
+    line_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
+    refusals_init(&b->refusals, b->cli, &b->progress);
+    followed_init(&b->followed, b->cli, v->ids, v->wait, &b->progress);
+    progress_begin(&b->progress, true, size, clock_ms());
+    b->answered_ms = clock_ms();
+    interrupt_catch(size ? -1 : fd);
+    if (b->cli->json)
+        fputs(v->ids ? "{\"ids\":[" : "{", stdout);
+}
+
+static int submit_lines(struct cli *cli, const struct submit_values *v, const char *kind, int fd,
+                        uint64_t size)
+{
+    struct bulk *b = &bulk;
+    *b = (struct bulk){.cli = cli, .values = v, .defaults = submit_job(v, kind)};
+    job_option_unset(&b->defaults.options, JOB_OPTION_idempotency_key);
+    int error = muster_client_ready(cli->client, cli_timeout_ms(cli), &b->broker);
+    if (error)
+        return cli_reply_error(cli, error, NULL, "");
+    begin(b, fd, size);
+    int whole = check_begin(b, kind);
+    int status = whole ? whole : read_all(b);
+    status = status ? status : finish(b);
+    prepare_interrupt(b);
+    if (interrupt_caught())
+        (void)muster_client_flush(cli->client, LAST_ANSWERS_MS, NULL);
+    else if (!status && v->wait)
+        status = followed_await(&b->followed);
+    muster_client_destroy(&cli->client); /* no callback runs after this, so the counts are final */
+    if (cli->json && v->ids)
+        fputs("],", stdout);
+    if (cli->json || !whole)
+        tell_sum(b);
+    tell_rest(b);
+    lines_fini(&b->lines);
+    ndjson_fini(&b->line);
+    line_keys_fini(&b->keys);
+    followed_fini(&b->followed);
+    interrupt_resume();
+    return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;
+}
+
+int submit_file(struct cli *cli, const struct submit_values *v, const char *kind)
+{
+    int fd;
+    uint64_t size;
+    int status = open_file(cli, v->file, &fd, &size);
+    if (status)
+        return status;
+    status = cli_open(cli);
+    if (!status)
+        status = submit_lines(cli, v, kind, fd, size);
+    (void)close(fd);
+    return status;
+}

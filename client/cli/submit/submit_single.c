@@ -1,0 +1,413 @@
+/* submit_single.c: submits one job, and waits for it if requested. */
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/interrupt.h"
+#include "client/cli/jobs/waiting.h"
+#include "client/cli/submit/args_input.h"
+#include "client/cli/submit/key_holder.h"
+#include "client/cli/submit/submit.h"
+#include "client/lib/client.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/cond.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+#define LARGE_BYTES    ((size_t)1 << 20) /* for larger args, first ask whether they are accepted */
+#define QUIET_MS       1000              /* after this time without an acknowledgement, say why */
+#define UNSEEN_LOOK_MS 2000              /* between two looks at a job if nobody sees them */
+
+struct single {
+    struct cli *cli;
+    struct waiting waiting;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    bool acked, ended;
+    struct muster_ack ack;
+    char text[1025];
+    char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
+    struct buf result;
+};
+
+static void on_ack(void *user, const struct muster_ack *ack)
+{
+    struct single *s = user;
+    pthread_mutex_lock(&s->lock);
+    s->acked = true;
+    s->ack = *ack;
+    (void)snprintf(s->text, sizeof s->text, "%s", ack->text);
+    pthread_cond_signal(&s->changed);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void on_end(void *user, const struct muster_end *end)
+{
+    struct single *s = user;
+    pthread_mutex_lock(&s->lock);
+    s->ended = true;
+    (void)snprintf(s->state, sizeof s->state, "%s", end->state);
+    (void)snprintf(s->code, sizeof s->code, "%s", end->code);
+    (void)snprintf(s->message, sizeof s->message, "%s", end->message);
+    (void)buf_append(&s->result, end->result, end->result_bytes);
+    pthread_cond_signal(&s->changed);
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* Waits for one of the flags; returns false when the time is up. */
+static bool await(struct single *s, const bool *flag, uint64_t timeout_ms)
+{
+    uint64_t until_ms = client_until(timeout_ms);
+    pthread_mutex_lock(&s->lock);
+    while (!*flag && cond_wait_until(&s->changed, &s->lock, until_ms))
+        ;
+    bool there = *flag;
+    pthread_mutex_unlock(&s->lock);
+    return there;
+}
+
+static void single_init(struct single *s, struct cli *cli)
+{
+    *s = (struct single){.cli = cli};
+    (void)pthread_mutex_init(&s->lock, NULL);
+    cond_init(&s->changed);
+    buf_init(&s->result, ARGS_INPUT_MAX);
+    waiting_begin(&s->waiting, cli, 1);
+}
+
+/* Waits for the acknowledgement. If that takes long because the broker of the job's key cannot be
+ * reached, reports that. */
+static bool await_ack(struct single *s)
+{
+    uint64_t left = cli_timeout_ms(s->cli), quiet = left < QUIET_MS ? left : QUIET_MS;
+    if (await(s, &s->acked, quiet))
+        return true;
+    const char *away = client_awaited(s->cli->client);
+    if (away)
+        cli_remark(s->cli,
+                   "the job is waiting for the broker at %s, which does not answer; its "
+                   "idempotency key belongs to it",
+                   away);
+    return await(s, &s->acked, left - quiet);
+}
+
+/* Reports why there is no acknowledgement. */
+static int tell_unacknowledged(const struct single *s)
+{
+    const char *away = client_awaited(s->cli->client);
+    struct muster_client_status status;
+    (void)muster_client_status(s->cli->client, &status);
+    if (away && status.connected)
+        return cli_error(s->cli, MUSTER_ENOBROKER,
+                         "the job was not acknowledged: the broker at %s, to which its idempotency "
+                         "key belongs, does not answer",
+                         away);
+    char why[512] = "";
+    if (!status.connected) {
+        char text[CLI_ABSENCE_BYTES];
+        int absence = client_trouble(s->cli->client, why, sizeof why);
+        cli_put_absence(s->cli, s->cli->broker, text);
+        return cli_error_code(s->cli, EXIT_NO_BROKER, err_code(absence),
+                              "the job was not acknowledged: %s%s%s", text, *why ? ": " : "", why);
+    }
+    int error = status.error ? status.error : MUSTER_ETIMEOUT;
+    if (status.error)
+        (void)client_trouble(s->cli->client, why, sizeof why);
+    return cli_error(s->cli, error, "the job was not acknowledged: %s",
+                     *why ? why : err_text(error));
+}
+
+/* Whether the broker accepts args of this size, or of more (`least`). Returns 0 or the exit
+ * status. */
+static int check_size(const struct cli *cli, size_t bytes, bool least)
+{
+    struct muster_broker_info broker;
+    int error = muster_client_ready(cli->client, cli_timeout_ms(cli), &broker);
+    if (error)
+        return cli_reply_error(cli, error, NULL, "");
+    if (bytes > broker.max_payload)
+        return cli_error(cli, MUSTER_ETOOBIG,
+                         "args: %s%zu bytes are over the broker's limit of %u (max-payload)",
+                         least ? "at least " : "", bytes, broker.max_payload);
+    return 0;
+}
+
+/* Submits, and waits for the acknowledgement. Returns 0 or the exit status. */
+static int send_single(struct single *s, struct new_job *job)
+{
+    struct cli *cli = s->cli;
+    int status = check_size(cli, job->args.len, false);
+    if (status)
+        return status;
+    int error = client_submit(cli->client, job);
+    if (error)
+        return cli_error(cli, error, "%s", err_text(error));
+    if (!await_ack(s))
+        return tell_unacknowledged(s);
+    if (s->ack.error == MUSTER_ECONFLICT && s->ack.id)
+        return key_holder_tell_conflict(cli, s->ack.id, s->text);
+    if (s->ack.error) {
+        status = (int)cli_exit_of(s->ack.error);
+        return cli_error_code(cli, status == EXIT_USAGE ? EXIT_REFUSED : status,
+                              err_code(s->ack.error), "%s", s->text);
+    }
+    return 0;
+}
+
+/* Reports the result of the submit: prints the ID, for scripts. */
+static int tell_id(const struct single *s)
+{
+    char id[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(s->ack.id, id);
+    if (!s->cli->json)
+        printf("%s\n", id);
+    else if (!s->ack.duplicate)
+        printf("{\"id\":\"%s\",\"duplicate\":false}\n", id);
+    if (s->ack.duplicate)
+        key_holder_tell_duplicate(s->cli, s->ack.id);
+    return EXIT_DONE;
+}
+
+/* ---- --wait ---- */
+
+/* For people: prints the result, or the error. */
+static int tell_end(const struct single *s, const char *state, const char *code,
+                    const char *message, struct slice result)
+{
+    char id[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(s->ack.id, id);
+    if (strcmp(state, "completed") == 0) {
+        if (result.len)
+            cli_print_json(result);
+        else
+            printf("null\n");
+        return EXIT_DONE;
+    }
+    return cli_error_code(s->cli, EXIT_JOBS, state, "job %s is %s%s%s%s%s", id, state,
+                          *code ? ": " : "", code, *message ? ": " : "", message);
+}
+
+static void put_text(struct buf *map, const char *key, const char *text)
+{
+    wire_cstr(map, key);
+    wire_cstr(map, text);
+}
+
+/* Prints DONE as a job map, because the broker no longer has the job. */
+static int tell_end_json(const struct single *s, const struct new_job *job)
+{
+    char id[MUSTER_ID_TEXT_BYTES];
+    struct buf map;
+    muster_id_format(s->ack.id, id);
+    buf_init(&map, SIZE_MAX / 2);
+    wire_map(&map, 6);
+    put_text(&map, "id", id);
+    put_text(&map, "kind", job->kind);
+    put_text(&map, "queue", job->options.values[JOB_OPTION_queue].text);
+    put_text(&map, "state", s->state);
+    wire_cstr(&map, "result");
+    if (s->result.len)
+        wire_raw(&map, buf_slice(&s->result));
+    else
+        wire_nil(&map);
+    wire_cstr(&map, "error");
+    if (*s->code) {
+        wire_map(&map, 2);
+        put_text(&map, "code", s->code);
+        put_text(&map, "message", s->message);
+    } else {
+        wire_nil(&map);
+    }
+    cli_print_json(buf_slice(&map));
+    buf_fini(&map);
+    return strcmp(s->state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
+}
+
+/* Prints a job's map; that of a duplicate says so. */
+static void print_job(const struct single *s, struct slice entry)
+{
+    struct wire_reader r = {entry};
+    struct wire_token map;
+    struct buf told;
+    if (!s->ack.duplicate || wire_read(&r, &map) || map.kind != WIRE_MAP) {
+        cli_print_json(entry);
+        return;
+    }
+    buf_init(&told, SIZE_MAX / 2);
+    wire_map(&told, map.count + 1);
+    (void)buf_append(&told, r.left.data, r.left.len);
+    wire_cstr(&told, "duplicate");
+    wire_bool(&told, true);
+    cli_print_json(buf_slice(&told));
+    buf_fini(&told);
+}
+
+/* Handles a reply of GET or WAIT: prints the job as JSON, or its end for people. */
+static int tell_job(const struct single *s, const muster_reply_t *reply)
+{
+    char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
+    struct slice entry = packed_first(reply), error = packed_value(entry, "error");
+    (void)snprintf(state, sizeof state, "%.*s", SLICE_FMT(packed_text(entry, "state")));
+    (void)snprintf(code, sizeof code, "%.*s", SLICE_FMT(packed_text(error, "code")));
+    (void)snprintf(message, sizeof message, "%.*s", SLICE_FMT(packed_text(error, "message")));
+    if (!s->cli->json)
+        return tell_end(s, state, code, message, packed_value(entry, "result"));
+    print_job(s, entry);
+    return strcmp(state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
+}
+
+static int late(const struct single *s)
+{
+    char id[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(s->ack.id, id);
+    return cli_error(s->cli, MUSTER_ETIMEOUT,
+                     "job %s has not ended in time; to keep waiting: muster wait %s", id, id);
+}
+
+/* The end of a duplicate is only reported to whoever submitted it first, so ask for it. */
+static int wait_duplicate(struct single *s)
+{
+    muster_reply_t *reply;
+    int ignored, status;
+    if (!s->cli->json)
+        key_holder_tell_duplicate(s->cli, s->ack.id);
+    int error = waiting_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
+    if (error == MUSTER_ETIMEOUT)
+        status = late(s);
+    else if (error)
+        status = cli_reply_error(s->cli, error, reply, "");
+    else if (!packed_job_check(packed_first(reply), reply, &ignored))
+        status = cli_error(s->cli, MUSTER_EGONE, "the job was already submitted: %s",
+                           err_text(MUSTER_EGONE));
+    else
+        status = tell_job(s, reply);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* How long to wait before the next look at the job. */
+static uint64_t pause_of(const struct single *s, uint64_t expires_in_ms, uint64_t passed_ms)
+{
+    if (waiting_looks(&s->waiting))
+        return s->waiting.pause_ms;
+    uint64_t left_ms = expires_in_ms > passed_ms ? expires_in_ms - passed_ms + 1 : UNSEEN_LOOK_MS;
+    return left_ms < UNSEEN_LOOK_MS ? left_ms : UNSEEN_LOOK_MS;
+}
+
+/* The broker reports the end. It is asked all the same: jobs expire only when somebody looks at
+ * them, a key that was removed gets no reports, and a broker that was restored from a backup may
+ * not have the job. Returns 0, MUSTER_ETIMEOUT, MUSTER_EGONE, or MUSTER_EDENIED with the reply. */
+static int await_end(struct single *s, const struct new_job *job, muster_reply_t **ret_reply)
+{
+    uint64_t wait_ms = cli_wait_ms(s->cli), begun_ms = clock_ms(), passed_ms = 0, pause_ms;
+    uint64_t expires_in_ms = job->options.values[JOB_OPTION_expires_in].number;
+    while ((pause_ms = pause_of(s, expires_in_ms, passed_ms)) < wait_ms - passed_ms) {
+        if (await(s, &s->ended, pause_ms))
+            return 0;
+        int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
+        if (error == MUSTER_EDENIED)
+            return error;
+        bool gone = *ret_reply && packed_job_gone(packed_first(*ret_reply), *ret_reply);
+        if (!gone)
+            waiting_look(&s->waiting, *ret_reply);
+        muster_reply_destroy(ret_reply);
+        passed_ms = clock_ms() - begun_ms;
+        passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
+        if (gone && wait_ms - passed_ms > CLI_TIMEOUT_MS) /* its end may still be on its way */
+            return await(s, &s->ended, CLI_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
+    }
+    return await(s, &s->ended, wait_ms - passed_ms) ? 0 : MUSTER_ETIMEOUT;
+}
+
+/* Reports why the end is not known. */
+static int tell_no_end(const struct single *s, int error, const muster_reply_t *reply)
+{
+    char id[MUSTER_ID_TEXT_BYTES];
+    if (error == MUSTER_ETIMEOUT)
+        return late(s);
+    if (error != MUSTER_EGONE)
+        return cli_reply_error(s->cli, error, reply, "");
+    muster_id_format(s->ack.id, id);
+    return cli_error(s->cli, error,
+                     "the broker no longer has job %s: it has finished and is not kept, or the "
+                     "broker now has other data, such as a backup",
+                     id);
+}
+
+/* Ctrl-C ends the waiting, not the job. */
+static void prepare_interrupt(uint64_t id)
+{
+    char text[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(id, text);
+    interrupt_say("job %s continues; to wait again: muster wait %s", text, text);
+}
+
+static int wait_single(struct single *s, const struct new_job *job)
+{
+    if (waiting_shown(&s->waiting))
+        prepare_interrupt(s->ack.id);
+    if (s->ack.duplicate)
+        return wait_duplicate(s);
+    s->waiting.since_submit = true;
+    muster_reply_t *reply = NULL;
+    int ignored, status, error = await_end(s, job, &reply);
+    waiting_end(&s->waiting);
+    if (error) {
+        status = tell_no_end(s, error, reply);
+        muster_reply_destroy(&reply);
+        return status;
+    }
+    if (!s->cli->json)
+        return tell_end(s, s->state, s->code, s->message, buf_slice(&s->result));
+    error = muster_get(s->cli->client, &s->ack.id, 1, cli_timeout_ms(s->cli), &reply);
+    if (!error && packed_job_check(packed_first(reply), reply, &ignored))
+        status = tell_job(s, reply);
+    else
+        status = tell_end_json(s, job);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* Converts the args to msgpack, and opens the client. Errors in the args are reported before a
+ * broker is needed, unless they are so large that reading them in vain would take long. */
+static int prepare(struct cli *cli, const char *word, struct buf *packed)
+{
+    struct buf text;
+    buf_init(&text, ARGS_INPUT_MAX);
+    int status = args_input_read(cli, word, &text);
+    if (!status && text.len > LARGE_BYTES) {
+        status = cli_open(cli);
+        status = status ? status : check_size(cli, json_least(buf_slice(&text)), true);
+    }
+    status = status ? status : args_input_convert(cli, word, buf_slice(&text), packed);
+    buf_fini(&text);
+    return status || cli->client ? status : cli_open(cli);
+}
+
+int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count)
+{
+    struct buf packed;
+    struct single s;
+    buf_init(&packed, ARGS_INPUT_MAX);
+    int status = prepare(cli, count > 1 ? args[1] : NULL, &packed);
+    if (status) {
+        buf_fini(&packed);
+        return status;
+    }
+    single_init(&s, cli);
+    struct new_job job = submit_job(v, args[0]);
+    job.args = buf_slice(&packed);
+    job.on_ack = on_ack;
+    job.on_end = v->wait ? on_end : NULL;
+    job.user = &s;
+    status = send_single(&s, &job);
+    if (!status)
+        status = v->wait ? wait_single(&s, &job) : tell_id(&s);
+    muster_client_destroy(&cli->client); /* no callback runs after this */
+    buf_fini(&s.result);
+    buf_fini(&packed);
+    return status;
+}

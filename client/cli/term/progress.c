@@ -1,0 +1,69 @@
+/* progress.c: a line that is redrawn. */
+#include "client/cli/term/progress.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "client/cli/cli.h"
+
+#define BAR_WIDTH  30
+#define REDRAW_MS  100
+#define LINE_BYTES 512
+#define CLEAR_LINE "\r\033[K"
+
+void progress_begin(struct progress *p, bool wanted, uint64_t total, uint64_t now_ms)
+{
+    *p = (struct progress){
+        .shown = wanted && isatty(STDERR_FILENO), .total = total, .begun_ms = now_ms};
+}
+
+/* A line that reaches the last column may wrap. */
+static size_t room(void)
+{
+    struct winsize size;
+    bool known = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 1;
+    return known && size.ws_col < LINE_BYTES ? size.ws_col - 1u : LINE_BYTES - 1;
+}
+
+void progress_line(struct progress *p, const char *text, uint64_t now_ms)
+{
+    char line[LINE_BYTES];
+    if (!p->shown)
+        return;
+    p->drawn_ms = now_ms;
+    (void)snprintf(line, sizeof line, "%.*s", (int)room(), text);
+    fputs(CLEAR_LINE, stderr);
+    cli_put(stderr, line, "");
+    (void)fflush(stderr);
+}
+
+void progress_show(struct progress *p, uint64_t done, uint64_t count, const char *what,
+                   uint64_t now_ms)
+{
+    char text[160], bar[BAR_WIDTH + 1];
+    if (!p->shown || now_ms - p->drawn_ms < REDRAW_MS)
+        return;
+    double seconds = (double)(now_ms - p->begun_ms) / 1000;
+    double rate = seconds > 0 ? (double)count / seconds : 0;
+    if (p->total == 0) {
+        (void)snprintf(text, sizeof text, "%" PRIu64 " %s, %.0f/s", count, what, rate);
+    } else {
+        double part = done < p->total ? (double)done / (double)p->total : 1;
+        size_t full = (size_t)(part * BAR_WIDTH);
+        memset(bar, '.', BAR_WIDTH);
+        memset(bar, '#', full);
+        bar[BAR_WIDTH] = '\0';
+        (void)snprintf(text, sizeof text, "[%s] %3.0f %%  %" PRIu64 " %s, %.0f/s", bar, part * 100,
+                       count, what, rate);
+    }
+    progress_line(p, text, now_ms);
+}
+
+void progress_clear(struct progress *p)
+{
+    if (p->shown && p->drawn_ms)
+        fputs(CLEAR_LINE, stderr);
+}

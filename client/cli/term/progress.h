@@ -1,0 +1,24 @@
+/* progress.h: a line on standard error that is redrawn, such as a progress bar; only on a
+ * terminal. */
+#ifndef CLIENT_CLI_TERM_PROGRESS_H
+#define CLIENT_CLI_TERM_PROGRESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct progress {
+    bool shown;
+    uint64_t total; /* 0: unknown */
+    uint64_t begun_ms, drawn_ms;
+};
+
+void progress_begin(struct progress *p, bool wanted, uint64_t total, uint64_t now_ms);
+/* Draws it, at most ten times per second: done of total, and a count with its rate. */
+void progress_show(struct progress *p, uint64_t done, uint64_t count, const char *what,
+                   uint64_t now_ms);
+/* Draws any text, cut to the width of the terminal. */
+void progress_line(struct progress *p, const char *text, uint64_t now_ms);
+/* Removes it from the screen. */
+void progress_clear(struct progress *p);
+
+#endif

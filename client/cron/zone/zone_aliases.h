@@ -1,0 +1,15 @@
+/* zone_aliases.h: names of time zones that Windows, Rails and people use instead of those in
+ * tzdata. */
+#ifndef CLIENT_CRON_ZONE_ZONE_ALIASES_H
+#define CLIENT_CRON_ZONE_ZONE_ALIASES_H
+
+#include "proto/base/slice.h"
+
+/* Returns tzdata's zone for "W. Europe Standard Time", "Eastern Time (US & Canada)", "Boston" or
+ * "America/Boston", in any case; NULL: unknown. */
+const char *zone_alias(struct slice written);
+/* Returns a place that has the clock usually meant by an abbreviation such as PST; NULL:
+ * unknown. */
+const char *zone_of_abbreviation(struct slice written);
+
+#endif

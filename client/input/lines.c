@@ -1,0 +1,119 @@
+/* lines.c: reads into a buffer, and returns it line by line. */
+#include "client/input/lines.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "proto/base/text/encoding.h"
+
+#define READ_BYTES 65536
+
+void lines_init(struct lines *l, int fd, size_t line_max)
+{
+    *l = (struct lines){.fd = fd, .line_max = line_max};
+    buf_init(&l->buf, line_max + 2 * READ_BYTES);
+}
+
+void lines_fini(struct lines *l)
+{
+    buf_fini(&l->buf);
+}
+
+/* Reads more after the existing data. */
+static int fill(struct lines *l)
+{
+    if (l->at > 0) {
+        memmove(l->buf.data, l->buf.data + l->at, l->buf.len - l->at);
+        l->buf.len -= l->at;
+        l->at = 0;
+    }
+    uint8_t *to = buf_reserve(&l->buf, READ_BYTES);
+    if (!to)
+        return MUSTER_ENOMEM;
+    ssize_t got;
+    do
+        got = read(l->fd, to, READ_BYTES);
+    while (got < 0 && errno == EINTR);
+    if (got < 0)
+        return MUSTER_EIO;
+    l->end = got == 0;
+    l->buf.len += (size_t)got;
+    return 0;
+}
+
+/* Returns the end of the current line: its newline, or the end of the data. */
+static uint8_t *find_newline(const struct lines *l, size_t from)
+{
+    size_t left = l->buf.len - from;
+    return left ? memchr(l->buf.data + from, '\n', left) : NULL;
+}
+
+/* Reads enough to recognize the file's encoding, but not beyond the first line, because the rest of
+ * a stream may arrive late. */
+static int begin(struct lines *l)
+{
+    int error = 0;
+    while (!error && !l->end && l->buf.len < ENCODING_LOOK && !find_newline(l, 0))
+        error = fill(l);
+    if (error)
+        return error;
+    struct slice text = buf_slice(&l->buf);
+    l->other = encoding_begin(&text);
+    if (l->other)
+        return MUSTER_EINVAL;
+    l->offset = l->at = l->buf.len - text.len;
+    l->begun = true;
+    return 0;
+}
+
+int lines_ahead(struct lines *l, struct slice *ret_text)
+{
+    int error = l->begun ? 0 : begin(l);
+    *ret_text = error ? SLICE_EMPTY : slice_of(l->buf.data + l->at, l->buf.len - l->at);
+    return error;
+}
+
+/* Skips the rest of a line that is too long. */
+static int skip_line(struct lines *l)
+{
+    for (;;) {
+        uint8_t *newline = find_newline(l, l->at);
+        size_t next = newline ? (size_t)(newline - l->buf.data) + 1 : l->buf.len;
+        l->offset += next - l->at;
+        l->at = next;
+        if (newline || l->end)
+            return MUSTER_ETOOBIG;
+        int error = fill(l);
+        if (error)
+            return error;
+    }
+}
+
+int lines_next(struct lines *l, struct slice *ret_line)
+{
+    size_t seen = 0; /* bytes of this line without a newline */
+    int error = l->begun ? 0 : begin(l);
+    if (error)
+        return error;
+    for (;;) {
+        uint8_t *newline = find_newline(l, l->at + seen);
+        size_t len = (newline ? (size_t)(newline - l->buf.data) : l->buf.len) - l->at;
+        if (len > l->line_max) {
+            l->number++;
+            return skip_line(l);
+        }
+        if (newline || (l->end && len > 0)) {
+            *ret_line = slice_of(l->buf.data + l->at, len);
+            l->at += len + (newline != NULL);
+            l->offset += len + (newline != NULL);
+            l->number++;
+            return 0;
+        }
+        if (l->end)
+            return MUSTER_ENOTFOUND;
+        seen = len;
+        error = fill(l);
+        if (error)
+            return error;
+    }
+}

@@ -1,0 +1,277 @@
+/* ndjson.c: a table of the keys in a line, and how each becomes a field of the job. */
+#include "client/input/ndjson.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "client/input/row_hints.h"
+#include "proto/base/text/nearest.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+struct parser {
+    struct ndjson_line *line;
+    const char *key; /* the current one */
+    bool near;       /* it does not exist, but is similar to one that does */
+    bool delay, at;  /* the line has one of these, and does not get the other from the defaults */
+    char *why;
+    size_t why_size;
+};
+
+void ndjson_init(struct ndjson_line *l, size_t max_bytes)
+{
+    *l = (struct ndjson_line){0};
+    buf_init(&l->packed, max_bytes);
+    buf_init(&l->meta, max_bytes);
+}
+
+void ndjson_fini(struct ndjson_line *l)
+{
+    buf_fini(&l->packed);
+    buf_fini(&l->meta);
+}
+
+bool ndjson_is_blank(struct slice line)
+{
+    static const char blanks[] = {' ', '\t', '\r'}; /* not NUL, of which damaged files are full */
+    for (size_t i = 0; i < line.len; i++)
+        if (!memchr(blanks, line.data[i], sizeof blanks))
+            return false;
+    return true;
+}
+
+__attribute__((format(printf, 3, 4))) static int wrong(struct parser *p, int error,
+                                                       const char *format, ...)
+{
+    int used = p->key ? snprintf(p->why, p->why_size, "%s: ", p->key) : 0;
+    va_list args;
+    va_start(args, format);
+    if (used >= 0 && (size_t)used < p->why_size)
+        (void)vsnprintf(p->why + used, p->why_size - (size_t)used, format, args);
+    va_end(args);
+    return error;
+}
+
+/* ---- values ---- */
+
+/* Reads a string into `to`. */
+static int text_value(struct parser *p, const struct wire_token *t, char *to, size_t size)
+{
+    if (t->kind != WIRE_STR)
+        return wrong(p, MUSTER_EINVAL, "not a string");
+    if (t->bytes.len >= size)
+        return wrong(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
+    if (t->bytes.len && memchr(t->bytes.data, 0, t->bytes.len))
+        return wrong(p, MUSTER_EINVAL, "has a NUL character");
+    if (t->bytes.len)
+        memcpy(to, t->bytes.data, t->bytes.len);
+    to[t->bytes.len] = '\0';
+    return 0;
+}
+
+static int set_kind(struct parser *p, const struct wire_token *t)
+{
+    char *kind = p->line->kind;
+    int error = text_value(p, t, kind, sizeof p->line->kind);
+    if (!error && !name_valid(slice_str(kind)))
+        return wrong(
+            p, MUSTER_EINVAL,
+            "\"%s\" is not a name (use A-Z a-z 0-9 . _ : / -, starting with a letter or digit)",
+            kind);
+    p->line->job.kind = kind;
+    return error;
+}
+
+/* Whether other values than text and numbers are taken as their JSON: meta is any value, and
+ * numbers, times and backoffs are refused with an example by whoever reads them. */
+static bool takes_json(const struct job_option_row *row)
+{
+    return row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_BACKOFF ||
+           !JOB_OPTION_HAS_TEXT(row->kind);
+}
+
+/* Returns the text that the value would have on the command line. */
+static int option_text(struct parser *p, enum job_option option, const struct wire_token *t,
+                       struct slice value, char *text)
+{
+    if (t->kind == WIRE_UINT) {
+        (void)snprintf(text, JOB_OPTION_TEXT_BYTES, "%" PRIu64, t->uint);
+        return 0;
+    }
+    if (t->kind == WIRE_STR || !takes_json(&job_option_rows[option]))
+        return text_value(p, t, text, JOB_OPTION_TEXT_BYTES);
+    buf_reset(&p->line->meta);
+    if (msgpack_to_json(value, &p->line->meta))
+        return wrong(p, MUSTER_EINVAL, "cannot be written as JSON");
+    if (p->line->meta.len >= JOB_OPTION_TEXT_BYTES)
+        return wrong(p, MUSTER_ETOOBIG, "longer than %d bytes", JOB_OPTION_TEXT_BYTES - 1);
+    memcpy(text, p->line->meta.data, p->line->meta.len);
+    text[p->line->meta.len] = '\0';
+    return 0;
+}
+
+/* A line's own delay or time replaces either of them on the command line. */
+static void make_room(struct parser *p, enum job_option option)
+{
+    if (option == JOB_OPTION_delay && !p->at)
+        job_option_unset(&p->line->job.options, JOB_OPTION_at);
+    if (option == JOB_OPTION_at && !p->delay)
+        job_option_unset(&p->line->job.options, JOB_OPTION_delay);
+    p->delay = p->delay || option == JOB_OPTION_delay;
+    p->at = p->at || option == JOB_OPTION_at;
+}
+
+static int set_option(struct parser *p, enum job_option option, const struct wire_token *t,
+                      struct slice value)
+{
+    char *text = p->line->texts[option], why[JOB_OPTION_WHY_SIZE];
+    int error = option_text(p, option, t, value, text);
+    if (error)
+        return error;
+    if (option == JOB_OPTION_idempotency_key && !*text)
+        return 0; /* no key: the line gets the one for its number */
+    make_room(p, option);
+    error = job_option_set(&p->line->job.options, option, text, why);
+    return error ? wrong(p, error, "%s", why) : 0;
+}
+
+/* ---- keys ---- */
+
+/* What other job systems call it. */
+static const char *own_name(struct slice key)
+{
+    static const char *const names[][2] = {
+        {"data", "args"},
+        {"payload", "args"},
+        {"params", "args"},
+        {"attempts", "max_attempts"},
+        {"retry", "max_attempts"},
+        {"retries", "max_attempts"},
+        {"max_retries", "max_attempts"},
+        {"timeout", "run_timeout"},
+        {"jobId", "idempotency_key"},
+    };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (slice_is(key, names[i][0]))
+            return names[i][1];
+    return NULL;
+}
+
+static int unknown_key(struct parser *p, struct slice key)
+{
+    struct nearest best;
+    char hint[NEAREST_HINT_SIZE];
+    nearest_init(&best, key);
+    nearest_offer(&best, "kind");
+    nearest_offer(&best, "args");
+    for (unsigned i = 0; i < JOB_OPTIONS; i++)
+        nearest_offer(&best, job_option_rows[i].key);
+    bool data = slice_is(key, "name") || slice_is(key, "type"); /* which plain rows have, too */
+    const char *near = data ? "kind" : own_name(key);
+    near = near ? near : nearest_close(&best);
+    p->key = NULL;
+    p->near = near && !data;
+    return wrong(p, MUSTER_EINVAL, "unknown key \"%.*s\"%s", SLICE_FMT(key),
+                 nearest_hint(near, hint));
+}
+
+static int set_pair(struct parser *p, struct slice key, struct slice value)
+{
+    enum job_option option = job_option_of(key);
+    bool kind = slice_is(key, "kind");
+    struct wire_reader r = {value};
+    struct wire_token token;
+    if (slice_is(key, "args")) { /* for which null is a value */
+        p->line->job.args = value;
+        return 0;
+    }
+    if (!kind && option == JOB_OPTIONS)
+        return unknown_key(p, key);
+    p->key = kind ? "kind" : job_option_rows[option].key;
+    if (wire_read(&r, &token))
+        return wrong(p, MUSTER_EINVAL, "cannot be read");
+    if (token.kind == WIRE_NIL) /* as if absent: many programs write it this way */
+        return 0;
+    return kind ? set_kind(p, &token) : set_option(p, option, &token, value);
+}
+
+static enum plain_pair judge_pair(void *line, struct slice key, struct slice value)
+{
+    struct parser aside = {.line = line};
+    if (!set_pair(&aside, key, value))
+        return PAIR_OF_JOB;
+    return aside.key || aside.near ? PAIR_WRONG : PAIR_DATA;
+}
+
+/* People often have plain rows of data; then an example helps more than the name of the first wrong
+ * key. */
+static int add_example(struct parser *p, int error)
+{
+    char example[PLAIN_ROW_BYTES];
+    struct slice first = SLICE_EMPTY;
+    if (plain_row_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
+        (void)snprintf(p->why, p->why_size,
+                       "unknown key \"%.*s\"; put the job's data under args: %s",
+                       first.len < 64 ? (int)first.len : 64, (const char *)first.data, example);
+    return error;
+}
+
+/* Returns the error without the line number, which is already in front of it. `body`: the line is
+ * from a request, from which `curl -d` has removed the ends of lines. */
+static void tidy(char *why, size_t why_size, bool body)
+{
+    static const char only_line[] = "line 1, ";
+    const struct {
+        const char *parser, *ours;
+    } rows[] = {
+        {"end of file expected near '{'",
+         body ? "a second object; put each job on its own line (with curl, use --data-binary)"
+              : "a second object; put each job on its own line"},
+        {"end of file expected near ','",
+         "a comma after the object; a line must have only the object"},
+        {"string or '}' expected near '\''", "JSON needs double quotes"},
+    };
+    if (strncmp(why, only_line, sizeof only_line - 1) == 0)
+        memmove(why, why + sizeof only_line - 1, strlen(why) - sizeof only_line + 2);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        char *at = strstr(why, rows[i].parser);
+        if (at)
+            (void)snprintf(at, why_size - (size_t)(at - why), "%s", rows[i].ours);
+    }
+}
+
+int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
+                 const struct new_job *defaults, char *why, size_t why_size)
+{
+    struct parser p = {.line = l, .why = why, .why_size = why_size};
+    l->job = *defaults;
+    buf_reset(&l->packed);
+    int error = json_to_msgpack(text, len, &l->packed, why, why_size);
+    if (error) {
+        char reason[512];
+        (void)snprintf(reason, sizeof reason, "%s", why);
+        if (!l->alone)
+            tidy(why, why_size, l->only);
+        else if (error == MUSTER_EINVAL)
+            (void)snprintf(why, why_size, "not JSON: %s", reason);
+        return error;
+    }
+    struct wire_reader r = {buf_slice(&l->packed)};
+    struct wire_token map;
+    if (wire_read(&r, &map) || map.kind != WIRE_MAP)
+        return wrong(&p, MUSTER_EINVAL, "not a JSON object");
+    for (uint32_t i = 0; i < map.count; i++) {
+        struct wire_token key;
+        struct slice value;
+        if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value))
+            return wrong(&p, MUSTER_EINVAL, "not a JSON object");
+        error = set_pair(&p, key.bytes, value);
+        if (error)
+            return p.near ? error : add_example(&p, error);
+    }
+    p.key = NULL;
+    return l->job.kind ? 0
+                       : wrong(&p, MUSTER_EINVAL, "no \"kind\"%s",
+                               l->only ? "" : " here or on the command line");
+}

@@ -1,0 +1,292 @@
+/* client.h: the state behind a client handle: what callers and its thread share (protected by the
+ * handle's lock), and what only the thread uses.
+ *
+ * A handle has a route for each broker, with a session, a socket and a state machine. One thread
+ * drives all of them. Jobs are collected in one outbox or, if their idempotency keys belong to one
+ * of several brokers, in the outbox of its route. Each batch goes to one route and stays there.
+ *
+ * client.c creates and destroys handles, submitting.c submits, calls.c asks one broker, question.c
+ * several, requests.c has the questions, client_io.c is the thread, route.c handles one broker, and
+ * told.c runs callbacks. */
+#ifndef CLIENT_LIB_CLIENT_H
+#define CLIENT_LIB_CLIENT_H
+
+#include <pthread.h>
+
+#include "client/lib/client_core.h"
+#include "client/lib/ends.h"
+#include "client/lib/outbox.h"
+#include "muster/client.h"
+#include "proto/base/err.h"
+#include "proto/base/os/handle.h"
+#include "proto/conn/conn.h"
+
+#define CLIENT_CALL_MAX_BYTES (128u << 20) /* maximum size of a request's frame */
+#define CLIENT_ROUTES_MAX     256          /* because a shard is one byte */
+/* With the caller's own event loop: after this many unprocessed callbacks, nothing more is sent. */
+#define CLIENT_UNPROCESSED_MAX 64
+
+struct muster_reply {
+    char code[65];
+    char text[1025];
+    struct buf body;
+    bool more;
+    uint64_t after, epoch, turn;
+    uint8_t cursor[64];
+    size_t cursor_bytes;
+    size_t route;      /* the one that answered */
+    size_t next_route; /* for muster_cancel_all(): the one to ask for the next slice */
+};
+
+enum call_state {
+    CALL_WAITING,
+    CALL_DONE,     /* belongs to the caller */
+    CALL_ABANDONED /* belongs to the thread, since the caller has given up */
+};
+
+enum call_to { TO_ANY, TO_SHARD, TO_ROUTE };
+
+struct question;
+
+/* A request, and the caller that waits for its REPLY. */
+struct call {
+    struct client_request request;
+    struct list link; /* in client.calls until a route takes it; afterwards maybe in `abandoned` */
+    enum call_state state;
+    enum call_to to;
+    size_t where;        /* the shard, or the index of the route */
+    struct route *taken; /* the route that has it */
+    int error;
+    struct muster_reply *reply;
+    struct buf frame;    /* the encoded request */
+    int done_fd;         /* an eventfd to signal when the answer has arrived; -1: none */
+    struct question *of; /* the question it is part of, or NULL */
+};
+
+/* One broker. */
+struct route {
+    struct client *client;
+    size_t index;
+    char *endpoint;
+    uint64_t endpoint_hash;
+    /* protected by the handle's lock */
+    struct muster_broker_info broker;
+    bool welcomed, connected;
+    bool unready;        /* the broker answers, but accepts no clients now */
+    uint64_t unready_ms; /* when it last said so; 0: not since its last WELCOME */
+    int failed;          /* the broker refuses this client */
+    int absent;          /* why the handshake fails: MUSTER_EDENIED, MUSTER_EHANDSHAKE; or 0 */
+    char why[512];       /* for people: why it is not connected or puts submits off, or "" */
+    struct outbox keyed; /* with several brokers: jobs whose keys belong to this one */
+    /* only for the thread */
+    struct client_core core;
+    struct conn conn;
+    char put_off[256]; /* why the broker accepts no clients now, or "" */
+    int linger_ms;     /* at the end: time for sending GOODBYE */
+    struct ends ends;
+    uint64_t notify_open; /* unacknowledged submits that requested DONE */
+};
+
+struct client {
+    struct handle *handle; /* its lock protects this; its condition wakes whoever waits */
+    pthread_t thread;
+    char *name;
+    char host[256];
+    struct curve_client curve; /* its key, when `secured` */
+    bool secured;
+    bool own_loop; /* callbacks run in muster_client_process() */
+    uint64_t made_ms;
+
+    /* protected by the lock */
+    struct outbox outbox;
+    struct list calls, abandoned; /* struct call */
+    uint64_t next_request;
+    uint64_t added, settled; /* jobs */
+    uint32_t max_payload;    /* the smallest one of all brokers that have answered */
+    uint32_t inside;         /* callers that may be waiting; the handle stays until they leave */
+    bool welcomed, stop;
+    bool asleep;                /* the thread has to be woken if there is something to do */
+    int failed;                 /* every broker refuses this client */
+    int putting_off;            /* reason of the last BUSY, until there is an acknowledgement */
+    struct list told_batches;   /* struct outbox_batch: answered, but the callbacks have not run */
+    struct list told_ends;      /* struct end_copy */
+    size_t told_count;          /* total of both */
+    struct list told_questions; /* struct question: answered, but on_answer has not run */
+    bool processing, wants_room;
+    pthread_t processor;
+
+    /* only for the thread: ends that had to wait for an acknowledgement, to be reported after it */
+    struct list loose_ends;
+    bool settling;
+
+    /* only for the thread, except that anybody may write to the descriptors */
+    int wake_fd;
+    int loop_fd; /* own_loop: readable when there is something to process; otherwise -1 */
+    void *context;
+    struct route *routes;
+    size_t route_count;
+    size_t next_route;            /* the first one to consider for the next batch */
+    struct zmq_pollitem_t *items; /* a descriptor, and two for each route */
+    struct buf scratch;
+};
+
+static inline void client_lock(struct client *c)
+{
+    (void)pthread_mutex_lock(&c->handle->lock);
+}
+
+static inline void client_unlock(struct client *c)
+{
+    (void)pthread_mutex_unlock(&c->handle->lock);
+}
+
+/* Wakes everybody who waits. Call with the lock held. */
+static inline void client_changed(struct client *c)
+{
+    (void)pthread_cond_broadcast(&c->handle->changed);
+}
+
+/* ---- for callers ---- */
+
+/* Finds the state behind the handle and locks it. Returns 0 or the error. */
+int client_enter(muster_client_t *handle, struct client **ret) MUSTER_MUSTCHECK;
+/* The same for a call that waits, which is not allowed in the handle's own thread (MUSTER_ESTATE).
+ * The state exists until client_leave(). */
+int client_enter_to_wait(muster_client_t *handle, struct client **ret) MUSTER_MUSTCHECK;
+/* Ends client_enter_to_wait(). Call with the lock held; unlocks. */
+void client_leave(struct client *c);
+/* Like client_enter_to_wait(), for requests: returns without the lock. Call client_finish() at the
+ * end, which returns `error`. */
+int client_begin(muster_client_t *handle, struct client **ret) MUSTER_MUSTCHECK;
+int client_finish(struct client *c, int error);
+/* Makes the thread check for new work. Call with the lock held. */
+void client_wake(struct client *c);
+/* Waits for a change, or until that time (UINT64_MAX: forever). Call with the lock held. Returns
+ * false when the time is up. */
+bool client_wait_until(struct client *c, uint64_t until_ms);
+/* Waits until every broker has answered or refused, but at most until a second after the handle was
+ * created. Call client_enter_to_wait() first, and hold the lock. */
+void client_await_all(struct client *c, uint64_t until_ms);
+/* Returns now + timeout, or UINT64_MAX for MUSTER_FOREVER. */
+uint64_t client_until(uint64_t timeout_ms);
+/* Whether any broker answers. Call with the lock held. */
+bool client_connected(const struct client *c);
+/* Returns why none does: MUSTER_ENOBROKER, MUSTER_EDENIED (it refuses this key) or
+ * MUSTER_EHANDSHAKE. Call with the lock held. */
+int client_absence(const struct client *c);
+/* Whether there may now be room for a job that had none. Call with the lock held. */
+bool client_has_room(const struct client *c);
+
+/* Leaves a request for a route; `of` may be NULL. Returns 0 or MUSTER_ENOMEM. Call
+ * client_enter_to_wait() first; without the lock. */
+int call_post(struct client *c, struct msg *request, enum call_to to, size_t where,
+              uint64_t patience_ms, struct question *of, struct call **ret) MUSTER_MUSTCHECK;
+/* Waits for the REPLY and ends the call. Returns 0, MUSTER_ETIMEOUT, MUSTER_ENOBROKER,
+ * MUSTER_ECLOSED, MUSTER_ENOMEM, or the REPLY's error. *ret_reply is NULL if there is none. Call
+ * without the lock. */
+int call_collect(struct client *c, struct call *call, uint64_t until_ms,
+                 muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+/* call_post(), then call_collect(). */
+int call_ask(struct client *c, struct msg *request, enum call_to to, size_t where,
+             uint64_t until_ms, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+void call_free(struct call *call);
+
+/* Like muster_submit(), for muster's own programs. */
+int client_submit(muster_client_t *handle, const struct new_job *job) MUSTER_MUSTCHECK;
+/* Withdraws the job with this callback and `user`, if no part of it was sent. Then it is never
+ * stored, and the callback does not run. */
+bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void *user);
+
+/* For muster's own programs: asks every broker, since a worker may serve several, to stop or resume
+ * giving jobs to the workers with this name or session. The body is an array of these workers. With
+ * MUSTER_ENOBROKER, it only has those of the brokers that answered, if there are any. */
+int client_drain(muster_client_t *handle, const char *worker, bool drained, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
+struct client_search {
+    const char *text;            /* only jobs that contain all of these words */
+    uint64_t since_ms, until_ms; /* submitted between these times; 0: any time */
+    bool ended;                  /* the times are those of the end */
+    bool no_values;              /* do not search args and results for `text` */
+    const struct access *within; /* only these queues; NULL: all */
+    const char *key;             /* only jobs with this idempotency key; NULL: any */
+};
+/* Whether a text is within the limits of LIST, in bytes and words. */
+bool client_search_fits(const char *text);
+
+/* For muster's own programs: muster_list() with further filters and, with `before`, by falling ID
+ * below that one; UINT64_MAX: from the newest on. Continue after or before the ID from
+ * muster_reply_more(). A page may be empty although there are more. */
+int client_list(muster_client_t *handle, const struct muster_filter *filter,
+                const struct client_search *search, uint64_t before, uint64_t timeout_ms,
+                muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* For muster's own programs: what a job has logged after `offset`. The answer comes when there is
+ * something, when the job is not running, or after hold_ms. The body is a map. */
+struct log_place {
+    uint64_t id, offset;
+    uint32_t attempt; /* 0: the newest */
+    uint32_t hold_ms;
+};
+int client_log(muster_client_t *handle, const struct log_place *place, uint64_t timeout_ms,
+               muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* For muster's own programs: sends any request to the first broker (which has the schedules)
+ * without waiting for its REPLY. `done_fd` is an eventfd that is signalled when client_take() can
+ * return the answer, or -1. Call client_take() for every call, with or without an answer. */
+int client_ask(muster_client_t *handle, struct msg *request, uint64_t patience_ms, int done_fd,
+               struct call **ret) MUSTER_MUSTCHECK;
+/* Whether client_take() would return at once. */
+bool client_answered(muster_client_t *handle, const struct call *call);
+/* Whether that broker answers now. */
+bool client_first_connected(muster_client_t *handle);
+/* Returns the endpoint of a broker that cannot be reached and that jobs wait for, because their
+ * idempotency keys belong to it; NULL if there is none. Valid as long as the handle. */
+const char *client_awaited(muster_client_t *handle);
+/* Explains why there is no connection to a broker, for the first one that cannot be reached:
+ * returns the error as in client_absence(), and a text, which is "" if nothing is known yet. */
+int client_trouble(muster_client_t *handle, char *ret, size_t ret_size);
+/* Whether that broker does answer, but cannot serve now, and the text says why. */
+bool client_put_off(muster_client_t *handle);
+/* Like call_collect(). */
+int client_take(muster_client_t *handle, struct call *call, uint64_t timeout_ms,
+                muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* ---- the thread ---- */
+
+/* Its argument is the state behind the handle. */
+void *client_io_main(void *client);
+
+/* Gives the route its session. 0 or MUSTER_EIO. */
+int route_init(struct route *r, struct client *c, size_t index) MUSTER_MUSTCHECK;
+void route_fini(struct route *r);
+/* Does what the session machine wants done. */
+void route_carry_out(struct route *r, uint64_t now_ms);
+/* Takes what has arrived, up to a bound. */
+void route_receive(struct route *r);
+
+/* What a broker says of a batch; columns and text borrow from its message. */
+struct verdict {
+    int error; /* for all jobs; 0: see the columns */
+    struct slice text;
+    uint64_t first_id;
+    struct slice ids, outcomes; /* empty: consecutive from first_id; all new */
+};
+/* Runs the callbacks of the batch's jobs, or keeps them for muster_client_process(), and returns
+ * the batch. */
+void told_batch(struct route *r, struct outbox_batch *b, const struct verdict *v);
+/* Runs the callbacks that were kept, in the caller's thread, and returns their number. Call without
+ * the lock. */
+int told_process(struct client *c);
+/* If a muster_submit() found no room, wakes the caller's event loop to try again. Call with the
+ * lock held. */
+void told_room(struct client *c);
+/* Wakes the caller's event loop for muster_client_process(). */
+void told_signal(struct client *c);
+/* The callback for muster_submit_wait(), which always runs in the handle's own thread. */
+void client_waited_ack(void *user, const struct muster_ack *ack);
+/* For ends.deliver. */
+void told_end(void *client, muster_end_fn *on_end, void *user, const struct muster_end *end);
+
+#endif

@@ -1,0 +1,242 @@
+/* job_option.c: reads, stores and compares each kind of option. */
+#include "client/lib/job_option.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/text/duration.h"
+#include "proto/base/text/timestamp.h"
+#include "proto/base/text/utf8.h"
+#include "proto/model/backoff.h"
+#include "proto/model/traceparent.h"
+
+#define UNSAID_NAME(unsaid)                                                                        \
+    {                                                                                              \
+        "default", sizeof "default" - 1                                                            \
+    }
+#define UNSAID_VALUE(unsaid)                                                                       \
+    {                                                                                              \
+        NULL, unsaid                                                                               \
+    }
+#define UNSAID_NUMBER   UNSAID_VALUE
+#define UNSAID_DURATION UNSAID_VALUE
+#define UNSAID_TIME     UNSAID_VALUE
+#define UNSAID_BACKOFF  UNSAID_VALUE
+#define UNSAID_KEY      UNSAID_VALUE
+#define UNSAID_META     UNSAID_VALUE
+#define UNSAID_TRACE    UNSAID_VALUE
+
+const struct job_options job_options_unsaid = {.values = {
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    [JOB_OPTION_##key] = UNSAID_##KIND(unsaid),
+#include "proto/model/job_options.def"
+                                               }};
+
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    _Static_assert(!JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND) || (most) < JOB_OPTION_TEXT_BYTES,   \
+                   #key " may be longer than the longest text");
+#include "proto/model/job_options.def"
+
+/* ---- reading ---- */
+
+static int read_number(const struct job_option_row *row, const char *text, uint64_t *ret, char *why)
+{
+    size_t digits = strspn(text, "0123456789");
+    *ret = digits < 20 ? strtoull(text, NULL, 10) : UINT64_MAX;
+    if (digits && !text[digits] && *ret >= row->least && *ret <= row->most)
+        return 0;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE,
+                   "\"%.100s\" is not a number from %" PRIu64 " to %" PRIu64, text, row->least,
+                   row->most);
+    return MUSTER_EINVAL;
+}
+
+static int read_duration(const struct job_option_row *row, const char *text, uint64_t *ret,
+                         char *why)
+{
+    int error = duration_read(text, row->most, ret, why);
+    if (error || *ret >= row->least)
+        return error;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be above 0");
+    return MUSTER_EINVAL;
+}
+
+static int read_name(const char *text, char *why)
+{
+    if (name_valid(slice_str(text)))
+        return 0;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE,
+                   "\"%.140s\" is not a name: use 1 to 128 characters from A-Z a-z 0-9 . _ : / -, "
+                   "starting with a letter or digit",
+                   text);
+    return MUSTER_EINVAL;
+}
+
+static int read_text(const struct job_option_row *row, const char *text, char *why)
+{
+    size_t len = strlen(text);
+    if (row->kind == JOB_OPTION_IS_KEY && !utf8_is_text(slice_str(text))) {
+        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be UTF-8; this may be Latin-1");
+        return MUSTER_EINVAL;
+    }
+    if (len >= row->least && len <= row->most)
+        return 0;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE,
+                   len ? "longer than %" PRIu64 " bytes" : "must not be empty", row->most);
+    return len ? MUSTER_ETOOBIG : MUSTER_EINVAL;
+}
+
+static int read_trace(const char *text, char *why)
+{
+    const char *fault = traceparent_fault(slice_str(text));
+    if (fault)
+        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "%s", fault);
+    return fault ? MUSTER_EINVAL : 0;
+}
+
+static int read_value(const struct job_option_row *row, const char *text, struct job_value *ret,
+                      char *why)
+{
+    struct backoff parsed;
+    *ret = (struct job_value){0};
+    if (JOB_OPTION_HAS_TEXT(row->kind))
+        *ret = (struct job_value){text, strlen(text)};
+    switch (row->kind) {
+    case JOB_OPTION_IS_NAME:
+        return read_name(text, why);
+    case JOB_OPTION_IS_NUMBER:
+        return read_number(row, text, &ret->number, why);
+    case JOB_OPTION_IS_DURATION:
+        return read_duration(row, text, &ret->number, why);
+    case JOB_OPTION_IS_TIME:
+        return time_read(text, &ret->number, why);
+    case JOB_OPTION_IS_BACKOFF:
+        return backoff_read(text, &parsed, why);
+    case JOB_OPTION_IS_KEY:
+    case JOB_OPTION_IS_META:
+        return read_text(row, text, why);
+    case JOB_OPTION_IS_TRACE:
+        return read_trace(text, why);
+    }
+    return MUSTER_EINVAL;
+}
+
+int job_option_set(struct job_options *options, enum job_option option, const char *text,
+                   char why[JOB_OPTION_WHY_SIZE])
+{
+    struct job_value value = job_options_unsaid.values[option];
+    if (!job_option_is_none(option, slice_str(text))) {
+        int error = read_value(&job_option_rows[option], text, &value, why);
+        if (error)
+            return error;
+    }
+    job_option_unset(options, option);
+    options->values[option] = value;
+    if (job_option_is_own(option, value.number))
+        options->own |= JOB_OPTION_BIT(option);
+    return 0;
+}
+
+void job_option_unset(struct job_options *options, enum job_option option)
+{
+    options->values[option] = job_options_unsaid.values[option];
+    options->own &= ~JOB_OPTION_BIT(option);
+}
+
+/* ---- all ---- */
+
+static int check(const struct job_value *value, const struct job_option_row *row)
+{
+    struct backoff parsed;
+    switch (row->kind) {
+    case JOB_OPTION_IS_NUMBER:
+    case JOB_OPTION_IS_DURATION:
+        return value->number > row->most ? MUSTER_EINVAL : 0;
+    case JOB_OPTION_IS_NAME:
+        return name_valid(slice_of(value->text, value->number)) ? 0 : MUSTER_EINVAL;
+    case JOB_OPTION_IS_BACKOFF:
+        return value->text && backoff_parse(value->text, &parsed) ? MUSTER_EINVAL : 0;
+    case JOB_OPTION_IS_META:
+        return value->number > row->most ? MUSTER_ETOOBIG : 0;
+    case JOB_OPTION_IS_TIME:
+    case JOB_OPTION_IS_KEY:
+    case JOB_OPTION_IS_TRACE: /* no struct of a program has it */
+        break;
+    }
+    return 0;
+}
+
+int job_options_check(const struct job_options *options)
+{
+    int error = 0;
+    for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
+        error = check(&options->values[i], &job_option_rows[i]);
+    return error;
+}
+
+/* An empty text differs from none, since it may be an error. */
+static bool same_value(const struct job_value *a, const struct job_value *b)
+{
+    return a->number == b->number &&
+           (a->text == b->text || (a->text && b->text && memcmp(a->text, b->text, a->number) == 0));
+}
+
+bool job_options_equal(const struct job_options *a, const struct job_options *b)
+{
+    bool same = a->own == b->own;
+    for (enum job_option i = 0; i < JOB_OPTIONS && same; i++)
+        same = job_option_rows[i].kind == JOB_OPTION_IS_KEY ||
+               same_value(&a->values[i], &b->values[i]);
+    return same;
+}
+
+void job_options_copy(struct job_options *to, const struct job_options *from,
+                      char texts[JOB_OPTIONS_TEXT_BYTES])
+{
+    *to = *from;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
+        struct job_value *value = &to->values[i];
+        if (job_option_rows[i].kind == JOB_OPTION_IS_KEY)
+            *value = (struct job_value){0};
+        if (!value->text)
+            continue;
+        memcpy(texts, value->text, value->number);
+        texts[value->number] = '\0';
+        value->text = texts;
+        texts += value->number + 1;
+    }
+}
+
+static void encode_backoff(const char *text, struct msg_submit *ret)
+{
+    struct backoff b;
+    if (text && !backoff_parse(text, &b))
+        job_option_put_backoff(ret, &b);
+}
+
+static void encode_number(const struct job_option_row *row, uint64_t value, struct msg_submit *ret)
+{
+    if (value == row->unsaid)
+        return;
+    memcpy((char *)ret + row->submit.at, &value, sizeof value);
+    ret->has |= row->submit.bit;
+}
+
+void job_options_encode(const struct job_options *options, struct msg_submit *ret)
+{
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
+        const struct job_option_row *row = &job_option_rows[i];
+        const struct job_value *value = &options->values[i];
+        struct slice text = slice_of(value->text, value->number);
+        if (options->own & JOB_OPTION_BIT(i))
+            ret->no_default |= row->submit.bit;
+        if (!JOB_OPTION_HAS_TEXT(row->kind))
+            encode_number(row, value->number, ret);
+        else if (row->kind == JOB_OPTION_IS_BACKOFF)
+            encode_backoff(value->text, ret);
+        else if (row->kind != JOB_OPTION_IS_KEY)
+            memcpy((char *)ret + row->submit.at, &text, sizeof text);
+    }
+}

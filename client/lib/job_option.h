@@ -1,0 +1,56 @@
+/* job_option.h: the options requested for a job, according to the rows of job_options.def. */
+#ifndef CLIENT_LIB_JOB_OPTION_H
+#define CLIENT_LIB_JOB_OPTION_H
+
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/msg.h"
+#include "proto/wire/option_fields.h"
+
+#define JOB_OPTION_TEXT_BYTES (META_MAX_BYTES + 1) /* the longest text */
+#define JOB_OPTION_WHY_SIZE   400
+
+/* For all texts of a job. */
+enum {
+    JOB_OPTIONS_TEXT_BYTES = 0
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    +(JOB_OPTION_IS_##KIND == JOB_OPTION_IS_BACKOFF ? 3 * DURATION_TEXT_BYTES                      \
+      : JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND)   ? (most) + 1                                   \
+                                                    : 0)
+#include "proto/model/job_options.def"
+};
+
+struct job_value {
+    const char *text; /* NULL: it is a number, or not set */
+    uint64_t number;  /* for a text, its length */
+};
+
+struct job_options {
+    struct job_value values[JOB_OPTIONS];
+    /* JOB_OPTION_BIT() of options that should have muster's own value instead of a default */
+    uint32_t own;
+};
+
+/* No option is requested. */
+extern const struct job_options job_options_unsaid;
+
+/* Sets an option to the value in the text, which may be borrowed. Returns MUSTER_EINVAL or
+ * MUSTER_ETOOBIG with the error in `why`. */
+int job_option_set(struct job_options *options, enum job_option option, const char *text,
+                   char why[JOB_OPTION_WHY_SIZE]) MUSTER_MUSTCHECK;
+/* Removes an option. */
+void job_option_unset(struct job_options *options, enum job_option option);
+
+/* The functions below ignore the idempotency key, which differs from job to job. */
+
+/* Whether all values are allowed by the table. A number 0 means not set. */
+int job_options_check(const struct job_options *options) MUSTER_MUSTCHECK;
+bool job_options_equal(const struct job_options *a, const struct job_options *b);
+/* Copies checked options, and their texts into `texts`. */
+void job_options_copy(struct job_options *to, const struct job_options *from,
+                      char texts[JOB_OPTIONS_TEXT_BYTES]);
+/* Adds checked options to a SUBMIT, which borrows the texts. */
+void job_options_encode(const struct job_options *options, struct msg_submit *ret);
+
+#endif

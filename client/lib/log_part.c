@@ -1,0 +1,22 @@
+/* log_part.c: reads the map in the answer to LOG. */
+#include "client/lib/log_part.h"
+
+#include "client/lib/reply_fields.h"
+#include "proto/wire/wire.h"
+
+static struct wire_token token_of(struct slice body, const char *key)
+{
+    struct wire_reader r = {packed_value(body, key)};
+    struct wire_token token;
+    return wire_read(&r, &token) ? (struct wire_token){.kind = WIRE_NIL} : token;
+}
+
+struct log_part log_part_of(struct slice body)
+{
+    struct wire_token log = token_of(body, "log");
+    return (struct log_part){.state = packed_job_state(body),
+                             .attempt = (uint32_t)packed_number(body, "attempt"),
+                             .outcome = packed_text(body, "outcome"),
+                             .offset = packed_number(body, "offset"),
+                             .log = log.kind == WIRE_BIN ? log.bytes : SLICE_EMPTY};
+}

@@ -1,0 +1,141 @@
+/* new_job.c: creates jobs from a struct, or with options by name. */
+#include "client/lib/new_job.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/text/nearest.h"
+#include "proto/wire/wire.h"
+
+/* ---- struct muster_job ---- */
+
+static struct job_value text_value(const char *text)
+{
+    return (struct job_value){text, text ? strlen(text) : 0};
+}
+
+int new_job_of(const struct muster_job *job, struct new_job *ret)
+{
+    if (!job || (!job->args && job->args_bytes) || (!job->meta && job->meta_bytes))
+        return MUSTER_EINVAL;
+    if (job->args_bytes > UINT32_MAX || job->meta_bytes > META_MAX_BYTES)
+        return MUSTER_ETOOBIG;
+    *ret = (struct new_job){.kind = job->kind,
+                            .args = slice_of(job->args, job->args_bytes),
+                            .options = job_options_unsaid,
+                            .nonblocking = job->nonblocking,
+                            .on_ack = job->on_ack,
+                            .on_end = job->on_end,
+                            .user = job->user};
+    struct job_value *values = ret->options.values;
+    if (job->queue)
+        values[JOB_OPTION_queue] = text_value(job->queue);
+    values[JOB_OPTION_priority].number = (uint64_t)job->priority;
+    values[JOB_OPTION_delay].number = job->delay_ms;
+    values[JOB_OPTION_at].number = job->at_ms;
+    values[JOB_OPTION_max_attempts].number = job->max_attempts;
+    values[JOB_OPTION_backoff] = text_value(job->backoff);
+    values[JOB_OPTION_run_timeout].number = job->run_timeout_ms;
+    values[JOB_OPTION_expires_in].number = job->expires_in_ms;
+    values[JOB_OPTION_idempotency_key] = text_value(job->idempotency_key);
+    if (job->meta_bytes)
+        values[JOB_OPTION_meta] = (struct job_value){job->meta, job->meta_bytes};
+    return 0;
+}
+
+/* ---- by name ---- */
+
+int muster_job_new(const char *kind, muster_job_t **ret_job)
+{
+    if (!ret_job)
+        return MUSTER_EINVAL;
+    *ret_job = NULL;
+    if (!name_valid(slice_str(kind)))
+        return MUSTER_EINVAL;
+    struct muster_new_job *own = calloc(1, sizeof *own);
+    if (!own)
+        return MUSTER_ENOMEM;
+    memcpy(own->kind, kind, strlen(kind) + 1);
+    own->job = (struct new_job){.kind = own->kind, .options = job_options_unsaid};
+    *ret_job = own;
+    return 0;
+}
+
+void muster_job_destroy(muster_job_t **job)
+{
+    if (!job || !*job)
+        return;
+    free((*job)->args);
+    free(*job);
+    *job = NULL;
+}
+
+static int unknown(const char *name, char *why, size_t why_bytes)
+{
+    struct nearest best;
+    char hint[NEAREST_HINT_SIZE];
+    nearest_init(&best, slice_str(name));
+    for (unsigned i = 0; i < JOB_OPTIONS; i++)
+        nearest_offer(&best, job_option_rows[i].key);
+    if (why_bytes)
+        (void)snprintf(why, why_bytes, "unknown option \"%.100s\"%s", name,
+                       nearest_hint(nearest_close(&best), hint));
+    return MUSTER_EINVAL;
+}
+
+/* The old value stays until the new one has been checked. */
+static int set(muster_job_t *job, enum job_option option, const char *text,
+               char why[JOB_OPTION_WHY_SIZE])
+{
+    struct job_value *value = &job->job.options.values[option];
+    int error = job_option_set(&job->job.options, option, text, why);
+    if (!error && value->text == text)
+        value->text = memcpy(job->texts[option], text, value->number + 1);
+    return error;
+}
+
+int muster_job_set(muster_job_t *job, const char *name, const char *value, char *why,
+                   size_t why_bytes)
+{
+    char reason[JOB_OPTION_WHY_SIZE];
+    why_bytes = why ? why_bytes : 0;
+    if (why_bytes)
+        (void)snprintf(why, why_bytes, "the %s is NULL", !job ? "job" : !name ? "name" : "value");
+    if (!job || !name || !value)
+        return MUSTER_EINVAL;
+    if (why_bytes)
+        why[0] = '\0';
+    enum job_option option = job_option_of(slice_str(name));
+    if (option == JOB_OPTIONS)
+        return unknown(name, why, why_bytes);
+    int error = set(job, option, value, reason);
+    if (error && why_bytes)
+        (void)snprintf(why, why_bytes, "%s: %s", name, reason);
+    return error;
+}
+
+int muster_job_set_args(muster_job_t *job, const void *args, size_t args_bytes)
+{
+    if (!job || !args || wire_value_check(slice_of(args, args_bytes)))
+        return MUSTER_EINVAL;
+    if (args_bytes > UINT32_MAX)
+        return MUSTER_ETOOBIG;
+    void *copy = malloc(args_bytes);
+    if (!copy)
+        return MUSTER_ENOMEM;
+    free(job->args);
+    job->args = memcpy(copy, args, args_bytes);
+    job->job.args = slice_of(copy, args_bytes);
+    return 0;
+}
+
+int muster_job_set_callbacks(muster_job_t *job, muster_ack_fn *on_ack, muster_end_fn *on_end,
+                             void *user)
+{
+    if (!job)
+        return MUSTER_EINVAL;
+    job->job.on_ack = on_ack;
+    job->job.on_end = on_end;
+    job->job.user = user;
+    return 0;
+}

@@ -1,0 +1,33 @@
+/* new_job.h: a new job, as all parts of the client use it. struct muster_job never changes, and has
+ * fewer options. */
+#ifndef CLIENT_LIB_NEW_JOB_H
+#define CLIENT_LIB_NEW_JOB_H
+
+#include "client/lib/job_option.h"
+#include "muster/client.h"
+
+struct new_job {
+    const char *kind;
+    struct slice args; /* one msgpack value; without data, an empty map */
+    struct job_options options;
+    bool temporary_key; /* as temporary_keys in SUBMIT */
+    bool nonblocking;   /* return MUSTER_EFULL instead of waiting for room */
+    bool awaited;       /* a thread waits for its acknowledgement */
+    muster_ack_fn *on_ack;
+    muster_end_fn *on_end;
+    void *user;
+};
+
+/* Converts a job, from which the result borrows. MUSTER_EINVAL, MUSTER_ETOOBIG: a length is
+ * impossible. */
+int new_job_of(const struct muster_job *job, struct new_job *ret) MUSTER_MUSTCHECK;
+
+/* The job of a program, with everything it borrows from. */
+struct muster_new_job {
+    struct new_job job;
+    char kind[NAME_MAX_BYTES + 1];
+    char texts[JOB_OPTIONS][JOB_OPTION_TEXT_BYTES];
+    void *args;
+};
+
+#endif

@@ -1,0 +1,401 @@
+/* outbox.c: collects jobs with the same options in batches. */
+#include "client/lib/outbox.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+
+#define SPARE_MAX 256
+/* A spare batch keeps at most this much in a buffer. */
+#define SPARE_BUFFER_BYTES (4 * BATCH_BYTES_TARGET)
+#define BATCH_BUFFER_MAX   (1u << 30) /* far above any broker's limit */
+#define TEMPLATE_BYTES     2048       /* maximum size of a SUBMIT without its columns */
+
+static const uint8_t empty_map[] = {0x80};
+
+static struct outbox_batch *batch_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct outbox_batch, link);
+}
+
+void outbox_init(struct outbox *o)
+{
+    *o = (struct outbox){.batch_max = BATCH_JOBS_MAX};
+    list_init(&o->open);
+    list_init(&o->closed);
+    list_init(&o->spare);
+}
+
+static void batch_free(struct outbox_batch *b)
+{
+    list_remove(&b->link);
+    buf_fini(&b->arg_lengths);
+    buf_fini(&b->args);
+    buf_fini(&b->key_lengths);
+    buf_fini(&b->keys);
+    buf_fini(&b->frame);
+    free(b->jobs);
+    free(b);
+}
+
+void outbox_fini(struct outbox *o)
+{
+    struct list *lists[] = {&o->open, &o->closed, &o->spare};
+    for (size_t i = 0; i < 3; i++)
+        LIST_FOREACH_SAFE (it, lists[i])
+            batch_free(batch_of(it));
+}
+
+/* ---- templates ---- */
+
+static bool template_fits(const struct outbox_template *t, const struct new_job *job)
+{
+    return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
+           strcmp(t->kind, job->kind) == 0 && job_options_equal(&t->options, &job->options);
+}
+
+/* Checks what the jobs of a batch have in common, once per batch. */
+static int template_set(struct outbox_template *t, const struct new_job *job)
+{
+    int error = name_valid(slice_str(job->kind)) ? job_options_check(&job->options) : MUSTER_EINVAL;
+    if (error)
+        return error;
+    job_options_copy(&t->options, &job->options, t->texts);
+    memcpy(t->kind, job->kind, strlen(job->kind) + 1);
+    t->notify = job->on_end != NULL;
+    t->temporary_keys = job->temporary_key;
+    return 0;
+}
+
+/* ---- batches ---- */
+
+static struct outbox_batch *batch_new(struct outbox *o)
+{
+    if (!list_empty(&o->spare)) {
+        struct outbox_batch *b = batch_of(o->spare.next);
+        list_remove(&b->link);
+        o->spare_count--;
+        return b;
+    }
+    struct outbox_batch *b = calloc(1, sizeof *b);
+    if (!b)
+        return NULL;
+    b->outbox = o;
+    list_init(&b->link);
+    list_init(&b->submit.link);
+    buf_init(&b->arg_lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
+    buf_init(&b->args, BATCH_BUFFER_MAX);
+    buf_init(&b->key_lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
+    buf_init(&b->keys, BATCH_JOBS_MAX * KEY_MAX_BYTES);
+    buf_init(&b->frame, BATCH_BUFFER_MAX + FRAME_OVERHEAD_BYTES);
+    return b;
+}
+
+/* Takes it out of the open ones. */
+static void unopen(struct outbox *o, struct outbox_batch *b)
+{
+    struct outbox_batch **at = &o->buckets[b->hash % OUTBOX_BUCKETS];
+    while (*at != b)
+        at = &(*at)->next;
+    *at = b->next;
+    if (o->last == b)
+        o->last = NULL;
+    list_remove(&b->link);
+    o->open_count--;
+}
+
+static void close_batch(struct outbox *o, struct outbox_batch *b)
+{
+    unopen(o, b);
+    list_push_back(&o->closed, &b->link);
+    o->closed_count++;
+}
+
+void outbox_give_back(struct outbox_batch *b)
+{
+    struct outbox *o = b->outbox;
+    assert(list_empty(&b->link));
+    if (o->spare_count == SPARE_MAX) {
+        batch_free(b);
+        return;
+    }
+    buf_clear(&b->arg_lengths, SPARE_BUFFER_BYTES);
+    buf_clear(&b->args, SPARE_BUFFER_BYTES);
+    buf_clear(&b->key_lengths, SPARE_BUFFER_BYTES);
+    buf_clear(&b->keys, SPARE_BUFFER_BYTES);
+    buf_clear(&b->frame, SPARE_BUFFER_BYTES);
+    b->count = b->awaited = 0;
+    b->bytes = 0;
+    b->listening = false;
+    list_push_front(&o->spare, &b->link);
+    o->spare_count++;
+}
+
+size_t outbox_batch_bytes(const struct outbox_batch *b)
+{
+    return TEMPLATE_BYTES + b->arg_lengths.len + b->args.len + b->key_lengths.len + b->keys.len;
+}
+
+/* Of what usually differs. */
+static uint64_t hash_of(const struct new_job *job)
+{
+    const struct job_value *values = job->options.values, *queue = &values[JOB_OPTION_queue];
+    uint64_t hash = hash_bytes(slice_str(job->kind)) * 31;
+    hash += hash_bytes(slice_of(queue->text, queue->number));
+    hash = hash * 31 + values[JOB_OPTION_priority].number;
+    hash = hash * 31 + values[JOB_OPTION_delay].number + values[JOB_OPTION_at].number;
+    return hash ^ hash >> 32;
+}
+
+/* The open batch for the job's options, or NULL. The last used is the likeliest. */
+static struct outbox_batch *find_open(struct outbox *o, const struct new_job *job)
+{
+    if (o->last && template_fits(&o->last->template, job))
+        return o->last;
+    if (o->open_count == 0)
+        return NULL;
+    uint64_t hash = hash_of(job);
+    struct outbox_batch *b = o->buckets[hash % OUTBOX_BUCKETS];
+    while (b && (b->hash != hash || !template_fits(&b->template, job)))
+        b = b->next;
+    return b;
+}
+
+bool outbox_has_room(const struct outbox *o)
+{
+    bool small = o->batch_max < BATCH_JOBS_MAX;
+    return o->bytes < OUTBOX_BYTES_MAX &&
+           o->closed_count < (small ? OUTBOX_CLOSED_SMALL_MAX : OUTBOX_CLOSED_MAX);
+}
+
+static int open_batch(struct outbox *o, const struct new_job *job, struct outbox_batch **ret)
+{
+    if (!outbox_has_room(o))
+        return MUSTER_EFULL;
+    struct outbox_batch *b = batch_new(o);
+    if (!b)
+        return MUSTER_ENOMEM;
+    int error = template_set(&b->template, job);
+    if (error) {
+        outbox_give_back(b);
+        return error;
+    }
+    if (o->open_count == OUTBOX_OPEN_MAX)
+        close_batch(o, batch_of(o->open.next));
+    b->opened_after = o->taken;
+    b->hash = hash_of(job);
+    b->next = o->buckets[b->hash % OUTBOX_BUCKETS];
+    o->buckets[b->hash % OUTBOX_BUCKETS] = b;
+    list_push_back(&o->open, &b->link);
+    o->open_count++;
+    *ret = b;
+    return 0;
+}
+
+/* When a batch gets its first key, its earlier jobs get empty ones. */
+static int backfill_keys(struct outbox_batch *b)
+{
+    while (b->key_lengths.len < b->count * sizeof(uint32_t))
+        if (buf_u32(&b->key_lengths, 0))
+            return MUSTER_ENOMEM;
+    return 0;
+}
+
+static bool reserve_job(struct outbox_batch *b)
+{
+    if (b->count < b->jobs_cap)
+        return true;
+    uint32_t cap = b->jobs_cap ? b->jobs_cap * 2 : 8;
+    struct outbox_job *jobs = realloc(b->jobs, cap * sizeof *jobs);
+    if (!jobs)
+        return false;
+    b->jobs = jobs;
+    b->jobs_cap = cap;
+    return true;
+}
+
+/* All room first, so that a job is in with all its parts or not at all. */
+static int append(struct outbox_batch *b, const struct new_job *job, struct slice args,
+                  struct slice key)
+{
+    bool keyed = key.len > 0 || b->key_lengths.len > 0;
+    if (!reserve_job(b) || !buf_reserve(&b->arg_lengths, 4) || !buf_reserve(&b->args, args.len) ||
+        (keyed && (backfill_keys(b) || !buf_reserve(&b->key_lengths, 4) ||
+                   (key.len && !buf_reserve(&b->keys, key.len)))))
+        return MUSTER_ENOMEM;
+    int error = buf_u32(&b->arg_lengths, (uint32_t)args.len);
+    error = error ? error : buf_append(&b->args, args.data, args.len);
+    if (keyed) {
+        error = error ? error : buf_u32(&b->key_lengths, (uint32_t)key.len);
+        error = error ? error : buf_append(&b->keys, key.data, key.len);
+    }
+    assert(!error);
+    b->jobs[b->count++] = (struct outbox_job){job->on_ack, job->on_end, job->user};
+    b->listening = b->listening || job->on_ack || job->on_end;
+    return 0;
+}
+
+int outbox_add(struct outbox *o, const struct new_job *job)
+{
+    const struct job_value *own = &job->options.values[JOB_OPTION_idempotency_key];
+    struct slice args = job->args.data ? job->args : slice_of(empty_map, sizeof empty_map);
+    struct slice key = slice_of(own->text, own->number);
+    if (!job->kind || args.len == 0)
+        return MUSTER_EINVAL;
+    if (key.len > KEY_MAX_BYTES || args.len > BATCH_BUFFER_MAX / 2)
+        return MUSTER_ETOOBIG;
+
+    if (o->bytes >= OUTBOX_BYTES_MAX)
+        return MUSTER_EFULL;
+    struct outbox_batch *b = find_open(o, job);
+    size_t more = args.len + key.len + 8;
+    if (b && outbox_batch_bytes(b) + more > OUTBOX_BATCH_BYTES) {
+        if (!outbox_has_room(o))
+            return MUSTER_EFULL;
+        close_batch(o, b);
+        b = NULL;
+    }
+    if (!b) {
+        int error = open_batch(o, job, &b);
+        if (error)
+            return error;
+    }
+    int error = append(b, job, args, key);
+    if (error && b->count == 0) {
+        unopen(o, b);
+        outbox_give_back(b);
+    }
+    if (error)
+        return error;
+    b->awaited += job->awaited;
+    o->awaited += job->awaited;
+    b->bytes += more;
+    o->bytes += more;
+    o->last = b;
+    if (b->count >= o->batch_max)
+        close_batch(o, b);
+    return 0;
+}
+
+/* ---- what is taken back ---- */
+
+static void cut(struct buf *column, size_t at, size_t bytes)
+{
+    memmove(column->data + at, column->data + at + bytes, column->len - at - bytes);
+    column->len -= bytes;
+}
+
+/* Cuts one job's bytes out of a column, and their length out of that of lengths. */
+static size_t cut_value(struct buf *lengths, struct buf *values, uint32_t index)
+{
+    size_t at = 0, len = slice_u32_at(buf_slice(lengths), index);
+    for (uint32_t i = 0; i < index; i++)
+        at += slice_u32_at(buf_slice(lengths), i);
+    if (len)
+        cut(values, at, len);
+    cut(lengths, index * sizeof(uint32_t), sizeof(uint32_t));
+    return len;
+}
+
+static void remove_job(struct outbox_batch *b, uint32_t index)
+{
+    struct outbox *o = b->outbox;
+    size_t less = cut_value(&b->arg_lengths, &b->args, index) + 8;
+    if (b->key_lengths.len)
+        less += cut_value(&b->key_lengths, &b->keys, index);
+    b->count--;
+    memmove(b->jobs + index, b->jobs + index + 1, (b->count - index) * sizeof *b->jobs);
+    b->bytes -= less;
+    o->bytes -= less;
+}
+
+static struct outbox_batch *remove_from(struct list *batches, muster_ack_fn *on_ack,
+                                        const void *user)
+{
+    LIST_FOREACH (it, batches) {
+        struct outbox_batch *b = batch_of(it);
+        for (uint32_t i = 0; i < b->count; i++) {
+            if (b->jobs[i].user != user || b->jobs[i].on_ack != on_ack)
+                continue;
+            remove_job(b, i);
+            return b;
+        }
+    }
+    return NULL;
+}
+
+bool outbox_remove(struct outbox *o, muster_ack_fn *on_ack, const void *user)
+{
+    struct outbox_batch *closed = remove_from(&o->closed, on_ack, user);
+    struct outbox_batch *b = closed ? closed : remove_from(&o->open, on_ack, user);
+    if (!b || b->count)
+        return b;
+    if (closed) {
+        o->closed_count--;
+        list_remove(&b->link);
+    } else {
+        unopen(o, b);
+    }
+    outbox_give_back(b);
+    return true;
+}
+
+/* ---- batches that go ---- */
+
+/* An open batch that is older than the closed ones goes first, or busy options would starve the
+ * rest; that never brings a job before an earlier one of its own options, since those were closed
+ * before this batch was opened. */
+struct outbox_batch *outbox_peek(const struct outbox *o)
+{
+    struct outbox_batch *closed = o->closed_count ? batch_of(o->closed.next) : NULL;
+    struct outbox_batch *open = o->open_count ? batch_of(o->open.next) : NULL;
+    if (open &&
+        (open->opened_after > o->gate || (closed && open->opened_after >= closed->opened_after)))
+        open = NULL;
+    return open ? open : closed;
+}
+
+bool outbox_is_closed(const struct outbox *o, const struct outbox_batch *b)
+{
+    return o->closed_count && o->closed.next == &b->link;
+}
+
+void outbox_take(struct outbox *o, struct outbox_batch *b)
+{
+    if (outbox_is_closed(o, b)) {
+        o->closed_count--;
+        list_remove(&b->link);
+    } else {
+        unopen(o, b);
+    }
+    o->awaited -= b->awaited;
+    o->bytes -= b->bytes;
+    b->submit.bytes = outbox_batch_bytes(b);
+    b->submit.count = b->count;
+}
+
+void outbox_close_all(struct outbox *o)
+{
+    while (!list_empty(&o->open))
+        close_batch(o, batch_of(o->open.next));
+}
+
+void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg *ret)
+{
+    const struct outbox_template *t = &b->template;
+    *ret = (struct msg){.type = MSG_SUBMIT, .request = b->submit.request};
+    struct msg_submit *m = &ret->submit;
+    m->number = b->submit.number;
+    m->confirmed = confirmed;
+    m->kind = slice_str(t->kind);
+    m->count = b->count;
+    m->notify = t->notify;
+    m->temporary_keys = t->temporary_keys;
+    job_options_encode(&t->options, m);
+    m->arg_lengths = buf_slice(&b->arg_lengths);
+    m->args = buf_slice(&b->args);
+    m->key_lengths = buf_slice(&b->key_lengths);
+    m->keys = buf_slice(&b->keys);
+}

@@ -1,0 +1,338 @@
+/* question.c: a call for each broker that is asked, and one answer of theirs. */
+#include "client/lib/question.h"
+
+#include <stdlib.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/wire/wire.h"
+
+struct question {
+    struct client *client;
+    struct merge how;
+    uint64_t *ids; /* own memory */
+    uint8_t shards[MERGE_SHARDS];
+    struct call **calls;
+    muster_reply_t **replies;
+    size_t count;
+    /* under the handle's lock */
+    size_t open;      /* calls that are not answered, and one more until all are posted */
+    struct list link; /* in client.told_questions */
+    question_fn *on_answer;
+    void *user;
+};
+
+static void question_free(struct question *q)
+{
+    free(q->ids);
+    free(q->calls);
+    free(q->replies);
+    free(q);
+}
+
+/* ---- whom ---- */
+
+struct target {
+    enum call_to to;
+    size_t where;
+};
+
+/* How many shards the ids are of, and which. */
+static size_t shards_of(const struct ask *a, uint8_t shards[MERGE_SHARDS])
+{
+    bool seen[MERGE_SHARDS] = {false};
+    size_t count = 0;
+    for (size_t i = 0; i < a->id_count; i++) {
+        uint8_t shard = (uint8_t)(a->ids[i] & 0xff);
+        if (!seen[shard])
+            shards[count++] = shard;
+        seen[shard] = true;
+    }
+    return count;
+}
+
+/* Two brokers may have the same shard by mistake. */
+static bool is_same(const struct muster_broker_info *a, const struct muster_broker_info *b)
+{
+    return a->shard == b->shard && a->epoch == b->epoch && strcmp(a->feed, b->feed) == 0;
+}
+
+/* Whether another route leads to the same broker, or to its standby that has taken over. */
+static bool is_covered(const struct client *c, const struct route *r)
+{
+    bool covered = false;
+    for (size_t i = 0; r->welcomed && i < c->route_count; i++) {
+        const struct route *o = &c->routes[i];
+        bool instead = r->connected ? o < r && is_same(&o->broker, &r->broker)
+                                    : o->broker.shard == r->broker.shard;
+        covered = covered || (o->connected && instead);
+    }
+    return covered;
+}
+
+/* Returns the first route from `at` on that is to be asked; c->route_count: none. */
+static size_t next_route(const struct client *c, size_t at)
+{
+    while (at < c->route_count && is_covered(c, &c->routes[at]))
+        at++;
+    return at;
+}
+
+size_t question_next_route(muster_client_t *handle, size_t asked)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return SIZE_MAX;
+    size_t next = next_route(c, next_route(c, asked) + 1);
+    if (next >= c->route_count)
+        next = SIZE_MAX;
+    client_unlock(c);
+    return next;
+}
+
+static size_t choose_routes(struct client *c, bool all, struct target *ret)
+{
+    size_t count = 0;
+    client_lock(c);
+    for (size_t i = 0; i < c->route_count; i++)
+        if ((all || c->routes[i].connected) && !is_covered(c, &c->routes[i]))
+            ret[count++] = (struct target){TO_ROUTE, i};
+    client_unlock(c);
+    return count;
+}
+
+/* Chooses the brokers to ask; at least one. */
+static size_t choose(struct question *q, const struct ask *a, struct target *ret)
+{
+    struct client *c = q->client;
+    size_t count = 0;
+    bool one = a->whom == ASK_ROUTE || a->whom == ASK_FROM;
+    client_lock(c);
+    size_t route = a->whom == ASK_FROM ? next_route(c, a->route) : a->route;
+    client_unlock(c);
+    ret[0] = (struct target){one ? TO_ROUTE : TO_ANY, one && route < c->route_count ? route : 0};
+    if (c->route_count == 1 || a->whom == ASK_ANY || one)
+        return 1;
+    if (a->whom == ASK_SHARD) {
+        ret[0] = (struct target){TO_SHARD, a->route};
+        return 1;
+    }
+    if (a->whom != ASK_OWNERS) {
+        count = choose_routes(c, a->whom == ASK_EVERYBODY, ret);
+        return count ? count : 1;
+    }
+    count = shards_of(a, q->shards);
+    for (size_t i = 0; i < count; i++)
+        ret[i] = (struct target){TO_SHARD, q->shards[i]};
+    return count;
+}
+
+/* ---- what ---- */
+
+static struct slice *ids_of(struct msg *m)
+{
+    switch (m->type) {
+    case MSG_GET:
+        return &m->get.ids;
+    case MSG_WAIT:
+        return &m->wait.ids;
+    case MSG_CANCEL:
+        return &m->cancel.ids;
+    default:
+        return &m->parked.ids;
+    }
+}
+
+/* The ids of one shard, or all, as a column of the wire. */
+static int fill_ids(struct buf *column, const struct ask *a, const struct target *t)
+{
+    buf_reset(column);
+    for (size_t i = 0; i < a->id_count; i++)
+        if (t->to != TO_SHARD || (a->ids[i] & 0xff) == t->where)
+            (void)buf_u64(column, a->ids[i]);
+    return column->error;
+}
+
+static int post_all(struct question *q, const struct ask *a, const struct target *targets,
+                    size_t count)
+{
+    struct msg m = a->request;
+    struct buf column;
+    int error = 0;
+    buf_init(&column, a->id_count * 8 + 1);
+    while (q->count < count && !error) {
+        const struct target *t = &targets[q->count];
+        if (a->id_count) {
+            error = fill_ids(&column, a, t);
+            *ids_of(&m) = buf_slice(&column);
+        }
+        error = error ? error
+                      : call_post(q->client, &m, t->to, t->where, a->patience_ms, q,
+                                  &q->calls[q->count]);
+        q->count += !error;
+    }
+    buf_fini(&column);
+    return error;
+}
+
+static int prepare(struct question *q, const struct ask *a, size_t count)
+{
+    q->calls = calloc(count, sizeof(void *));
+    q->replies = calloc(count, sizeof(void *));
+    q->ids = calloc(a->id_count + 1, sizeof *q->ids);
+    if (!q->calls || !q->replies || !q->ids)
+        return MUSTER_ENOMEM;
+    if (a->id_count)
+        memcpy(q->ids, a->ids, a->id_count * sizeof *q->ids);
+    q->how = a->how;
+    if (a->whom == ASK_OWNERS) {
+        q->how = (struct merge){.by = merge_by_ids, .part = true};
+        q->how.ids = q->ids;
+        q->how.id_count = a->id_count;
+        q->how.shards = q->shards;
+    }
+    return 0;
+}
+
+int question_new(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
+                 struct question **ret)
+{
+    struct target targets[CLIENT_ROUTES_MAX];
+    muster_reply_t *none;
+    if (a->whom == ASK_OWNERS && (!a->ids || !a->id_count || a->id_count > IDS_PER_REQUEST))
+        return MUSTER_EINVAL;
+    struct question *q = calloc(1, sizeof *q);
+    if (!q)
+        return MUSTER_ENOMEM;
+    list_init(&q->link);
+    q->client = c;
+    size_t count = choose(q, a, targets);
+    int error = prepare(q, a, count);
+    if (error) {
+        question_free(q);
+        return error;
+    }
+    q->open = count + 1;
+    error = post_all(q, a, targets, count);
+    if (error) {
+        (void)question_take(q, 0, &none);
+        muster_reply_destroy(&none);
+        return error;
+    }
+    client_lock(c);
+    q->on_answer = on_answer;
+    q->user = user;
+    *ret = q; /* before anybody is told */
+    question_replied(q);
+    client_unlock(c);
+    return 0;
+}
+
+/* ---- the answer ---- */
+
+/* Collects all, also after an error: the first one stays. */
+static int collect(struct question *q, uint64_t until_ms)
+{
+    int first = 0;
+    size_t unknown = 0;
+    for (size_t i = 0; i < q->count; i++) {
+        int error = call_collect(q->client, q->calls[i], until_ms, &q->replies[i]);
+        if (!q->how.any || error != MUSTER_ENOTFOUND)
+            first = first ? first : error;
+        else if (++unknown < q->count) /* else it speaks for all */
+            muster_reply_destroy(&q->replies[i]);
+    }
+    return unknown && unknown == q->count ? MUSTER_ENOTFOUND : first;
+}
+
+/* Whether a partial answer can be returned. */
+static bool is_part(const struct question *q, int error)
+{
+    bool answered = false, refused = false;
+    for (size_t i = 0; i < q->count; i++) {
+        answered = answered || q->replies[i];
+        refused = refused || (q->replies[i] && q->replies[i]->code[0]);
+    }
+    return (error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE || error == MUSTER_EDENIED) &&
+           q->how.part && answered && !refused;
+}
+
+/* Makes one reply of several, which end here; of a failure, what the first that failed said. */
+static int merge(struct question *q, int error, muster_reply_t **ret_reply)
+{
+    bool part = is_part(q, error);
+    if (!error || part) {
+        int merged = q->how.by(&q->how, q->replies, q->count, ret_reply);
+        error = part ? MUSTER_ENOBROKER : merged;
+    }
+    for (size_t i = 0; i < q->count; i++) {
+        if (error && !*ret_reply && q->replies[i] && q->replies[i]->code[0]) {
+            *ret_reply = q->replies[i];
+            q->replies[i] = NULL;
+        }
+        muster_reply_destroy(&q->replies[i]);
+    }
+    return error;
+}
+
+int question_take(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
+{
+    struct client *c = q->client;
+    *ret_reply = NULL;
+    client_lock(c);
+    q->on_answer = NULL;
+    list_remove(&q->link);
+    client_unlock(c);
+    int error = collect(q, until_ms);
+    if (q->count == 1)
+        *ret_reply = q->replies[0];
+    else if (q->count > 1)
+        error = merge(q, error, ret_reply);
+    question_free(q);
+    return error;
+}
+
+void question_replied(struct question *q)
+{
+    if (--q->open == 0 && q->on_answer) {
+        list_push_back(&q->client->told_questions, &q->link);
+        told_signal(q->client);
+    }
+}
+
+/* ---- told in a loop of the caller's ---- */
+
+bool question_tell(struct client *c)
+{
+    muster_reply_t *reply;
+    client_lock(c);
+    bool any = !list_empty(&c->told_questions);
+    struct question *q = CONTAINER_OF(c->told_questions.next, struct question, link);
+    question_fn *on_answer = any ? q->on_answer : NULL;
+    client_unlock(c);
+    if (!on_answer)
+        return false;
+    void *user = q->user;
+    int error = question_take(q, 0, &reply);
+    on_answer(user, error, reply);
+    return true;
+}
+
+int client_question(muster_client_t *client, const struct ask *a, question_fn *on_answer,
+                    void *user, struct question **ret)
+{
+    struct client *c;
+    int error = client_begin(client, &c);
+    return error ? error : client_finish(c, question_new(c, a, on_answer, user, ret));
+}
+
+int client_stop_asking(muster_client_t *client, struct question *q)
+{
+    struct client *c;
+    muster_reply_t *reply;
+    int error = client_begin(client, &c);
+    if (error)
+        return error;
+    error = question_take(q, 0, &reply);
+    muster_reply_destroy(&reply);
+    return client_finish(c, error ? error : MUSTER_ETIMEOUT);
+}

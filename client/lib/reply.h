@@ -1,0 +1,16 @@
+/* reply.h: the body of a reply as a slice. */
+#ifndef CLIENT_LIB_REPLY_H
+#define CLIENT_LIB_REPLY_H
+
+#include "muster/client.h"
+#include "proto/base/slice.h"
+
+/* Borrowed from the reply. Empty if that is NULL. */
+static inline struct slice reply_body(const muster_reply_t *reply)
+{
+    size_t bytes;
+    const void *body = muster_reply_body(reply, &bytes);
+    return slice_of(body, bytes);
+}
+
+#endif

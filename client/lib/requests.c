@@ -1,0 +1,437 @@
+/* requests.c: the questions and orders of the public interface: the words of each (ask_...), and
+ * the function that asks and waits. */
+#include <stdlib.h>
+
+#include "client/lib/question.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/search.h"
+#include "proto/model/access.h"
+#include "proto/wire/wire.h"
+
+#define WAIT_SLACK_MS   10000 /* beyond the hold, before an unanswered WAIT is doubted */
+#define FIRST_ANSWER_MS 1000  /* lists of a new handle wait so long for all brokers */
+
+/* ---- replies ---- */
+
+const void *muster_reply_body(const muster_reply_t *reply, size_t *ret_bytes)
+{
+    if (ret_bytes)
+        *ret_bytes = reply ? reply->body.len : 0;
+    return reply ? reply->body.data : NULL;
+}
+
+const char *muster_reply_code(const muster_reply_t *reply)
+{
+    return reply ? reply->code : "";
+}
+
+const char *muster_reply_text(const muster_reply_t *reply)
+{
+    return reply ? reply->text : "";
+}
+
+bool muster_reply_more(const muster_reply_t *reply, uint64_t *ret_after)
+{
+    if (ret_after)
+        *ret_after = reply ? reply->after : 0;
+    return reply && reply->more;
+}
+
+void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch, uint64_t *ret_turn)
+{
+    if (ret_epoch)
+        *ret_epoch = reply ? reply->epoch : 0;
+    if (ret_turn)
+        *ret_turn = reply ? reply->turn : 0;
+}
+
+void muster_reply_destroy(muster_reply_t **reply)
+{
+    if (!reply || !*reply)
+        return;
+    buf_fini(&(*reply)->body);
+    free(*reply);
+    *reply = NULL;
+}
+
+/* ---- asking ---- */
+
+/* Some broker may yet answer for the first time: a new handle has a second for that. Locked. */
+static bool may_yet_answer(const struct client *c)
+{
+    if (c->stop || clock_ms() >= c->made_ms + FIRST_ANSWER_MS)
+        return false;
+    for (size_t i = 0; i < c->route_count; i++)
+        if (!c->routes[i].welcomed && !c->routes[i].failed)
+            return true;
+    return false;
+}
+
+void client_await_all(struct client *c, uint64_t until_ms)
+{
+    uint64_t first_ms = c->made_ms + FIRST_ANSWER_MS;
+    while (may_yet_answer(c) && client_wait_until(c, until_ms < first_ms ? until_ms : first_ms))
+        ;
+}
+
+/* Asks, and waits for the answer. *ret_reply is NULL until there is one. */
+static int ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
+               muster_reply_t **ret_reply)
+{
+    struct client *c;
+    struct question *q;
+    uint64_t until_ms = client_until(timeout_ms);
+    if (!ret_reply)
+        return MUSTER_EINVAL;
+    *ret_reply = NULL;
+    int error = client_begin(client, &c);
+    if (error)
+        return error;
+    if (a->whom == ASK_CONNECTED && c->route_count > 1) {
+        client_lock(c);
+        /* whoever has not answered by half of the time leaves the other half to the rest */
+        client_await_all(c, client_until(timeout_ms / 2));
+        client_unlock(c);
+    }
+    error = question_new(c, a, NULL, NULL, &q);
+    return client_finish(c, error ? error : question_take(q, until_ms, ret_reply));
+}
+
+/* ---- by ids ---- */
+
+static struct ask ask_ids(unsigned type, const uint64_t *ids, size_t count)
+{
+    return (struct ask){.request.type = type, .whom = ASK_OWNERS, .ids = ids, .id_count = count};
+}
+
+struct ask ask_get(const uint64_t *ids, size_t count)
+{
+    return ask_ids(MSG_GET, ids, count);
+}
+
+int muster_get(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+               muster_reply_t **ret_reply)
+{
+    struct ask a = ask_get(ids, count);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_cancel(const uint64_t *ids, size_t count)
+{
+    return ask_ids(MSG_CANCEL, ids, count);
+}
+
+int muster_cancel(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                  muster_reply_t **ret_reply)
+{
+    struct ask a = ask_cancel(ids, count);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_parked(enum muster_parked_action action, const uint64_t *ids, size_t count)
+{
+    struct ask a = ask_ids(MSG_PARKED, ids, count);
+    a.request.parked.action = (uint64_t)action;
+    return a;
+}
+
+int muster_parked(muster_client_t *client, enum muster_parked_action action, const uint64_t *ids,
+                  size_t count, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_parked(action, ids, count);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+/* What does not exist has ended, too. */
+static bool all_ended(const muster_reply_t *reply)
+{
+    struct packed_list jobs = packed_list_of(reply);
+    struct slice job;
+    while (packed_list_next(&jobs, &job))
+        if (packed_job_state(job) < JOB_COMPLETED)
+            return false;
+    return true;
+}
+
+struct ask ask_wait(const uint64_t *ids, size_t count, uint64_t hold_ms)
+{
+    struct ask a = ask_ids(MSG_WAIT, ids, count);
+    a.request.wait.hold_ms = hold_ms;
+    a.patience_ms = hold_ms + WAIT_SLACK_MS;
+    return a;
+}
+
+/* Held replies expire at the broker: each WAIT asks for what is left, and the next one renews it.
+ */
+static int wait_once(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t left_ms,
+                     muster_reply_t **ret_reply)
+{
+    uint64_t hold_ms = left_ms < REPLY_HOLD_MS ? left_ms : REPLY_HOLD_MS;
+    struct ask a = ask_wait(ids, count, hold_ms + (hold_ms == 0)); /* 0 would be the longest */
+    return ask(client, &a, left_ms > UINT64_MAX / 4 ? MUSTER_FOREVER : left_ms + 1000, ret_reply);
+}
+
+int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                muster_reply_t **ret_reply)
+{
+    uint64_t until_ms = client_until(timeout_ms);
+    muster_reply_t *last = NULL, *reply;
+    if (!ret_reply)
+        return MUSTER_EINVAL;
+    *ret_reply = NULL;
+    for (;;) {
+        uint64_t now_ms = clock_ms();
+        uint64_t left_ms = until_ms == UINT64_MAX ? UINT64_MAX
+                           : until_ms > now_ms    ? until_ms - now_ms
+                                                  : 0;
+        int error = wait_once(client, ids, count, left_ms, &reply);
+        if (!reply && error == MUSTER_ETIMEOUT && last) {
+            *ret_reply = last;
+            return error;
+        }
+        muster_reply_destroy(&last);
+        if (error || all_ended(reply)) {
+            *ret_reply = reply;
+            return error;
+        }
+        if (clock_ms() >= until_ms) {
+            *ret_reply = reply;
+            return MUSTER_ETIMEOUT;
+        }
+        last = reply;
+    }
+}
+
+/* ---- by filter ---- */
+
+static const struct muster_filter no_filter;
+
+bool client_search_fits(const char *text)
+{
+    struct sought words;
+    return sought_begin(&words, slice_str(text));
+}
+
+struct ask ask_list(const struct muster_filter *filter, const struct client_search *search,
+                    uint64_t before)
+{
+    const struct muster_filter *f = filter ? filter : &no_filter;
+    struct ask a = {.request.type = MSG_LIST, .whom = ASK_CONNECTED};
+    struct msg_list *m = &a.request.list;
+    m->state = slice_str(f->state);
+    m->queue = slice_str(f->queue);
+    m->kind = slice_str(f->kind);
+    m->after = f->after;
+    m->before = before;
+    m->limit = f->limit;
+    if (search) {
+        m->text = slice_str(search->text);
+        m->since = search->since_ms;
+        m->until = search->until_ms;
+        m->ended = search->ended;
+        m->no_values = search->no_values;
+        m->key = slice_str(search->key);
+        if (search->within)
+            m->queues =
+                (struct strs){.items = search->within->patterns, .count = search->within->count};
+    }
+    a.how = (struct merge){.by = merge_lists,
+                           .sorted = true,
+                           .newest = before,
+                           .limit = f->limit ? f->limit : LIST_DEFAULT};
+    return a;
+}
+
+int muster_list(muster_client_t *client, const struct muster_filter *filter, uint64_t timeout_ms,
+                muster_reply_t **ret_reply)
+{
+    struct ask a = ask_list(filter, NULL, 0);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+int client_list(muster_client_t *client, const struct muster_filter *filter,
+                const struct client_search *search, uint64_t before, uint64_t timeout_ms,
+                muster_reply_t **ret_reply)
+{
+    struct ask a = ask_list(filter, search, before);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_parked_all(enum muster_parked_action action, const struct muster_filter *filter)
+{
+    const struct muster_filter *f = filter ? filter : &no_filter;
+    struct ask a = {.request.type = MSG_PARKED, .whom = ASK_EVERYBODY, .how.by = merge_lists};
+    struct msg_parked *m = &a.request.parked;
+    m->action = (uint64_t)action;
+    m->all = 1;
+    m->queue = slice_str(f->queue);
+    m->kind = slice_str(f->kind);
+    m->after = f->after;
+    return a;
+}
+
+int muster_parked_all(muster_client_t *client, enum muster_parked_action action,
+                      const struct muster_filter *filter, uint64_t timeout_ms,
+                      muster_reply_t **ret_reply)
+{
+    struct ask a = ask_parked_all(action, filter);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+/* Broker by broker: the reply of a slice says at which the next one is to be asked for. */
+struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply_t *before)
+{
+    const struct muster_filter *f = filter ? filter : &no_filter;
+    struct ask a = {.request.type = MSG_CANCEL, .whom = ASK_FROM};
+    struct msg_cancel *m = &a.request.cancel;
+    m->all = 1;
+    m->state = slice_str(f->state);
+    m->queue = slice_str(f->queue);
+    m->kind = slice_str(f->kind);
+    if (before) {
+        m->cursor = slice_of(before->cursor, before->cursor_bytes);
+        a.route = before->next_route;
+    }
+    return a;
+}
+
+void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply)
+{
+    size_t next = question_next_route(client, a->route);
+    reply->next_route = a->route;
+    if (!reply->more && next != SIZE_MAX) {
+        reply->more = true;
+        reply->next_route = next;
+        reply->cursor_bytes = 0;
+    }
+}
+
+int muster_cancel_all(muster_client_t *client, const struct muster_filter *filter,
+                      const muster_reply_t *before, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_cancel_all(filter, before);
+    int error = ask(client, &a, timeout_ms, ret_reply);
+    if (!error && *ret_reply)
+        ask_cancelled(client, &a, *ret_reply);
+    return error;
+}
+
+struct ask ask_pause(const char *queue, bool paused)
+{
+    struct ask a = {
+        .request.type = MSG_PAUSE, .whom = ASK_EVERYBODY, .how = {.by = merge_first, .any = true}};
+    a.request.pause.queue = slice_str(queue);
+    a.request.pause.paused = paused;
+    return a;
+}
+
+int muster_pause(muster_client_t *client, const char *queue, bool paused, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply)
+{
+    struct ask a = ask_pause(queue, paused);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_drain(const char *worker, bool drained)
+{
+    struct ask a = {.request.type = MSG_DRAIN,
+                    .whom = ASK_EVERYBODY,
+                    .how = {.by = merge_lists, .any = true, .part = true}};
+    a.request.drain.worker = slice_str(worker);
+    a.request.drain.drained = drained;
+    return a;
+}
+
+int client_drain(muster_client_t *client, const char *worker, bool drained, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply)
+{
+    struct ask a = ask_drain(worker, drained);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_log(const struct log_place *place)
+{
+    struct ask a = {.request.type = MSG_LOG,
+                    .whom = ASK_SHARD,
+                    .route = place->id & 0xff,
+                    .patience_ms = place->hold_ms + WAIT_SLACK_MS};
+    struct msg_log *m = &a.request.log;
+    m->id = place->id;
+    m->attempt = place->attempt;
+    m->offset = place->offset;
+    m->hold_ms = place->hold_ms;
+    return a;
+}
+
+int client_log(muster_client_t *client, const struct log_place *place, uint64_t timeout_ms,
+               muster_reply_t **ret_reply)
+{
+    struct ask a = ask_log(place);
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+/* ---- without fields ---- */
+
+struct ask ask_queues(void)
+{
+    return (struct ask){.request.type = MSG_QUEUES, .whom = ASK_CONNECTED, .how.by = merge_lists};
+}
+
+int muster_queues(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_queues();
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_workers(void)
+{
+    return (struct ask){.request.type = MSG_WORKERS, .whom = ASK_CONNECTED, .how.by = merge_lists};
+}
+
+int muster_workers(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_workers();
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_stats(void)
+{
+    return (struct ask){.request.type = MSG_STATS};
+}
+
+int muster_stats(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_stats();
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+int muster_backup(muster_client_t *client, const char *directory, uint64_t token, uint64_t hold_ms,
+                  uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct muster_client_status status;
+    struct ask a = {.request.type = MSG_BACKUP};
+    struct msg_backup *m = &a.request.backup;
+    if (ret_reply)
+        *ret_reply = NULL;
+    int error = ret_reply ? muster_client_status(client, &status) : MUSTER_EINVAL;
+    if (error || !directory || status.brokers != 1)
+        return error ? error : MUSTER_EINVAL; /* which broker's? */
+    m->directory = slice_str(directory);
+    m->token = token;
+    m->hold_ms = hold_ms < REPLY_HOLD_MS ? hold_ms : REPLY_HOLD_MS;
+    m->has = MSG_BIT(backup, hold_ms); /* 0 is told as well */
+    a.patience_ms = m->hold_ms + WAIT_SLACK_MS;
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+int muster_snapshot(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = {.request.type = MSG_SNAPSHOT};
+    return ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_first(const struct msg *request)
+{
+    return (struct ask){.request = *request, .whom = ASK_ROUTE};
+}

@@ -1,0 +1,160 @@
+/* backfill.c: takes times from a plan, and keeps those that are not judged yet. */
+#include "client/schedules/backfill.h"
+
+#include <stdio.h>
+
+#include "client/cron/occurrence.h"
+
+#define SECOND_MS 1000
+
+void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms, uint64_t to_ms)
+{
+    int64_t from = (int64_t)(from_ms / SECOND_MS) + (from_ms % SECOND_MS != 0);
+    *b = (struct backfill){.plan = *plan, .at = from - 1, .to = (int64_t)(to_ms / SECOND_MS)};
+}
+
+uint32_t backfill_fill(struct backfill *b)
+{
+    struct occurrence next;
+    while (!b->end && b->count < FIRE_MAX) {
+        if (!plan_next(&b->plan, b->at, &next) || next.utc > b->to) {
+            b->end = true;
+            break;
+        }
+        b->again[b->count] = false;
+        b->open[b->count++] = next;
+        b->at = next.utc;
+    }
+    return b->count;
+}
+
+void backfill_settle(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict)
+{
+    for (uint32_t i = 0; i < b->unsure_count; i++) {
+        if (b->unsure_ms[i] != nominal_ms)
+            continue;
+        b->verdicts[verdict]++;
+        b->unsure_count--;
+        memmove(&b->unsure_ms[i], &b->unsure_ms[i + 1],
+                (b->unsure_count - i) * sizeof b->unsure_ms[0]);
+        return;
+    }
+}
+
+void backfill_settle_rest(struct backfill *b)
+{
+    b->verdicts[VERDICT_KNOWN] += b->unsure_count;
+    b->unsure_count = 0;
+}
+
+struct backfill_step backfill_take(struct backfill *b, struct slice verdicts)
+{
+    struct backfill_step step = {0};
+    uint32_t left = 0;
+    backfill_settle_rest(b);
+    for (uint32_t i = 0; i < b->count; i++) {
+        uint8_t verdict = i < verdicts.len ? verdicts.data[i] : VERDICT_LATER;
+        if (verdict <= VERDICT_KNOWN || verdict == VERDICT_EARLY) {
+            step.judged++;
+            if (verdict == VERDICT_KNOWN && b->again[i])
+                b->unsure_ms[b->unsure_count++] = (uint64_t)b->open[i].utc * SECOND_MS;
+            else
+                b->verdicts[verdict]++;
+            continue;
+        }
+        step.stale = step.stale || verdict == VERDICT_STALE;
+        step.full = step.full || verdict == VERDICT_FULL;
+        b->again[left] = true;
+        b->open[left++] = b->open[i];
+    }
+    b->count = left;
+    return step;
+}
+
+void backfill_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX])
+{
+    for (uint32_t i = 0; i < b->count; i++)
+        column_put_u64(column, i, (uint64_t)b->open[i].utc * SECOND_MS);
+}
+
+uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms)
+{
+    uint32_t low = 0, high = b->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        uint64_t ms = (uint64_t)b->open[middle].utc * SECOND_MS;
+        if (ms == nominal_ms)
+            return middle;
+        if (ms < nominal_ms)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return FIRE_MAX;
+}
+
+/* ---- asking the broker ---- */
+
+uint64_t backfill_remembered(const struct schedule_seen *seen)
+{
+    uint64_t window = seen->definition.has & MSG_BIT(schedule, catch_up_window_ms)
+                          ? seen->definition.catch_up_window_ms
+                          : CATCH_UP_WINDOW_DEFAULT_MS;
+    window += LEDGER_BEYOND_WINDOW_MS;
+    return seen->now_ms > window ? seen->now_ms - window : 0;
+}
+
+int backfill_overlap(const char *name, enum overlap *ret)
+{
+    return overlap_parse(slice_str(name), ret) || *ret == OVERLAP_CANCEL_OLD ? MUSTER_EINVAL : 0;
+}
+
+struct msg backfill_fire(const struct backfill *b, uint64_t revision, uint64_t epoch,
+                         enum overlap overlap, struct backfill_columns *columns)
+{
+    struct msg m = {.type = MSG_FIRE};
+    for (uint32_t i = 0; i < b->count; i++)
+        column_put_u64(columns->revisions, i, revision);
+    backfill_column(b, columns->nominals_ms);
+    m.fire.epoch = epoch;
+    m.fire.count = b->count;
+    m.fire.revisions = slice_of(columns->revisions, (size_t)8 * b->count);
+    m.fire.nominals_ms = slice_of(columns->nominals_ms, (size_t)8 * b->count);
+    m.fire.mode = FIRE_BACKFILL;
+    m.fire.overlap = overlap;
+    m.fire.has = MSG_BIT(fire, overlap); /* 0 is not the default */
+    return m;
+}
+
+void backfill_settle_row(struct backfill *b, const json_t *row, uint64_t begun_ms)
+{
+    const char *verdict = json_string_value(json_object_get(row, "verdict"));
+    const char *reason = json_string_value(json_object_get(row, "reason"));
+    if (!verdict || !reason || strcmp(reason, fire_reason_name(REASON_BACKFILL)) != 0 ||
+        ledger_number(row, "judged") < begun_ms)
+        return;
+    if (strcmp(verdict, fire_verdict_name(VERDICT_FIRED)) == 0)
+        backfill_settle(b, ledger_number(row, "nominal"), VERDICT_FIRED);
+    else if (strcmp(verdict, fire_verdict_name(VERDICT_WAITING)) == 0)
+        backfill_settle(b, ledger_number(row, "nominal"), VERDICT_WAITING);
+}
+
+void backfill_past_row(const struct backfill *b, const json_t *row, struct backfill_past *past)
+{
+    uint32_t at = backfill_find(b, ledger_number(row, "nominal"));
+    const char *verdict = json_string_value(json_object_get(row, "verdict"));
+    if (at < FIRE_MAX && verdict)
+        (void)snprintf(past->was[at], sizeof past->was[at], "%s", verdict);
+}
+
+bool backfill_would_fire(const char *was)
+{
+    return !*was || strcmp(was, fire_verdict_name(VERDICT_MISSED)) == 0;
+}
+
+json_t *backfill_time_json(const struct occurrence *o, const char *was)
+{
+    json_t *one = occurrence_json(o);
+    (void)json_object_set_new(one, "was", *was ? json_string(was) : json_null());
+    return one;
+}

@@ -1,0 +1,58 @@
+/* status.h: interprets schedules and ledger rows from the broker, and converts them to JSON. */
+#ifndef CLIENT_SCHEDULES_STATUS_H
+#define CLIENT_SCHEDULES_STATUS_H
+
+#include "client/cron/plan.h"
+#include "client/cron/zone/zones.h"
+#include "client/schedules/answers.h"
+#include "client/schedules/entry.h"
+#include "proto/json/json.h"
+
+#define SCHEDULE_WHY_SIZE (ZONE_WHY_SIZE + ENTRY_WHY_SIZE)
+
+/* A schedule. Everything is borrowed from the answer and the time zones. */
+struct schedule_seen {
+    uint64_t now_ms, epoch; /* of that answer */
+    struct told_schedule told;
+    struct slice raw;               /* the map that the broker sent */
+    struct msg_schedule definition; /* if it can be read */
+    struct plan plan;               /* if it can be computed */
+    bool readable, planned;
+    char why[SCHEDULE_WHY_SIZE]; /* otherwise: why this program cannot say when it is due */
+};
+
+/* Returns the next schedule of an answer; without zones, its definition is not read. Returns the
+ * same as schedules_answer_next(). */
+int schedule_seen_next(struct schedules_answer *answer, struct zones *zones,
+                       struct schedule_seen *ret);
+
+/* Returns the next run after the broker's current time and the judged times; false: none. */
+bool schedule_next(const struct schedule_seen *seen, struct occurrence *ret);
+/* Returns the first nominal time that is due and not judged, Unix ms; 0: none. */
+uint64_t schedule_owed(const struct schedule_seen *seen);
+/* "error", "ended", "paused", "begins" (its start is in the future) or "active". */
+const char *schedule_state(const struct schedule_seen *seen);
+/* Returns the nominal time for a run started by hand, by the broker's clock. Its milliseconds
+ * identify it as one. `after_ms`: that of the previous one, or 0. */
+uint64_t schedule_by_hand(uint64_t now_ms, uint64_t after_ms);
+
+/* Returns an object with the schedule's state, the next `count` times after the broker's current
+ * time, and its definition as `entry`. A new reference; NULL: out of memory. */
+json_t *schedule_json(const struct schedule_seen *seen, unsigned count);
+
+/* ---- the ledger ---- */
+
+/* Asks for at most `limit` rows, newest first, with nominal times in [from, before); 0: no limit.
+ * Borrows the name. */
+struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit);
+/* Reads a page of LEDGER, newest first, and moves *before_ms to where the next one begins. Returns
+ * the rows, which the caller releases. NULL: it cannot be read, or the pages would never end. */
+json_t *ledger_page(struct slice body, uint64_t *before_ms);
+/* Returns a row as JSON for people and programs. */
+json_t *schedule_ledger_json(const json_t *row);
+/* Returns a number in such a row; 0: none, or nil. */
+uint64_t ledger_number(const json_t *row, const char *key);
+/* Converts Unix ms in a message to RFC 3339 with milliseconds, as for jobs; null for 0. */
+json_t *schedule_time_of(const json_t *object, const char *key);
+
+#endif

@@ -1,0 +1,51 @@
+/* trigger.c: sends FIRE with mode 2. */
+#include "client/schedules/trigger.h"
+
+#include <stdio.h>
+
+#include "proto/model/schedule.h"
+
+struct msg trigger_message(struct trigger *t, const struct schedule_seen *seen)
+{
+    struct msg m = {.type = MSG_FIRE};
+    if (!t->nominal_ms)
+        t->nominal_ms = schedule_by_hand(seen->now_ms, t->after_ms);
+    column_put_u64(t->revision, 0, seen->told.revision);
+    column_put_u64(t->nominal, 0, t->nominal_ms);
+    m.fire.epoch = seen->epoch;
+    m.fire.count = 1;
+    m.fire.revisions = slice_of(t->revision, sizeof t->revision);
+    m.fire.nominals_ms = slice_of(t->nominal, sizeof t->nominal);
+    m.fire.mode = FIRE_TRIGGER;
+    return m;
+}
+
+enum trigger_step trigger_take(struct trigger *t, struct slice body)
+{
+    struct fire_answer answer;
+    if (fire_answer_read(body, 1, &answer))
+        return TRIGGER_UNREADABLE;
+    switch (answer.verdicts.data[0]) {
+    case VERDICT_FIRED:
+        job_id_format(slice_u64_at(answer.jobs, 0), t->job);
+        return TRIGGER_DONE;
+    case VERDICT_KNOWN:
+        return TRIGGER_LOOK;
+    case VERDICT_FULL:
+        return TRIGGER_FULL;
+    case VERDICT_EARLY: /* the broker's clock was set back */
+        t->after_ms = t->nominal_ms = 0;
+        return TRIGGER_AGAIN;
+    default:
+        return TRIGGER_AGAIN;
+    }
+}
+
+enum trigger_step trigger_look(struct trigger *t, const json_t *rows)
+{
+    const char *job = json_string_value(json_object_get(json_array_get(rows, 0), "job"));
+    if (!job)
+        return TRIGGER_AGAIN;
+    (void)snprintf(t->job, sizeof t->job, "%s", job);
+    return TRIGGER_DONE;
+}

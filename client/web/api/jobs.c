@@ -1,0 +1,129 @@
+/* jobs.c: returns a single job, or those that match a filter. */
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/http/args.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/search.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
+
+/* ---- one ---- */
+
+static void tell_watched(struct request *r, struct slice job)
+{
+    struct buf map;
+    buf_init(&map, job.len + 256);
+    reach_watched(job, &map);
+    answer_value(r, 200, buf_slice(&map));
+    buf_fini(&map);
+}
+
+static void tell_job(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice job = packed_first(reply);
+    if (!job.len) {
+        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        return;
+    }
+    if (!packed_job_check(job, reply, &error))
+        tell_no_job(r, error);
+    else if (r->grant.job)
+        tell_watched(r, job);
+    else
+        answer_value(r, 200, job);
+}
+
+/* If the broker restarts while it holds the answer, it holds the next one for as long again. */
+static void tell_waited(struct request *r, int error, muster_reply_t *reply)
+{
+    uint64_t id;
+    if (error != MUSTER_ETIMEOUT || reply || !arg_path_id(r, &id)) {
+        tell_job(r, error, reply);
+        return;
+    }
+    struct ask a = ask_get(&id, 1);
+    asking(r, &a, tell_job);
+}
+
+/* With `wait`, answers when the job has ended or is parked, or when that time is over; otherwise at
+ * once. */
+void web_job(struct request *r)
+{
+    uint64_t id, wait_ms = 0;
+    if (!arg_path_id(r, &id) || !arg_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
+        return;
+    struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
+    asking(r, &a, wait_ms ? tell_waited : tell_job);
+}
+
+/* ---- many ---- */
+
+/* {"jobs": [...], "next": ID, "looked_to": TIME}: `next` continues the list as `before` or `after`,
+ * or is null; `looked_to` is when the last examined job was submitted. */
+static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
+{
+    size_t bytes;
+    uint64_t after;
+    char next[MUSTER_ID_TEXT_BYTES] = "", time[TIME_TEXT_BYTES];
+    const void *body = muster_reply_body(reply, &bytes);
+    struct buf map;
+    if (error) {
+        asked_problem(r, error, reply, "");
+        return;
+    }
+    if (muster_reply_more(reply, &after))
+        muster_id_format(after, next);
+    time_format(job_id_time(after), time);
+    buf_init(&map, bytes + 128);
+    wire_map(&map, 3);
+    wire_cstr(&map, "jobs");
+    reach_list(r, slice_of(body, bytes), &map);
+    wire_cstr(&map, "next");
+    wire_cstr(&map, *next ? next : NULL);
+    wire_cstr(&map, "looked_to");
+    wire_cstr(&map, *next ? time : NULL);
+    answer_value(r, 200, buf_slice(&map));
+    buf_fini(&map);
+}
+
+static bool arg_search(struct request *r, struct client_search *ret)
+{
+    ret->text = http_param(r, "text");
+    if (ret->text && !client_search_fits(ret->text)) {
+        problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", SOUGHT_WORDS,
+                SOUGHT_BYTES - 1);
+        return false;
+    }
+    /* Otherwise, others' jobs could fill the answer, and the progress of a search would reveal
+     * whether they contain a word. */
+    if (!grant_is_whole(&r->grant))
+        ret->within = &r->grant.token->queues;
+    ret->no_values = r->web->options.hide != NULL; /* otherwise, they could be guessed */
+    return arg_time(r, "since", &ret->since_ms) && arg_time(r, "until", &ret->until_ms) &&
+           arg_flag(r, "ended", &ret->ended);
+}
+
+/* Newest first, or with `after` by ascending ID. */
+void web_jobs(struct request *r)
+{
+    struct muster_filter filter = {0};
+    struct client_search search = {0};
+    uint64_t limit = LIST_DEFAULT, before = UINT64_MAX;
+    const char *after = http_param(r, "after");
+    if (!arg_filter(r, &filter) || !arg_search(r, &search) ||
+        !arg_number(r, "limit", 1, LIST_MAX, &limit) ||
+        (after && !arg_id(r, "after", after, &filter.after)) || !arg_before(r, &before))
+        return;
+    if (after && http_param(r, "before")) {
+        problem(r, MUSTER_EINVAL, "use either before or after, not both");
+        return;
+    }
+    filter.limit = (uint32_t)limit;
+    struct ask a = ask_list(&filter, &search, after ? 0 : before);
+    asking(r, &a, tell_jobs);
+}

@@ -1,0 +1,159 @@
+/* metrics.c: GET /metrics: asks all brokers that are up, and reports the answers that arrive in
+ * time. */
+#include <stdlib.h>
+
+#include "client/lib/brokers.h"
+#include "client/web/api/metrics_text.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/os/clock.h"
+
+#define PAGE_MAX  ((size_t)1 << 30)
+#define TEXT_TYPE "text/plain; version=0.0.4; charset=utf-8"
+#define LATE_MS   250 /* pending_tick() may be this much late */
+
+struct scrape {
+    struct pending pending;
+    size_t open, brokers; /* open: unanswered questions */
+    struct part {
+        struct scrape *scrape;
+        struct question *question; /* NULL: answered or never asked */
+        muster_reply_t *reply;
+    } parts[]; /* [broker * METRICS_ASKS + what] */
+};
+
+static void scrape_free(struct scrape *s)
+{
+    for (size_t i = 0; i < s->brokers * METRICS_ASKS; i++)
+        muster_reply_destroy(&s->parts[i].reply);
+    free(s);
+}
+
+static int write_page(const struct scrape *s, struct buf *page)
+{
+    struct web *w = s->pending.request->web;
+    const muster_reply_t *schedules = s->brokers ? s->parts[METRICS_SCHEDULES].reply : NULL;
+    struct buf owed;
+    struct metrics_broker *told = calloc(s->brokers + 1, sizeof *told);
+    if (!told)
+        return MUSTER_ENOMEM;
+    for (size_t i = 0; i < s->brokers * METRICS_ASKS; i++) {
+        told[i / METRICS_ASKS].bodies[i % METRICS_ASKS] = reply_body(s->parts[i].reply);
+    }
+    for (size_t i = 0; i < s->brokers; i++)
+        told[i].name = brokers_at(w->client, i);
+    buf_init(&owed, 64);
+    if (schedules)
+        owed_read(&w->owed, w->zones, schedules, &owed);
+    told[0].bodies[METRICS_SCHEDULES] = buf_slice(&owed);
+    int error = metrics_write(page, told, s->brokers);
+    buf_fini(&owed);
+    free(told);
+    return error;
+}
+
+/* Answers with the available data. */
+static void answer(struct scrape *s)
+{
+    struct request *r = s->pending.request;
+    struct buf page;
+    buf_init(&page, PAGE_MAX);
+    int error = write_page(s, &page);
+    scrape_free(s);
+    if (error)
+        problem(r, error, "%s", "");
+    else
+        http_answer(r, 200, TEXT_TYPE, &page);
+    buf_fini(&page);
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct part *part = user;
+    struct scrape *s = part->scrape;
+    part->question = NULL;
+    if (error)
+        muster_reply_destroy(&reply);
+    part->reply = reply;
+    if (--s->open == 0) {
+        pending_remove(&s->pending);
+        answer(s);
+    }
+}
+
+static void late(struct pending *p, int error)
+{
+    struct scrape *s = CONTAINER_OF(p, struct scrape, pending);
+    (void)error;
+    for (size_t i = 0; i < s->brokers * METRICS_ASKS; i++)
+        if (s->parts[i].question)
+            (void)client_stop_asking(p->request->web->client, s->parts[i].question);
+    answer(s);
+}
+
+/* Returns how many of the questions this broker can answer. */
+static size_t answerable(muster_client_t *client, size_t broker)
+{
+    struct muster_broker_info info;
+    if (brokers_info(client, broker, &info))
+        return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first one has schedules */
+    return brokers_unready(client, broker) ? METRICS_STATS + 1 : 0;
+}
+
+/* Brokers that do not answer are reported as down. */
+static void ask_broker(struct scrape *s, size_t broker)
+{
+    const struct web *w = s->pending.request->web;
+    struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->owed.cursor.at};
+    struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(),
+                                     ask_first(&schedules)};
+    size_t count = answerable(w->client, broker);
+    asks[METRICS_QUEUES].request.queues.metrics = 1;
+    for (size_t i = 0; i < count; i++) {
+        struct part *part = &s->parts[broker * METRICS_ASKS + i];
+        part->scrape = s;
+        asks[i].whom = ASK_ROUTE;
+        asks[i].route = broker;
+        if (!client_question(w->client, &asks[i], on_answer, part, &part->question))
+            s->open++;
+    }
+}
+
+/* Prometheus sends its timeout, so answers before that with the available data. */
+static void be_in_time(struct scrape *s)
+{
+    const char *told = http_header(s->pending.request, "X-Prometheus-Scrape-Timeout-Seconds");
+    double seconds = told ? strtod(told, NULL) : 0;
+    if (seconds > 0 && seconds < 60) {
+        uint64_t ms = (uint64_t)(seconds * 800);
+        uint64_t until_ms = clock_ms() + (ms > LATE_MS ? ms - LATE_MS : 0);
+        if (until_ms < s->pending.until_ms)
+            s->pending.until_ms = until_ms;
+    }
+}
+
+void web_metrics(struct request *r)
+{
+    struct muster_client_status status;
+    if (!reach_all(r, "these figures are"))
+        return;
+    int error = muster_client_status(r->web->client, &status);
+    struct scrape *s = calloc(1, sizeof *s + status.brokers * METRICS_ASKS * sizeof *s->parts);
+    if (error || !s) {
+        free(s);
+        problem(r, error ? error : MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    s->pending.late = late;
+    s->brokers = status.brokers;
+    pending_add(&s->pending, r, 0);
+    be_in_time(s);
+    for (size_t i = 0; i < s->brokers; i++)
+        ask_broker(s, i);
+    if (s->open == 0) {
+        pending_remove(&s->pending);
+        answer(s);
+    }
+}

@@ -1,0 +1,387 @@
+/* metrics_text.c: writes the metrics of metrics.def. Values that a broker does not report are
+ * omitted. */
+#include "client/web/api/metrics_text.h"
+
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "proto/wire/wire.h"
+
+/* ---- the objects that metrics describe ---- */
+
+enum of { OF_BROKER, OF_QUEUE, OF_WORKER, OF_WORKERS, OF_SCHEDULES, OF_COUNT };
+
+static const struct {
+    enum metrics_ask ask;
+    const char *key;   /* of the name in the answer's maps; NULL: the answer is a single entry */
+    const char *label; /* the label for that name */
+} ofs[OF_COUNT] = {
+    [OF_BROKER] = {METRICS_STATS, NULL, NULL},
+    [OF_QUEUE] = {METRICS_QUEUES, "queue", "queue"},
+    [OF_WORKER] = {METRICS_WORKERS, "name", "worker"},
+    [OF_WORKERS] = {METRICS_WORKERS, NULL, NULL},
+    [OF_SCHEDULES] = {METRICS_SCHEDULES, NULL, NULL},
+};
+
+struct entry {
+    struct slice name, map;
+    size_t labels, labels_len; /* in page.labels, of the first entry with that name */
+};
+
+/* A broker's entries of one kind, by name. */
+struct entries {
+    struct entry *list;
+    size_t count;
+};
+
+struct page {
+    struct buf *out;
+    struct buf labels;       /* formatted once, since each is used in dozens of lines */
+    struct entries *entries; /* [broker * OF_COUNT + of] */
+};
+
+/* Entries with the same name, which are reported as one. */
+struct group {
+    const struct entry *list;
+    size_t count;
+    struct slice labels;
+};
+
+struct metric {
+    const char *name, *type;
+    enum of of;
+    const char *where;
+    void (*write)(struct page *p, const struct metric *m, const struct group *g);
+    const char *labels, *meaning;
+};
+
+/* ---- lines ---- */
+
+static void put(struct buf *out, const char *text)
+{
+    (void)buf_append(out, text, strlen(text));
+}
+
+static void put_label(struct buf *out, const char *name, struct slice value)
+{
+    put(out, name);
+    put(out, "=\"");
+    for (size_t i = 0; i < value.len; i++) {
+        char c = (char)value.data[i];
+        if (c == '\n')
+            put(out, "\\n");
+        else if (c == '"' || c == '\\')
+            (void)buf_append(out, (char[]){'\\', c}, 2);
+        else
+            (void)buf_append(out, &c, 1);
+    }
+    put(out, "\"");
+}
+
+static void begin_line(struct page *p, const struct metric *m, const char *suffix,
+                       const struct group *g)
+{
+    put(p->out, m->name);
+    put(p->out, suffix);
+    put(p->out, "{");
+    (void)buf_append(p->out, g->labels.data, g->labels.len);
+}
+
+static void end_line(struct page *p, double value)
+{
+    bool whole = value >= 0 && value < 1e15 && value == (double)(uint64_t)value;
+    if (whole)
+        (void)buf_printf(p->out, "} %llu\n", (unsigned long long)value);
+    else
+        (void)buf_printf(p->out, "} %.12g\n", value);
+}
+
+static void put_line(struct page *p, const struct metric *m, const struct group *g, double value)
+{
+    begin_line(p, m, "", g);
+    if (*m->labels) {
+        put(p->out, ",");
+        put(p->out, m->labels);
+    }
+    end_line(p, value);
+}
+
+/* ---- values ---- */
+
+static struct slice find(struct slice map, const char *where)
+{
+    char key[32];
+    while (map.len && *where) {
+        size_t len = strcspn(where, ".");
+        if (len >= sizeof key)
+            return SLICE_EMPTY;
+        memcpy(key, where, len);
+        key[len] = '\0';
+        map = packed_value(map, key);
+        where += len + (where[len] == '.');
+    }
+    return map;
+}
+
+/* Returns false if it is unknown. */
+static bool read_number(struct wire_reader *r, double *ret)
+{
+    struct wire_token token;
+    if (wire_read(r, &token))
+        return false;
+    switch (token.kind) {
+    case WIRE_BOOL:
+        *ret = token.boolean;
+        return true;
+    case WIRE_UINT:
+        *ret = (double)token.uint;
+        return true;
+    case WIRE_INT:
+        *ret = (double)token.sint;
+        return true;
+    case WIRE_FLOAT:
+        *ret = token.real;
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool number_at(struct slice map, const char *where, double *ret)
+{
+    struct wire_reader r = {find(map, where)};
+    return read_number(&r, ret);
+}
+
+/* ---- formats ---- */
+
+static void write_up(struct page *p, const struct metric *m, const struct group *g)
+{
+    put_line(p, m, g, g->list->map.len > 0);
+}
+
+static void write_scaled(struct page *p, const struct metric *m, const struct group *g,
+                         double divisor)
+{
+    double sum = 0, value;
+    bool known = false;
+    for (size_t i = 0; i < g->count; i++) {
+        if (!number_at(g->list[i].map, m->where, &value))
+            continue;
+        sum += value / divisor;
+        known = true;
+    }
+    if (known)
+        put_line(p, m, g, sum);
+}
+
+static void write_number(struct page *p, const struct metric *m, const struct group *g)
+{
+    write_scaled(p, m, g, 1);
+}
+
+static void write_millis(struct page *p, const struct metric *m, const struct group *g)
+{
+    write_scaled(p, m, g, 1000);
+}
+
+static void write_info(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct slice text = packed_text(g->list->map, m->where);
+    if (!text.len)
+        return;
+    begin_line(p, m, "", g);
+    put(p->out, ",");
+    put_label(p->out, m->labels, text);
+    end_line(p, 1);
+}
+
+/* Opens an array and returns how many entries it has. */
+static uint32_t open_array(struct slice array, struct wire_reader *ret)
+{
+    struct wire_token token;
+    *ret = (struct wire_reader){array};
+    return wire_read(ret, &token) || token.kind != WIRE_ARRAY ? 0 : token.count;
+}
+
+static void write_length(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct wire_reader r = {find(g->list->map, m->where)};
+    struct wire_token token;
+    if (!wire_read(&r, &token) && token.kind == WIRE_ARRAY)
+        put_line(p, m, g, token.count);
+}
+
+static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct wire_reader r;
+    struct slice reason;
+    for (uint32_t left = open_array(find(g->list->map, m->where), &r);
+         left > 0 && !wire_skip(&r, &reason); left--) {
+        begin_line(p, m, "", g);
+        put(p->out, ",");
+        put_label(p->out, m->labels, packed_text(reason, "code"));
+        end_line(p, 1);
+    }
+}
+
+/* {buckets: [[upper bound, cumulative count] ...], count, sum} */
+static void write_histogram(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct wire_reader r;
+    struct slice told = find(g->list->map, m->where);
+    double bound, count, sum;
+    if (!number_at(told, "count", &count) || !number_at(told, "sum", &sum) || count == 0)
+        return; /* there may be thousands of idle queues, with 20 lines each */
+    for (uint32_t left = open_array(find(told, "buckets"), &r); left > 0; left--) {
+        struct wire_token pair;
+        double up_to;
+        if (wire_read(&r, &pair) || pair.kind != WIRE_ARRAY || pair.count != 2 ||
+            !read_number(&r, &bound) || !read_number(&r, &up_to))
+            break;
+        begin_line(p, m, "_bucket", g);
+        (void)buf_printf(p->out, ",le=\"%.12g\"", bound);
+        end_line(p, up_to);
+    }
+    begin_line(p, m, "_bucket", g);
+    put(p->out, ",le=\"+Inf\"");
+    end_line(p, count);
+    begin_line(p, m, "_sum", g);
+    end_line(p, sum);
+    begin_line(p, m, "_count", g);
+    end_line(p, count);
+}
+
+/* Counts the array's entries with this text at this key. */
+static void write_tally(struct page *p, const struct metric *m, const struct group *g)
+{
+    size_t count = 0;
+    struct wire_reader r;
+    struct slice each;
+    if (!g->list->map.len)
+        return;
+    for (uint32_t left = open_array(g->list->map, &r); left > 0 && !wire_skip(&r, &each); left--)
+        count += slice_is(packed_text(each, m->where), m->labels);
+    begin_line(p, m, "", g);
+    put(p->out, ",");
+    put_label(p->out, m->where, slice_str(m->labels));
+    end_line(p, (double)count);
+}
+
+/* Workers may have more jobs than slots; the others are waiting. */
+static void write_busy(struct page *p, const struct metric *m, const struct group *g)
+{
+    double sum = 0, has, slots;
+    for (size_t i = 0; i < g->count; i++)
+        if (number_at(g->list[i].map, m->where, &has) && number_at(g->list[i].map, "slots", &slots))
+            sum += has < slots ? has : slots;
+    put_line(p, m, g, sum);
+}
+
+static void write_failing(struct page *p, const struct metric *m, const struct group *g)
+{
+    double count = 0;
+    for (size_t i = 0; i < g->count; i++) {
+        struct wire_reader r;
+        struct slice kind;
+        for (uint32_t left = open_array(find(g->list[i].map, m->where), &r);
+             left > 0 && !wire_skip(&r, &kind); left--)
+            count += packed_text(kind, "retry_at").len > 0;
+    }
+    put_line(p, m, g, count);
+}
+
+static const struct metric metrics[] = {
+#define METRIC(name, type, of, where, how, labels, meaning)                                        \
+    {#name, #type, OF_##of, where, write_##how, labels, meaning},
+#include "client/web/api/metrics.def"
+};
+
+/* ---- the page ---- */
+
+static int by_name(const void *a, const void *b)
+{
+    const struct entry *x = a, *y = b;
+    size_t shorter = x->name.len < y->name.len ? x->name.len : y->name.len;
+    int order = shorter ? memcmp(x->name.data, y->name.data, shorter) : 0;
+    return order ? order : (x->name.len > y->name.len) - (x->name.len < y->name.len);
+}
+
+static void put_labels(struct page *p, const struct metrics_broker *b, enum of of,
+                       struct entries *e)
+{
+    for (size_t i = 0; i < e->count; i++) {
+        struct entry *entry = &e->list[i];
+        if (i && slice_eq(entry->name, entry[-1].name))
+            continue;
+        entry->labels = p->labels.len;
+        put_label(&p->labels, "broker", slice_str(b->name));
+        if (ofs[of].label) {
+            put(&p->labels, ",");
+            put_label(&p->labels, ofs[of].label, entry->name);
+        }
+        entry->labels_len = p->labels.len - entry->labels;
+    }
+}
+
+static int take_entries(struct page *p, const struct metrics_broker *b, enum of of,
+                        struct entries *ret)
+{
+    struct slice body = b->bodies[ofs[of].ask];
+    struct wire_reader r = {body};
+    uint32_t count = ofs[of].key ? open_array(body, &r) : 1;
+    if (count > body.len) /* each has at least one byte */
+        count = 1;
+    ret->list = calloc((size_t)count + 1, sizeof *ret->list);
+    if (!ret->list)
+        return MUSTER_ENOMEM;
+    if (!ofs[of].key)
+        ret->list[ret->count++].map = body; /* also for unavailable brokers */
+    while (ofs[of].key && ret->count < count && !wire_skip(&r, &ret->list[ret->count].map)) {
+        struct entry *e = &ret->list[ret->count++];
+        e->name = packed_text(e->map, ofs[of].key);
+    }
+    qsort(ret->list, ret->count, sizeof *ret->list, by_name);
+    put_labels(p, b, of, ret);
+    return p->labels.error;
+}
+
+static void write_metric(struct page *p, const struct metric *m, const struct entries *e)
+{
+    for (size_t i = 0, next; i < e->count; i = next) {
+        const struct entry *first = &e->list[i];
+        for (next = i + 1; next < e->count && slice_eq(e->list[next].name, first->name);)
+            next++;
+        struct group g = {first, next - i,
+                          slice_of(p->labels.data + first->labels, first->labels_len)};
+        m->write(p, m, &g);
+    }
+}
+
+static void write_all(struct page *p, size_t brokers)
+{
+    for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
+        const struct metric *m = &metrics[i];
+        if (i == 0 || strcmp(m->name, m[-1].name) != 0)
+            (void)buf_printf(p->out, "# HELP %s %s.\n# TYPE %s %s\n", m->name, m->meaning, m->name,
+                             m->type);
+        for (size_t b = 0; b < brokers; b++)
+            write_metric(p, m, &p->entries[b * OF_COUNT + m->of]);
+    }
+}
+
+int metrics_write(struct buf *out, const struct metrics_broker *brokers, size_t count)
+{
+    struct page p = {.out = out, .entries = calloc(count * OF_COUNT + 1, sizeof *p.entries)};
+    int error = p.entries ? 0 : MUSTER_ENOMEM;
+    buf_init(&p.labels, out->max);
+    for (size_t i = 0; !error && i < count * OF_COUNT; i++)
+        error = take_entries(&p, &brokers[i / OF_COUNT], (enum of)(i % OF_COUNT), &p.entries[i]);
+    if (!error)
+        write_all(&p, count);
+    for (size_t i = 0; p.entries && i < count * OF_COUNT; i++)
+        free(p.entries[i].list);
+    free(p.entries);
+    buf_fini(&p.labels);
+    return error ? error : out->error;
+}

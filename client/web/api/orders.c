@@ -1,0 +1,317 @@
+/* orders.c: cancels, retries and deletes a single job or all that match a filter (orders_by_id.c:
+ * those listed in the body); pauses and resumes queues. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/api/orders_by_id.h"
+#include "client/web/http/args.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/limits.h"
+#include "proto/wire/wire.h"
+
+/* ---- one job ---- */
+
+/* Answers with the job if the order had an effect, or nothing was left to do; with 409 if the job's
+ * state does not allow it. */
+static void tell_ordered(struct request *r, int error, muster_reply_t *reply, unsigned wanted,
+                         const char *idle)
+{
+    struct slice job = packed_first(reply);
+    if (!job.len) {
+        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+    } else if (!packed_job_check(job, reply, &error)) {
+        tell_no_job(r, error);
+    } else if (wanted & 1u << packed_job_state(job)) {
+        answer_value(r, 200, job);
+    } else {
+        problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
+                SLICE_FMT(packed_text(job, "state")), idle);
+    }
+}
+
+static void cancelled(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_ordered(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
+}
+
+void web_cancel(struct request *r)
+{
+    uint64_t id;
+    if (!arg_path_id(r, &id))
+        return;
+    struct ask a = ask_cancel(&id, 1);
+    asking(r, &a, cancelled);
+}
+
+static void retried(struct request *r, int error, muster_reply_t *reply)
+{
+    bool changed = packed_bool(packed_first(reply), "changed", true);
+    tell_ordered(r, error, reply,
+                 changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0,
+                 "it has not failed, or it has expired");
+}
+
+/* Returns false after answering. */
+static bool retry_action(struct request *r, enum muster_parked_action *ret)
+{
+    bool from_start = false;
+    if (!arg_flag(r, "from_start", &from_start))
+        return false;
+    *ret = from_start ? MUSTER_PARKED_FROM_START : MUSTER_PARKED_RUN_NOW;
+    return true;
+}
+
+void web_retry(struct request *r)
+{
+    uint64_t id;
+    enum muster_parked_action action;
+    if (!arg_path_id(r, &id) || !retry_action(r, &action))
+        return;
+    struct ask a = ask_parked(action, &id, 1);
+    asking(r, &a, retried);
+}
+
+/* Deleted jobs are reported as no longer existing. */
+static void deleted(struct request *r, int error, muster_reply_t *reply)
+{
+    int ignored;
+    struct buf text;
+    if (error || packed_job_check(packed_first(reply), reply, &ignored)) {
+        asked_problem(r, error ? error : MUSTER_ESTATE, reply, r->name);
+        return;
+    }
+    buf_init(&text, 128);
+    (void)buf_printf(&text, "{\"id\":\"%s\",\"deleted\":true}\n", r->name);
+    http_answer(r, 200, "application/json", &text);
+}
+
+/* The broker ignores DELETE for jobs that are not parked, so this gets the job first, to report its
+ * state. */
+static void delete_found(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice job = packed_first(reply);
+    uint64_t id;
+    if (!job.len || !packed_job_check(job, reply, &error) || packed_job_state(job) != JOB_PARKED) {
+        tell_ordered(r, error, reply, 0, "only parked jobs can be deleted");
+        return;
+    }
+    if (!arg_path_id(r, &id))
+        return;
+    struct ask a = ask_parked(MUSTER_PARKED_DELETE, &id, 1);
+    asking(r, &a, deleted);
+}
+
+void web_delete(struct request *r)
+{
+    uint64_t id;
+    if (!arg_path_id(r, &id))
+        return;
+    struct ask a = ask_get(&id, 1);
+    asking(r, &a, delete_found);
+}
+
+/* ---- all that match ---- */
+
+/* An order is carried out in slices, so that the brokers can serve others in between. */
+struct order {
+    struct muster_filter filter; /* borrows from the request */
+    enum muster_parked_action action;
+    const char *done; /* name of the count in the answer */
+    uint64_t count, running;
+    struct ask slice; /* the current slice of a cancel */
+};
+
+static void order_free(struct request *r)
+{
+    free(r->state);
+    r->state = NULL;
+}
+
+/* Returns false after answering. Orders for all jobs need an explicit parameter. */
+static bool order_new(struct request *r, struct order **ret)
+{
+    struct muster_filter filter = {0};
+    bool all = false;
+    if (!arg_filter(r, &filter) || !arg_flag(r, "all", &all))
+        return false;
+    if (!filter.queue && !filter.kind && !all) {
+        problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
+        return false;
+    }
+    if (!filter.queue && !reach_all(r, "without queue= this is an order for jobs"))
+        return false;
+    struct order *o = *ret = calloc(1, sizeof *o);
+    if (!o) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return false;
+    }
+    o->filter = filter;
+    r->state = o;
+    r->on_end = order_free;
+    return true;
+}
+
+static void tell_count(struct request *r)
+{
+    const struct order *o = r->state;
+    struct buf text;
+    buf_init(&text, 128);
+    (void)buf_printf(&text, "{\"%s\":%" PRIu64, o->done, o->count);
+    if (!o->action)
+        (void)buf_printf(&text, ",\"running\":%" PRIu64, o->running);
+    (void)buf_printf(&text, "}\n");
+    http_answer(r, 200, "application/json", &text);
+}
+
+/* Completed parts are not undone; repeating the order does the rest. */
+static void tell_stopped(struct request *r, int error, const muster_reply_t *reply)
+{
+    char about[128];
+    const struct order *o = r->state;
+    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", o->count,
+                   o->done);
+    asked_problem(r, error, reply, about);
+}
+
+static void cancel_slice(struct request *r, const muster_reply_t *before);
+
+static void cancelled_slice(struct request *r, int error, muster_reply_t *reply)
+{
+    struct order *o = r->state;
+    if (error) {
+        tell_stopped(r, error, reply);
+        return;
+    }
+    ask_cancelled(r->web->client, &o->slice, reply);
+    o->count += packed_number(reply_body(reply), "cancelled");
+    o->running += packed_number(reply_body(reply), "running");
+    if (muster_reply_more(reply, NULL))
+        cancel_slice(r, reply);
+    else
+        tell_count(r);
+}
+
+static void cancel_slice(struct request *r, const muster_reply_t *before)
+{
+    struct order *o = r->state;
+    o->slice = ask_cancel_all(&o->filter, before);
+    asking(r, &o->slice, cancelled_slice);
+}
+
+void web_cancel_all(struct request *r)
+{
+    struct order *o;
+    if (chosen_order(r, 0) || !order_new(r, &o))
+        return;
+    o->done = "cancelled";
+    cancel_slice(r, NULL);
+}
+
+static void parked_slice(struct request *r);
+
+static void ordered_slice(struct request *r, int error, muster_reply_t *reply)
+{
+    struct order *o = r->state;
+    struct packed_list jobs = packed_list_of(reply);
+    struct slice job;
+    if (error) {
+        tell_stopped(r, error, reply);
+        return;
+    }
+    while (packed_list_next(&jobs, &job))
+        o->count += packed_bool(job, "changed", true);
+    if (muster_reply_more(reply, &o->filter.after))
+        parked_slice(r);
+    else
+        tell_count(r);
+}
+
+static void parked_slice(struct request *r)
+{
+    struct order *o = r->state;
+    struct ask a = ask_parked_all(o->action, &o->filter);
+    asking(r, &a, ordered_slice);
+}
+
+static void order_parked(struct request *r, enum muster_parked_action action, const char *done)
+{
+    struct order *o;
+    if (!order_new(r, &o))
+        return;
+    o->action = action;
+    o->done = done;
+    parked_slice(r);
+}
+
+/* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
+ * answering. */
+static bool only_parked(struct request *r, enum muster_parked_action *action)
+{
+    const char *state = http_param(r, "state");
+    if (!state)
+        return true;
+    *action =
+        *action == MUSTER_PARKED_FROM_START ? MUSTER_PARKED_RETRY_FROM_START : MUSTER_PARKED_RETRY;
+    if (strcmp(state, "parked") == 0)
+        return true;
+    problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
+    return false;
+}
+
+void web_retry_all(struct request *r)
+{
+    enum muster_parked_action action;
+    if (retry_action(r, &action) && only_parked(r, &action) && !chosen_order(r, action))
+        order_parked(r, action, "retried");
+}
+
+void web_delete_all(struct request *r)
+{
+    if (!chosen_order(r, MUSTER_PARKED_DELETE))
+        order_parked(r, MUSTER_PARKED_DELETE, "deleted");
+}
+
+/* ---- queues ---- */
+
+static void tell_queue(struct request *r, int error, const muster_reply_t *reply, bool paused)
+{
+    struct buf text;
+    if (error) {
+        asked_problem(r, error, reply, r->name);
+        return;
+    }
+    buf_init(&text, 256);
+    (void)buf_printf(&text, "{\"queue\":\"%s\",\"paused\":%s}\n", r->name,
+                     paused ? "true" : "false");
+    http_answer(r, 200, "application/json", &text);
+}
+
+static void paused(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_queue(r, error, reply, true);
+}
+
+static void resumed(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_queue(r, error, reply, false);
+}
+
+void web_pause(struct request *r)
+{
+    if (!arg_path_name(r, "a queue's name"))
+        return;
+    struct ask a = ask_pause(r->name, true);
+    asking(r, &a, paused);
+}
+
+void web_resume(struct request *r)
+{
+    if (!arg_path_name(r, "a queue's name"))
+        return;
+    struct ask a = ask_pause(r->name, false);
+    asking(r, &a, resumed);
+}

@@ -1,0 +1,13 @@
+/* orders_by_id.h: orders for jobs that are listed in the body: {"ids": [...]}. */
+#ifndef CLIENT_WEB_API_ORDERS_BY_ID_H
+#define CLIENT_WEB_API_ORDERS_BY_ID_H
+
+#include "client/web/http/http.h"
+#include "muster/client.h"
+
+/* Handles the request if it has a body. The answer has the number of jobs that were retried or
+ * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
+ * then the parameters select the jobs. */
+bool chosen_order(struct request *r, enum muster_parked_action action);
+
+#endif

@@ -1,0 +1,426 @@
+/* schedules.c: recurring jobs: lists them and their past runs, and triggers, pauses and resumes
+ * them. They are stored by the first configured broker. */
+#include "client/web/api/schedules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/schedules/trigger.h"
+#include "client/web/http/args.h"
+#include "client/web/request/hide.h"
+#include "client/web/request/pause.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/text/text.h"
+#include "proto/model/schedule.h"
+
+#define TIMES      5 /* upcoming times listed per schedule */
+#define RUNS_LIMIT 100
+/* If the last manual run is further in the future than this, the broker's clock was set back. */
+#define TRIGGERED_AHEAD_MS 10000
+
+static void no_schedule(struct request *r, int error, const muster_reply_t *reply)
+{
+    if (error == MUSTER_ENOTFOUND)
+        problem(r, error, "no such schedule: %s", r->name);
+    else
+        asked_problem(r, error, reply, "");
+}
+
+/* ---- one ---- */
+
+static bool is_reached(const struct request *r, const struct schedule_seen *seen)
+{
+    return grant_is_whole(&r->grant) ||
+           grant_reaches_schedule(&r->grant, seen->told.name,
+                                  seen->readable ? seen->definition.queue : SLICE_EMPTY);
+}
+
+bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
+                   struct schedule_seen *ret)
+{
+    struct schedules_answer answer;
+    if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
+                   schedule_seen_next(&answer, r->web->zones, ret) != 1)) {
+        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        return false;
+    }
+    if (!error && (ret->told.deleted || !is_reached(r, ret)))
+        error = MUSTER_ENOTFOUND;
+    if (error)
+        no_schedule(r, error, reply);
+    return !error;
+}
+
+/* Returns a new reference, or NULL when out of memory. */
+static json_t *shown(const struct schedule_seen *seen, unsigned times)
+{
+    json_t *tree = schedule_json(seen, times);
+    if (!hide_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
+        return tree;
+    json_decref(tree);
+    return NULL;
+}
+
+static void tell_one(struct request *r, int error, muster_reply_t *reply)
+{
+    struct schedule_seen seen;
+    if (schedule_read(r, error, reply, &seen))
+        answer_tree(r, shown(&seen, TIMES));
+}
+
+void schedule_ask(struct request *r, asked_fn *then)
+{
+    struct msg m = {.type = MSG_SCHEDULES};
+    m.schedules.name = slice_str(r->name);
+    struct ask a = ask_first(&m);
+    asking(r, &a, then);
+}
+
+static void reached(struct request *r, int error, muster_reply_t *reply)
+{
+    struct schedule_seen seen;
+    if (schedule_read(r, error, reply, &seen))
+        r->route->handle(r);
+}
+
+void schedule_reach(struct request *r)
+{
+    if (arg_path_name(r, "a schedule's name"))
+        schedule_ask(r, reached);
+}
+
+void web_schedule(struct request *r)
+{
+    if (arg_path_name(r, "a schedule's name"))
+        schedule_ask(r, tell_one);
+}
+
+/* ---- all ---- */
+
+/* Schedules come by ascending revision, possibly repeatedly; `object` has the latest versions by
+ * name. */
+struct listing {
+    struct schedules_cursor cursor;
+    json_t *object;
+};
+
+static void listing_free(struct request *r)
+{
+    struct listing *l = r->state;
+    json_decref(l->object);
+    free(l);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void tell_all(struct request *r)
+{
+    struct listing *l = r->state;
+    size_t count = json_object_size(l->object), at = 0;
+    const char **names = calloc(count + 1, sizeof *names), *name;
+    json_t *list = names ? json_array() : NULL, *value;
+    json_object_foreach(l->object, name, value)
+    {
+        if (names)
+            names[at++] = name;
+    }
+    if (names)
+        qsort(names, at, sizeof *names, by_name);
+    for (size_t i = 0; i < at; i++)
+        (void)json_array_append(list, json_object_get(l->object, names[i]));
+    free(names);
+    answer_tree(r, list);
+}
+
+static int take(struct request *r, const struct schedule_seen *seen)
+{
+    struct listing *l = r->state;
+    const char *source = http_param(r, "source");
+    char name[NAME_MAX_BYTES + 1];
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
+    (void)json_object_del(l->object, name);
+    if (seen->told.deleted || !is_reached(r, seen) ||
+        (source && !slice_is(seen->told.source, source)))
+        return 0;
+    return json_object_set_new(l->object, name, shown(seen, 1)) ? MUSTER_ENOMEM : 0;
+}
+
+/* Returns 0, MUSTER_EPROTO or MUSTER_ENOMEM. */
+static int take_page(struct request *r, const muster_reply_t *reply)
+{
+    struct listing *l = r->state;
+    struct schedules_answer answer;
+    struct schedule_seen seen;
+    int more = 0, error = 0;
+    if (schedules_answer_read(reply_body(reply), &answer))
+        return MUSTER_EPROTO;
+    if (answer.reset)
+        (void)json_object_clear(l->object);
+    while (!error && (more = schedule_seen_next(&answer, r->web->zones, &seen)) == 1)
+        error = take(r, &seen);
+    if (error || more < 0)
+        return error ? error : MUSTER_EPROTO;
+    return schedules_cursor_advance(&l->cursor, &answer, muster_reply_more(reply, NULL));
+}
+
+static void ask_page(struct request *r);
+
+static void on_page(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error) {
+        asked_problem(r, error, reply, "");
+        return;
+    }
+    error = take_page(r, reply);
+    if (error)
+        asked_problem(r, error, NULL, "");
+    else if (muster_reply_more(reply, NULL))
+        ask_page(r);
+    else
+        tell_all(r);
+}
+
+static void ask_page(struct request *r)
+{
+    const struct listing *l = r->state;
+    struct msg m = {.type = MSG_SCHEDULES, .schedules = l->cursor.at};
+    struct ask a = ask_first(&m);
+    asking(r, &a, on_page);
+}
+
+void web_schedules(struct request *r)
+{
+    struct listing *l = calloc(1, sizeof *l);
+    json_t *object = json_object();
+    if (!l || !object) {
+        free(l);
+        json_decref(object);
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    l->object = object;
+    r->state = l;
+    r->on_end = listing_free;
+    ask_page(r);
+}
+
+/* ---- past runs ---- */
+
+/* {"runs": [...], "next": TIME}: `next` is the value of `before` for older runs, or null. */
+static void tell_runs(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error) {
+        no_schedule(r, error, reply);
+        return;
+    }
+    json_t *rows = msgpack_to_jansson(reply_body(reply)), *told = json_array(), *row;
+    size_t index, count = json_array_size(rows);
+    if (!json_is_array(rows)) {
+        asked_problem(r, MUSTER_EPROTO, NULL, "");
+    } else {
+        json_array_foreach(rows, index, row)
+        {
+            (void)json_array_append_new(told, schedule_ledger_json(row));
+        }
+        json_t *next = count && muster_reply_more(reply, NULL)
+                           ? schedule_time_of(json_array_get(rows, count - 1), "nominal")
+                           : json_null();
+        answer_tree(r, json_pack("{s:O, s:o}", "runs", told, "next", next));
+    }
+    json_decref(told);
+    json_decref(rows);
+}
+
+void web_runs(struct request *r)
+{
+    uint64_t from_ms = 0, before_ms = 0, limit = RUNS_LIMIT;
+    if (!arg_path_name(r, "a schedule's name") || !arg_number(r, "limit", 1, LIST_MAX, &limit) ||
+        !arg_time(r, "before", &before_ms) || !arg_time(r, "from", &from_ms))
+        return;
+    struct msg m = ledger_request(r->name, from_ms, before_ms, limit);
+    struct ask a = ask_first(&m);
+    asking(r, &a, tell_runs);
+}
+
+/* ---- manual runs ---- */
+
+struct triggering {
+    struct trigger trigger;
+    struct pause pause;
+};
+
+static void triggering_free(struct request *r)
+{
+    free(r->state);
+}
+
+static void go_on(struct request *r, enum trigger_step step);
+
+static void look(struct request *r, int error, muster_reply_t *reply)
+{
+    struct triggering *t = r->state;
+    if (error) {
+        no_schedule(r, error, reply);
+        return;
+    }
+    json_t *rows = msgpack_to_jansson(reply_body(reply));
+    go_on(r, trigger_look(&t->trigger, rows));
+    json_decref(rows);
+}
+
+static void ask_ledger(struct request *r)
+{
+    const struct triggering *t = r->state;
+    uint64_t nominal_ms = t->trigger.nominal_ms;
+    struct msg m = ledger_request(r->name, nominal_ms, nominal_ms + 1, 1);
+    struct ask a = ask_first(&m);
+    asking(r, &a, look);
+}
+
+static void tell_fired(struct request *r, const char *job)
+{
+    struct buf text;
+    buf_init(&text, 512);
+    (void)buf_printf(&text, "{\"name\":\"%s\",\"job\":\"%s\"}\n", r->name, job);
+    http_answer(r, 201, "application/json", &text);
+}
+
+static void go_on(struct request *r, enum trigger_step step)
+{
+    struct triggering *t = r->state;
+    switch (step) {
+    case TRIGGER_DONE:
+        tell_fired(r, t->trigger.job);
+        break;
+    case TRIGGER_AGAIN:
+        pause_wait(&t->pause, r);
+        break;
+    case TRIGGER_LOOK:
+        ask_ledger(r);
+        break;
+    case TRIGGER_FULL:
+        problem(r, MUSTER_EFULL, "the broker has no room for the job");
+        break;
+    case TRIGGER_UNREADABLE:
+        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        break;
+    }
+}
+
+static void fired(struct request *r, int error, muster_reply_t *reply)
+{
+    struct triggering *t = r->state;
+    if (!reply &&
+        (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
+        problem(r, MUSTER_ETIMEOUT,
+                "%s: %s; it may run all the same: look at its runs before you trigger it again",
+                r->name, problem_text(error));
+    else if (error)
+        asked_problem(r, error, reply, r->name);
+    else
+        go_on(r, trigger_take(&t->trigger, reply_body(reply)));
+}
+
+/* Uses the current definition. Manual runs at the same moment get different times. */
+static void fire(struct request *r, int error, muster_reply_t *reply)
+{
+    struct triggering *t = r->state;
+    struct schedule_seen seen;
+    if (!schedule_read(r, error, reply, &seen))
+        return;
+    if (!t->trigger.nominal_ms && r->web->triggered_ms < seen.now_ms + TRIGGERED_AHEAD_MS)
+        t->trigger.after_ms = r->web->triggered_ms;
+    struct msg m = trigger_message(&t->trigger, &seen);
+    r->web->triggered_ms = t->trigger.nominal_ms;
+    struct ask a = ask_first(&m);
+    asking(r, &a, fired);
+}
+
+static void trigger(struct request *r)
+{
+    schedule_ask(r, fire);
+}
+
+static void put_off(struct request *r, int error)
+{
+    problem(r, error, "%s: %s", r->name,
+            error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
+}
+
+void web_trigger(struct request *r)
+{
+    if (!arg_path_name(r, "a schedule's name"))
+        return;
+    if (http_header(r, "Idempotency-Key")) {
+        problem(r, MUSTER_EINVAL,
+                "a trigger accepts no Idempotency-Key: each call starts another run; check its "
+                "runs before repeating a call");
+        return;
+    }
+    struct triggering *t = r->state = calloc(1, sizeof *t);
+    r->on_end = triggering_free;
+    if (!t) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    t->pause.again = trigger;
+    t->pause.over = put_off;
+    trigger(r);
+}
+
+/* ---- pause and resume ---- */
+
+static void acted(struct request *r, int error, const muster_reply_t *reply, bool paused)
+{
+    json_t *list = error ? NULL : msgpack_to_jansson(reply_body(reply));
+    const char *code = json_string_value(json_object_get(json_array_get(list, 0), "code"));
+    if (code)
+        error = err_parse(slice_str(code));
+    json_decref(list);
+    if (error) {
+        no_schedule(r, error, reply);
+        return;
+    }
+    struct buf text;
+    buf_init(&text, 512);
+    (void)buf_printf(&text, "{\"name\":\"%s\",\"paused\":%s}\n", r->name,
+                     paused ? "true" : "false");
+    http_answer(r, 200, "application/json", &text);
+}
+
+static void paused(struct request *r, int error, muster_reply_t *reply)
+{
+    acted(r, error, reply, true);
+}
+
+static void resumed(struct request *r, int error, muster_reply_t *reply)
+{
+    acted(r, error, reply, false);
+}
+
+static void act(struct request *r, enum schedule_action action, asked_fn *then)
+{
+    struct slice name = slice_str(r->name);
+    struct msg m = {.type = MSG_SCHEDULE_ACT};
+    if (!arg_path_name(r, "a schedule's name"))
+        return;
+    m.schedule_act.action = action;
+    m.schedule_act.names = (struct strs){.items = &name, .count = 1};
+    struct ask a = ask_first(&m);
+    asking(r, &a, then);
+}
+
+void web_schedule_pause(struct request *r)
+{
+    act(r, SCHEDULE_PAUSE, paused);
+}
+
+void web_schedule_resume(struct request *r)
+{
+    act(r, SCHEDULE_RESUME, resumed);
+}

@@ -1,0 +1,14 @@
+/* schedules.h: access to the path's schedule. */
+#ifndef CLIENT_WEB_API_SCHEDULES_H
+#define CLIENT_WEB_API_SCHEDULES_H
+
+#include "client/schedules/status.h"
+#include "client/web/request/pending.h"
+
+/* Requests it; `then` decodes it. */
+void schedule_ask(struct request *r, asked_fn *then);
+/* Returns false after answering with an error. *ret borrows from the reply. */
+bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
+                   struct schedule_seen *ret);
+
+#endif

@@ -1,0 +1,76 @@
+/* stats.c: the state of the broker and of this server. */
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+
+/* Only says that this process works; /readyz also checks the broker. */
+void web_healthz(struct request *r)
+{
+    http_answer_text(r, 200, "application/json", slice_str("{\"healthy\":true}\n"));
+}
+
+void web_readyz(struct request *r)
+{
+    struct muster_client_status status;
+    int error = muster_client_status(r->web->client, &status);
+    if (!error && status.connected)
+        http_answer_text(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
+    else
+        asked_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "");
+}
+
+void web_stats(struct request *r)
+{
+    if (!reach_all(r, "these figures are"))
+        return;
+    struct ask a = ask_stats();
+    asking(r, &a, answer_body);
+}
+
+static void tell_queues(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice all = reply_body(reply);
+    struct buf list;
+    if (error || grant_is_whole(&r->grant)) {
+        answer_body(r, error, reply);
+        return;
+    }
+    buf_init(&list, all.len + 8);
+    reach_list(r, all, &list);
+    answer_value(r, 200, buf_slice(&list));
+    buf_fini(&list);
+}
+
+void web_queues(struct request *r)
+{
+    struct ask a = ask_queues();
+    asking(r, &a, tell_queues);
+}
+
+void web_workers(struct request *r)
+{
+    if (!reach_all(r, "workers are"))
+        return;
+    struct ask a = ask_workers();
+    asking(r, &a, answer_body);
+}
+
+/* Answers with the affected workers, since several may have the same name. */
+static void drain(struct request *r, bool drained)
+{
+    if (!reach_all(r, "workers are"))
+        return;
+    struct ask a = ask_drain(r->name, drained);
+    asking(r, &a, answer_body);
+}
+
+void web_drain(struct request *r)
+{
+    drain(r, true);
+}
+
+void web_worker_resume(struct request *r)
+{
+    drain(r, false);
+}

@@ -1,0 +1,245 @@
+/* submit.c: submits one job per request, and answers once it is on the broker's disk. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/input/ndjson.h"
+#include "client/lib/client.h"
+#include "client/web/api/submit.h"
+#include "client/web/http/args.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/request/submit_queue.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/os/clock.h"
+
+/* A job being submitted. It outlives its request if that is answered because of a timeout. */
+struct submit {
+    struct pending pending;
+    struct roomless roomless;
+    bool handed_over; /* to the client's handle */
+    char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
+};
+
+static void add_location(struct request *r, uint64_t job)
+{
+    char id[MUSTER_ID_TEXT_BYTES], path[MUSTER_ID_TEXT_BYTES + 16];
+    muster_id_format(job, id);
+    (void)snprintf(path, sizeof path, "/v1/jobs/%s", id);
+    route_lead(r, path);
+}
+
+static void tell_refused(struct request *r, const struct muster_ack *ack)
+{
+    struct muster_broker_info broker;
+    if (ack->error == MUSTER_ETOOBIG && !muster_client_ready(r->web->client, 0, &broker)) {
+        problem(r, ack->error, "args may have %u bytes as msgpack (the broker's max-payload)",
+                broker.max_payload);
+        return;
+    }
+    problem(r, ack->error, "%s", ack->text ? ack->text : "");
+    if (ack->error == MUSTER_ECONFLICT && ack->id)
+        add_location(r, ack->id);
+}
+
+/* Names contain no characters that need escaping in JSON. */
+static void tell_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
+{
+    char id[MUSTER_ID_TEXT_BYTES], watch[PASS_TEXT_BYTES];
+    struct buf text;
+    muster_id_format(ack->id, id);
+    grant_watch(&r->grant, ack->id, (clock_wall_ms() + r->web->options.watch_ms) / 1000, watch);
+    buf_init(&text, 1024);
+    (void)buf_printf(&text,
+                     "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s,"
+                     "\"watch_token\":\"%s\"}\n",
+                     id, s->kind, s->queue, ack->duplicate ? "true" : "false", watch);
+    http_answer(r, ack->duplicate ? 200 : 201, "application/json", &text);
+    add_location(r, ack->id);
+}
+
+static void on_ack(void *user, const struct muster_ack *ack)
+{
+    struct submit *s = user;
+    struct request *r = s->pending.request;
+    pending_remove(&s->pending);
+    if (r && ack->error)
+        tell_refused(r, ack);
+    else if (r)
+        tell_stored(r, s, ack);
+    free(s);
+}
+
+/* Withdraws the job if it was not sent yet; otherwise, it may still be stored. */
+static void late(struct pending *p, int error)
+{
+    struct submit *s = CONTAINER_OF(p, struct submit, pending);
+    struct request *r = p->request;
+    error = error ? error : submit_trouble(r->web);
+    p->request = NULL;
+    if (s->handed_over && !client_take_back(r->web->client, on_ack, s)) {
+        problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, problem_text(error));
+        return;
+    }
+    /* 504 would mean that it may have been stored */
+    problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
+            problem_text(error));
+    list_remove(&s->roomless.link);
+    free(s);
+}
+
+int submit_send(struct web *w, struct new_job *job)
+{
+    struct muster_client_status status;
+    int error = muster_client_status(w->client, &status);
+    if (error)
+        return error;
+    job->nonblocking = true;
+    return status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
+}
+
+int submit_trouble(const struct web *w)
+{
+    struct muster_client_status status;
+    int error = muster_client_status(w->client, &status);
+    if (error)
+        return error;
+    /* with several brokers, only the one that the job's idempotency key belongs to may be
+     * unavailable */
+    bool away = !status.connected || client_awaited(w->client);
+    return away ? MUSTER_ENOBROKER : status.error ? status.error : MUSTER_ETIMEOUT;
+}
+
+struct new_job submit_template(const struct request *r)
+{
+    struct new_job job = {.options = job_options_unsaid};
+    const char *trace = http_header(r, "traceparent");
+    char why[JOB_OPTION_WHY_SIZE];
+    if (trace)
+        (void)!job_option_set(&job.options, JOB_OPTION_traceparent, trace, why);
+    return job;
+}
+
+bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
+{
+    struct job_options any = job_options_unsaid;
+    char why[JOB_OPTION_WHY_SIZE];
+    const char *text = http_header(r, "Idempotency-Key");
+    size_t len = text ? strlen(text) : 0;
+    *ret = '\0';
+    if (!text)
+        return true;
+    bool quoted = len >= 2 && text[0] == '"' && text[len - 1] == '"';
+    const char *at = text + quoted, *end = text + len - quoted;
+    for (len = 0; at < end && len < most; at++) {
+        at += quoted && *at == '\\' && at + 1 < end && strchr("\\\"", at[1]); /* RFC 8941 */
+        ret[len++] = *at;
+    }
+    ret[len] = '\0';
+    if (len == 0 || at < end) {
+        problem(r, MUSTER_EINVAL, "Idempotency-Key must have 1 to %zu bytes", most);
+        return false;
+    }
+    if (!job_option_set(&any, JOB_OPTION_idempotency_key, ret, why))
+        return true;
+    problem(r, MUSTER_EINVAL, "Idempotency-Key: %s", why);
+    return false;
+}
+
+/* Returns false after answering: the key in the header cannot be used for the job. */
+static bool take_key(struct request *r, struct ndjson_line *line)
+{
+    struct job_options *options = &line->job.options;
+    const struct job_value *own = &options->values[JOB_OPTION_idempotency_key];
+    char given[KEY_MAX_BYTES + 1], why[JOB_OPTION_WHY_SIZE];
+    if (!submit_key(r, KEY_MAX_BYTES, given))
+        return false;
+    if (!*given || (own->text && slice_is(slice_of(own->text, own->number), given)))
+        return true;
+    if (own->text) {
+        problem(r, MUSTER_EINVAL,
+                "the Idempotency-Key header and the body's idempotency_key differ");
+        return false;
+    }
+    char *key = memcpy(line->texts[JOB_OPTION_idempotency_key], given, strlen(given) + 1);
+    (void)!job_option_set(options, JOB_OPTION_idempotency_key, key, why); /* it was checked */
+    return true;
+}
+
+/* Submits the job; on_ack() answers. Returns false if there is no room: then the job waits, and the
+ * body is parsed again later. */
+static bool send_job(struct submit *s, struct new_job *job)
+{
+    struct request *r = s->pending.request;
+    const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
+    (void)snprintf(s->kind, sizeof s->kind, "%s", job->kind);
+    (void)snprintf(s->queue, sizeof s->queue, "%.*s", (int)queue->number, queue->text);
+    job->on_ack = on_ack;
+    job->user = s;
+    int error = submit_send(r->web, job);
+    if (error == MUSTER_EFULL) {
+        room_wait(r->web, &s->roomless);
+        return false;
+    }
+    list_remove(&s->roomless.link);
+    s->handed_over = !error;
+    if (error)
+        on_ack(s, &(struct muster_ack){.error = error, .text = err_text(error)});
+    return true;
+}
+
+/* Parses the body as a job, into web.line. Returns false after answering. */
+static bool read_job(struct request *r)
+{
+    struct ndjson_line *line = &r->web->line;
+    const struct new_job template = submit_template(r);
+    char why[512];
+    line->alone = true;
+    if (!r->body.len)
+        problem(r, MUSTER_EINVAL,
+                "the body is empty; send a job, such as {\"kind\": \"email.send\", \"args\": {}}");
+    else if (ndjson_parse(line, (const char *)r->body.data, r->body.len, &template, why,
+                          sizeof why))
+        problem(r, MUSTER_EINVAL, "%s", why);
+    else if (!reach_submit(r, &line->job, why, sizeof why))
+        problem(r, MUSTER_EDENIED, "%s", why);
+    else
+        return take_key(r, line) && arg_flag(r, "temporary_key", &line->job.temporary_key);
+    return false;
+}
+
+/* The body was already parsed successfully. */
+static bool again(struct roomless *waiting)
+{
+    struct submit *s = CONTAINER_OF(waiting, struct submit, roomless);
+    struct request *r = s->pending.request;
+    if (read_job(r))
+        return send_job(s, &r->web->line.job);
+    pending_remove(&s->pending);
+    list_remove(&s->roomless.link);
+    free(s);
+    return true;
+}
+
+void web_submit(struct request *r)
+{
+    struct muster_client_status status;
+    if (!read_job(r))
+        return;
+    /* Accepts nothing while no broker is available, so that the job is certainly not stored. */
+    int error = muster_client_status(r->web->client, &status);
+    if (error || !status.connected) {
+        asked_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "the job was not stored");
+        return;
+    }
+    struct submit *s = calloc(1, sizeof *s);
+    if (!s) {
+        problem(r, MUSTER_ENOMEM, "the job was not stored");
+        return;
+    }
+    s->pending.late = late;
+    s->roomless.again = again;
+    list_init(&s->roomless.link);
+    pending_add(&s->pending, r, 0);
+    (void)send_job(s, &r->web->line.job);
+}

@@ -1,0 +1,28 @@
+/* submit.h: shared by single submits and uploads of many jobs. */
+#ifndef CLIENT_WEB_API_SUBMIT_H
+#define CLIENT_WEB_API_SUBMIT_H
+
+#include "client/lib/new_job.h"
+#include "proto/base/limits.h"
+
+struct request;
+struct web;
+
+/* For a job that was submitted but not acknowledged: MUSTER_ETIMEOUT, whatever the reason. */
+#define SUBMIT_UNSURE                                                                              \
+    "the job may have been stored; with an idempotency key it is safe to repeat the request"
+
+/* Like client_submit(), but does not wait. Without an available broker, returns MUSTER_EFULL:
+ * otherwise, the job might be stored long after its client was told that it failed. */
+int submit_send(struct web *w, struct new_job *job) MUSTER_MUSTCHECK;
+/* Returns why jobs are not acknowledged in time. */
+int submit_trouble(const struct web *w);
+/* Reads the header Idempotency-Key; "" if there is none. It should be a quoted string
+ * (draft-ietf-httpapi-idempotency-key-header), but many clients omit the quotes. Returns false
+ * after answering: it is empty, not UTF-8, or has more than `most` bytes. */
+bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
+/* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
+ * W3C Trace Context. Borrows from the request. */
+struct new_job submit_template(const struct request *r);
+
+#endif

@@ -1,0 +1,310 @@
+/* access.c: identifies the requester and the page it comes from, and decides whether to serve
+ * it. */
+#include "client/web/auth/access.h"
+
+#include <netinet/in.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "client/web/auth/origin.h"
+#include "proto/base/map.h"
+
+#define SESSION_SECONDS (30u * 24 * 3600)
+#define ASK             "Bearer realm=\"muster\""
+#define ASK_AGAIN       ASK ", error=\"invalid_token\""
+
+static const struct {
+    bool anyone, watch, roles[WEB_ROLE_COUNT];
+} rights[RIGHT_COUNT] = {
+#define RIGHT(symbol, anyone, watch, read, submit, operate)                                        \
+    [RIGHT_##symbol] = {anyone, watch, {read, submit, operate}},
+#include "client/web/auth/rights.def"
+};
+
+static const char *least_role(enum right right)
+{
+    enum web_role role = WEB_ROLE_READ;
+    while (!rights[right].roles[role])
+        role++;
+    return web_role_names[role];
+}
+
+/* How the requester has identified itself. */
+enum shown { SHOWN_NOTHING, SHOWN_HEADER, SHOWN_ADDRESS, SHOWN_COOKIE };
+
+__attribute__((format(printf, 3, 4))) static bool refuse(struct access_verdict *v, unsigned status,
+                                                         const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(v->why, sizeof v->why, format, args);
+    va_end(args);
+    v->status = status;
+    if (status == 401 && !v->challenge)
+        v->challenge = ASK_AGAIN;
+    return false;
+}
+
+/* ---- who is asking ---- */
+
+static bool is_https(const struct access_rules *rules)
+{
+    return rules->public_url && strncasecmp(rules->public_url, "https:", 6) == 0;
+}
+
+void access_cookie_name(const struct access_rules *rules, struct slice host,
+                        char ret[ACCESS_NAME_BYTES])
+{
+    char place[600];
+    struct slice port = host_port(host);
+    (void)snprintf(place, sizeof place, "%.*s%s%s", rules->public_url ? 0 : (int)port.len,
+                   port.len ? (const char *)port.data : "",
+                   rules->public_url ? rules->public_url : "",
+                   rules->base_path ? rules->base_path : "");
+    /* Browsers only accept cookies named __Host- over HTTPS, and only for this exact host. */
+    (void)snprintf(ret, ACCESS_NAME_BYTES, "%smuster_session_%08x",
+                   is_https(rules) ? "__Host-" : "", (unsigned)hash_bytes(slice_str(place)));
+}
+
+static struct slice cookie_value(struct slice cookies, const char *name)
+{
+    size_t len = strlen(name);
+    while (cookies.len) {
+        const uint8_t *end = memchr(cookies.data, ';', cookies.len);
+        struct slice one = slice_of(cookies.data, end ? (size_t)(end - cookies.data) : cookies.len);
+        cookies =
+            slice_of(cookies.data + one.len + (end != NULL), cookies.len - one.len - (end != NULL));
+        while (one.len && *one.data == ' ')
+            slice_skip(&one, 1);
+        if (one.len > len && one.data[len] == '=' && memcmp(one.data, name, len) == 0)
+            return slice_of(one.data + len + 1, one.len - len - 1);
+    }
+    return SLICE_EMPTY;
+}
+
+/* Takes the token out of "Bearer TOKEN". */
+static bool take_bearer(struct slice *header)
+{
+    static const char scheme[] = "Bearer ";
+    const size_t len = sizeof scheme - 1;
+    if (header->len < len || strncasecmp((const char *)header->data, scheme, len) != 0)
+        return false;
+    slice_skip(header, len);
+    while (header->len && *header->data == ' ')
+        slice_skip(header, 1);
+    return true;
+}
+
+static bool take_pass(const struct access_rules *rules, enum pass_kind kind, struct slice text,
+                      uint64_t now_unix, struct access_verdict *v)
+{
+    struct pass pass;
+    struct token *by = pass_read(rules->tokens, kind, text, &pass);
+    const char *what = kind == PASS_WATCH ? "token" : "session";
+    v->any_origin = kind == PASS_WATCH; /* also lets the page read why it is refused */
+    if (!by && rules->open)
+        return refuse(
+            v, 401,
+            "this %s is not known: it was damaged, or muster web was started again since; "
+            "with --tokens it would last",
+            what);
+    if (!by || (kind == PASS_WATCH) != (pass.job != 0))
+        return refuse(v, 401, "this %s is not known: it was damaged, or revoked", what);
+    if (pass.until_unix <= now_unix)
+        return refuse(v, 401, "this %s has expired; get a new one", what);
+    v->grant = (struct grant){token_hold(by), pass.job, pass.until_unix};
+    return true;
+}
+
+static bool take_header(const struct access_rules *rules, struct slice text, uint64_t now_unix,
+                        struct access_verdict *v)
+{
+    if (!take_bearer(&text))
+        return refuse(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
+    struct token *token = tokens_find(rules->tokens, text);
+    if (!token && text.len == PASS_TEXT_BYTES - 1)
+        return take_pass(rules, PASS_WATCH, text, now_unix, v);
+    if (!token)
+        return refuse(v, 401,
+                      "this token is not known: it begins with " TOKEN_BEGIN
+                      ", and its hash has to be in the file of tokens");
+    v->grant.token = token_hold(token);
+    return true;
+}
+
+static bool find_who(const struct access_rules *rules, const struct access_request *r,
+                     uint64_t now_unix, struct access_verdict *v, enum shown *ret_shown)
+{
+    char cookie[ACCESS_NAME_BYTES];
+    access_cookie_name(rules, r->host, cookie);
+    struct slice session = cookie_value(r->cookie, cookie);
+    *ret_shown = r->authorization.len ? SHOWN_HEADER
+                 : r->token.len       ? SHOWN_ADDRESS
+                 : session.len        ? SHOWN_COOKIE
+                                      : SHOWN_NOTHING;
+    switch (*ret_shown) {
+    case SHOWN_HEADER:
+        return take_header(rules, r->authorization, now_unix, v);
+    case SHOWN_ADDRESS:
+        if (token_begins(r->token))
+            return refuse(v, 401,
+                          "addresses are written into logs: only a job's watch token may stand "
+                          "there, others in \"Authorization: Bearer TOKEN\"");
+        return take_pass(rules, PASS_WATCH, r->token, now_unix, v);
+    case SHOWN_COOKIE:
+        return take_pass(rules, PASS_SESSION, session, now_unix, v);
+    case SHOWN_NOTHING:
+        break;
+    }
+    v->challenge = ASK;
+    return refuse(v, 401,
+                  "a token is missing: send it as \"Authorization: Bearer TOKEN\"; `muster web "
+                  "token NAME --role %s` makes one",
+                  least_role(r->right));
+}
+
+/* ---- which page the request comes from ---- */
+
+/* Browsers report the page that makes a request, and pages cannot forge this. Cookies are only sent
+ * by browsers, so a request with one must have one of these two headers. */
+static bool comes_from_us(const struct access_rules *rules, const struct access_request *r,
+                          enum shown shown, struct access_verdict *v)
+{
+    bool same = slice_is(r->fetch_site, "same-origin") || slice_is(r->fetch_site, "none");
+    if (r->fetch_site.len && !same)
+        return refuse(v, 403, "pages of other sites cannot change anything here");
+    if (!r->origin.len && !r->fetch_site.len && shown == SHOWN_COOKIE)
+        return refuse(v, 403,
+                      "with a cookie, the Origin header is required; programs should send "
+                      "\"Authorization: Bearer TOKEN\"");
+    /* Pages that keep their address secret have no Origin. */
+    if (!r->origin.len || (same && slice_is(r->origin, "null")))
+        return true;
+    if (origin_is(r->origin, r->host) ||
+        (rules->public_url && origin_is_of(r->origin, rules->public_url)))
+        return true;
+    return refuse(v, 403,
+                  "pages of %.*s cannot change anything here; if that is the address of muster web "
+                  "behind a proxy, set it with --public-url",
+                  (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
+}
+
+/* ---- whether it is allowed ---- */
+
+static bool check_role(const struct access_request *r, struct access_verdict *v)
+{
+    const struct token *token = v->grant.token;
+    if (v->grant.job && !rights[r->right].watch)
+        return refuse(v, 403, "a watch token allows only reading one job and its events");
+    if (v->grant.job && r->job != v->grant.job)
+        return refuse(v, 403, "this watch token is for another job");
+    if (v->grant.job)
+        return true;
+    if (rights[r->right].roles[token->role])
+        return true;
+    return refuse(v, 403, "the token %s has the role %s, and this needs %s", token->name,
+                  web_role_names[token->role], least_role(r->right));
+}
+
+static const char *first_of(const struct access *access, int *ret_len)
+{
+    *ret_len = (int)access->patterns[0].len;
+    return (const char *)access->patterns[0].data;
+}
+
+static bool check_reach(const struct access_request *r, struct access_verdict *v)
+{
+    const struct token *token = v->grant.token;
+    int len;
+    if (v->grant.job || r->about == ABOUT_ITSELF)
+        return true;
+    if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
+        const char *first = first_of(&token->schedules, &len);
+        return refuse(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name, len,
+                      first, token->schedules.count > 1 ? " ..." : "");
+    }
+    if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
+        return refuse(v, 403, "the token %s is not for the schedule %.*s", token->name,
+                      SLICE_FMT(r->schedule));
+    if (r->queue.len && !access_covers(&token->queues, r->queue))
+        return refuse(v, 403, "the token %s is not for the queue %.*s", token->name,
+                      SLICE_FMT(r->queue));
+    return true;
+}
+
+static bool judge(const struct access_rules *rules, const struct access_request *r,
+                  uint64_t now_unix, struct access_verdict *v)
+{
+    enum shown shown = SHOWN_NOTHING;
+    if (rules->open && !host_is_here(r->host))
+        return refuse(v, 421,
+                      "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
+                      "[::1], not as \"%.*s\"",
+                      (int)(r->host.len < 100 ? r->host.len : 100),
+                      r->host.len ? (const char *)r->host.data : "");
+    if (rules->open && !r->token.len) {
+        size_t cursor = 0;
+        v->grant.token = token_hold(strmap_next(&rules->tokens->by_name, &cursor));
+    } else if (!rights[r->right].anyone && !find_who(rules, r, now_unix, v, &shown))
+        return false;
+    if (r->changes && shown != SHOWN_HEADER && !comes_from_us(rules, r, shown, v))
+        return false;
+    return !v->grant.token || (check_role(r, v) && check_reach(r, v));
+}
+
+void access_judge(const struct access_rules *rules, const struct access_request *r,
+                  uint64_t now_unix, struct access_verdict *ret)
+{
+    *ret = (struct access_verdict){0};
+    if (!judge(rules, r, now_unix, ret))
+        grant_release(&ret->grant);
+}
+
+/* ---- the browser's session ---- */
+
+void access_cookie(const struct access_rules *rules, struct slice host, const struct grant *g,
+                   uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES])
+{
+    char value[PASS_TEXT_BYTES] = "", name[ACCESS_NAME_BYTES];
+    uint64_t until_unix = !g              ? now_unix
+                          : g->until_unix ? g->until_unix
+                                          : now_unix + SESSION_SECONDS;
+    unsigned long long left = until_unix > now_unix ? until_unix - now_unix : 0;
+    if (g)
+        pass_write(g->token, PASS_SESSION, &(struct pass){0, until_unix}, value);
+    access_cookie_name(rules, host, name);
+    (void)snprintf(ret, ACCESS_COOKIE_BYTES,
+                   "%s=%s; Path=/; Max-Age=%llu; HttpOnly; SameSite=Strict%s", name, value, left,
+                   is_https(rules) ? "; Secure" : "");
+}
+
+/* ---- at the start ---- */
+
+static bool is_here(const struct sockaddr *address)
+{
+    const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)address;
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)address;
+    if (address->sa_family == AF_INET)
+        return ntohl(v4->sin_addr.s_addr) >> 24 == 127;
+    return address->sa_family != AF_INET6 || IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
+}
+
+int access_check_start(const struct access_rules *rules, const struct sockaddr *address, char *why,
+                       size_t why_size)
+{
+    static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`, "
+                               "and start muster web with --tokens FILE";
+    if (rules->public_url && !url_valid(rules->public_url))
+        (void)snprintf(why, why_size,
+                       "public-url: \"%s\" is not an address such as https://jobs.example.org",
+                       rules->public_url);
+    else if (rules->open && !is_here(address))
+        (void)snprintf(why, why_size, "serving other machines needs tokens: %s", make);
+    else if (rules->open && rules->public_url && !url_is_here(rules->public_url))
+        (void)snprintf(why, why_size, "public-url: %s is not this machine, which needs tokens: %s",
+                       rules->public_url, make);
+    else
+        return 0;
+    return MUSTER_EINVAL;
+}

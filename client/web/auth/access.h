@@ -1,0 +1,78 @@
+/* access.h: decides whether to serve a request, from its headers and the needs of its route. Has no
+ * side effects.
+ *
+ * Without tokens, only this machine is served, and only under names that always mean this machine:
+ * another site could make its own name resolve to 127.0.0.1. With tokens, every request needs one.
+ * Credentials that browsers send automatically (a cookie, or none at all) do not prove the user's
+ * intent, so requests that change something must then come from our own page. */
+#ifndef CLIENT_WEB_AUTH_ACCESS_H
+#define CLIENT_WEB_AUTH_ACCESS_H
+
+#include <sys/socket.h>
+
+#include "client/web/auth/grant.h"
+
+#define ACCESS_WHY_BYTES    320
+#define ACCESS_COOKIE_BYTES 200
+#define ACCESS_NAME_BYTES   40
+
+enum right {
+#define RIGHT(symbol, anyone, watch, read, submit, operate) RIGHT_##symbol,
+#include "client/web/auth/rights.def"
+    RIGHT_COUNT
+};
+
+/* What a route deals with. Tokens that are limited to schedules can only reach those. */
+enum access_subject {
+    ABOUT_JOBS,      /* and queues, workers, statistics */
+    ABOUT_SCHEDULES, /* and the jobs that they run */
+    ABOUT_ITSELF     /* the browser's session */
+};
+
+struct access_rules {
+    struct tokens *tokens;
+    bool open;              /* no tokens file: only this machine is served */
+    const char *public_url; /* the address for users, if there is a proxy; or NULL */
+    const char *base_path;  /* NULL: none */
+};
+
+/* Missing headers and names are SLICE_EMPTY. */
+struct access_request {
+    struct slice host, origin, fetch_site, authorization, cookie; /* headers */
+    struct slice token;                                           /* from the address: ?token= */
+    bool changes; /* the method is neither GET nor HEAD */
+    enum right right;
+    enum access_subject about;
+    struct slice queue, schedule; /* named by the request */
+    uint64_t job;                 /* the job that it refers to, or 0 */
+};
+
+struct access_verdict {
+    unsigned status; /* 0: served; or 401 with `challenge`, 403, 421 (the Host is not ours) */
+    struct grant grant;
+    char why[ACCESS_WHY_BYTES]; /* for people: why it is refused */
+    const char *challenge;      /* WWW-Authenticate */
+    /* Pages of any site may read the answer, since the watch token in the address is sufficient. */
+    bool any_origin;
+};
+
+/* Release the grant afterwards. */
+void access_judge(const struct access_rules *rules, const struct access_request *r,
+                  uint64_t now_unix, struct access_verdict *ret);
+
+/* The name of the session's cookie. Browsers share cookies between all ports and paths of a host,
+ * so the name depends on them. Otherwise, signing in to one muster-web would sign out of
+ * another. */
+void access_cookie_name(const struct access_rules *rules, struct slice host,
+                        char ret[ACCESS_NAME_BYTES]);
+/* The value of Set-Cookie that starts the browser's session, or ends it if `g` is NULL. If a
+ * session requests another one, that does not last longer. */
+void access_cookie(const struct access_rules *rules, struct slice host, const struct grant *g,
+                   uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES]);
+
+/* Whether the server may listen at this address with these rules. Returns MUSTER_EINVAL with
+ * `why`. */
+int access_check_start(const struct access_rules *rules, const struct sockaddr *address, char *why,
+                       size_t why_size) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,59 @@
+/* signed_token.c: a pass has 48 bytes: the signer's number, expiry time, job, and the BLAKE2b hash
+ * of these with the signer's key. */
+#include "client/web/auth/signed_token.h"
+
+#include <sodium.h>
+
+#define NUMBER_AT 0
+#define UNTIL_AT  4
+#define JOB_AT    8
+#define SEAL_AT   16
+#define ALL_BYTES 48
+#define VARIANT   sodium_base64_VARIANT_URLSAFE_NO_PADDING
+
+_Static_assert(PASS_TEXT_BYTES == sodium_base64_ENCODED_LEN(ALL_BYTES, VARIANT), "no padding");
+
+static void seal(const struct token *by, enum pass_kind kind, const uint8_t *bytes,
+                 uint8_t ret[ALL_BYTES - SEAL_AT])
+{
+    uint8_t said[1 + SEAL_AT] = {(uint8_t)kind};
+    memcpy(said + 1, bytes, SEAL_AT);
+    (void)crypto_generichash(ret, ALL_BYTES - SEAL_AT, said, sizeof said, by->key, sizeof by->key);
+}
+
+void pass_write(const struct token *by, enum pass_kind kind, const struct pass *pass,
+                char ret[PASS_TEXT_BYTES])
+{
+    uint8_t bytes[ALL_BYTES];
+    uint64_t until = pass->until_unix < UINT32_MAX ? pass->until_unix : UINT32_MAX;
+    column_put_u32(bytes + NUMBER_AT, 0, by->number);
+    column_put_u32(bytes + UNTIL_AT, 0, (uint32_t)until);
+    column_put_u64(bytes + JOB_AT, 0, pass->job);
+    seal(by, kind, bytes, bytes + SEAL_AT);
+    (void)sodium_bin2base64(ret, PASS_TEXT_BYTES, bytes, sizeof bytes, VARIANT);
+}
+
+struct token *pass_read(const struct tokens *tokens, enum pass_kind kind, struct slice text,
+                        struct pass *ret)
+{
+    uint8_t bytes[ALL_BYTES], right[ALL_BYTES - SEAL_AT];
+    size_t len, cursor = 0;
+    if (text.len != PASS_TEXT_BYTES - 1 ||
+        sodium_base642bin(bytes, sizeof bytes, (const char *)text.data, text.len, NULL, &len, NULL,
+                          VARIANT) ||
+        len != sizeof bytes)
+        return NULL;
+    struct slice all = slice_of(bytes, sizeof bytes);
+    uint32_t number = slice_u32_at(all, 0);
+    for (struct token *token; (token = strmap_next(&tokens->by_name, &cursor));) {
+        if (token->number != number)
+            continue;
+        seal(token, kind, bytes, right);
+        if (sodium_memcmp(right, bytes + SEAL_AT, sizeof right))
+            continue;
+        ret->until_unix = slice_u32_at(all, UNTIL_AT / 4);
+        ret->job = slice_u64_at(all, JOB_AT / 8);
+        return token;
+    }
+    return NULL;
+}

@@ -1,0 +1,288 @@
+/* tokens.c: reads the tokens file, and finds the owner of a token. */
+#include "client/web/auth/tokens.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "proto/base/text/words.h"
+#include "proto/conn/curve.h"
+#include "proto/settings/access_file.h"
+
+#define LINE         "a line is NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
+#define SCHEDULE     "schedule="
+#define SECRET_BYTES 32
+
+_Static_assert(TOKEN_TEXT_BYTES == sizeof TOKEN_BEGIN + 2 * SECRET_BYTES, "a token has all bits");
+
+const char *const web_role_names[WEB_ROLE_COUNT] = {
+#define ROLE(symbol, name) [WEB_ROLE_##symbol] = (name),
+#include "client/web/auth/roles.def"
+};
+
+/* ---- one token ---- */
+
+struct token *token_hold(struct token *token)
+{
+    token->refs++;
+    return token;
+}
+
+void token_release(struct token *token)
+{
+    if (!token || --token->refs)
+        return;
+    access_fini(&token->queues);
+    access_fini(&token->schedules);
+    sodium_memzero(token, sizeof *token);
+    free(token);
+}
+
+bool token_begins(struct slice text)
+{
+    const size_t len = strlen(TOKEN_BEGIN);
+    return text.len >= len && memcmp(text.data, TOKEN_BEGIN, len) == 0;
+}
+
+static struct slice name_of(const struct token *token)
+{
+    return slice_str(token->name);
+}
+
+static bool same(const struct token *a, const struct token *b)
+{
+    return a->role == b->role && memcmp(a->hash, b->hash, sizeof a->hash) == 0 &&
+           access_same(&a->queues, &b->queues) && access_same(&a->schedules, &b->schedules);
+}
+
+/* Derives the signing key from the token's hash. So it is valid as long as the token, is the same
+ * in every muster-web with this file, and need not be stored. */
+static void make_key(struct token *token)
+{
+    static const uint8_t purpose[] = "muster web signs with this";
+    uint8_t made[sizeof token->key + sizeof token->number];
+    (void)crypto_generichash(made, sizeof made, purpose, sizeof purpose, token->hash,
+                             sizeof token->hash);
+    memcpy(token->key, made, sizeof token->key);
+    memcpy(&token->number, made + sizeof token->key, sizeof token->number);
+    sodium_memzero(made, sizeof made);
+}
+
+static void hash_text(struct slice text, uint8_t ret[TOKEN_HASH_BYTES])
+{
+    (void)crypto_hash_sha256(ret, text.data, text.len);
+}
+
+int token_make(char ret_text[TOKEN_TEXT_BYTES], uint8_t ret_hash[TOKEN_HASH_BYTES])
+{
+    uint8_t secret[SECRET_BYTES];
+    if (sodium_init() < 0)
+        return MUSTER_EIO;
+    randombytes_buf(secret, sizeof secret);
+    memcpy(ret_text, TOKEN_BEGIN, strlen(TOKEN_BEGIN));
+    (void)sodium_bin2hex(ret_text + strlen(TOKEN_BEGIN), 2 * SECRET_BYTES + 1, secret,
+                         sizeof secret);
+    hash_text(slice_str(ret_text), ret_hash);
+    sodium_memzero(secret, sizeof secret);
+    return 0;
+}
+
+/* ---- the file ---- */
+
+struct reader {
+    struct access_file file;
+    struct tokens *tokens;
+    struct strmap by_hash;
+};
+
+static int take_limits(struct access_file *f, struct slice line, struct token *token)
+{
+    struct patterns queues = {.count = 0}, schedules = {.count = 0};
+    const size_t before = strlen(SCHEDULE);
+    for (struct slice word; (word = word_take(&line)).len;) {
+        bool schedule = word.len > before && memcmp(word.data, SCHEDULE, before) == 0;
+        int error = schedule ? access_file_pattern(f, "schedule",
+                                                   slice_of(word.data + before, word.len - before),
+                                                   &schedules)
+                             : access_file_pattern(f, "queue", word, &queues);
+        if (error)
+            return error;
+    }
+    int error = access_set(&token->queues, queues.each, queues.count);
+    return error ? error : access_set(&token->schedules, schedules.each, schedules.count);
+}
+
+static int take_token(struct reader *r, struct slice line, struct token *token)
+{
+    struct access_file *f = &r->file;
+    struct slice name = word_take(&line), role = word_take(&line), hash = word_take(&line);
+    if (!name_valid(name))
+        return access_file_refuse(f,
+                                  "a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a "
+                                  "letter or digit; " LINE,
+                                  NAME_MAX_BYTES);
+    memcpy(token->name, name.data, name.len);
+    if (!role.len || !hash.len)
+        return access_file_refuse(f, "%s: the %s is missing: " LINE, token->name,
+                                  role.len ? "hash" : "role");
+    int which = access_file_role(f, role, web_role_names, WEB_ROLE_COUNT);
+    if (which < 0)
+        return which;
+    token->role = (enum web_role)which;
+    if (token_begins(hash))
+        return access_file_refuse(
+            f, "%s: this is the token itself, but its hash is needed: printf %%s TOKEN | sha256sum",
+            token->name);
+    if (curve_parse(hash, token->hash))
+        return access_file_refuse(f, "%s: its hash must have 64 hex digits", token->name);
+    if (strmap_get(&r->tokens->by_name, name))
+        return access_file_refuse(f, "there is another %s above", token->name);
+    const struct token *twin = strmap_get(&r->by_hash, slice_of(token->hash, sizeof token->hash));
+    if (twin)
+        return access_file_refuse(f, "%s has the same hash as %s above", token->name, twin->name);
+    if (r->tokens->by_name.count == TOKENS_MAX)
+        return access_file_refuse(f, "more than %d tokens", TOKENS_MAX);
+    make_key(token);
+    return take_limits(f, line, token);
+}
+
+static int take_line(struct reader *r, struct slice line)
+{
+    struct token *token = calloc(1, sizeof *token);
+    if (!token)
+        return MUSTER_ENOMEM;
+    token->refs = 1;
+    int error = take_token(r, line, token);
+    if (!error)
+        error = strmap_put(&r->by_hash, slice_of(token->hash, sizeof token->hash), token);
+    if (!error)
+        error = strmap_put(&r->tokens->by_name, name_of(token), token);
+    if (error)
+        token_release(token);
+    return error;
+}
+
+static int check_reach(struct access_file *f)
+{
+    struct stat about;
+    if (stat(f->path, &about) || !(about.st_mode & S_IRWXO))
+        return 0;
+    (void)snprintf(f->why, f->why_size,
+                   "%s says who may do what, and every user of this machine may open it: "
+                   "chmod 600 %s",
+                   f->path, f->path);
+    return MUSTER_EINVAL;
+}
+
+int tokens_read_any(const char *path, struct tokens **ret, char *why, size_t why_size)
+{
+    struct reader r = {.tokens = calloc(1, sizeof *r.tokens)};
+    struct slice line;
+    int error = access_file_open(&r.file, path, why, why_size);
+    if (!error)
+        error = check_reach(&r.file);
+    if (!r.tokens || sodium_init() < 0)
+        error = MUSTER_ENOMEM;
+    while (!error && access_file_next(&r.file, &line, &error))
+        error = take_line(&r, line);
+    if (!error && r.file.text.len)
+        error = access_file_whole(&r.file);
+    access_file_close(&r.file);
+    strmap_fini(&r.by_hash);
+    if (error == MUSTER_ENOMEM)
+        (void)snprintf(why, why_size, "%s: out of memory", path);
+    if (error)
+        tokens_free(&r.tokens);
+    *ret = r.tokens;
+    return error;
+}
+
+int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size)
+{
+    int error = tokens_read_any(path, ret, why, why_size);
+    if (error || (*ret)->by_name.count)
+        return error;
+    (void)snprintf(why, why_size,
+                   "%s: it has no tokens; `muster web token NAME --role ROLE --tokens %s` adds one",
+                   path, path);
+    tokens_free(ret);
+    return MUSTER_EINVAL;
+}
+
+int tokens_of_anyone(struct tokens **ret)
+{
+    struct tokens *tokens = calloc(1, sizeof *tokens);
+    struct token *token = calloc(1, sizeof *token);
+    *ret = tokens;
+    if (tokens && token && sodium_init() >= 0) {
+        *token = (struct token){.role = WEB_ROLE_OPERATE, .refs = 1};
+        randombytes_buf(token->hash, sizeof token->hash);
+        make_key(token);
+        if (strmap_put(&tokens->by_name, name_of(token), token) == 0)
+            return 0;
+    }
+    free(token);
+    tokens_free(ret);
+    return MUSTER_ENOMEM;
+}
+
+/* ---- the table ---- */
+
+void tokens_free(struct tokens **tokens)
+{
+    if (!*tokens)
+        return;
+    size_t cursor = 0;
+    for (struct token *token; (token = strmap_next(&(*tokens)->by_name, &cursor));)
+        token_release(token);
+    strmap_fini(&(*tokens)->by_name);
+    free(*tokens);
+    *tokens = NULL;
+}
+
+void tokens_replace(struct tokens *tokens, struct tokens **newer)
+{
+    struct strmap *next = &(*newer)->by_name;
+    size_t cursor = 0;
+    for (struct token *old; (old = strmap_next(&tokens->by_name, &cursor));) {
+        struct token *twin = strmap_get(next, name_of(old));
+        if (!twin || !same(old, twin)) {
+            old->revoked = true;
+            token_release(old);
+            continue;
+        }
+        (void)strmap_remove(next, name_of(twin));
+        (void)strmap_put(next, name_of(old), old); /* the new entry has made room */
+        token_release(twin);
+    }
+    strmap_fini(&tokens->by_name);
+    *tokens = **newer;
+    free(*newer);
+    *newer = NULL;
+}
+
+/* Only such a text has enough entropy for a plain hash. */
+static bool is_token(struct slice text)
+{
+    const size_t before = strlen(TOKEN_BEGIN);
+    uint8_t secret[SECRET_BYTES];
+    bool is = text.len == TOKEN_TEXT_BYTES - 1 && token_begins(text) &&
+              curve_parse(slice_of(text.data + before, text.len - before), secret) == 0;
+    sodium_memzero(secret, sizeof secret);
+    return is;
+}
+
+struct token *tokens_find(const struct tokens *tokens, struct slice text)
+{
+    uint8_t hash[TOKEN_HASH_BYTES];
+    struct token *found = NULL;
+    size_t cursor = 0;
+    if (!is_token(text))
+        return NULL;
+    hash_text(text, hash);
+    for (struct token *token; (token = strmap_next(&tokens->by_name, &cursor));)
+        if (sodium_memcmp(token->hash, hash, sizeof hash) == 0)
+            found = token;
+    return found;
+}

@@ -1,0 +1,75 @@
+/* tokens.h: bearer tokens for muster-web's API. A file contains only their hashes, one per line:
+ * NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...].
+ *
+ * A token is 256 random bits as text. To keep a struct token beyond one turn of the loop, hold a
+ * reference, and check whether it was revoked. Each table is used by one thread. */
+#ifndef CLIENT_WEB_AUTH_TOKENS_H
+#define CLIENT_WEB_AUTH_TOKENS_H
+
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/base/quota.h"
+#include "proto/base/text/text.h"
+#include "proto/model/access.h"
+
+#define TOKEN_BEGIN      "muster_" /* so that people and secret scanners recognize tokens */
+#define TOKEN_TEXT_BYTES 72        /* the prefix, 64 hex digits, and NUL */
+#define TOKEN_HASH_BYTES 32
+#define TOKENS_MAX       10000 /* limited, since a token is compared with each */
+
+enum web_role {
+#define ROLE(symbol, name) WEB_ROLE_##symbol,
+#include "client/web/auth/roles.def"
+    WEB_ROLE_COUNT
+};
+
+struct token {
+    char name[NAME_MAX_BYTES + 1];
+    enum web_role role;
+    struct access queues, schedules;
+    uint8_t hash[TOKEN_HASH_BYTES]; /* SHA-256 of its text */
+    uint8_t key[32];                /* signs passes (signed_token.h) */
+    uint32_t number;                /* identifies the signer in a pass; may not be unique */
+    struct quota orders;            /* lines of the log */
+    uint32_t refs;
+    bool revoked; /* it was removed from the file, or changed */
+};
+
+struct tokens {
+    struct strmap by_name;
+};
+
+extern const char *const web_role_names[WEB_ROLE_COUNT];
+
+/* Reads a file with at least one token. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with
+ * file, line and error in `why`. */
+int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* The same, but the file may have no tokens. */
+int tokens_read_any(const char *path, struct tokens **ret, char *why,
+                    size_t why_size) MUSTER_MUSTCHECK;
+/* Creates the table for servers without tokens, with one nameless token for all requests from this
+ * machine. Returns MUSTER_ENOMEM. */
+int tokens_of_anyone(struct tokens **ret) MUSTER_MUSTCHECK;
+void tokens_free(struct tokens **tokens);
+
+/* Replaces the tokens with a newer version, and frees *newer. Tokens that are the same in both keep
+ * their object; the other old ones are revoked. */
+void tokens_replace(struct tokens *tokens, struct tokens **newer);
+
+/* Whether a text looks like a token. */
+bool token_begins(struct slice text);
+/* Finds the token with this text; NULL: none. Takes constant time. */
+struct token *tokens_find(const struct tokens *tokens, struct slice text);
+
+struct token *token_hold(struct token *token);
+void token_release(struct token *token); /* may be NULL */
+
+/* Creates the text and hash of a new token. MUSTER_EIO: no random numbers are available. */
+int token_make(char ret_text[TOKEN_TEXT_BYTES],
+               uint8_t ret_hash[TOKEN_HASH_BYTES]) MUSTER_MUSTCHECK;
+/* Adds a token to the file, and creates the file if necessary. On an error, nothing changes:
+ * MUSTER_EINUSE (the name exists), MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with `why`. */
+int tokens_add(const char *path, const struct token *token, char *why,
+               size_t why_size) MUSTER_MUSTCHECK;
+
+#endif

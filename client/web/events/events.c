@@ -1,0 +1,369 @@
+/* events.c: GET /v1/events: the feed's events for HTTP clients. */
+#include "client/web/events/events.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+
+#include "client/feed/feed_line.h"
+#include "client/lib/reply_fields.h"
+#include "client/web/events/follow_pending.h"
+#include "client/web/http/problem.h"
+#include "client/web/request/hide.h"
+#include "client/web/routes.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/nearest.h"
+#include "proto/base/text/words.h"
+#include "proto/wire/wire.h"
+
+#define BEGIN_MS       1000 /* maximum wait for the feed to be live before the stream starts */
+#define NOWHERE        UINT64_MAX
+#define TEXT_MAX_BYTES (1u << 20)
+
+struct reader {
+    struct stream stream;
+    struct feed_listener listener;
+    struct list link; /* in events.waiting, until it begins */
+    struct topics topics;
+    uint64_t begin_ms;
+    uint64_t place;  /* in the ring, of the next event that may match; NOWHERE: none is left */
+    uint64_t number; /* of its last event */
+    const char *gap; /* why it has to read the state again */
+    char words[];
+};
+
+static struct events *events_of(const struct reader *r)
+{
+    return r->stream.request->web->events;
+}
+
+/* Events without a queue are only for those who can reach everything. */
+static bool may_see(const struct reader *r, struct slice queue)
+{
+    const struct grant *g = &r->stream.request->grant;
+    return queue.len ? grant_reaches(g, queue) : grant_is_whole(g);
+}
+
+/* ---- telling ---- */
+
+static void put_id(struct reader *r)
+{
+    stream_print(&r->stream, "id: %s-%" PRIx64 "\n", events_of(r)->start, r->number);
+}
+
+/* Skips unread events, because the state that the reader fetches now includes them. */
+static void tell_gap(struct reader *r)
+{
+    r->place = NOWHERE;
+    r->number = events_of(r)->ring.last;
+    put_id(r);
+    stream_print(&r->stream, "event: gap\ndata: {\"reason\":\"%s\"}\n\n", r->gap);
+    r->gap = NULL;
+}
+
+/* Finds the next record for this reader. */
+static bool next_record(struct reader *r, struct ring_record *ret)
+{
+    enum ring_found found = RING_END;
+    while (r->place != NOWHERE) {
+        found = ring_read(&events_of(r)->ring, &r->place, ret);
+        if (found != RING_RECORD)
+            break;
+        r->number = ret->number;
+        if (ret->text.len && topics_want(&r->topics, ret->topic) && may_see(r, ret->queue))
+            return true;
+    }
+    r->place = NOWHERE;
+    if (found == RING_BEHIND)
+        r->gap = "slow";
+    return false;
+}
+
+static bool next(struct stream *s)
+{
+    struct reader *r = CONTAINER_OF(s, struct reader, stream);
+    struct ring_record record;
+    if (!r->gap && next_record(r, &record)) {
+        put_id(r);
+        stream_put(s, record.text);
+        return true;
+    }
+    if (r->gap) {
+        tell_gap(r);
+        return true;
+    }
+    if (!s->idle)
+        return false;
+    /* so that it can also resume before its first event, or after a quiet period */
+    s->idle = false;
+    r->number = events_of(r)->ring.last;
+    put_id(r);
+    stream_put(s, slice_str("\n"));
+    return true;
+}
+
+/* Readers that are up to date continue with this record; others will find it. */
+static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
+{
+    struct reader *r = CONTAINER_OF(l, struct reader, listener);
+    if (r->place != NOWHERE || !list_empty(&r->link) || !topics_want(&r->topics, record->topic) ||
+        !may_see(r, record->queue))
+        return;
+    r->place = place;
+    stream_wake(&r->stream);
+}
+
+/* Adds one event for the readers of all watches to which it is new. */
+static void tell(struct events *e, struct slice topic, struct slice queue, const struct buf *text)
+{
+    struct ring_record record = {.topic = topic, .queue = queue, .text = buf_slice(text)};
+    uint64_t place = e->ring.end;
+    if (text->error)
+        return;
+    (void)ring_add(&e->ring, &record); /* if it does not fit, its readers notice a gap */
+    feed_tell(e->feed, &record, place);
+}
+
+static void tell_item(struct events *e, struct slice topic, struct slice item, struct buf *text)
+{
+    buf_reset(text);
+    (void)buf_append(text, "data: ", 6);
+    if (!hide_to_json(item, text) && !buf_append(text, "\n\n", 2))
+        tell(e, topic, packed_text(item, "queue"), text);
+}
+
+static void on_events(void *user, struct slice topic, const struct msg_events *events)
+{
+    struct events *e = user;
+    struct wire_reader r = {events->items};
+    struct wire_token array;
+    struct slice item;
+    struct buf text;
+    bool readers = feed_has_readers(e->feed);
+    buf_init(&text, TEXT_MAX_BYTES);
+    if (events->elided) {
+        (void)buf_printf(&text,
+                         "data: {\"topic\":\"%.*s\",\"count\":%" PRIu64 ",\"elided\":true}\n\n",
+                         SLICE_FMT(topic), events->count);
+        follows_look_at_all(e->follows);
+        tell(e, topic, topics_queue(topic), &text);
+    } else if (!wire_read(&r, &array) && array.kind == WIRE_ARRAY)
+        for (uint32_t i = 0; i < array.count && !wire_skip(&r, &item); i++) {
+            follows_told(e->follows, topic, item);
+            if (readers)
+                tell_item(e, topic, item, &text);
+        }
+    buf_fini(&text);
+}
+
+/* ---- readers come and go ---- */
+
+static void begin(struct reader *r)
+{
+    list_remove(&r->link);
+    r->stream.idle = true; /* it gets an ID at once */
+    stream_begin(&r->stream, &events_of(r)->streams);
+}
+
+/* Readers whose stream has already begun have missed something. */
+static void on_live(struct feed_listener *l)
+{
+    struct reader *r = CONTAINER_OF(l, struct reader, listener);
+    if (list_empty(&r->link)) {
+        r->gap = "missed";
+        stream_wake(&r->stream);
+    } else if (feed_live(events_of(r)->feed, l->watch)) {
+        r->number = events_of(r)->ring.last;
+        begin(r);
+    }
+}
+
+static void on_end(struct request *request)
+{
+    struct reader *r = CONTAINER_OF(request->state, struct reader, stream);
+    feed_unlisten(&r->listener);
+    list_remove(&r->link);
+    stream_fini(&r->stream);
+    free(r);
+}
+
+/* Continues after the last event that the reader got, if nothing was missed since. */
+static void resume(struct reader *r, const char *last_id)
+{
+    struct events *e = events_of(r);
+    size_t start = strlen(e->start);
+    r->number = e->ring.last;
+    if (strncmp(last_id, e->start, start) != 0 || last_id[start] != '-') {
+        r->gap = "restart";
+        return;
+    }
+    uint64_t last = strtoull(last_id + start + 1, NULL, 16);
+    const struct feed_watch *w = r->listener.watch;
+    if (!feed_live(e->feed, w) || last < w->since || !ring_find(&e->ring, last, &r->place)) {
+        r->gap = "late";
+        r->place = NOWHERE;
+        return;
+    }
+    r->number = last;
+}
+
+/* ?topic= may be repeated. Returns false after answering. */
+static bool take_topics(struct request *request, struct reader *r)
+{
+    char *to = r->words;
+    for (size_t i = 0; i < request->param_count; i++) {
+        const struct http_param *p = &request->params[i];
+        const char *near = NULL;
+        char hint[NEAREST_HINT_SIZE];
+        if (strcmp(p->name, "topic") != 0)
+            continue;
+        struct slice word = blanks_trim(slice_str(p->value));
+        size_t len = word.len + 1;
+        (void)snprintf(to, len, "%.*s", SLICE_FMT(word));
+        if (!word.len || slice_is(word, FEED_BEAT_TOPIC) || !topics_add(&r->topics, to, &near)) {
+            problem(request, MUSTER_EINVAL, "no topic begins with \"%.100s\"%s", p->value,
+                    nearest_hint(near, hint));
+            return false;
+        }
+        to += len;
+    }
+    if (!r->topics.count)
+        topics_default(&r->topics);
+    return true;
+}
+
+static struct reader *reader_new(struct request *request)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < request->param_count; i++)
+        bytes += strlen(request->params[i].value) + 1;
+    struct reader *r = calloc(1, sizeof *r + bytes);
+    if (!r) {
+        problem(request, MUSTER_ENOMEM, "%s", "");
+        return NULL;
+    }
+    stream_init(&r->stream, request, next);
+    list_init(&r->link);
+    list_init(&r->listener.link);
+    r->listener.on_live = on_live;
+    r->listener.on_event = on_event;
+    r->place = NOWHERE;
+    r->begin_ms = clock_ms() + BEGIN_MS;
+    request->on_end = on_end;
+    return r;
+}
+
+static void tell_refused(struct request *request)
+{
+    problem_as(request, 502, err_code(MUSTER_EDENIED),
+               "the broker's feed refuses this server's key; it needs a monitor's or admin's "
+               "key for all queues");
+}
+
+/* The answer starts once nothing is missed any more, so a reader that fetches the state then has
+ * everything. */
+void web_events(struct request *request)
+{
+    struct events *e = request->web->events;
+    const char *last_id = http_header(request, "Last-Event-ID");
+    struct reader *r = reader_new(request);
+    if (!r || !take_topics(request, r))
+        return;
+    if (feed_listen(e->feed, &r->topics, &r->listener)) {
+        problem(request, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    if (feed_refused(e->feed)) { /* the listener remains for now, so the feed tries again */
+        tell_refused(request);
+        return;
+    }
+    if (last_id && *last_id)
+        resume(r, last_id);
+    else
+        r->number = e->ring.last;
+    list_push_back(&e->waiting, &r->link);
+    if (feed_live(e->feed, r->listener.watch))
+        begin(r);
+}
+
+/* ---- with the loop ---- */
+
+/* Readers whose streams have begun reconnect, and are refused then. */
+static void refuse_readers(struct events *e)
+{
+    LIST_FOREACH_SAFE (it, &e->waiting) {
+        struct reader *r = CONTAINER_OF(it, struct reader, link);
+        list_remove(it);
+        tell_refused(r->stream.request);
+    }
+    LIST_FOREACH (it, &e->streams) {
+        struct stream *s = CONTAINER_OF(it, struct stream, link);
+        if (s->next != next) /* follows a job, which is polled instead */
+            continue;
+        s->ended = true;
+        stream_wake(s);
+    }
+}
+
+void events_tick(struct web *w, uint64_t now_ms)
+{
+    struct events *e = w->events;
+    feed_tick(e->feed, now_ms);
+    follows_tick(e->follows, now_ms);
+    whose_tick(e, now_ms);
+    if (feed_refused(e->feed))
+        refuse_readers(e);
+    LIST_FOREACH_SAFE (it, &e->waiting) {
+        struct reader *r = CONTAINER_OF(it, struct reader, link);
+        if (now_ms >= r->begin_ms)
+            begin(r);
+    }
+    stream_tick(&e->streams, now_ms);
+}
+
+/* An empty record, so that IDs from before a gap differ from those after it, even if there was no
+ * event in between. */
+static uint64_t mark(void *user)
+{
+    struct events *e = user;
+    (void)ring_add(&e->ring, &(struct ring_record){0});
+    return e->ring.last;
+}
+
+int events_begin(struct web *w)
+{
+    uint64_t start = clock_ms();
+    struct events *e = w->events = calloc(1, sizeof *e);
+    if (!e)
+        return MUSTER_ENOMEM;
+    e->web = w;
+    list_init(&e->streams);
+    list_init(&e->waiting);
+    list_init(&e->unknown);
+    (void)!getrandom(&start, sizeof start, 0);
+    (void)snprintf(e->start, sizeof e->start, "%" PRIx64, start);
+    struct feed_options options = {.web = w, .user = e, .on_events = on_events, .mark = mark};
+    int error = ring_init(&e->ring, w->options.events_bytes);
+    error = error ? error : follows_new(e, &e->follows);
+    return error ? error : feed_new(&options, &e->feed);
+}
+
+void events_end(struct web *w)
+{
+    struct events *e = w->events;
+    if (!e)
+        return;
+    w->events = NULL;
+    LIST_FOREACH_SAFE (it, &e->waiting)
+        list_remove(it);
+    whose_end(e);
+    LIST_FOREACH_SAFE (it, &e->streams) {
+        CONTAINER_OF(it, struct stream, link)->ended = true;
+        list_remove(it);
+    }
+    feed_free(&e->feed);
+    follows_free(&e->follows);
+    ring_fini(&e->ring);
+    free(e);
+}

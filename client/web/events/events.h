@@ -1,0 +1,43 @@
+/* events.h: shared by all event streams. */
+#ifndef CLIENT_WEB_EVENTS_EVENTS_H
+#define CLIENT_WEB_EVENTS_EVENTS_H
+
+#include "client/web/events/feed.h"
+#include "client/web/events/ring.h"
+#include "client/web/http/stream.h"
+
+struct follows;
+
+struct events {
+    struct web *web;
+    struct feed *feed;
+    struct ring ring;
+    struct follows *follows;
+    struct list streams; /* struct stream */
+    struct list waiting; /* struct reader: waiting for the feed to be live */
+    struct list unknown; /* follow_pending.c */
+    char start[17];      /* identifies this process: each has its own event numbers */
+};
+
+/* Call with a running loop. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
+int events_begin(struct web *w) MUSTER_MUSTCHECK;
+void events_tick(struct web *w, uint64_t now_ms);
+/* Call before the loop ends. Open streams then remain silent until they are closed. */
+void events_end(struct web *w);
+
+/* ---- follow.c: streams of single jobs ---- */
+
+int follows_new(struct events *e, struct follows **ret) MUSTER_MUSTCHECK;
+void follows_free(struct follows **f);
+/* Reads the parameters of a request for a job's events. Returns false after answering. */
+bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs);
+/* Turns a stream that has begun into one that follows the job, and frees `begun`. Returns false
+ * when out of memory. */
+bool follow_on(struct stream *begun, uint64_t id, bool logs);
+/* Handles an event of the feed about the job with this ID, whether or not it is followed. */
+void follows_told(struct follows *all, struct slice topic, struct slice item);
+/* Too many events for the feed to list them: some may be about followed jobs. */
+void follows_look_at_all(struct follows *all);
+void follows_tick(struct follows *all, uint64_t now_ms);
+
+#endif

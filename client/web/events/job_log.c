@@ -1,0 +1,116 @@
+/* job_log.c: uses LOG requests, which the broker holds until there is more. */
+#include "client/web/events/job_log.h"
+
+#include "client/lib/log_part.h"
+#include "client/lib/reply.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/utf8.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+#define HOLD_MS  20000
+#define PAUSE_MS 100  /* for jobs that log continuously, to get larger parts */
+#define AWAY_MS  1000 /* after an error */
+#define TEXT_MAX (1u << 20)
+
+void job_log_init(struct job_log *l, struct web *w, uint64_t job)
+{
+    *l = (struct job_log){.web = w, .job = job};
+    buf_init(&l->text, TEXT_MAX);
+}
+
+void job_log_fini(struct job_log *l)
+{
+    if (l->question)
+        (void)client_stop_asking(l->web->client, l->question);
+    l->question = NULL;
+    buf_fini(&l->text);
+}
+
+void job_log_again(struct job_log *l)
+{
+    l->waits = false;
+}
+
+/* Leaves out the rest of a character whose beginning is no longer kept, and leaves an incomplete
+ * one at the end for the next part. */
+static void keep_whole_characters(const struct job_log *l, struct log_part *p)
+{
+    size_t rest = !l->offset || p->offset > l->offset ? utf8_cut_at_start(p->log) : 0;
+    if (rest)
+        slice_skip(&p->log, rest);
+    p->offset += rest;
+    p->log.len -= p->outcome.len ? 0 : utf8_cut_at_end(p->log);
+}
+
+static void keep(struct job_log *l, const struct log_part *p)
+{
+    struct buf clean, map;
+    buf_init(&clean, TEXT_MAX);
+    buf_init(&map, TEXT_MAX);
+    l->text_attempt = p->attempt;
+    l->text_offset = p->offset;
+    (void)utf8_mend(p->log, &clean);
+    wire_map(&map, 4);
+    wire_cstr(&map, "attempt");
+    wire_uint(&map, p->attempt);
+    wire_cstr(&map, "offset");
+    wire_uint(&map, p->offset);
+    wire_cstr(&map, "missed");
+    wire_uint(&map, p->offset > l->offset ? p->offset - l->offset : 0);
+    wire_cstr(&map, "text");
+    wire_str(&map, buf_slice(&clean));
+    buf_reset(&l->text);
+    if (msgpack_to_json(buf_slice(&map), &l->text))
+        buf_reset(&l->text);
+    buf_fini(&clean);
+    buf_fini(&map);
+}
+
+static void take(struct job_log *l, struct log_part *p)
+{
+    bool ended = p->state >= JOB_COMPLETED && p->state < JOB_STATE_COUNT;
+    if (!p->attempt) { /* no attempt, or not yet */
+        l->attempt = l->attempt ? l->attempt : 1;
+        l->over = ended;
+        l->waits = !ended;
+        return;
+    }
+    l->attempt = p->attempt;
+    keep_whole_characters(l, p);
+    if (p->log.len) {
+        keep(l, p);
+        l->offset = p->offset + p->log.len;
+    }
+    if (p->outcome.len) { /* that was everything */
+        l->attempt++;
+        l->offset = 0;
+    }
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct job_log *l = user;
+    l->question = NULL;
+    l->after_ms = clock_ms() + (error ? AWAY_MS : PAUSE_MS);
+    if (error == MUSTER_ENOTFOUND || error == MUSTER_EGONE || error == MUSTER_EUNKNOWN_TYPE)
+        l->over = true;
+    if (!error) {
+        struct log_part p = log_part_of(reply_body(reply));
+        take(l, &p);
+    }
+    muster_reply_destroy(&reply);
+    if (l->text.len || l->over)
+        l->on_text(l->user);
+}
+
+void job_log_tick(struct job_log *l, uint64_t now_ms)
+{
+    if (l->question || l->text.len || l->waits || l->over || now_ms < l->after_ms)
+        return;
+    const struct log_place place = {
+        .id = l->job, .attempt = l->attempt, .offset = l->offset, .hold_ms = HOLD_MS};
+    struct ask a = ask_log(&place);
+    if (client_question(l->web->client, &a, on_answer, l, &l->question))
+        l->question = NULL;
+}

@@ -1,0 +1,51 @@
+/* subscriber.c: a listener of the feed without an HTTP client. */
+#include "client/web/events/subscriber.h"
+
+#include "client/web/events/events.h"
+
+static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
+{
+    struct subscriber *s = CONTAINER_OF(l, struct subscriber, listener);
+    const uint8_t *text = memchr(record->text.data, '{', record->text.len);
+    (void)place;
+    if (!text)
+        return;
+    size_t bytes = record->text.len - (size_t)(text - record->text.data);
+    json_t *event = json_loadb((const char *)text, bytes, JSON_DISABLE_EOF_CHECK, NULL);
+    if (event)
+        s->told(s, event);
+    json_decref(event);
+}
+
+static void on_live(struct feed_listener *l)
+{
+    struct subscriber *s = CONTAINER_OF(l, struct subscriber, listener);
+    if (s->missed)
+        s->missed(s);
+}
+
+void subscriber_init(struct subscriber *s, const char *word)
+{
+    *s = (struct subscriber){.word = word, .listener = {.on_event = on_event, .on_live = on_live}};
+    list_init(&s->listener.link);
+}
+
+void subscriber_tick(struct subscriber *s, struct web *w)
+{
+    const struct topics topics = {.words = {s->word}, .count = 1};
+    struct feed *feed = w->events ? w->events->feed : NULL;
+    if (!feed || s->refused)
+        return;
+    if (!s->listens)
+        s->listens = feed_listen(feed, &topics, &s->listener) == 0;
+    if (s->listens && feed_refused(feed)) { /* otherwise, it would keep trying */
+        subscriber_end(s);
+        s->refused = true;
+    }
+}
+
+void subscriber_end(struct subscriber *s)
+{
+    feed_unlisten(&s->listener);
+    s->listens = false;
+}

@@ -1,0 +1,25 @@
+/* subscriber.h: subscribes to topics of the feed while this server runs, for data that it keeps
+ * itself. */
+#ifndef CLIENT_WEB_EVENTS_SUBSCRIBER_H
+#define CLIENT_WEB_EVENTS_SUBSCRIBER_H
+
+#include "client/web/events/feed.h"
+#include "proto/json/json.h"
+
+struct subscriber {
+    struct feed_listener listener;
+    const char *word; /* prefix of the topics */
+    bool listens, refused;
+    /* Gets an event in the form of /v1/events. */
+    void (*told)(struct subscriber *s, const json_t *event);
+    /* Events were missed, or may have been. */
+    void (*missed)(struct subscriber *s);
+};
+
+void subscriber_init(struct subscriber *s, const char *word);
+/* Call regularly: starts listening once there is a feed, and stops if it refuses this server's
+ * key. */
+void subscriber_tick(struct subscriber *s, struct web *w);
+void subscriber_end(struct subscriber *s);
+
+#endif

@@ -1,0 +1,259 @@
+/* calendar.c: sorted cells, so that infrequent schedules need few. */
+#include "client/web/history/calendar.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/schedules/status.h"
+#include "proto/base/text/civil.h"
+
+#define SLOT_MS  (CALENDAR_SLOT_S * 1000ull)
+#define MANY_MAX 100000 /* a row for several times is only split into this many */
+
+void calendar_init(struct calendar *c)
+{
+    strmap_init(&c->entries);
+}
+
+static void entry_free(struct calendar_entry *e)
+{
+    free(e->cells);
+    free(e);
+}
+
+void calendar_fini(struct calendar *c)
+{
+    size_t cursor = 0;
+    for (void *e; (e = strmap_next(&c->entries, &cursor));)
+        entry_free(e);
+    strmap_fini(&c->entries);
+}
+
+void calendar_forget(struct calendar *c, struct calendar_entry *e)
+{
+    (void)strmap_remove(&c->entries, slice_str(e->name));
+    entry_free(e);
+}
+
+struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make)
+{
+    struct calendar_entry *e = strmap_get(&c->entries, name);
+    if (e || !make || !name_valid(name) || c->entries.count >= CALENDAR_SCHEDULES)
+        return e;
+    e = calloc(1, sizeof *e);
+    if (!e)
+        return NULL;
+    e->changed_ms = e->begin_ms = UINT64_MAX;
+    (void)snprintf(e->name, sizeof e->name, "%.*s", SLICE_FMT(name));
+    if (!strmap_put(&c->entries, slice_str(e->name), e))
+        return e;
+    free(e);
+    return NULL;
+}
+
+/* ---- counting ---- */
+
+/* The first cell at or after the slot. */
+static uint32_t place_of(const struct calendar_entry *e, uint64_t slot)
+{
+    uint32_t low = 0, high = e->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (e->cells[middle].slot < slot)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+void calendar_cut(struct calendar_entry *e, uint64_t from_ms)
+{
+    e->count = place_of(e, from_ms / SLOT_MS);
+}
+
+void calendar_trim(struct calendar_entry *e, uint64_t now_ms)
+{
+    const uint64_t kept_ms = CALENDAR_DAYS * CIVIL_DAY_SECONDS * 1000ull;
+    uint64_t begin_ms = now_ms > kept_ms ? now_ms - kept_ms : 0;
+    uint32_t old = place_of(e, begin_ms / SLOT_MS);
+    if (old)
+        memmove(e->cells, e->cells + old, (e->count - old) * sizeof *e->cells);
+    e->count -= old;
+    if (e->since_ms && e->since_ms < begin_ms)
+        e->since_ms = begin_ms;
+}
+
+static int grow(struct calendar_entry *e)
+{
+    uint32_t room = e->room ? 2 * e->room : 16;
+    struct calendar_cell *cells = realloc(e->cells, room * sizeof *cells);
+    if (!cells)
+        return MUSTER_ENOMEM;
+    e->cells = cells;
+    e->room = room;
+    return 0;
+}
+
+int calendar_take(struct calendar_entry *e, const void *cells, uint32_t count)
+{
+    while (e->room < count)
+        if (grow(e))
+            return MUSTER_ENOMEM;
+    if (count)
+        memcpy(e->cells, cells, count * sizeof *e->cells);
+    e->count = count;
+    return 0;
+}
+
+/* Returns the cell of this time, after creating it if necessary. NULL: out of memory. */
+static struct calendar_cell *cell_at(struct calendar_entry *e, uint64_t time_ms)
+{
+    uint64_t slot = time_ms / SLOT_MS;
+    uint32_t at = place_of(e, slot);
+    if (at == e->count || e->cells[at].slot != slot) {
+        if (e->count == e->room && grow(e))
+            return NULL;
+        memmove(e->cells + at + 1, e->cells + at, (e->count - at) * sizeof *e->cells);
+        e->cells[at] = (struct calendar_cell){.slot = (uint32_t)slot};
+        e->count++;
+    }
+    return &e->cells[at];
+}
+
+static void add(uint16_t *count, uint64_t many)
+{
+    *count = *count + many < UINT16_MAX ? (uint16_t)(*count + many) : UINT16_MAX;
+}
+
+static bool verdict_of(const json_t *row, enum fire_verdict *ret)
+{
+    const char *name = json_string_value(json_object_get(row, "verdict"));
+    for (int i = 0; name && i < VERDICT_STORED_COUNT; i++)
+        if (strcmp(name, fire_verdict_name((enum fire_verdict)i)) == 0) {
+            *ret = (enum fire_verdict)i;
+            return true;
+        }
+    return false;
+}
+
+static int add_single(struct calendar_entry *e, const json_t *row, enum fire_verdict verdict)
+{
+    const char *reason = json_string_value(json_object_get(row, "reason"));
+    struct calendar_cell *cell = cell_at(e, ledger_number(row, "nominal"));
+    uint64_t many = ledger_number(row, "count");
+    if (!cell)
+        return MUSTER_ENOMEM;
+    add(&cell->counts[verdict], many ? many : 1);
+    if (cell->together && reason && strcmp(reason, fire_reason_name(REASON_BACKFILL)) == 0)
+        cell->together--;
+    return 0;
+}
+
+/* Counts a row that stands for several times. Rows come newest first, so this one comes before the
+ * rows of runs that made up for its times. */
+static int add_together(struct calendar_entry *e, const json_t *row)
+{
+    uint64_t from_ms = ledger_number(row, "judged") > e->read_ms ? 0 : e->begin_ms;
+    int64_t at = (int64_t)(ledger_number(row, "first") / 1000) - 1;
+    int64_t last = (int64_t)(ledger_number(row, "nominal") / 1000);
+    struct occurrence o;
+    for (uint64_t i = ledger_number(row, "count"); i && plan_next(&e->plan, at, &o); i--) {
+        at = o.utc;
+        if (at > last)
+            break;
+        if ((uint64_t)at * 1000 < from_ms)
+            continue;
+        struct calendar_cell *cell = cell_at(e, (uint64_t)at * 1000);
+        if (!cell)
+            return MUSTER_ENOMEM;
+        add(&cell->together, 1);
+    }
+    return 0;
+}
+
+int calendar_row(struct calendar_entry *e, const json_t *row)
+{
+    uint64_t many = ledger_number(row, "count");
+    enum fire_verdict verdict;
+    if (!verdict_of(row, &verdict))
+        return 0;
+    bool spread = verdict == VERDICT_MISSED && many && many <= MANY_MAX && e->planned &&
+                  ledger_number(row, "first");
+    return spread ? add_together(e, row) : add_single(e, row, verdict);
+}
+
+/* ---- output ---- */
+
+static json_t *date_json(int64_t day)
+{
+    struct civil_date date = civil_date_of(day);
+    return json_sprintf("%04d-%02d-%02d", (int)date.year, date.month, date.day);
+}
+
+static json_t *day_json(int64_t day, const uint64_t counts[VERDICT_STORED_COUNT])
+{
+    json_t *told = json_pack("{s:o}", "date", date_json(day));
+    for (int i = 0; i < VERDICT_STORED_COUNT; i++)
+        (void)json_object_set_new(told, fire_verdict_name((enum fire_verdict)i),
+                                  json_integer((json_int_t)counts[i]));
+    return told;
+}
+
+static int32_t offset_at(const struct zone *zone, int64_t utc)
+{
+    struct zone_period period = {0};
+    if (zone)
+        zone_period_at(zone, utc, &period);
+    return period.offset;
+}
+
+static int64_t day_of(int64_t utc, const struct zone *zone)
+{
+    return civil_floor_div(utc + offset_at(zone, utc), CIVIL_DAY_SECONDS);
+}
+
+/* The last second of a day, which may have a clock change. */
+static int64_t end_of(int64_t day, const struct zone *zone)
+{
+    int64_t local = (day + 1) * CIVIL_DAY_SECONDS - 1;
+    int64_t utc = local - offset_at(zone, local);
+    return local - offset_at(zone, utc);
+}
+
+static json_t *due_json(const struct calendar_entry *e, const struct zone *zone, int64_t now)
+{
+    json_t *dates = json_array();
+    int64_t last = day_of(now, zone) + CALENDAR_AHEAD;
+    struct occurrence o = {.utc = now};
+    while (e->planned && !e->paused && plan_next(&e->plan, o.utc, &o)) {
+        int64_t day = day_of(o.utc, zone), end = end_of(day, zone);
+        if (day > last)
+            break;
+        (void)json_array_append_new(dates, date_json(day));
+        o.utc = end > o.utc ? end : o.utc;
+    }
+    return dates;
+}
+
+json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, uint64_t now_ms)
+{
+    json_t *days = json_array();
+    char since[TIME_TEXT_BYTES];
+    time_format(e->since_ms, since);
+    for (uint32_t at = 0; at < e->count;) {
+        uint64_t counts[VERDICT_STORED_COUNT] = {0};
+        int64_t day = day_of((int64_t)e->cells[at].slot * CALENDAR_SLOT_S, zone);
+        for (; at < e->count; at++) {
+            const struct calendar_cell *cell = &e->cells[at];
+            if (day_of((int64_t)cell->slot * CALENDAR_SLOT_S, zone) != day)
+                break;
+            for (int i = 0; i < VERDICT_STORED_COUNT; i++)
+                counts[i] += cell->counts[i];
+            counts[VERDICT_MISSED] += cell->together;
+        }
+        (void)json_array_append_new(days, day_json(day, counts));
+    }
+    return json_pack("{s:s, s:s, s:o, s:o}", "name", e->name, "known_since", since, "days", days,
+                     "due", due_json(e, zone, (int64_t)(now_ms / 1000)));
+}

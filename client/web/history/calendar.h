@@ -1,0 +1,68 @@
+/* calendar.h: how often schedules were fired, skipped and missed in the last two weeks, since the
+ * broker's ledger has a shorter memory. Limited in size, without I/O.
+ *
+ * Counts are kept per quarter of an hour in UTC, which can be summed up to days in any time
+ * zone. */
+#ifndef CLIENT_WEB_HISTORY_CALENDAR_H
+#define CLIENT_WEB_HISTORY_CALENDAR_H
+
+#include "client/cron/plan.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+#include "proto/model/schedule.h"
+
+#define CALENDAR_SLOT_S    900
+#define CALENDAR_DAYS      15
+#define CALENDAR_AHEAD     7    /* days after today */
+#define CALENDAR_SCHEDULES 1000 /* further ones are not counted */
+
+struct calendar_cell {
+    uint32_t slot; /* counted from 1970 */
+    uint16_t counts[VERDICT_STORED_COUNT];
+    uint16_t together; /* missed ones that share a row, even if runs made up for them */
+};
+
+struct calendar_entry {
+    char name[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
+    struct plan plan;
+    bool planned, paused;
+    uint64_t since_ms;           /* complete from this time on; 0: it was never read */
+    struct calendar_cell *cells; /* in ascending order; cells without any count are left out */
+    uint32_t count, room;
+
+    /* For the code that reads ledgers: */
+    uint64_t told;       /* a hash of the broker's latest information about it */
+    uint64_t listed;     /* the latest listing that contained it */
+    uint64_t read_ms;    /* up to this time, on the broker's clock */
+    uint64_t whole_ms;   /* when the whole ledger was last read */
+    uint64_t changed_ms; /* the earliest time that was judged since then; UINT64_MAX: none */
+    uint64_t begin_ms;   /* where to start reading; UINT64_MAX: nothing to read */
+};
+
+struct calendar {
+    struct strmap entries;
+};
+
+void calendar_init(struct calendar *c);
+void calendar_fini(struct calendar *c);
+/* Returns NULL if it does not exist or, with `make`, if there is no room. */
+struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make);
+void calendar_forget(struct calendar *c, struct calendar_entry *e);
+
+/* Adds cells that were saved. Returns 0 or MUSTER_ENOMEM. */
+int calendar_take(struct calendar_entry *e, const void *cells, uint32_t count) MUSTER_MUSTCHECK;
+/* Drops all counts from this time on, which must be the start of a slot, to count them again. */
+void calendar_cut(struct calendar_entry *e, uint64_t from_ms);
+/* Drops everything older than CALENDAR_DAYS. */
+void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
+/* Counts a row of the ledger, which was read from `begin_ms` on. A row for several times is counted
+ * at each time when a run was due, unless that was already counted. Returns 0 or MUSTER_ENOMEM. */
+int calendar_row(struct calendar_entry *e, const json_t *row) MUSTER_MUSTCHECK;
+
+/* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting"}],
+ * "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left out. */
+json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,122 @@
+/* calendar_file.c: the file has a line that identifies it, the schedules with their cells as in
+ * memory, and a checksum of everything. */
+#include "client/web/history/calendar_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/crc32c.h"
+#include "proto/base/os/log_line.h"
+
+#define MAGIC     "muster calendar 1\n"
+#define MAGIC_LEN (sizeof MAGIC - 1)
+#define FILE_MAX  ((size_t)256 << 20)
+
+struct record {
+    uint64_t since_ms, read_ms;
+    uint32_t count;
+    char name[NAME_MAX_BYTES + 1];
+};
+
+/* ---- writing ---- */
+
+static void put(const struct calendar *c, struct buf *out)
+{
+    size_t cursor = 0;
+    (void)buf_append(out, MAGIC, MAGIC_LEN);
+    for (const struct calendar_entry *e; (e = strmap_next(&c->entries, &cursor));) {
+        struct record record = {.since_ms = e->since_ms, .read_ms = e->read_ms, .count = e->count};
+        (void)snprintf(record.name, sizeof record.name, "%s", e->name);
+        if (!e->since_ms)
+            continue;
+        (void)buf_append(out, &record, sizeof record);
+        if (e->count)
+            (void)buf_append(out, e->cells, e->count * sizeof *e->cells);
+    }
+    uint32_t check = crc32c(0, buf_slice(out).data, buf_slice(out).len);
+    (void)buf_append(out, &check, sizeof check);
+}
+
+static bool write_all(const char *path, struct slice bytes)
+{
+    FILE *file = fopen(path, "wbe");
+    if (!file)
+        return false;
+    bool written = fwrite(bytes.data, 1, bytes.len, file) == bytes.len;
+    return fclose(file) == 0 && written;
+}
+
+void calendar_save(const struct calendar *c, const char *path)
+{
+    struct buf out;
+    char *fresh = NULL;
+    buf_init(&out, FILE_MAX);
+    put(c, &out);
+    errno = ENOMEM;
+    if (out.error || asprintf(&fresh, "%s.new", path) < 0 || !write_all(fresh, buf_slice(&out)) ||
+        rename(fresh, path))
+        log_line("warn", "%s cannot be written: %s", path, strerror(errno));
+    free(fresh);
+    buf_fini(&out);
+}
+
+/* ---- reading ---- */
+
+static bool read_all(const char *path, struct buf *ret)
+{
+    char part[65536];
+    size_t bytes;
+    FILE *file = fopen(path, "rbe");
+    if (!file)
+        return false;
+    while ((bytes = fread(part, 1, sizeof part, file)) > 0 && !buf_append(ret, part, bytes))
+        ;
+    bool whole = feof(file) && !ret->error;
+    (void)fclose(file);
+    return whole;
+}
+
+static bool take(struct calendar *c, struct slice *left)
+{
+    struct record record;
+    if (left->len < sizeof record)
+        return false;
+    memcpy(&record, left->data, sizeof record);
+    size_t bytes = record.count * sizeof(struct calendar_cell);
+    *left = slice_of(left->data + sizeof record, left->len - sizeof record);
+    record.name[NAME_MAX_BYTES] = '\0';
+    if (left->len < bytes)
+        return false;
+    struct calendar_entry *e = calendar_entry(c, slice_str(record.name), true);
+    if (e && calendar_take(e, left->data, record.count) == 0) {
+        e->since_ms = record.since_ms;
+        e->read_ms = record.read_ms;
+    }
+    slice_skip(left, bytes);
+    return true;
+}
+
+void calendar_load(struct calendar *c, const char *path)
+{
+    struct buf text;
+    uint32_t check = 0;
+    buf_init(&text, FILE_MAX);
+    if (read_all(path, &text)) {
+        struct slice all = buf_slice(&text);
+        bool whole = all.len >= MAGIC_LEN + sizeof check && !memcmp(all.data, MAGIC, MAGIC_LEN);
+        if (whole)
+            memcpy(&check, all.data + all.len - sizeof check, sizeof check);
+        if (whole && check == crc32c(0, all.data, all.len - sizeof check)) {
+            all = slice_of(all.data + MAGIC_LEN, all.len - MAGIC_LEN - sizeof check);
+            while (all.len && take(c, &all))
+                ;
+        } else {
+            log_line("warn", "%s is damaged, or of another version: a new one begins", path);
+        }
+    } else if (errno != ENOENT) {
+        log_line("warn", "%s cannot be read: %s", path, strerror(errno));
+    }
+    buf_fini(&text);
+}

@@ -1,0 +1,232 @@
+/* queues_file.c: the file has a header, the columns and the rows, all as in memory. Files of
+ * another version or machine have a different header, and are renamed. */
+#include "client/web/history/queues_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/crc32c.h"
+#include "proto/base/os/log_line.h"
+
+#define VERSION 1
+#define MAGIC   "muster history\n"
+
+struct header {
+    char magic[sizeof MAGIC];
+    uint32_t version, figures, columns;
+    uint32_t spans[HISTORY_SPANS][2];
+    uint32_t check;
+};
+
+#define COLUMNS_AT sizeof(struct header)
+#define ROWS_AT    (COLUMNS_AT + sizeof(struct history_column) * HISTORY_COLUMNS)
+#define FILE_BYTES (ROWS_AT + sizeof(struct history_row) * HISTORY_STEPS)
+
+static struct header make_header(void)
+{
+    struct header header = {MAGIC, VERSION, HISTORY_FIGURES, HISTORY_COLUMNS, {{0}}, 0};
+    for (int i = 0; i < HISTORY_SPANS; i++) {
+        header.spans[i][0] = history_spans[i].step_s;
+        header.spans[i][1] = history_spans[i].steps;
+    }
+    header.check = crc32c(0, &header, offsetof(struct header, check));
+    return header;
+}
+
+static uint32_t check_column(const struct history_column *column)
+{
+    uint32_t crc = crc32c(0, column, offsetof(struct history_column, check));
+    return crc32c(crc, column->name, sizeof column->name);
+}
+
+static uint32_t check_row(const struct history_row *row)
+{
+    uint32_t crc = crc32c(0, row, offsetof(struct history_row, check));
+    return crc32c(crc, row->cells, row->used * sizeof row->cells[0]);
+}
+
+/* ---- the file ---- */
+
+void history_file_fini(struct history_file *f)
+{
+    if (f->fd >= 0)
+        (void)close(f->fd);
+    free(f->path);
+    *f = (struct history_file){.fd = -1};
+}
+
+/* From here on, the history is only in memory. */
+static void give_up(struct history_file *f, const char *why)
+{
+    log_line("warn", "the history is lost when this program ends: %s: %s", f->path, why);
+    history_file_fini(f);
+}
+
+void history_file_init(struct history_file *f, const char *dir)
+{
+    *f = (struct history_file){.fd = -1};
+    if (!dir || asprintf(&f->path, "%s/history", dir) < 0)
+        f->path = NULL;
+    else if (mkdir(dir, 0700) && errno != EEXIST)
+        give_up(f, strerror(errno));
+}
+
+static bool put(struct history_file *f, const void *data, size_t bytes, size_t at)
+{
+    ssize_t written = pwrite(f->fd, data, bytes, (off_t)at);
+    if (written == (ssize_t)bytes) {
+        f->failing = false;
+        return true;
+    }
+    if (!f->failing)
+        log_line("warn", "%s cannot be written: %s", f->path,
+                 written < 0 ? strerror(errno) : "the disk is full");
+    f->failing = true;
+    return false;
+}
+
+static bool get(const struct history_file *f, void *data, size_t bytes, size_t at)
+{
+    return pread(f->fd, data, bytes, (off_t)at) == (ssize_t)bytes;
+}
+
+/* ---- reading ---- */
+
+/* A hole is not damage: it was never written. */
+static bool read_column(const struct history_file *f, struct history_column *column, size_t at)
+{
+    bool there = get(f, column, sizeof *column, at);
+    bool whole = there && column->check == check_column(column) &&
+                 column->length <= sizeof column->name &&
+                 name_valid(slice_of(column->name, column->length));
+    bool hole = !there || (!column->length && !column->check);
+    if (!whole)
+        *column = (struct history_column){0};
+    return whole || hole;
+}
+
+static bool read_row(const struct history_file *f, struct history_row *row, size_t at)
+{
+    const size_t head = offsetof(struct history_row, cells);
+    bool there = get(f, row, head, at), hole = !there || (!row->step && !row->check);
+    bool whole = there && !hole && row->used <= HISTORY_COLUMNS &&
+                 get(f, row->cells, row->used * sizeof row->cells[0], at + head) &&
+                 row->check == check_row(row);
+    if (!whole)
+        row->step = row->used = 0;
+    return whole || hole;
+}
+
+static void read_all(const struct history_file *f, struct history *h)
+{
+    size_t damaged = 0;
+    for (size_t i = 0; i < HISTORY_COLUMNS; i++)
+        damaged += !read_column(f, &h->columns[i], COLUMNS_AT + i * sizeof h->columns[0]);
+    for (size_t i = 0; i < HISTORY_STEPS; i++)
+        damaged += !read_row(f, &h->rows[i], ROWS_AT + i * sizeof h->rows[0]);
+    if (damaged)
+        log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);
+}
+
+/* ---- opening ---- */
+
+/* Keeps the old file next to the new one, in case someone needs it. */
+static bool put_aside(struct history_file *f, const char *why)
+{
+    char *aside;
+    if (asprintf(&aside, "%s.old", f->path) < 0)
+        return false;
+    bool moved = rename(f->path, aside) == 0;
+    if (moved)
+        log_line("warn", "%s %s: it is %s now, and a new one begins", f->path, why, aside);
+    free(aside);
+    (void)close(f->fd);
+    f->fd = -1;
+    return moved;
+}
+
+/* Returns why the file's content cannot be used; NULL: it is valid or empty. */
+static const char *find_fault(const struct history_file *f, const struct stat *about)
+{
+    struct header header = {0}, ours = make_header();
+    if (about->st_size == 0)
+        return NULL;
+    if (!get(f, &header, sizeof header, 0) || memcmp(header.magic, MAGIC, sizeof MAGIC) != 0)
+        return "is no history of muster web";
+    if (header.check != crc32c(0, &header, offsetof(struct header, check)))
+        return "is damaged";
+    return memcmp(&header, &ours, sizeof ours) == 0 ? NULL : "is of another version";
+}
+
+/* Returns 0, EWOULDBLOCK (another process uses it), or an errno. */
+static int open_path(struct history_file *f, struct stat *ret)
+{
+    /* O_NONBLOCK, because opening a pipe would wait for a reader */
+    f->fd = open(f->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
+    if (f->fd < 0 || flock(f->fd, LOCK_EX | LOCK_NB) || fstat(f->fd, ret))
+        return errno;
+    return S_ISREG(ret->st_mode) ? 0 : EINVAL;
+}
+
+bool history_file_open(struct history_file *f, struct history *h)
+{
+    struct header header = make_header();
+    struct stat about = {0};
+    const char *fault = NULL;
+    if (!f->path || f->fd >= 0)
+        return true;
+    int error = open_path(f, &about);
+    if (error == EWOULDBLOCK) {
+        if (!f->told)
+            log_line("warn", "another muster web has %s: no history until that ends", f->path);
+        f->told = true;
+        (void)close(f->fd);
+        f->fd = -1;
+        return false;
+    }
+    if (!error)
+        fault = find_fault(f, &about);
+    if (fault)
+        error = put_aside(f, fault) ? open_path(f, &about) : errno;
+    if (error) {
+        give_up(f, error == EINVAL ? "not a file" : strerror(error));
+        return true;
+    }
+    read_all(f, h);
+    if (about.st_size > (off_t)FILE_BYTES)
+        (void)!ftruncate(f->fd, FILE_BYTES);
+    (void)put(f, &header, sizeof header, 0);
+    return true;
+}
+
+/* ---- writing ---- */
+
+static void write_row(struct history_file *f, struct history *h, uint32_t at)
+{
+    struct history_row *row = &h->rows[at];
+    size_t bytes = offsetof(struct history_row, cells) + row->used * sizeof row->cells[0];
+    row->check = check_row(row);
+    (void)put(f, row, bytes, ROWS_AT + at * sizeof *row);
+}
+
+/* Writes columns first: a row may then have unknown cells, but none that seem to belong to another
+ * queue. */
+void history_file_write(struct history_file *f, struct history *h)
+{
+    if (f->fd < 0)
+        return;
+    for (size_t i = 0; i < HISTORY_COLUMNS; i++) {
+        struct history_column *column = &h->columns[i];
+        if (!h->renamed[i])
+            continue;
+        column->check = check_column(column);
+        h->renamed[i] = !put(f, column, sizeof *column, COLUMNS_AT + i * sizeof *column);
+    }
+    for (int i = 0; i < HISTORY_SPANS; i++)
+        write_row(f, h, history_place(&history_spans[i], h->now_s));
+}

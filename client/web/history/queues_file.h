@@ -1,0 +1,26 @@
+/* queues_file.h: stores the history on disk, so that a restart or kill loses at most one step.
+ * Each row and column has a fixed position and a checksum, so the file has a maximum size, and
+ * incomplete writes are ignored. */
+#ifndef CLIENT_WEB_HISTORY_QUEUES_FILE_H
+#define CLIENT_WEB_HISTORY_QUEUES_FILE_H
+
+#include "client/web/history/queues.h"
+
+struct history_file {
+    char *path;   /* NULL: there is no file, or it failed */
+    int fd;       /* -1: another process still uses it */
+    bool told;    /* this was logged */
+    bool failing; /* it cannot be written, which was logged */
+};
+
+/* Uses DIR/history, and creates a missing directory. Errors are logged, and the history is then
+ * only in memory. */
+void history_file_init(struct history_file *f, const char *dir);
+void history_file_fini(struct history_file *f);
+/* Locks the file and loads the history from it. Returns false if another process uses it: try again
+ * later, and take no samples until then. */
+bool history_file_open(struct history_file *f, struct history *h) MUSTER_MUSTCHECK;
+/* Writes the changes of the last sample. */
+void history_file_write(struct history_file *f, struct history *h);
+
+#endif

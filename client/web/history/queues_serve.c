@@ -1,0 +1,291 @@
+/* queues_serve.c: asks the brokers for their queues in every step, whether or not anybody is
+ * watching. Readers are answered from memory, even while no broker is available. */
+#include "client/web/history/queues_serve.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "client/lib/question.h"
+#include "client/lib/reply_fields.h"
+#include "client/web/history/queues_file.h"
+#include "client/web/http/args.h"
+#include "client/web/http/problem.h"
+#include "client/web/routes.h"
+#include "proto/base/os/clock.h"
+#include "proto/wire/wire.h"
+
+#define TEXT_MAX ((size_t)64 << 20)
+
+struct history_keeper {
+    struct web *web;
+    struct history history;
+    struct history_file file;
+    struct question *question; /* NULL: none in progress */
+    uint64_t until_ms;         /* deadline for its answer */
+    uint64_t step;             /* the latest one with a sample */
+};
+
+static const struct {
+    const char *key, *part;
+} kept[HISTORY_FIGURES] = {
+#define HISTORY_FIGURE(symbol, key, part, fold) {key, part},
+#include "client/web/history/queues.def"
+};
+
+/* ---- samples ---- */
+
+static float read_figure(struct slice queue, enum history_figure figure)
+{
+    struct slice value = packed_value(queue, kept[figure].key);
+    struct wire_reader r = {*kept[figure].part ? packed_value(value, kept[figure].part) : value};
+    struct wire_token token;
+    if (wire_read(&r, &token))
+        return NAN;
+    return token.kind == WIRE_FLOAT  ? (float)token.real
+           : token.kind == WIRE_UINT ? (float)token.uint
+                                     : NAN;
+}
+
+static void take(struct history_keeper *k, const muster_reply_t *reply)
+{
+    uint64_t now_s = clock_wall_ms() / 1000;
+    struct packed_list queues = packed_list_of(reply);
+    struct slice queue;
+    k->step = now_s / history_spans[0].step_s;
+    history_sample(&k->history, now_s);
+    while (packed_list_next(&queues, &queue)) {
+        struct slice name = packed_text(queue, "queue");
+        struct history_cell cell;
+        for (int i = 0; i < HISTORY_FIGURES; i++)
+            cell.figures[i] = read_figure(queue, (enum history_figure)i);
+        if (name_valid(name))
+            history_add(&k->history, name, &cell);
+    }
+    history_sampled(&k->history);
+    history_file_write(&k->file, &k->history);
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct history_keeper *k = user;
+    k->question = NULL;
+    if (!error)
+        take(k, reply);
+    muster_reply_destroy(&reply);
+}
+
+/* Returns false if there is no file yet for the next sample. */
+static bool is_open(struct history_keeper *k)
+{
+    if (k->file.fd >= 0 || !k->file.path)
+        return true;
+    return history_file_open(&k->file, &k->history) && !history_index(&k->history);
+}
+
+static void ask(struct history_keeper *k)
+{
+    struct ask a = ask_queues();
+    k->until_ms = clock_ms() + k->web->options.timeout_ms;
+    if (client_question(k->web->client, &a, on_answer, k, &k->question))
+        k->question = NULL;
+}
+
+void history_tick(struct web *w, uint64_t now_ms)
+{
+    struct history_keeper *k = w->history;
+    if (k->question && now_ms >= k->until_ms) {
+        (void)client_stop_asking(k->web->client, k->question);
+        k->question = NULL;
+    }
+    if (!k->question && clock_wall_ms() / 1000 / history_spans[0].step_s != k->step && is_open(k))
+        ask(k);
+}
+
+static void open_file(struct history_keeper *k)
+{
+    char *dir = options_data_dir(&k->web->options);
+    history_file_init(&k->file, dir);
+    free(dir);
+    (void)is_open(k);
+}
+
+int history_begin(struct web *w)
+{
+    struct history_keeper *k = w->history = calloc(1, sizeof *k);
+    if (!k)
+        return MUSTER_ENOMEM;
+    k->web = w;
+    k->file.fd = -1;
+    int error = history_init(&k->history);
+    if (error)
+        return error;
+    open_file(k);
+    return 0;
+}
+
+void history_end(struct web *w)
+{
+    struct history_keeper *k = w->history;
+    if (!k)
+        return;
+    w->history = NULL;
+    if (k->question)
+        (void)client_stop_asking(w->client, k->question);
+    history_file_fini(&k->file);
+    history_fini(&k->history);
+    free(k);
+}
+
+/* ---- GET /v1/history ---- */
+
+struct answer {
+    const struct history *history;
+    struct history_view view;
+    const char *figure; /* NULL: all, which is only possible for a single queue */
+    struct buf text;
+};
+
+/* Writes three decimals. An answer may have 400,000 numbers, and printf() would take too long. */
+static void put_number(struct buf *out, float value)
+{
+    char text[32];
+    size_t at = sizeof text;
+    if (isnan(value)) {
+        (void)buf_append(out, "null", 4);
+        return;
+    }
+    double known = value > 0 && value < 1e15F ? (double)value : 0;
+    uint64_t whole = (uint64_t)(known * 1000 + 0.5);
+    uint64_t rest = whole % 1000;
+    for (int digits = 3; rest && digits > 0; digits--, whole /= 10)
+        if (whole % 10 || at < sizeof text)
+            text[--at] = (char)('0' + whole % 10);
+    if (rest)
+        text[--at] = '.';
+    else
+        whole /= 1000;
+    do {
+        text[--at] = (char)('0' + whole % 10);
+        whole /= 10;
+    } while (whole);
+    (void)buf_append(out, text + at, sizeof text - at);
+}
+
+static void put_points(struct answer *a, uint32_t column, enum history_figure figure)
+{
+    for (uint32_t i = 0; i < a->view.points; i++) {
+        (void)buf_append(&a->text, i ? "," : "[", 1);
+        put_number(&a->text, history_at(a->history, &a->view, i, column, figure));
+    }
+    (void)buf_append(&a->text, "]", 1);
+}
+
+/* Writes `"ready":[...],"wait_ms":{"p50":[...],"p95":[...]}`, and a comma before it if `comma` is
+ * set. */
+static void put_figures(struct answer *a, uint32_t column, bool comma)
+{
+    for (int i = 0; i < HISTORY_FIGURES; i++) {
+        const char *key = kept[i].key, *part = kept[i].part;
+        bool first = i == 0 || strcmp(kept[i - 1].key, key) != 0;
+        bool last = i + 1 == HISTORY_FIGURES || strcmp(kept[i + 1].key, key) != 0;
+        if (a->figure && strcmp(a->figure, key) != 0)
+            continue;
+        if (first)
+            (void)buf_printf(&a->text, "%s\"%s\":%s", comma ? "," : "", key, *part ? "{" : "");
+        if (*part)
+            (void)buf_printf(&a->text, "%s\"%s\":", first ? "" : ",", part);
+        put_points(a, column, (enum history_figure)i);
+        if (last && *part)
+            (void)buf_append(&a->text, "}", 1);
+        comma = true;
+    }
+}
+
+static void put_queues(struct answer *a, const struct request *r)
+{
+    const char *only = http_param(r, "queue"), *comma = "";
+    for (uint32_t c = 1; c < a->history->used; c++) {
+        const struct history_column *column = &a->history->columns[c];
+        struct slice name = slice_of(column->name, column->length);
+        if (!name.len || !grant_reaches(&r->grant, name) || (only && !slice_is(name, only)))
+            continue;
+        (void)buf_printf(&a->text, "%s\n{\"queue\":\"%.*s\"", comma, SLICE_FMT(name));
+        put_figures(a, c, true);
+        (void)buf_append(&a->text, "}", 1);
+        comma = ",";
+    }
+}
+
+/* Whether some queues had no column during this span. */
+static bool has_others(const struct answer *a)
+{
+    for (uint32_t i = 0; i < a->view.points; i++)
+        if (!isnan(history_at(a->history, &a->view, i, HISTORY_OTHERS, HISTORY_ready)))
+            return true;
+    return false;
+}
+
+static void write_answer(struct answer *a, const struct request *r)
+{
+    char begin[TIME_TEXT_BYTES];
+    time_format(a->view.begin_s * 1000, begin);
+    (void)buf_printf(&a->text,
+                     "{\"span\":\"%s\",\"begin\":\"%s\",\"step_s\":%" PRIu32 ",\"points\":%" PRIu32
+                     ",\"limit\":%d,\"queues\":[",
+                     a->view.span->name, begin, a->view.span->step_s * a->view.merged,
+                     a->view.points, HISTORY_QUEUES);
+    put_queues(a, r);
+    (void)buf_printf(&a->text, "],\"others\":");
+    if (!http_param(r, "queue") && grant_is_whole(&r->grant) && has_others(a)) {
+        (void)buf_append(&a->text, "{", 1);
+        put_figures(a, HISTORY_OTHERS, false);
+        (void)buf_append(&a->text, "}", 1);
+    } else {
+        (void)buf_printf(&a->text, "null");
+    }
+    (void)buf_printf(&a->text, "}\n");
+}
+
+static const struct history_span *find_span(struct request *r)
+{
+    const char *name = http_param(r, "span");
+    for (int i = 0; i < HISTORY_SPANS; i++)
+        if (!name || strcmp(name, history_spans[i].name) == 0)
+            return &history_spans[i];
+    problem(r, MUSTER_EINVAL, "span is 1h or 3d, not \"%.100s\"", name);
+    return NULL;
+}
+
+static bool is_figure(struct request *r, const char *name)
+{
+    for (int i = 0; i < HISTORY_FIGURES; i++)
+        if (!name || strcmp(name, kept[i].key) == 0)
+            return true;
+    problem(r, MUSTER_EINVAL,
+            "figure is ready, running, submitted_per_s, completed_per_s, failed_per_s, wait_ms or "
+            "run_ms, not \"%.100s\"",
+            name);
+    return false;
+}
+
+void web_history(struct request *r)
+{
+    const struct history_span *span = find_span(r);
+    uint64_t points = UINT32_MAX;
+    if (!span || !is_figure(r, http_param(r, "figure")) ||
+        !arg_number(r, "points", 2, 1000, &points))
+        return;
+    const struct history *h = &r->web->history->history;
+    const char *figure = http_param(r, "figure");
+    struct answer a = {.history = h,
+                       .view = history_look(h, span, clock_wall_ms() / 1000, (uint32_t)points),
+                       .figure = figure || http_param(r, "queue") ? figure : kept[0].key};
+    buf_init(&a.text, TEXT_MAX);
+    write_answer(&a, r);
+    if (a.text.error)
+        problem(r, MUSTER_ENOMEM, "%s", "");
+    else
+        http_answer(r, 200, "application/json", &a.text);
+    buf_fini(&a.text);
+}

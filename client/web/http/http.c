@@ -1,0 +1,535 @@
+/* http.c: runs libmicrohttpd from the main loop, using its epoll descriptor.
+ *
+ * Each request is an exchange: created with its first line, begun with its headers, answered some
+ * time after its body, and freed when the library reports its end. */
+#include "client/web/http/http.h"
+
+#include <errno.h>
+#include <microhttpd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "client/web/http/linger.h"
+#include "client/web/http/listen.h"
+#include "client/web/http/peers.h"
+#include "client/web/http/query.h"
+#include "proto/base/text/words.h"
+
+#define READ_BYTES     8192
+#define POOL_BYTES     32768        /* per connection: headers, cookies twice, part of a body */
+#define DROP_MAX_BYTES (64u << 20)  /* refused bodies up to this size are still read */
+#define DROP_CHUNKS    (1u << 30)   /* and this much of one with an unknown length */
+#define DROP_BYTES     65536        /* and this much if the client asks before sending */
+#define BODIES_BYTES   (256u << 20) /* total of all requests */
+#define ANSWERS_BYTES  (128u << 20) /* total of those that clients have not read yet */
+#define ANSWER_SMALL   65536        /* answers up to this size are always possible */
+#define STREAM_BLOCK   16384
+#define TURNS_MAX      8
+#define SPARE          16 /* connections kept free for new clients */
+
+struct exchange {
+    struct request request;
+    struct list link; /* in http.exchanges */
+    struct http *http;
+    struct MHD_Connection *connection;
+    struct peer *peer;
+    struct MHD_Response *response;
+    http_fill_fn *fill;
+    unsigned status;
+    bool begun, whole, suspended, cut;
+    uint64_t dropped;
+    struct buf body;
+    size_t answer;    /* in bytes */
+    const char *host; /* named in that address; or NULL */
+    char *text;       /* the address of the first line, split and decoded */
+};
+
+struct http {
+    struct MHD_Daemon *daemon;
+    struct http_options options;
+    struct list peers, exchanges;
+    struct lingering linger;
+    size_t peer_count, open;
+    uint64_t bodies, answers; /* total in bytes */
+    int fd, listener;
+    bool ending;
+    char url[300];
+};
+
+static struct exchange *exchange_of(const struct request *r)
+{
+    return CONTAINER_OF((struct request *)(uintptr_t)r, struct exchange, request);
+}
+
+/* ---- connections ---- */
+
+static void on_connection(void *user, struct MHD_Connection *connection, void **context,
+                          enum MHD_ConnectionNotificationCode what)
+{
+    struct http *h = user;
+    struct peer *p = *context;
+    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        p = *context = calloc(1, sizeof *p);
+        if (!p)
+            return; /* its requests are refused */
+        list_init(&p->link);
+        p->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        /* checked before it is in the list of those that could make room */
+        if (++h->peer_count + SPARE > h->options.max_connections)
+            peers_make_room(&h->peers);
+        peer_enter(&h->peers, p, PEER_WAITS);
+    } else if (p) {
+        if (p->unread)
+            linger_add(&h->linger, p->fd);
+        list_remove(&p->link);
+        h->peer_count--;
+        free(p);
+        *context = NULL;
+    }
+}
+
+void http_tick(struct http *h, uint64_t now_ms)
+{
+    peers_tick(&h->peers, h->options.idle_ms, now_ms);
+    linger_tick(&h->linger, now_ms);
+}
+
+/* ---- a request comes and goes ---- */
+
+static void *on_line(void *user, const char *uri, struct MHD_Connection *connection)
+{
+    struct http *h = user;
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+    struct exchange *e = info && info->socket_context ? calloc(1, sizeof *e) : NULL;
+    char *text = e ? strdup(uri) : NULL;
+    if (!text) {
+        free(e);
+        return NULL;
+    }
+    e->http = h;
+    e->connection = connection;
+    e->peer = info->socket_context;
+    e->text = text;
+    e->request.web = h->options.web;
+    e->request.name = "";
+    buf_init(&e->body, h->options.max_body);
+    list_push_back(&h->exchanges, &e->link);
+    return e;
+}
+
+static void on_over(void *user, struct MHD_Connection *connection, void **context,
+                    enum MHD_RequestTerminationCode why)
+{
+    struct http *h = user;
+    struct exchange *e = *context;
+    (void)connection;
+    (void)why;
+    if (!e)
+        return;
+    if (e->request.on_end)
+        e->request.on_end(&e->request);
+    h->options.end(&e->request);
+    if (e->response)
+        MHD_destroy_response(e->response);
+    list_remove(&e->link);
+    h->open -= e->begun && !(e->fill && e->request.endless);
+    h->bodies -= e->body.cap;
+    h->answers -= e->answer;
+    peer_enter(&h->peers, e->peer, PEER_WAITS);
+    buf_fini(&e->body);
+    free(e->text);
+    free(e);
+    *context = NULL;
+}
+
+static uint64_t announced(const struct exchange *e)
+{
+    const char *length = http_header(&e->request, "Content-Length");
+    if (http_header(&e->request, "Transfer-Encoding"))
+        return HTTP_UNKNOWN_SIZE;
+    return length ? strtoull(length, NULL, 10) : 0;
+}
+
+/* ---- answering ---- */
+
+unsigned http_status(const struct request *r)
+{
+    return exchange_of(r)->status;
+}
+
+static void answer(struct request *r, unsigned status, const char *type,
+                   struct MHD_Response *response)
+{
+    struct exchange *e = exchange_of(r);
+    if (e->response && response) { /* only the first answer counts */
+        MHD_destroy_response(response);
+        return;
+    }
+    e->response = response;
+    e->status = status;
+    if (response && type)
+        http_add_header(r, "Content-Type", type);
+    http_add_header(r, "Cache-Control", "no-store");
+    http_add_header(r, "X-Content-Type-Options", "nosniff");
+    if (r->any_origin)
+        http_add_header(r, "Access-Control-Allow-Origin", "*");
+    http_wake(r);
+}
+
+static void refuse(struct exchange *e, int error)
+{
+    if (!e->status)
+        e->http->options.refuse(&e->request, error);
+}
+
+/* Limits the total size, so that clients that request much but read nothing do not block others. */
+static bool hold_answer(struct exchange *e, size_t bytes)
+{
+    struct http *h = e->http;
+    if (e->status)
+        return true;
+    if (bytes > ANSWER_SMALL && h->answers + bytes > ANSWERS_BYTES)
+        return false;
+    h->answers += bytes;
+    e->answer = bytes;
+    return true;
+}
+
+void http_answer(struct request *r, unsigned status, const char *type, struct buf *body)
+{
+    if (body && !hold_answer(exchange_of(r), body->cap)) {
+        buf_fini(body);
+        refuse(exchange_of(r), MUSTER_EBUSY);
+        return;
+    }
+    struct MHD_Response *response = MHD_create_response_from_buffer(
+        body ? body->len : 0, body ? body->data : NULL, MHD_RESPMEM_MUST_FREE);
+    if (response && body)
+        buf_init(body, body->max); /* the answer owns the memory now */
+    else if (body)
+        buf_fini(body);
+    answer(r, status, type, response);
+}
+
+void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
+{
+    answer(r, status, type,
+           MHD_create_response_from_buffer(text.len, (void *)(uintptr_t)text.data,
+                                           MHD_RESPMEM_PERSISTENT));
+}
+
+void http_add_header(struct request *r, const char *name, const char *value)
+{
+    struct exchange *e = exchange_of(r);
+    if (e->response)
+        (void)MHD_add_response_header(e->response, name, value);
+}
+
+void http_keep(struct request *r)
+{
+    struct exchange *e = exchange_of(r);
+    if (e->response)
+        (void)MHD_del_response_header(e->response, "Cache-Control", "no-store");
+    http_add_header(r, "Cache-Control", "public, max-age=31536000, immutable");
+}
+
+static void suspend(struct exchange *e)
+{
+    e->suspended = true;
+    MHD_suspend_connection(e->connection);
+}
+
+void http_wake(struct request *r)
+{
+    struct exchange *e = exchange_of(r);
+    if (!e->suspended)
+        return;
+    e->suspended = false;
+    if (!e->whole) /* the delay was caused by us */
+        peer_enter(&e->http->peers, e->peer, PEER_SENDS);
+    MHD_resume_connection(e->connection);
+}
+
+static ssize_t on_fill(void *user, uint64_t at, char *to, size_t max)
+{
+    struct exchange *e = user;
+    (void)at;
+    long count = e->cut ? HTTP_STREAM_END : e->fill(&e->request, to, max);
+    if (count == 0)
+        suspend(e);
+    return count == HTTP_STREAM_END ? (ssize_t)MHD_CONTENT_READER_END_OF_STREAM : count;
+}
+
+void http_stream(struct request *r, const char *type, http_fill_fn *fill)
+{
+    struct exchange *e = exchange_of(r);
+    if (e->response)
+        return;
+    e->fill = fill;
+    e->http->open -= r->endless;
+    answer(r, MHD_HTTP_OK, type,
+           MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, on_fill, e, NULL));
+    /* Some versions of the library send the last chunk even after HEAD. This turns chunks off. */
+    if (e->response && strcmp(r->method, "HEAD") == 0)
+        (void)MHD_set_response_options(e->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
+}
+
+void http_review(struct http *h, bool (*holds)(const struct request *r))
+{
+    LIST_FOREACH (it, &h->exchanges) {
+        struct exchange *e = CONTAINER_OF(it, struct exchange, link);
+        if (!e->fill || !e->request.endless || e->cut || holds(&e->request))
+            continue;
+        e->cut = true;
+        http_wake(&e->request);
+    }
+}
+
+/* Returning MHD_NO closes the connection, which happens if there is no memory for the answer. */
+static enum MHD_Result send_answer(struct exchange *e)
+{
+    if (!e->response)
+        return MHD_NO;
+    peer_enter(&e->http->peers, e->peer, e->fill ? PEER_OURS : PEER_SERVED);
+    return MHD_queue_response(e->connection, e->status, e->response);
+}
+
+/* ---- the way in ---- */
+
+/* Answering before the body is read closes the connection afterwards, so reads the body first
+ * unless it is too long. Clients that send "Expect: 100-continue" wait for the answer before they
+ * send. */
+static bool answers_early(const struct exchange *e)
+{
+    const struct request *r = &e->request;
+    return e->status && r->body_size > (http_header(r, "Expect") ? DROP_BYTES : DROP_MAX_BYTES);
+}
+
+/* Older versions of the library leave the blanks after a value. It is in the connection's
+ * buffer, so it can be shortened. */
+static enum MHD_Result trim_header(void *user, enum MHD_ValueKind kind, const char *name,
+                                   const char *value)
+{
+    (void)user;
+    (void)kind;
+    (void)name;
+    for (size_t len = value ? strlen(value) : 0; len && is_blank((uint8_t)value[len - 1]); len--)
+        ((char *)(uintptr_t)value)[len - 1] = '\0';
+    return MHD_YES;
+}
+
+static enum MHD_Result begin(struct exchange *e, const char *method)
+{
+    struct request *r = &e->request;
+    e->begun = true;
+    e->http->open++;
+    r->method = method;
+    (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header, NULL);
+    r->body_size = announced(e);
+    if (query_read(query_cut_host(e->text, &e->host), r))
+        refuse(e, MUSTER_EINVAL);
+    else
+        e->http->options.begin(r);
+    if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE &&
+        r->body_size > e->http->options.max_body)
+        refuse(e, MUSTER_ETOOBIG);
+    peer_enter(&e->http->peers, e->peer, PEER_SENDS);
+    e->peer->unread = answers_early(e);
+    return e->peer->unread ? send_answer(e) : MHD_YES;
+}
+
+static int keep_part(struct exchange *e, struct slice part)
+{
+    struct http *h = e->http;
+    size_t before = e->body.cap;
+    if (h->bodies + part.len > BODIES_BYTES)
+        return MUSTER_EBUSY;
+    int error = buf_append(&e->body, part.data, part.len);
+    h->bodies += e->body.cap - before;
+    return error == MUSTER_EFULL ? MUSTER_ETOOBIG : error;
+}
+
+static enum MHD_Result take_part(struct exchange *e, const char *data, size_t *size)
+{
+    struct request *r = &e->request;
+    struct slice part = slice_of(data, *size);
+    size_t taken = part.len;
+    if (e->status) {
+        e->dropped += part.len;
+    } else if (r->on_body) {
+        taken = r->on_body(r, part);
+    } else {
+        int error = keep_part(e, part);
+        if (error)
+            refuse(e, error);
+    }
+    e->peer->received += taken;
+    *size -= taken;
+    if (taken < part.len && !e->status) {
+        peer_enter(&e->http->peers, e->peer, PEER_OURS);
+        suspend(e);
+    }
+    /* uploads may have any length, and are answered afterwards */
+    return e->dropped > DROP_CHUNKS && !r->on_body ? MHD_NO : MHD_YES;
+}
+
+/* The body is complete; from now on, the client waits for us. */
+static void handle(struct exchange *e)
+{
+    struct request *r = &e->request;
+    e->whole = true;
+    peer_enter(&e->http->peers, e->peer, PEER_OURS);
+    if (e->status)
+        return;
+    r->body = buf_slice(&e->body);
+    if (r->on_body)
+        (void)r->on_body(r, SLICE_EMPTY);
+    else
+        e->http->options.handle(r);
+}
+
+static enum MHD_Result on_request(void *user, struct MHD_Connection *connection, const char *url,
+                                  const char *method, const char *version, const char *data,
+                                  size_t *size, void **context)
+{
+    const struct http *h = user;
+    struct exchange *e = *context;
+    (void)connection;
+    (void)url;
+    (void)version;
+    if (!e || h->ending)
+        return MHD_NO;
+    if (!e->begun)
+        return begin(e, method);
+    if (*size)
+        return take_part(e, data, size);
+    if (!e->whole)
+        handle(e);
+    if (e->status)
+        return send_answer(e);
+    suspend(e);
+    return MHD_YES;
+}
+
+const char *http_header(const struct request *r, const char *name)
+{
+    const struct exchange *e = exchange_of(r);
+    if (e->host && strcmp(name, "Host") == 0) /* RFC 9112, 3.2.2 */
+        return e->host;
+    return MHD_lookup_connection_value(e->connection, MHD_HEADER_KIND, name);
+}
+
+const char *http_param(const struct request *r, const char *name)
+{
+    for (size_t i = 0; i < r->param_count; i++)
+        if (strcmp(r->params[i].name, name) == 0)
+            return r->params[i].value;
+    return NULL;
+}
+
+/* ---- the server ---- */
+
+static int start(struct http *h)
+{
+    unsigned idle_s = (unsigned)(h->options.idle_ms / 1000) + 1;
+    if (linger_init(&h->linger))
+        return MUSTER_EIO;
+    h->daemon = MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO, 0, NULL, NULL, on_request, h,
+        MHD_OPTION_LISTEN_SOCKET, h->listener, MHD_OPTION_CONNECTION_LIMIT,
+        (unsigned)h->options.max_connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)POOL_BYTES, MHD_OPTION_CONNECTION_MEMORY_INCREMENT, (size_t)READ_BYTES,
+        MHD_OPTION_CONNECTION_TIMEOUT, idle_s, MHD_OPTION_NOTIFY_COMPLETED, on_over, h,
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, h, MHD_OPTION_URI_LOG_CALLBACK, on_line, h,
+        MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1, MHD_OPTION_END);
+    if (!h->daemon)
+        return MUSTER_EIO;
+    h->fd = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    return 0;
+}
+
+int http_new(const struct http_options *options, struct http **ret, char *why, size_t why_size)
+{
+    struct http *h = *ret = calloc(1, sizeof *h);
+    if (!h) {
+        (void)snprintf(why, why_size, "out of memory");
+        return MUSTER_ENOMEM;
+    }
+    h->options = *options;
+    list_init(&h->peers);
+    list_init(&h->exchanges);
+    int error = listen_at(options->listen, options->may_listen, options->web, &h->listener, h->url,
+                          sizeof h->url, why, why_size);
+    if (!error && (error = start(h))) {
+        (void)snprintf(why, why_size, "the HTTP server cannot be started: %s", strerror(errno));
+        (void)close(h->listener);
+    }
+    if (error) {
+        free(h);
+        *ret = NULL;
+    }
+    return error;
+}
+
+void http_quiesce(struct http *h)
+{
+    if (h->listener < 0)
+        return;
+    (void)close(MHD_quiesce_daemon(h->daemon));
+    h->listener = -1;
+}
+
+/* The library requires that no connection is suspended. */
+void http_free(struct http **http)
+{
+    struct http *h = *http;
+    if (!h)
+        return;
+    *http = NULL;
+    h->ending = true;
+    http_quiesce(h);
+    LIST_FOREACH (it, &h->exchanges) {
+        struct exchange *e = CONTAINER_OF(it, struct exchange, link);
+        peer_hang_up(e->peer);
+        http_wake(&e->request);
+    }
+    (void)http_run(h);
+    MHD_stop_daemon(h->daemon);
+    linger_fini(&h->linger);
+    free(h);
+}
+
+const char *http_url(const struct http *h)
+{
+    return h->url;
+}
+
+int http_fd(const struct http *h)
+{
+    return h->fd;
+}
+
+int http_linger_fd(const struct http *h)
+{
+    return h->linger.fd;
+}
+
+bool http_run(struct http *h)
+{
+    unsigned long long wait_ms = 0;
+    linger_run(&h->linger);
+    for (int i = 0; i < TURNS_MAX; i++) {
+        (void)MHD_run(h->daemon);
+        if (MHD_get_timeout(h->daemon, &wait_ms) != MHD_YES || wait_ms > 0)
+            return false;
+    }
+    return true;
+}
+
+size_t http_open(const struct http *h)
+{
+    return h->open;
+}

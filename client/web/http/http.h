@@ -1,0 +1,115 @@
+/* http.h: an HTTP server with requests, answers and streams. Only http.c uses libmicrohttpd.
+ *
+ * Uses one thread. A request exists until it is answered, however long that takes. Its connection
+ * is suspended meanwhile, and blocks no others. */
+#ifndef CLIENT_WEB_HTTP_HTTP_H
+#define CLIENT_WEB_HTTP_HTTP_H
+
+#include "client/web/auth/grant.h"
+#include "client/web/http/listen.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+
+#define HTTP_PARAMS_MAX   16
+#define HTTP_UNKNOWN_SIZE UINT64_MAX /* a chunked body */
+#define HTTP_STREAM_END   (-1)
+
+struct http;
+struct api_route;
+struct web;
+
+struct http_param {
+    const char *name, *value; /* decoded */
+};
+
+struct request {
+    struct web *web;
+    const char *method;
+    const char *path;              /* not decoded; up to the ?, or up to the end of `name` */
+    const struct api_route *route; /* NULL: not found */
+    const char *name;              /* the {ID} or {NAME} in the path, decoded; or "" */
+    struct grant grant;            /* whose token it uses, and what that reaches */
+    bool any_origin;               /* pages of other sites may read the answer */
+    struct http_param params[HTTP_PARAMS_MAX];
+    size_t param_count;
+    uint64_t body_size; /* as announced by the client, or HTTP_UNKNOWN_SIZE */
+    struct slice body;  /* complete when the handler is called; valid until the answer */
+
+    /* For the handler: */
+    void *state;
+    bool endless; /* its stream is endless, so shutting down does not wait for it */
+    void (*on_end)(struct request *r); /* the request has ended, or the client is gone */
+    /* Takes parts of the body as they arrive, and returns the number of bytes taken. If that is not
+     * everything, the client has to wait for http_wake(). An empty part is the end. To be set
+     * before the body is read (ROUTE_UPLOAD). */
+    size_t (*on_body)(struct request *r, struct slice part);
+};
+
+struct http_options {
+    const char *listen; /* HOST:PORT; with port *, any free one */
+    struct web *web;
+    uint64_t max_body, max_connections, idle_ms;
+    /* The headers have arrived. May answer; otherwise, the body is read and `handle` called. */
+    void (*begin)(struct request *r);
+    void (*handle)(struct request *r);
+    /* Must answer that the body is too large, or that there is no memory for it or the answer. */
+    void (*refuse)(struct request *r, int error);
+    /* The request is over. */
+    void (*end)(struct request *r);
+    /* Whether it may listen at this address; if not, returns MUSTER_EINVAL with `why`. */
+    listen_check_fn *may_listen;
+};
+
+/* Binds the address. Requests are served by http_run(). Returns MUSTER_EINVAL, MUSTER_EIO or
+ * MUSTER_ENOMEM with `why`. */
+int http_new(const struct http_options *options, struct http **ret, char *why,
+             size_t why_size) MUSTER_MUSTCHECK;
+/* Drops unanswered requests. */
+void http_free(struct http **h);
+const char *http_url(const struct http *h);
+/* Readable when http_run() has something to do. */
+int http_fd(const struct http *h);
+int http_linger_fd(const struct http *h);
+/* Does what is possible without waiting. Returns true if it has to be called again immediately,
+ * even if the descriptor is not readable. */
+bool http_run(struct http *h);
+/* Call regularly: closes silent and slow connections. */
+void http_tick(struct http *h, uint64_t now_ms);
+/* Ends the endless streams for which `holds` returns false. */
+void http_review(struct http *h, bool (*holds)(const struct request *r));
+/* Accepts no more connections. http_open() then returns what is left. */
+void http_quiesce(struct http *h);
+/* Number of requests without a complete answer, not counting endless streams. */
+size_t http_open(const struct http *h);
+
+/* ---- for handlers ---- */
+
+/* Returns a header of the request, or NULL. */
+const char *http_header(const struct request *r, const char *name);
+/* Returns NULL if the request does not have it. */
+const char *http_param(const struct request *r, const char *name);
+/* The status of its answer; 0: not answered yet. */
+unsigned http_status(const struct request *r);
+
+/* Answers the request; call only once. Takes the memory of `body`, which is empty afterwards; NULL:
+ * no body. `type` is its Content-Type. */
+void http_answer(struct request *r, unsigned status, const char *type, struct buf *body);
+/* The same for a text that remains valid. */
+void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text);
+/* Adds a header to the answer. Call right after answering. */
+void http_add_header(struct request *r, const char *name, const char *value);
+/* Allows caching the answer forever, since the content at this address never changes. Call right
+ * after answering. */
+void http_keep(struct request *r);
+
+/* Answers with a stream. `fill` writes up to `max` bytes whenever the client can accept some, and
+ * returns their number. 0: nothing now; it is called again after http_wake(). HTTP_STREAM_END: the
+ * stream is complete. Write something now and then, since a lost client is only noticed by writing.
+ * `r->on_end` is called at the end in any case. */
+typedef long http_fill_fn(struct request *r, char *to, size_t max);
+void http_stream(struct request *r, const char *type, http_fill_fn *fill);
+/* Continues a stream or body that had to wait; otherwise does nothing. */
+void http_wake(struct request *r);
+
+#endif

@@ -1,0 +1,28 @@
+/* linger.h: handles clients that were answered before they had sent everything. Closing such a
+ * connection resets it, and the client may lose the answer, since most programs send everything
+ * before they read. So what they still send is read and dropped for a while. */
+#ifndef CLIENT_WEB_HTTP_LINGER_H
+#define CLIENT_WEB_HTTP_LINGER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+
+struct lingering {
+    struct list clients; /* oldest first */
+    size_t count;
+    int fd; /* readable when linger_run() has something to do */
+};
+
+/* MUSTER_EIO: too many open files. */
+int linger_init(struct lingering *l) MUSTER_MUSTCHECK;
+void linger_fini(struct lingering *l);
+/* The answer was written to `fd`. Its owner must close it now. */
+void linger_add(struct lingering *l, int fd);
+void linger_run(struct lingering *l);
+/* Closes those whose time is up. */
+void linger_tick(struct lingering *l, uint64_t now_ms);
+
+#endif

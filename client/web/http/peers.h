@@ -1,0 +1,33 @@
+/* peers.h: connections, and how long each has been waiting, sending or being served. */
+#ifndef CLIENT_WEB_HTTP_PEERS_H
+#define CLIENT_WEB_HTTP_PEERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/list.h"
+
+enum peer_phase {
+    PEER_WAITS,
+    PEER_SENDS,
+    PEER_SERVED,
+    PEER_OURS /* reads a stream, or waits for us */
+};
+
+struct peer {
+    struct list link; /* in the list of all; the one that has waited longest is first */
+    int fd;
+    enum peer_phase phase;
+    uint64_t since_ms, received; /* received: bytes of a body in this phase */
+    bool unread;                 /* it was answered before it had sent everything */
+};
+
+void peer_enter(struct list *peers, struct peer *p, enum peer_phase phase);
+/* Shuts the connection down. The owner of the descriptor notices and closes it. */
+void peer_hang_up(const struct peer *p);
+/* If there are too many connections, closes the one that has waited longest. */
+void peers_make_room(struct list *peers);
+/* Closes connections that are slow, gone, or silent for more than `idle_ms`. */
+void peers_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,118 @@
+/* stream.c: buffers at most one event per reader, if it cannot be sent at once. */
+#include "client/web/http/stream.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/os/clock.h"
+
+#define BEAT_MS    15000
+#define REST_MAX   (64u << 20)
+#define LINE_BYTES 512
+
+void stream_init(struct stream *s, struct request *r, bool (*next)(struct stream *s))
+{
+    *s = (struct stream){.request = r, .next = next};
+    list_init(&s->link);
+    buf_init(&s->rest, REST_MAX);
+    r->state = s;
+    r->endless = true;
+}
+
+void stream_fini(struct stream *s)
+{
+    list_remove(&s->link);
+    buf_fini(&s->rest);
+}
+
+void stream_put(struct stream *s, struct slice text)
+{
+    size_t now = text.len < s->room ? text.len : s->room;
+    if (now)
+        memcpy(s->to, text.data, now);
+    s->to += now;
+    s->room -= now;
+    if (now < text.len)
+        (void)buf_append(&s->rest, text.data + now, text.len - now);
+}
+
+void stream_print(struct stream *s, const char *format, ...)
+{
+    char line[LINE_BYTES];
+    va_list args;
+    va_start(args, format);
+    int len = vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    if (len > 0 && (size_t)len < sizeof line)
+        stream_put(s, slice_of(line, (size_t)len));
+}
+
+static void put_rest(struct stream *s)
+{
+    size_t left = s->rest.len - s->sent, now = left < s->room ? left : s->room;
+    if (!now)
+        return;
+    memcpy(s->to, s->rest.data + s->sent, now);
+    s->to += now;
+    s->room -= now;
+    s->sent += now;
+    if (s->sent < s->rest.len)
+        return;
+    buf_fini(&s->rest);
+    s->sent = 0;
+}
+
+static long fill(struct request *r, char *to, size_t max)
+{
+    struct stream *s = r->state;
+    s->to = to;
+    s->room = max;
+    put_rest(s);
+    while (s->room && !s->rest.len && !s->ended && s->next(s))
+        ;
+    if (s->rest.error) /* an incomplete event would be worse than a reconnect */
+        return HTTP_STREAM_END;
+    if (s->room == max && s->idle && !s->ended)
+        stream_put(s, slice_str(":\n\n"));
+    s->idle = false;
+    if (s->room == max)
+        return s->ended ? HTTP_STREAM_END : 0;
+    s->wrote_ms = clock_ms();
+    return (long)(max - s->room);
+}
+
+void stream_begin(struct stream *s, struct list *streams)
+{
+    s->wrote_ms = clock_ms();
+    (void)buf_printf(&s->rest, "retry: 2000\n\n");
+    list_push_back(streams, &s->link);
+    http_stream(s->request, "text/event-stream", fill);
+    http_add_header(s->request, "X-Accel-Buffering", "no"); /* stops nginx from delaying events */
+}
+
+void stream_take_over(struct stream *s, struct stream *begun)
+{
+    buf_fini(&s->rest);
+    s->rest = begun->rest;
+    s->sent = begun->sent;
+    s->wrote_ms = begun->wrote_ms;
+    list_push_back(&begun->link, &s->link); /* next to it in the list of all streams */
+    list_remove(&begun->link);
+    buf_init(&begun->rest, REST_MAX);
+}
+
+void stream_wake(struct stream *s)
+{
+    http_wake(s->request);
+}
+
+void stream_tick(struct list *streams, uint64_t now_ms)
+{
+    LIST_FOREACH (it, streams) {
+        struct stream *s = CONTAINER_OF(it, struct stream, link);
+        if (now_ms < s->wrote_ms + BEAT_MS)
+            continue;
+        s->idle = true;
+        http_wake(s->request);
+    }
+}

@@ -1,0 +1,38 @@
+/* stream.h: sends Server-Sent Events to a reader, as fast as it accepts them. */
+#ifndef CLIENT_WEB_HTTP_STREAM_H
+#define CLIENT_WEB_HTTP_STREAM_H
+
+#include "client/web/http/http.h"
+
+struct stream {
+    struct list link; /* in the list for stream_tick() */
+    struct request *request;
+    /* Adds the next event with stream_put(). Returns false if there is none now. */
+    bool (*next)(struct stream *s);
+    struct buf rest; /* the part that could not be sent yet; usually without memory */
+    size_t sent;     /* number of its bytes that were sent */
+    char *to;        /* the buffer to fill during next() */
+    size_t room;
+    uint64_t wrote_ms;
+    bool ended; /* there will be no more events; set by the stream's owner */
+    bool idle;  /* nothing was sent for a while */
+};
+
+/* Call first. From then on, `r->state` is the stream. */
+void stream_init(struct stream *s, struct request *r, bool (*next)(struct stream *s));
+void stream_fini(struct stream *s);
+/* Answers the request with the stream. */
+void stream_begin(struct stream *s, struct list *streams);
+/* Continues another stream of the same request, which is as good as new afterwards. */
+void stream_take_over(struct stream *s, struct stream *begun);
+/* Only call from next(). Adds lines of the format, such as "event: end\n"; an empty line ends an
+ * event. */
+void stream_put(struct stream *s, struct slice text);
+void stream_print(struct stream *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Call when there is something to send. */
+void stream_wake(struct stream *s);
+/* Wakes streams that have sent nothing for 15 s: next() may send something, otherwise a comment is
+ * sent. This is necessary to notice lost clients. */
+void stream_tick(struct list *streams, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,181 @@
+/* admission.c: converts headers to verdicts, and logs them. */
+#include "client/web/request/admission.h"
+
+#include <stdio.h>
+
+#include "client/web/http/problem.h"
+#include "client/web/request/audit.h"
+#include "client/web/request/pending.h"
+#include "client/web/routes.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+
+#define LINES_PER_S 20
+
+static uint64_t now_unix(void)
+{
+    return clock_wall_ms() / 1000;
+}
+
+/* ---- the tokens ---- */
+
+int admission_begin(struct web *w, char *why, size_t why_size)
+{
+    const struct options *o = &w->options;
+    w->rules = (struct access_rules){
+        .open = !o->tokens, .public_url = o->public_url, .base_path = o->base_path};
+    if (o->tokens)
+        return tokens_read(o->tokens, &w->rules.tokens, why, why_size);
+    int error = tokens_of_anyone(&w->rules.tokens);
+    if (error)
+        (void)snprintf(why, why_size, "%s", err_text(error));
+    return error;
+}
+
+void admission_reload(struct web *w)
+{
+    struct tokens *newer;
+    char why[700];
+    if (w->rules.open) {
+        log_line("info", "SIGHUP: there is no file of tokens (--tokens) to reload");
+        return;
+    }
+    if (tokens_read(w->options.tokens, &newer, why, sizeof why)) {
+        log_line("error", "the tokens stay unchanged: %s", why);
+        return;
+    }
+    tokens_replace(w->rules.tokens, &newer);
+    log_line("info", "tokens reloaded: %zu", w->rules.tokens->by_name.count);
+    admission_review(w);
+}
+
+bool admission_holds(const struct request *r)
+{
+    return !r->grant.token || grant_holds(&r->grant, now_unix());
+}
+
+void admission_review(struct web *w)
+{
+    http_review(w->http, admission_holds);
+    pending_review(w);
+}
+
+int admission_may_listen(struct web *w, const struct sockaddr *address, char *why, size_t why_size)
+{
+    return access_check_start(&w->rules, address, why, why_size);
+}
+
+/* ---- the log ---- */
+
+#define ORDER_BYTES 400
+
+/* Prevents a quoted text from seeming to end early. */
+static void unquote(char *text)
+{
+    while ((text = strchr(text, '"')))
+        *text = '\'';
+}
+
+/* Describes an order: the path with its name, and the parameters except for tokens. */
+static void write_order(const struct request *r, char out[ORDER_BYTES])
+{
+    const char *path = r->route->path, *brace = strchr(path, '{');
+    struct buf text;
+    buf_init(&text, ORDER_BYTES - 1); /* longer texts are cut */
+    (void)buf_printf(&text, "%s %.*s%.200s%s", r->method,
+                     (int)(brace ? (size_t)(brace - path) : strlen(path)), path, r->name,
+                     brace ? strchr(brace, '}') + 1 : "");
+    for (size_t i = 0, told = 0; i < r->param_count; i++)
+        if (strcmp(r->params[i].name, "token") != 0)
+            (void)buf_printf(&text, "%c%s=%s", told++ ? '&' : '?', r->params[i].name,
+                             r->params[i].value);
+    (void)snprintf(out, ORDER_BYTES, "%.*s", SLICE_FMT(buf_slice(&text)));
+    buf_fini(&text);
+    unquote(out);
+}
+
+static bool may_log(struct quota *quota, const char *who)
+{
+    if (quota_take(quota, LINES_PER_S, clock_ms()))
+        return true;
+    if (quota->refused == 1)
+        log_line("warn", "audit: more entries in this second were not logged token=%s", who);
+    return false;
+}
+
+void admission_refused(const struct request *r, const char *why)
+{
+    char order[ORDER_BYTES], text[ACCESS_WHY_BYTES];
+    if (!may_log(&r->web->refusals, "any"))
+        return;
+    write_order(r, order);
+    (void)snprintf(text, sizeof text, "%s", why);
+    unquote(text);
+    log_line("warn", "audit: refused order=\"%s\" text=\"%s\"", order, text);
+}
+
+/* Submits are not logged as orders, since there are too many. */
+static void log_order(struct request *r)
+{
+    struct token *token = r->grant.token;
+    char order[ORDER_BYTES];
+    bool one = *r->name != '\0';
+    if (!token || (r->route->right != RIGHT_ORDER && r->route->right != RIGHT_OPERATE) ||
+        strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0 ||
+        (one && !may_log(&token->orders, grant_name(&r->grant))))
+        return;
+    write_order(r, order);
+    audit_add(r);
+    log_line("info", "audit: order token=%s order=\"%s\"", grant_name(&r->grant), order);
+}
+
+/* ---- requests ---- */
+
+static struct slice header(const struct request *r, const char *name)
+{
+    return slice_str(http_header(r, name));
+}
+
+/* Finds the names in the route's path and the parameters. */
+static void find_subject(const struct request *r, struct access_request *ret)
+{
+    ret->queue = slice_str(http_param(r, "queue"));
+    if (route_begins(r, "/v1/schedules") || route_begins(r, "/v1/calendar")) {
+        ret->about = ABOUT_SCHEDULES;
+        ret->schedule = slice_str(r->name);
+    } else if (route_begins(r, "/v1/session")) {
+        ret->about = ABOUT_ITSELF;
+    } else if (route_begins(r, "/v1/queues/")) {
+        ret->queue = slice_str(r->name);
+    } else if (*r->name && job_id_parse(r->name, &ret->job)) {
+        ret->job = 0;
+    }
+}
+
+bool admission_judge(struct request *r)
+{
+    struct access_request request = {
+        .host = header(r, "Host"),
+        .origin = header(r, "Origin"),
+        .fetch_site = header(r, "Sec-Fetch-Site"),
+        .authorization = header(r, "Authorization"),
+        .cookie = header(r, "Cookie"),
+        .token = slice_str(http_param(r, "token")),
+        .changes = strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0,
+        .right = r->route->right,
+    };
+    struct access_verdict verdict;
+    find_subject(r, &request);
+    access_judge(&r->web->rules, &request, now_unix(), &verdict);
+    r->grant = verdict.grant;
+    r->any_origin = verdict.any_origin;
+    if (!verdict.status) {
+        log_order(r);
+        return true;
+    }
+    admission_refused(r, verdict.why);
+    problem_as(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
+    if (verdict.challenge)
+        http_add_header(r, "WWW-Authenticate", verdict.challenge);
+    return false;
+}

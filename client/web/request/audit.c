@@ -1,0 +1,133 @@
+/* audit.c: a ring of the latest orders. Orders are requests by the roles operate and submit that
+ * affect something existing. Submits are not included, since there are too many. */
+#include "client/web/request/audit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "client/web/http/args.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/scope.h"
+#include "client/web/routes.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
+
+#define KEPT        500
+#define FIRST       100 /* default limit of the answer */
+#define PARAM_BYTES 160
+
+struct order {
+    uint64_t at_ms;
+    const struct request *open; /* NULL: it has ended, with `status` */
+    unsigned status;
+    const struct api_route *route;
+    char who[NAME_MAX_BYTES + 1];
+    char name[NAME_MAX_BYTES +
+              1]; /* the job, queue, schedule or worker; "": everything that matches `params` */
+    char params[PARAM_BYTES];
+};
+
+static struct {
+    struct order orders[KEPT];
+    uint64_t count; /* total since the start */
+    size_t open;
+} audit; /* only used by one thread */
+
+void audit_add(const struct request *r)
+{
+    struct order *o = &audit.orders[audit.count++ % KEPT];
+    size_t used = 0;
+    audit.open += o->open ? 0 : 1;
+    *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
+    (void)snprintf(o->who, sizeof o->who, "%s", grant_name(&r->grant));
+    (void)snprintf(o->name, sizeof o->name, "%s", r->name);
+    for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)
+        if (strcmp(r->params[i].name, "token") != 0)
+            used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
+                                     used ? " " : "", r->params[i].name, r->params[i].value);
+}
+
+/* Returns the record of this request; NULL if it is not an order. */
+static struct order *find(const struct request *r)
+{
+    for (size_t i = 0; audit.open && i < KEPT; i++)
+        if (audit.orders[i].open == r)
+            return &audit.orders[i];
+    return NULL;
+}
+
+void audit_jobs(const struct request *r, const uint64_t *ids, size_t count)
+{
+    struct order *o = find(r);
+    if (!o)
+        return;
+    muster_id_format(ids[0], o->name);
+    size_t used = strlen(o->params);
+    if (count > 1)
+        (void)snprintf(o->params + used, sizeof o->params - used, "%sand %zu more", used ? " " : "",
+                       count - 1);
+    log_line("info", "audit: jobs token=%s count=%zu first=%s", o->who, count, o->name);
+}
+
+void audit_end(const struct request *r)
+{
+    struct order *o = find(r);
+    if (!o)
+        return;
+    o->status = http_status(r);
+    o->open = NULL;
+    audit.open--;
+}
+
+/* For "/v1/queues/{NAME}/pause", the order is "pause" and the subject "queues". For
+ * "/v1/schedules/{NAME}", the order is the method. */
+static void write_order(const struct order *o, struct buf *out)
+{
+    char time[TIME_TEXT_BYTES];
+    const char *about = o->route->path + strlen("/v1/"), *what = strrchr(about, '/') + 1;
+    what = *what == '{' ? o->route->method : what;
+    time_format(o->at_ms, time);
+    wire_map(out, 7);
+    wire_cstr(out, "time");
+    wire_cstr(out, time);
+    wire_cstr(out, "who");
+    wire_cstr(out, o->who);
+    wire_cstr(out, "what");
+    wire_cstr(out, what);
+    wire_cstr(out, "about");
+    wire_str(out, slice_of(about, strcspn(about, "/")));
+    wire_cstr(out, "name");
+    wire_cstr(out, *o->name ? o->name : NULL);
+    wire_cstr(out, "params");
+    wire_cstr(out, *o->params ? o->params : NULL);
+    wire_cstr(out, "status");
+    wire_uint(out, o->open ? http_status(o->open) : o->status);
+}
+
+/* Newest first; `name` selects the subject. */
+void web_orders(struct request *r)
+{
+    const char *name = http_param(r, "name");
+    uint64_t limit = FIRST, kept = audit.count < KEPT ? audit.count : KEPT;
+    uint32_t count = 0;
+    struct buf list, array;
+    if (!arg_number(r, "limit", 1, KEPT, &limit) || !reach_all(r, "orders are"))
+        return;
+    buf_init(&list, KEPT * (sizeof(struct order) + 128));
+    buf_init(&array, KEPT * (sizeof(struct order) + 128) + 16);
+    for (uint64_t i = 1; i <= kept && count < limit; i++) {
+        const struct order *o = &audit.orders[(audit.count - i) % KEPT];
+        if (name && strcmp(name, o->name) != 0)
+            continue;
+        write_order(o, &list);
+        count++;
+    }
+    wire_array(&array, count);
+    (void)buf_append(&array, list.data, list.len);
+    answer_value(r, 200, buf_slice(&array));
+    buf_fini(&array);
+    buf_fini(&list);
+}

@@ -1,0 +1,21 @@
+/* hide.h: hides secrets in users' data: the values of certain keys are never included in
+ * answers. */
+#ifndef CLIENT_WEB_REQUEST_HIDE_H
+#define CLIENT_WEB_REQUEST_HIDE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/json/json.h"
+
+/* Replaces such a value. */
+#define HIDE_TEXT "[hidden]"
+
+/* Sets the keys from the setting `hide` at the start: "password,token", or NULL. The caller keeps
+ * ownership. They apply to args, results and checkpoints, at any depth, ignoring case. */
+void hide_keys(const char *keys);
+/* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
+int hide_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
+/* Replaces the values of these keys in args. MUSTER_ENOMEM. */
+int hide_in_args(json_t *args) MUSTER_MUSTCHECK;
+
+#endif

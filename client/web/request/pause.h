@@ -1,0 +1,20 @@
+/* pause.h: lets a request ask the broker again after a short time. */
+#ifndef CLIENT_WEB_REQUEST_PAUSE_H
+#define CLIENT_WEB_REQUEST_PAUSE_H
+
+#include "client/web/request/pending.h"
+
+struct pause {
+    struct pending pending;
+    uint64_t ms, until_ms; /* the last pause; the limit for all of them, 0: there was none */
+    void (*again)(struct request *r); /* set by the caller, like `over` */
+    /* --timeout has passed, or this server is shutting down (MUSTER_ESHUTDOWN). */
+    void (*over)(struct request *r, int error);
+};
+
+/* Calls `again` after a pause, which is longer each time, until --timeout has passed. */
+void pause_wait(struct pause *p, struct request *r);
+/* After progress: the next pause is short, and the timeout starts again. */
+void pause_moved(struct pause *p);
+
+#endif

@@ -1,0 +1,228 @@
+/* pending.c: questions to brokers that are in progress, by request. */
+#include "client/web/request/pending.h"
+
+#include <stdlib.h>
+
+#include "client/web/request/admission.h"
+#include "client/web/request/hide.h"
+#include "client/web/web.h"
+#include "proto/base/os/clock.h"
+
+#define ANSWER_MAX_BYTES ((size_t)1 << 30) /* a reply is in memory already */
+#define TREE_MAX_BYTES   ((size_t)256 << 20)
+
+/* ---- time ---- */
+
+void pending_add(struct pending *p, struct request *r, uint64_t more_ms)
+{
+    p->request = r;
+    p->held = more_ms > 0;
+    p->until_ms = clock_ms() + r->web->options.timeout_ms + more_ms;
+    list_push_back(&r->web->pending, &p->link);
+}
+
+void pending_remove(struct pending *p)
+{
+    list_remove(&p->link);
+}
+
+void pending_tick(struct web *w, uint64_t now_ms)
+{
+    LIST_FOREACH_SAFE (it, &w->pending) {
+        struct pending *p = CONTAINER_OF(it, struct pending, link);
+        if (now_ms < p->until_ms)
+            continue;
+        pending_remove(p);
+        p->late(p, 0);
+    }
+}
+
+void pending_end(struct web *w, bool all)
+{
+    LIST_FOREACH_SAFE (it, &w->pending) {
+        struct pending *p = CONTAINER_OF(it, struct pending, link);
+        if (!all && !p->held)
+            continue;
+        pending_remove(p);
+        p->late(p, MUSTER_ESHUTDOWN);
+    }
+}
+
+void pending_review(struct web *w)
+{
+    LIST_FOREACH_SAFE (it, &w->pending) {
+        struct pending *p = CONTAINER_OF(it, struct pending, link);
+        if (!p->held || admission_holds(p->request))
+            continue;
+        pending_remove(p);
+        p->late(p, MUSTER_EDENIED);
+    }
+}
+
+/* ---- questions ---- */
+
+/* Pages of jobs take 8 MiB and more, and a job up to 1 MiB, so only this many are requested at
+ * once, while others wait for their turn. */
+static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 64};
+
+struct asked {
+    struct pending pending;
+    struct question *question; /* NULL: waiting for its turn */
+    asked_fn *then;
+    struct turns *turns; /* NULL: needs no turn */
+    struct list link;    /* in turns.waiting */
+    struct ask ask;      /* to ask when its turn comes */
+    uint64_t id;
+    int error;
+};
+
+static struct turns *turns_for(struct web *w, const struct ask *a)
+{
+    return a->request.type == MSG_LIST                      ? &w->turns[TURNS_PAGES]
+           : a->request.type == MSG_GET && a->id_count == 1 ? &w->turns[TURNS_JOBS]
+                                                            : NULL;
+}
+
+static bool is_turn(const struct web *w, const struct turns *t)
+{
+    return !t || t->busy < most_at_once[t - w->turns];
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply);
+
+static int ask_now(struct asked *a, const struct ask *question)
+{
+    int error =
+        client_question(a->pending.request->web->client, question, on_answer, a, &a->question);
+    if (!error && a->turns)
+        a->turns->busy++;
+    return error;
+}
+
+/* Starts the next question. If that fails, pending_tick() reports the error. */
+static void next_turn(struct web *w, struct turns *t)
+{
+    while (t && !list_empty(&t->waiting) && is_turn(w, t)) {
+        struct asked *a = CONTAINER_OF(t->waiting.next, struct asked, link);
+        list_remove(&a->link);
+        a->error = ask_now(a, &a->ask);
+        a->pending.until_ms = a->error ? 0 : clock_ms() + w->options.timeout_ms;
+    }
+}
+
+static void end(struct asked *a, int error, muster_reply_t *reply)
+{
+    struct request *r = a->pending.request;
+    struct web *w = r->web;
+    struct turns *t = a->turns;
+    asked_fn *then = a->then;
+    if (a->question && t)
+        t->busy--;
+    list_remove(&a->link);
+    free(a);
+    next_turn(w, t); /* before `then`, which may ask again: others have waited for longer */
+    then(r, error, reply);
+    muster_reply_destroy(&reply);
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct asked *a = user;
+    pending_remove(&a->pending);
+    end(a, error, reply);
+}
+
+static void late(struct pending *p, int error)
+{
+    struct asked *a = CONTAINER_OF(p, struct asked, pending);
+    int why = a->question ? client_stop_asking(p->request->web->client, a->question)
+              : a->error  ? a->error
+                          : MUSTER_EBUSY;
+    end(a, error ? error : why, NULL);
+}
+
+void asking(struct request *r, const struct ask *question, asked_fn *then)
+{
+    /* an order for many jobs asks repeatedly, and its token may have been revoked in the
+     * meantime */
+    bool allowed = admission_holds(r);
+    struct asked *a = allowed ? calloc(1, sizeof *a) : NULL;
+    int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
+    if (a) {
+        a->then = then;
+        a->pending.late = late;
+        a->pending.request = r;
+        a->turns = turns_for(r->web, question);
+        list_init(&a->link);
+        error = is_turn(r->web, a->turns) ? ask_now(a, question) : 0;
+    }
+    if (error) {
+        free(a);
+        then(r, error, NULL);
+        return;
+    }
+    if (!a->question) {
+        a->ask = *question;
+        a->id = question->id_count ? *question->ids : 0;
+        a->ask.ids = question->id_count ? &a->id : NULL;
+        list_push_back(&a->turns->waiting, &a->link);
+    }
+    pending_add(&a->pending, r, question->patience_ms);
+}
+
+/* ---- answers ---- */
+
+void asked_problem(struct request *r, int error, const muster_reply_t *reply, const char *about)
+{
+    char why[512] = "";
+    const char *text = muster_reply_text(reply);
+    if (!reply && (error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE))
+        (void)client_trouble(r->web->client, why, sizeof why);
+    if (!*text && *why && client_put_off(r->web->client))
+        text = "the broker cannot serve now";
+    else if (!*text)
+        text = problem_text(error);
+    problem(r, error, "%s%s%s%s%s", about, *about ? ": " : "", text, *why ? ": " : "", why);
+}
+
+void tell_no_job(struct request *r, int error)
+{
+    if (error == MUSTER_EGONE)
+        problem(r, error, "job %s has finished and is no longer kept, or was never submitted",
+                r->name);
+    else if (error == MUSTER_ENOTFOUND)
+        problem(r, error, "no such job: %s", r->name);
+    else
+        asked_problem(r, error, NULL, r->name);
+}
+
+void answer_value(struct request *r, unsigned status, struct slice value)
+{
+    struct buf text;
+    buf_init(&text, ANSWER_MAX_BYTES);
+    if (value.len && !hide_to_json(value, &text) && !buf_append(&text, "\n", 1))
+        http_answer(r, status, "application/json", &text);
+    else
+        asked_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");
+    buf_fini(&text);
+}
+
+void answer_tree(struct request *r, json_t *tree)
+{
+    struct buf text;
+    buf_init(&text, TREE_MAX_BYTES);
+    if (tree && !json_print(tree, &text) && !buf_append(&text, "\n", 1))
+        http_answer(r, 200, "application/json", &text);
+    else
+        problem(r, MUSTER_ENOMEM, "%s", "");
+    buf_fini(&text);
+    json_decref(tree);
+}
+
+void answer_body(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error)
+        asked_problem(r, error, reply, "");
+    else
+        answer_value(r, 200, reply_body(reply));
+}

@@ -1,0 +1,132 @@
+/* scope.c: applies the limits of tokens when that requires looking at an answer. */
+#include "client/web/request/scope.h"
+
+#include <stdio.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/events/follow_pending.h"
+#include "client/web/http/args.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/pending.h"
+#include "client/web/routes.h"
+#include "proto/wire/wire.h"
+
+/* If not, logs it with `why`. */
+static bool check_queue(const struct request *r, struct slice queue, char *why, size_t why_size)
+{
+    if (grant_reaches(&r->grant, queue))
+        return true;
+    (void)snprintf(why, why_size, "the token %s is not for the queue %.*s", grant_name(&r->grant),
+                   SLICE_FMT(queue));
+    admission_refused(r, why);
+    return false;
+}
+
+/* ---- the job or schedule in the path ---- */
+
+/* The handler can ask for the job again, since its queue never changes. */
+static void looked(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice job = packed_first(reply);
+    char why[ACCESS_WHY_BYTES];
+    error = error || job.len ? error : MUSTER_EPROTO;
+    if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
+        whose_wait(r); /* browsers do not reconnect after a refusal */
+    else if (!job.len)
+        asked_problem(r, error, reply, "");
+    else if (!packed_job_check(job, reply, &error))
+        tell_no_job(r, error);
+    else if (!check_queue(r, packed_text(job, "queue"), why, sizeof why))
+        tell_no_job(r, MUSTER_EGONE); /* as the broker answers for keys of other queues */
+    else
+        r->route->handle(r);
+}
+
+void reach_handle(struct request *r)
+{
+    const struct token *token = r->grant.token;
+    bool named = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
+    uint64_t id;
+    if (named && route_begins(r, "/v1/jobs/")) {
+        if (!arg_path_id(r, &id))
+            return;
+        struct ask a = ask_get(&id, 1);
+        asking(r, &a, looked);
+    } else if (named && route_begins(r, "/v1/schedules/")) {
+        schedule_reach(r);
+    } else {
+        r->route->handle(r);
+    }
+}
+
+/* ---- routes without a queue ---- */
+
+bool reach_all(struct request *r, const char *what)
+{
+    char why[ACCESS_WHY_BYTES];
+    if (grant_is_whole(&r->grant))
+        return true;
+    (void)snprintf(why, sizeof why, "%s of all queues, and the token %s is not", what,
+                   grant_name(&r->grant));
+    admission_refused(r, why);
+    problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
+bool reach_submit(const struct request *r, const struct new_job *job, char *why, size_t why_size)
+{
+    const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
+    return check_queue(r, slice_of(queue->text, queue->number), why, why_size);
+}
+
+/* ---- lists ---- */
+
+static bool next_reached(const struct request *r, struct wire_reader *from, uint32_t *left,
+                         struct slice *ret)
+{
+    while (*left) {
+        --*left;
+        if (wire_skip(from, ret))
+            return false;
+        if (grant_reaches(&r->grant, packed_text(*ret, "queue")))
+            return true;
+    }
+    return false;
+}
+
+void reach_list(const struct request *r, struct slice array, struct buf *to)
+{
+    struct wire_reader begin = {array};
+    struct wire_token token;
+    struct slice entry;
+    if (grant_is_whole(&r->grant) || wire_read(&begin, &token) || token.kind != WIRE_ARRAY) {
+        wire_raw(to, array);
+        return;
+    }
+    struct wire_reader at = begin;
+    uint32_t count = 0, left = token.count;
+    while (next_reached(r, &at, &left, &entry))
+        count++;
+    wire_array(to, count);
+    for (left = token.count; next_reached(r, &begin, &left, &entry);)
+        wire_raw(to, entry);
+}
+
+/* ---- watch tokens ---- */
+
+void reach_watched(struct slice job, struct buf *to)
+{
+    static const char *const keys[] = {"id",         "kind",        "state",
+                                       "progress",   "created_at",  "run_at",
+                                       "started_at", "finished_at", "result"};
+    const uint32_t count = sizeof keys / sizeof *keys;
+    wire_map(to, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice value = packed_value(job, keys[i]);
+        wire_cstr(to, keys[i]);
+        if (value.len)
+            wire_raw(to, value);
+        else
+            wire_cstr(to, NULL);
+    }
+}

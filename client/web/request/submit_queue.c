@@ -1,0 +1,24 @@
+/* submit_queue.c: retries waiting jobs in order. */
+#include "client/web/request/submit_queue.h"
+
+#include "client/lib/brokers.h"
+#include "client/web/web.h"
+
+/* Lets other jobs pass one whose idempotency key belongs to an unavailable broker. */
+#define FAILURES_MAX 100
+
+void room_wait(struct web *w, struct roomless *r)
+{
+    if (list_empty(&r->link))
+        list_push_back(&w->roomless, &r->link);
+}
+
+void room_again(struct web *w)
+{
+    unsigned failures = 0, most = brokers_at(w->client, 1) ? FAILURES_MAX : 1;
+    LIST_FOREACH_SAFE (it, &w->roomless) {
+        struct roomless *r = CONTAINER_OF(it, struct roomless, link);
+        if (!r->again(r) && ++failures == most)
+            return;
+    }
+}

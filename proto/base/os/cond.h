@@ -1,0 +1,29 @@
+/* cond.h: waiting for a condition until a time of the monotonic clock. */
+#ifndef PROTO_BASE_OS_COND_H
+#define PROTO_BASE_OS_COND_H
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+static inline void cond_init(pthread_cond_t *c)
+{
+    pthread_condattr_t attributes;
+    (void)pthread_condattr_init(&attributes);
+    (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(c, &attributes);
+    (void)pthread_condattr_destroy(&attributes);
+}
+
+/* `until_ms` as clock_ms(); UINT64_MAX: no limit. May return early. False: the time is up. */
+static inline bool cond_wait_until(pthread_cond_t *c, pthread_mutex_t *lock, uint64_t until_ms)
+{
+    if (until_ms == UINT64_MAX)
+        return pthread_cond_wait(c, lock) == 0;
+    const struct timespec until = {.tv_sec = (time_t)(until_ms / 1000),
+                                   .tv_nsec = (long)(until_ms % 1000) * 1000000};
+    return pthread_cond_timedwait(c, lock, &until) != ETIMEDOUT;
+}
+
+#endif

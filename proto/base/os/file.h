@@ -1,0 +1,16 @@
+/* file.h: a whole file as bytes. */
+#ifndef PROTO_BASE_OS_FILE_H
+#define PROTO_BASE_OS_FILE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+
+/* Appends all that is still to be read from `fd`. 0; MUSTER_EIO: errno says why; MUSTER_ETOOBIG:
+ * more than fits into out->max; MUSTER_ENOMEM. */
+int file_read_all(int fd, struct buf *out) MUSTER_MUSTCHECK;
+/* The same for a whole file. */
+int file_read(const char *path, struct buf *out) MUSTER_MUSTCHECK;
+/* Why one of these failed, for people; before anything else changes errno. */
+const char *file_error_text(int error);
+
+#endif

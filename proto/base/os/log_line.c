@@ -1,0 +1,27 @@
+/* log_line.c: one write per line, so that lines of several processes do not get mixed up. */
+#include "proto/base/os/log_line.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/base/os/writable.h"
+#include "proto/base/text/text.h"
+
+#define LINE_BYTES 2048
+
+void log_line(const char *level, const char *format, ...)
+{
+    char when[TIME_TEXT_BYTES], line[LINE_BYTES];
+    va_list args;
+    time_format(clock_wall_ms(), when);
+    int head = snprintf(line, sizeof line, "%s %-5s ", when, level);
+    va_start(args, format);
+    (void)vsnprintf(line + head, sizeof line - (size_t)head - 1, format, args);
+    va_end(args);
+    size_t len = (size_t)head + control_mask(line + head, "");
+    line[len] = '\n';
+    if (has_room(STDERR_FILENO, 0)) /* otherwise nobody would answer requests any more */
+        (void)!write(STDERR_FILENO, line, len + 1);
+}

@@ -1,0 +1,54 @@
+/* signals.c: signal handling at the start of a program. */
+#include "proto/base/os/signals.h"
+
+#include <signal.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/signalfd.h>
+
+#include "proto/base/err.h"
+
+static void unblock_all(void)
+{
+    sigset_t none;
+
+    sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+static bool is_meant(int number)
+{
+    return number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGPIPE;
+}
+
+void signals_begin(void)
+{
+    struct sigaction now;
+
+    /* an existing handler was not inherited; it belongs to a sanitizer, for example */
+    for (int number = 1; number < NSIG; number++)
+        if (!is_meant(number) && sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN)
+            (void)signal(number, SIG_DFL);
+    unblock_all();
+}
+
+int signals_open(void)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGHUP);
+    if (sigprocmask(SIG_BLOCK, &set, NULL))
+        return MUSTER_EIO;
+    int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    return fd < 0 ? MUSTER_EIO : fd;
+}
+
+void signals_default(void)
+{
+    for (int number = 1; number < NSIG; number++)
+        (void)signal(number, SIG_DFL);
+    unblock_all();
+}

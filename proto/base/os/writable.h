@@ -1,0 +1,22 @@
+/* writable.h: whether somebody reads what we write. */
+#ifndef PROTO_BASE_OS_WRITABLE_H
+#define PROTO_BASE_OS_WRITABLE_H
+
+#include <errno.h>
+#include <poll.h>
+#include <stdbool.h>
+
+/* Whether the descriptor takes a line now or within `wait_ms`. A pipe that nobody reads and a
+ * suspended terminal (Ctrl-S) do not, and write() would stop the caller. The descriptor is shared
+ * with whoever started us, so it cannot be made non-blocking. */
+static inline bool has_room(int fd, int wait_ms)
+{
+    struct pollfd out = {.fd = fd, .events = POLLOUT};
+    int count;
+    do {
+        count = poll(&out, 1, wait_ms);
+    } while (count < 0 && errno == EINTR);
+    return count != 0;
+}
+
+#endif

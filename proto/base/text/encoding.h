@@ -1,0 +1,15 @@
+/* encoding.h: how a text file begins, after editors, Windows or spreadsheets have saved it. */
+#ifndef PROTO_BASE_TEXT_ENCODING_H
+#define PROTO_BASE_TEXT_ENCODING_H
+
+#include "proto/base/slice.h"
+
+/* How many bytes of the beginning encoding_begin() needs, if there are that many. */
+#define ENCODING_LOOK 10
+
+/* Removes a byte-order mark from the beginning of *text. Returns NULL if the rest is probably
+ * UTF-8, which its reader will check. Otherwise returns what the file is, and what to do, in words
+ * that continue "the file is ". */
+const char *encoding_begin(struct slice *text);
+
+#endif

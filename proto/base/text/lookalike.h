@@ -1,0 +1,24 @@
+/* lookalike.h: characters that word processors, web pages and keyboards insert where programs
+ * expect ASCII: dashes, spaces, quotes. People cannot see the difference, so messages name them. */
+#ifndef PROTO_BASE_TEXT_LOOKALIKE_H
+#define PROTO_BASE_TEXT_LOOKALIKE_H
+
+#include "proto/base/slice.h"
+
+#define LOOKALIKE_TEXT_SIZE 120
+
+struct lookalike {
+    size_t at, len;   /* position of its bytes in the searched text */
+    uint32_t code;    /* code point */
+    const char *name; /* "en dash" */
+    char instead[2];  /* the ASCII character it looks like; "": none, or a line end */
+};
+
+/* Finds the first one at or after `from`; returns false if there is none. */
+bool lookalike_find(struct slice text, size_t from, struct lookalike *ret);
+/* "U+2013 (en dash) is not allowed here; write -" */
+void lookalike_tell(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]);
+/* Whether a message contains such words, and needs no further advice. */
+bool lookalike_told(const char *message);
+
+#endif

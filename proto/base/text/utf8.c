@@ -1,0 +1,88 @@
+/* utf8.c: checks UTF-8, with eight bytes of ASCII at a time. */
+#include "proto/base/text/utf8.h"
+
+#define TAILS_MAX 3 /* bytes of a character after its first */
+
+static bool is_tail(uint8_t byte)
+{
+    return (byte & 0xc0) == 0x80;
+}
+
+size_t utf8_sequence(struct slice text)
+{
+    const uint8_t *p = text.data;
+    if (text.len == 0)
+        return 0;
+    if (p[0] < 0x80)
+        return 1;
+    if (p[0] < 0xc2 || p[0] > 0xf4)
+        return 0;
+    size_t need = p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
+    if (text.len < need)
+        return 0;
+    /* The range of the second byte excludes overlong forms, surrogates, and values above
+     * U+10FFFF. */
+    uint8_t low = p[0] == 0xe0 ? 0xa0 : p[0] == 0xf0 ? 0x90 : 0x80;
+    uint8_t high = p[0] == 0xed ? 0x9f : p[0] == 0xf4 ? 0x8f : 0xbf;
+    if (p[1] < low || p[1] > high)
+        return 0;
+    for (size_t i = 2; i < need; i++) {
+        if (!is_tail(p[i]))
+            return 0;
+    }
+    return need;
+}
+
+/* Whether all eight bytes are ASCII and none is NUL. */
+static bool plain(uint64_t word)
+{
+    uint64_t high_bits = 0x8080808080808080u;
+    return ((word | (word - 0x0101010101010101u)) & high_bits) == 0;
+}
+
+bool utf8_is_text(struct slice text)
+{
+    size_t at = 0;
+    while (at < text.len) {
+        if (text.len - at >= 8 && plain(slice_u64_at(slice_of(text.data + at, 8), 0))) {
+            at += 8;
+            continue;
+        }
+        size_t length = utf8_sequence(slice_of(text.data + at, text.len - at));
+        if (length == 0 || text.data[at] == '\0')
+            return false;
+        at += length;
+    }
+    return true;
+}
+
+size_t utf8_cut_at_start(struct slice part)
+{
+    size_t count = 0;
+    while (count < TAILS_MAX && count < part.len && is_tail(part.data[count]))
+        count++;
+    return count;
+}
+
+size_t utf8_cut_at_end(struct slice part)
+{
+    for (size_t count = 1; count <= TAILS_MAX && count <= part.len; count++) {
+        uint8_t byte = part.data[part.len - count];
+        size_t need = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+        if (!is_tail(byte))
+            return need > count ? count : 0;
+    }
+    return 0;
+}
+
+int utf8_mend(struct slice text, struct buf *out)
+{
+    static const uint8_t replacement[] = {0xEF, 0xBF, 0xBD};
+    while (text.len) {
+        size_t size = text.data[0] ? utf8_sequence(text) : 0;
+        (void)buf_append(out, size ? text.data : replacement, size ? size : 3);
+        size += size == 0;
+        slice_skip(&text, size);
+    }
+    return out->error;
+}

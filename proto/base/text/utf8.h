@@ -1,0 +1,20 @@
+/* utf8.h: checks for well-formed UTF-8 (Unicode 15, table 3-7: no overlong forms, surrogates or
+ * values above U+10FFFF). */
+#ifndef PROTO_BASE_TEXT_UTF8_H
+#define PROTO_BASE_TEXT_UTF8_H
+
+#include "proto/base/buf.h"
+
+/* Returns the length of the valid sequence at the start of `text`: 1 to 4 bytes, or 0 if there is
+ * none. */
+size_t utf8_sequence(struct slice text);
+/* Whether all of `text` is valid and contains no NUL. */
+bool utf8_is_text(struct slice text);
+/* For a part of a longer text: the number of bytes, up to 3, at its beginning that belong to an
+ * earlier character, and at its end that begin an incomplete one. */
+size_t utf8_cut_at_start(struct slice part);
+size_t utf8_cut_at_end(struct slice part);
+/* Appends the text, with U+FFFD for each invalid byte and each NUL. Returns 0 or an error. */
+int utf8_mend(struct slice text, struct buf *out);
+
+#endif

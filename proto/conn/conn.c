@@ -1,0 +1,321 @@
+/* conn.c: tries names, addresses, keys and sockets in turn until a handshake succeeds. */
+#include "proto/conn/conn.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/conn/transport.h"
+
+#define CONNECT_MS   2000
+#define HANDSHAKE_MS 10000 /* long, because thousands of peers may reconnect at once */
+/* If there are other addresses: the time for the first try; it doubles for each later one. */
+#define CONNECT_FIRST_MS   500
+#define HANDSHAKE_FIRST_MS 2000
+/* How long to wait for a name server. Its answer may still arrive for the next try. If the name was
+ * known before, its earlier addresses are tried meanwhile. */
+#define LOOKUP_MS       800
+#define LOOKUP_KNOWN_MS 500
+/* This only detects dead connections; sessions have heartbeats of their own. The broker is not
+ * given a time to live, because libzmq would then keep a timer per connection there, and search all
+ * of them to find one. */
+#define ZMTP_HEARTBEAT_MS 10000
+#define ZMTP_TIMEOUT_MS   60000
+#define FRAME_MAX         (1 << 30)
+#define RECEIVE_MAX       20000 /* messages that may wait to be read */
+
+static const struct transport_option options[] = {
+    {ZMQ_SNDHWM, 0}, /* unlimited here, since the session limits the bytes it sends */
+    {ZMQ_RCVHWM, RECEIVE_MAX},
+    {ZMQ_RECONNECT_IVL, -1},
+    {ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS},
+    {ZMQ_HEARTBEAT_IVL, ZMTP_HEARTBEAT_MS},
+    {ZMQ_HEARTBEAT_TIMEOUT, ZMTP_TIMEOUT_MS},
+};
+
+void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
+               const struct curve_client *curve)
+{
+    *c = (struct conn){
+        .zmq = zmq, .type = type, .endpoint = endpoint, .curve = curve, .due_ms = UINT64_MAX};
+}
+
+static void close_socket(struct conn *c, int linger_ms)
+{
+    handshake_close(&c->watch, c->socket);
+    if (c->socket) {
+        (void)zmq_setsockopt(c->socket, ZMQ_LINGER, &linger_ms, sizeof linger_ms);
+        (void)zmq_close(c->socket);
+    }
+    c->socket = NULL;
+    c->up = c->reached = false;
+    c->due_ms = UINT64_MAX;
+}
+
+void conn_close(struct conn *c, int linger_ms)
+{
+    c->opening = c->asking = false;
+    c->given_up = c->given_up || c->up;
+    close_socket(c, c->up ? linger_ms : 0);
+}
+
+void conn_fini(struct conn *c, int linger_ms)
+{
+    conn_close(c, linger_ms);
+    lookup_end(&c->lookup);
+}
+
+/* ---- errors ---- */
+
+/* Keeps the most informative error. */
+static void complain(struct conn *c, enum conn_trouble trouble, const char *text)
+{
+    const char *address = c->addresses.text[c->at];
+    if (trouble <= c->trouble)
+        return;
+    c->trouble = trouble;
+    bool same = trouble == CONN_NAMELESS || strcmp(address, c->endpoint) == 0;
+    (void)snprintf(c->why, sizeof c->why, "%s%s%s%s", text, same ? "" : " (at ",
+                   same ? "" : address + strlen("tcp://"), same ? "" : ")");
+}
+
+static enum conn_news nameless(struct conn *c, int error)
+{
+    char text[400];
+    struct hosts of = {0};
+    (void)hosts_split(c->endpoint, &of);
+    const char *name = of.count == 1 ? of.list[0].host : c->endpoint + strlen("tcp://");
+    (void)snprintf(text, sizeof text,
+                   error == EAI_AGAIN ? "no name server answers for \"%s\"" : "unknown host \"%s\"",
+                   name);
+    complain(c, CONN_NAMELESS, text);
+    return CONN_DOWN;
+}
+
+/* ---- attempts ---- */
+
+static uint64_t patience(const struct conn *c, uint64_t first, uint64_t most)
+{
+    uint64_t wait = first << (c->failures < 8 ? c->failures : 8);
+    return c->addresses.count < 2 || wait > most ? most : wait;
+}
+
+static int open_socket(struct conn *c, const char *address)
+{
+    int64_t frame_max = FRAME_MAX;
+    c->socket = zmq_socket(c->zmq, c->type);
+    if (!c->socket || transport_set(c->socket, options, sizeof options / sizeof options[0]) ||
+        transport_family(c->socket, address) ||
+        zmq_setsockopt(c->socket, ZMQ_MAXMSGSIZE, &frame_max, sizeof frame_max) ||
+        (c->curve && curve_connect(c->socket, c->curve, c->key)) ||
+        handshake_open(&c->watch, c->zmq, c->socket))
+        return MUSTER_EIO;
+    return zmq_connect(c->socket, address) ? MUSTER_EIO : 0;
+}
+
+/* Tries the next address, starting from c->at. Returns CONN_DOWN if none is left. */
+static enum conn_news attempt(struct conn *c, uint64_t now)
+{
+    for (; c->at < c->addresses.count; c->at++) {
+        if (!open_socket(c, c->addresses.text[c->at])) {
+            c->due_ms = now + patience(c, CONNECT_FIRST_MS, CONNECT_MS);
+            return CONN_NOTHING;
+        }
+        complain(c, CONN_ABSENT, zmq_strerror(errno));
+        close_socket(c, 0);
+    }
+    c->failures++;
+    return CONN_DOWN;
+}
+
+/* The address that worked last is tried first, or last. */
+static enum conn_news begin(struct conn *c, uint64_t now)
+{
+    struct addresses *a = &c->addresses;
+    size_t at = 0, end = a->count - 1;
+    while (at < end && strcmp(a->text[at], c->last) != 0)
+        at++;
+    if (strcmp(a->text[at], c->last) == 0) {
+        if (c->given_up)
+            memmove(a->text[at], a->text[at + 1], (end - at) * sizeof a->text[0]);
+        else
+            memmove(a->text[1], a->text[0], at * sizeof a->text[0]);
+        memcpy(a->text[c->given_up ? end : 0], c->last, sizeof c->last);
+    }
+    c->at = c->keys_tried = 0;
+    return attempt(c, now);
+}
+
+/* Tries the same address with the broker's next possible key, or the next address. */
+static enum conn_news attempt_next(struct conn *c, bool other_key, uint64_t now)
+{
+    size_t keys = c->curve ? c->curve->server_count : 1;
+    close_socket(c, 0);
+    if (other_key && ++c->keys_tried < keys) {
+        c->key = (c->key + 1) % keys;
+    } else {
+        c->keys_tried = 0;
+        c->at++;
+    }
+    return attempt(c, now);
+}
+
+/* ---- names ---- */
+
+/* Returns true if c->addresses are current. Otherwise *ret_error says why not: EAI_AGAIN if there
+ * is no answer yet. */
+static bool take_answer(struct conn *c, int *ret_error)
+{
+    struct addresses found;
+    *ret_error = EAI_AGAIN;
+    if (!c->lookup || !lookup_answer(c->lookup, &found, ret_error))
+        return false;
+    lookup_end(&c->lookup);
+    if (*ret_error)
+        return false;
+    c->addresses = found;
+    return true;
+}
+
+/* While name servers do not answer, tries the broker's earlier addresses. */
+static enum conn_news look_up(struct conn *c, uint64_t now)
+{
+    int error;
+    bool told = take_answer(c, &error);
+    if (!told && c->lookup && now < c->due_ms)
+        return CONN_NOTHING;
+    c->asking = false;
+    c->due_ms = UINT64_MAX;
+    if (!told && error != EAI_AGAIN)
+        c->addresses.count = 0;
+    return c->addresses.count ? begin(c, now) : nameless(c, error);
+}
+
+static enum conn_news unasked(struct conn *c)
+{
+    complain(c, CONN_NAMELESS, "cannot start a thread to look up the host");
+    return CONN_DOWN;
+}
+
+static enum conn_news find_addresses(struct conn *c, uint64_t now)
+{
+    struct hosts of;
+    struct addresses found;
+    int error;
+    c->opening = false;
+    c->due_ms = UINT64_MAX;
+    if (!hosts_split(c->endpoint, &of)) { /* ipc:// */
+        c->addresses.count = 1;
+        (void)snprintf(c->addresses.text[0], ADDRESS_BYTES, "%s", c->endpoint);
+        return begin(c, now);
+    }
+    if (addresses_of_numbers(&of, &found)) {
+        c->addresses = found;
+        return begin(c, now);
+    }
+    if (take_answer(c, &error)) /* from the previous try */
+        return begin(c, now);
+    if (c->lookup)
+        lookup_again(c->lookup);
+    else if (lookup_begin(&c->lookup, &of))
+        return c->addresses.count ? begin(c, now) : unasked(c);
+    c->asking = true;
+    c->due_ms = now + (c->addresses.count ? LOOKUP_KNOWN_MS : LOOKUP_MS);
+    return CONN_NOTHING;
+}
+
+/* ---- the interface ---- */
+
+void conn_open(struct conn *c, uint64_t now)
+{
+    conn_close(c, 0);
+    c->trouble = CONN_WELL;
+    c->why[0] = '\0';
+    c->opening = true;
+    c->at = 0;
+    c->due_ms = now;
+}
+
+static enum conn_news connected(struct conn *c)
+{
+    lookup_end(&c->lookup); /* it would be outdated the next time */
+    c->up = true;
+    c->due_ms = UINT64_MAX;
+    c->failures = 0;
+    c->trouble = CONN_WELL;
+    c->given_up = false;
+    memcpy(c->last, c->addresses.text[c->at], sizeof c->last);
+    return CONN_UP;
+}
+
+static enum conn_news broke(struct conn *c)
+{
+    close_socket(c, 0);
+    complain(c, CONN_BROKEN, "the connection was lost");
+    return CONN_DOWN;
+}
+
+static enum conn_news on_handshake(struct conn *c, enum handshake what, uint64_t now)
+{
+    if (what == HANDSHAKE_DONE)
+        return connected(c);
+    if (c->up)
+        return broke(c);
+    if (what == HANDSHAKE_LOST)
+        complain(c, CONN_ABSENT, "connection refused");
+    else
+        complain(c, what == HANDSHAKE_REFUSED ? CONN_DENIED : CONN_HANDSHAKE,
+                 handshake_text(what, c->curve != NULL));
+    return attempt_next(c, what == HANDSHAKE_FAILED, now);
+}
+
+static enum conn_news too_late(struct conn *c, uint64_t now)
+{
+    if (c->reached)
+        complain(c, CONN_HANDSHAKE, "connected, but there is no response");
+    else
+        complain(c, CONN_ABSENT, "no response");
+    return attempt_next(c, false, now);
+}
+
+enum conn_news conn_step(struct conn *c, uint64_t now)
+{
+    if (c->opening)
+        return find_addresses(c, now);
+    if (c->asking)
+        return look_up(c, now);
+    if (!c->socket)
+        return CONN_NOTHING;
+    enum handshake what = handshake_next(&c->watch);
+    if (what != HANDSHAKE_NOTHING)
+        return on_handshake(c, what, now);
+    if (c->watch.connected && !c->reached) {
+        c->reached = true;
+        c->due_ms = now + patience(c, HANDSHAKE_FIRST_MS, HANDSHAKE_MS);
+    }
+    return now >= c->due_ms ? too_late(c, now) : CONN_NOTHING;
+}
+
+uint64_t conn_due(const struct conn *c)
+{
+    return c->due_ms;
+}
+
+int conn_items(const struct conn *c, zmq_pollitem_t *items)
+{
+    if (c->asking) {
+        items[0] = (zmq_pollitem_t){.fd = lookup_fd(c->lookup), .events = ZMQ_POLLIN};
+        return 1;
+    }
+    if (!c->socket)
+        return 0;
+    items[0] = (zmq_pollitem_t){.socket = c->socket, .events = ZMQ_POLLIN};
+    items[1] = (zmq_pollitem_t){.socket = c->watch.monitor, .events = ZMQ_POLLIN};
+    return 2;
+}
+
+bool conn_send(struct conn *c, struct slice frame)
+{
+    return c->up && zmq_send(c->socket, frame.data, frame.len, ZMQ_DONTWAIT) >= 0;
+}

@@ -1,0 +1,78 @@
+/* conn.h: a connection to a broker, used by workers, clients and monitors. It looks up the
+ * addresses of the endpoint, tries each of them with each possible key of the broker, and explains
+ * why none works. What worked last is tried first, unless
+ * the user closed that connection: the broker there does not serve, but the next address may.
+ *
+ * libzmq neither looks up names nor reconnects here: every try uses a new socket, so that nothing
+ * queued for an earlier one arrives late. Only one thread may use a connection. Times are monotonic
+ * milliseconds. */
+#ifndef PROTO_CONN_CONN_H
+#define PROTO_CONN_CONN_H
+
+#include <zmq.h>
+
+#include "proto/base/slice.h"
+#include "proto/conn/curve.h"
+#include "proto/conn/handshake.h"
+#include "proto/conn/lookup.h"
+
+#define CONN_ITEMS 2 /* maximum number of items to poll */
+
+enum conn_news {
+    CONN_NOTHING,
+    CONN_UP,  /* connected: messages sent from now on arrive, unless the connection breaks */
+    CONN_DOWN /* the connection broke, or cannot be made now; open it again when you like */
+};
+
+/* Why there is no connection. Later ones are more informative. */
+enum conn_trouble {
+    CONN_WELL,
+    CONN_BROKEN,    /* it was lost */
+    CONN_NAMELESS,  /* the host name is unknown, or no name server answers */
+    CONN_ABSENT,    /* nobody answers */
+    CONN_HANDSHAKE, /* somebody answers, with other keys */
+    CONN_DENIED     /* the broker answers, and refuses this key */
+};
+
+struct conn {
+    void *zmq;                        /* the context; borrowed */
+    const char *endpoint;             /* borrowed */
+    const struct curve_client *curve; /* borrowed; NULL: without keys */
+    int type;                         /* ZMQ_DEALER, ZMQ_SUB */
+    void *socket;                     /* NULL while closed, or while looking up a name */
+    enum conn_trouble trouble;
+    char why[512]; /* the error, for people */
+
+    struct handshake_watch watch;
+    bool opening, asking;       /* looking up addresses */
+    bool reached, up;           /* TCP is connected; the handshake is done */
+    struct lookup *lookup;      /* in progress, possibly since an earlier try */
+    struct addresses addresses; /* the latest answer */
+    char last[ADDRESS_BYTES];   /* the address that worked last */
+    bool given_up;              /* ... and was closed while it worked */
+    size_t at;                  /* index of the address being tried */
+    size_t key, keys_tried;     /* index of the current server key; how many were tried */
+    unsigned failures;          /* consecutive tries without a connection */
+    uint64_t due_ms;            /* when the try or lookup times out */
+};
+
+void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
+               const struct curve_client *curve);
+/* Starts connecting, and closes an existing connection. conn_step() then returns CONN_UP or
+ * CONN_DOWN, and later CONN_DOWN when a connection is lost. */
+void conn_open(struct conn *c, uint64_t now);
+/* Call this when an item of conn_items() is ready, and at conn_due(). Read received messages first,
+ * since they arrived before the connection broke. */
+enum conn_news conn_step(struct conn *c, uint64_t now);
+uint64_t conn_due(const struct conn *c);
+/* Fills in up to CONN_ITEMS items and returns their number. */
+int conn_items(const struct conn *c, zmq_pollitem_t *items);
+/* `linger_ms` is how long messages may still be sent. Never blocks. */
+void conn_close(struct conn *c, int linger_ms);
+/* The same, for good. */
+void conn_fini(struct conn *c, int linger_ms);
+
+/* Returns false if the socket does not accept it, which means that it is as good as lost. */
+bool conn_send(struct conn *c, struct slice frame);
+
+#endif

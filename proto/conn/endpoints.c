@@ -1,0 +1,95 @@
+/* endpoints.c: splits text into a list of brokers. */
+#include "proto/conn/endpoints.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/text/words.h"
+#include "proto/conn/endpoint_form.h"
+
+static int refuse(char *why, size_t why_size, const char *what)
+{
+    (void)snprintf(why, why_size, "%s", what);
+    return MUSTER_EINVAL;
+}
+
+static bool begins_with(struct slice text, const char *scheme)
+{
+    return text.len >= strlen(scheme) && memcmp(text.data, scheme, strlen(scheme)) == 0;
+}
+
+/* Returns the length up to the comma before another endpoint. */
+static size_t length_of_first(const char *text)
+{
+    struct slice item;
+    for (const char *comma = text; (comma = strchr(comma, ',')); comma++) {
+        const char *rest = comma + 1;
+        if (item_take(&rest, &item) && (begins_with(item, "tcp://") || begins_with(item, "ipc://")))
+            return (size_t)(comma - text);
+    }
+    return strlen(text);
+}
+
+/* Removes the blanks around its hosts, so that a broker has one name however it was written. */
+static void join_hosts(char *endpoint)
+{
+    struct slice host;
+    char *to = endpoint;
+    for (const char *rest = endpoint; item_take(&rest, &host); *to++ = rest ? ',' : '\0') {
+        memmove(to, host.data, host.len);
+        to += host.len;
+    }
+}
+
+static int add_one(struct endpoints *e, struct slice text, char *why, size_t why_size)
+{
+    if (e->count == ENDPOINTS_MAX)
+        return refuse(why, why_size, "more than 256 brokers");
+    char **grown = realloc(e->list, (e->count + 1) * sizeof *grown);
+    if (!grown)
+        return MUSTER_ENOMEM;
+    e->list = grown;
+    char *one = grown[e->count] = slice_dup(text);
+    if (!one)
+        return MUSTER_ENOMEM;
+    e->count++;
+    if (begins_with(text, "tcp://"))
+        join_hosts(one);
+    return endpoint_to_connect(one, why, why_size);
+}
+
+int endpoints_add(struct endpoints *e, const char *text, char *why, size_t why_size)
+{
+    for (;; text++) {
+        size_t len = length_of_first(text);
+        int error = add_one(e, blanks_trim(slice_of(text, len)), why, why_size);
+        text += len;
+        if (error || !*text)
+            return error;
+    }
+}
+
+int endpoints_take(struct endpoints *e, const char *const *given, size_t count,
+                   const char *variable, const char *otherwise, char *why, size_t why_size)
+{
+    const char *value = getenv(variable);
+    if (!count)
+        return endpoints_add(e, value && *value ? value : otherwise, why, why_size);
+    for (size_t i = 0; i < count; i++) {
+        if (!given || !given[i])
+            return refuse(why, why_size, "a broker is missing: NULL");
+        int error = endpoints_add(e, given[i], why, why_size);
+        if (error)
+            return error;
+    }
+    return 0;
+}
+
+void endpoints_fini(struct endpoints *e)
+{
+    for (size_t i = 0; i < e->count; i++)
+        free(e->list[i]);
+    free(e->list);
+    *e = (struct endpoints){0};
+}

@@ -1,0 +1,78 @@
+/* transport.c: sets socket options from tables. */
+#include "proto/conn/transport.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+#include <zmq.h>
+
+#define IDLE_S     30
+#define INTERVAL_S 5
+#define PROBES     3
+
+/* Keepalive ends an idle connection, and MAXRT (TCP_USER_TIMEOUT) one with unacknowledged data. If
+ * the latter is set, the kernel uses it for both, so they have the same value. */
+static const struct transport_option common[] = {
+    {ZMQ_TCP_KEEPALIVE, 1},
+    {ZMQ_TCP_KEEPALIVE_IDLE, IDLE_S},
+    {ZMQ_TCP_KEEPALIVE_INTVL, INTERVAL_S},
+    {ZMQ_TCP_KEEPALIVE_CNT, PROBES},
+    {ZMQ_TCP_MAXRT, 1000 * (IDLE_S + INTERVAL_S * PROBES)},
+    {ZMQ_LINGER, 0},
+};
+
+/* What a context and its first sockets need. */
+static bool descriptors_left(void)
+{
+    int fds[16], count = 0, wanted = sizeof fds / sizeof fds[0];
+    while (count < wanted && (fds[count] = eventfd(0, EFD_CLOEXEC)) >= 0)
+        count++;
+    for (int i = 0; i < count; i++)
+        (void)close(fds[i]);
+    if (count < wanted)
+        errno = EMFILE;
+    return count == wanted;
+}
+
+void *transport_context(void)
+{
+    void *context = descriptors_left() ? zmq_ctx_new() : NULL;
+    void *first = context ? zmq_socket(context, ZMQ_PAIR) : NULL; /* starts the threads */
+    if (first) {
+        (void)zmq_close(first);
+        return context;
+    }
+    if (context)
+        (void)zmq_ctx_term(context);
+    return NULL;
+}
+
+const char *transport_error_text(int error)
+{
+    return error == MUSTER_EIO && errno == EMFILE
+               ? "there are too few file descriptors: raise their limit (ulimit -n)"
+               : err_text(error);
+}
+
+static int set(void *socket, const struct transport_option *options, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (zmq_setsockopt(socket, options[i].option, &options[i].value, sizeof(int)))
+            return MUSTER_EIO;
+    return 0;
+}
+
+int transport_set(void *socket, const struct transport_option *options, size_t count)
+{
+    return set(socket, common, sizeof common / sizeof common[0]) || set(socket, options, count)
+               ? MUSTER_EIO
+               : 0;
+}
+
+int transport_family(void *socket, const char *endpoint)
+{
+    const struct transport_option ipv6 = {ZMQ_IPV6, strchr(endpoint, '[') != NULL};
+    return set(socket, &ipv6, 1);
+}

@@ -1,0 +1,19 @@
+/* job_options.h: the rows of job_options.def as numbers. The store saves sets of them, so a number
+ * never changes. */
+#ifndef PROTO_MODEL_JOB_OPTIONS_H
+#define PROTO_MODEL_JOB_OPTIONS_H
+
+#include <stdint.h>
+
+enum job_option {
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    JOB_OPTION_##key,
+#include "proto/model/job_options.def"
+    JOB_OPTIONS
+};
+_Static_assert(JOB_OPTIONS < 32, "each has a bit");
+
+/* The option's bit in a set, which is a uint32_t. */
+#define JOB_OPTION_BIT(option) (UINT32_C(1) << (option))
+
+#endif

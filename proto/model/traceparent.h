@@ -1,0 +1,10 @@
+/* traceparent.h: trace context in the format of W3C Trace Context. */
+#ifndef PROTO_MODEL_TRACEPARENT_H
+#define PROTO_MODEL_TRACEPARENT_H
+
+#include "proto/base/slice.h"
+
+/* Returns what is wrong with it, for people: "must be ..."; NULL: nothing. */
+const char *traceparent_fault(struct slice text);
+
+#endif

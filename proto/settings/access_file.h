@@ -1,0 +1,54 @@
+/* access_file.h: a text file that says who may do what, one entry per line: the broker's keys, the
+ * tokens of muster web. Whatever an editor did to the file, it is either read correctly or refused
+ * with a reason. */
+#ifndef PROTO_SETTINGS_ACCESS_FILE_H
+#define PROTO_SETTINGS_ACCESS_FILE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/model/access.h"
+
+#define PATTERNS_MAX 256
+
+struct access_file {
+    const char *path;
+    uint32_t line; /* number of the line read last */
+    struct buf text;
+    struct slice rest;
+    char *why; /* the error, with file and line */
+    size_t why_size;
+};
+
+struct patterns {
+    struct slice each[PATTERNS_MAX]; /* borrowed from the file */
+    uint32_t count;
+};
+
+/* Reads a file of up to 64 MiB. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM with `why`. Call
+ * access_file_close() in any case. */
+int access_file_open(struct access_file *f, const char *path, char *why,
+                     size_t why_size) MUSTER_MUSTCHECK;
+/* Wipes and frees the text. */
+void access_file_close(struct access_file *f);
+
+/* Returns the next line that has a word; false at the end, and after an error, which is in
+ * *ret_error. */
+bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_error);
+/* Writes `why`, after file and line. Returns MUSTER_EINVAL. */
+int access_file_refuse(struct access_file *f, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Returns which of the `count` roles the word is, or MUSTER_EINVAL, which is negative, with
+ * `why`. */
+int access_role(struct slice word, const char *const *roles, size_t count, char *why,
+                size_t why_size) MUSTER_MUSTCHECK;
+/* The same for a word in the file. */
+int access_file_role(struct access_file *f, struct slice word, const char *const *roles,
+                     size_t count) MUSTER_MUSTCHECK;
+/* Adds a pattern for names of a `thing`, such as "queue", if it is valid. */
+int access_file_pattern(struct access_file *f, const char *thing, struct slice word,
+                        struct patterns *to) MUSTER_MUSTCHECK;
+/* To be called at the end. Returns MUSTER_EINVAL if the file may have been cut off, which could
+ * lock people out or give somebody more queues. */
+int access_file_whole(struct access_file *f) MUSTER_MUSTCHECK;
+
+#endif

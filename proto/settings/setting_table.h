@@ -1,0 +1,76 @@
+/* setting_table.h: the settings of a program as a table; musterd and muster-worker have one each
+ * (config.def). A row is an option, a key of the YAML file and usually an environment variable.
+ * Each kind of value is read in one place. */
+#ifndef PROTO_SETTINGS_SETTING_TABLE_H
+#define PROTO_SETTINGS_SETTING_TABLE_H
+
+#include <stdint.h>
+
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
+
+/* The first five are stored as char * that the struct owns, numbers and words as uint64_t. */
+enum setting_kind {
+    SETTING_ENDPOINT,
+    SETTING_PATH,
+    SETTING_FILE,
+    SETTING_ADDRESS,
+    SETTING_NAME,
+    SETTING_DURATION, /* in milliseconds */
+    SETTING_SIZE,     /* in bytes */
+    SETTING_NUMBER,
+    SETTING_FORMAT,
+    SETTING_LEVEL,
+    SETTING_SWITCH,
+    /* may be repeated, or be a list; the program itself stores them */
+    SETTING_ENDPOINTS,
+    SETTING_QUEUES,
+    SETTING_KEYS,
+    SETTING_COMMANDS /* KIND=COMMAND, in a file also as a map */
+};
+
+struct setting {
+    const char *key;
+    enum setting_kind kind;
+    size_t offset;   /* of the field in the program's struct */
+    const char *def; /* "": none */
+    uint64_t least, most;
+    const char *said; /* describes the default if it depends on the machine */
+    const char *about;
+    /* for program_options.h */
+    int letter;           /* the short option, or 0 */
+    const char *value;    /* what the value is called; NULL: it may be left out */
+    const char *variable; /* "": none */
+};
+
+struct setting_table {
+    const struct setting *rows;
+    size_t count;
+};
+
+/* "DURATION", and so on. */
+const char *setting_kind_name(enum setting_kind kind);
+/* Reads a value into the row's field of `config`. On MUSTER_EINVAL and MUSTER_ENOMEM the field is
+ * unchanged, and `why` says what is allowed. */
+int setting_set(void *config, const struct setting *row, const char *value, char *why,
+                size_t why_size) MUSTER_MUSTCHECK;
+
+/* Sets all defaults in a zeroed struct. MUSTER_ENOMEM. */
+int settings_init(const struct setting_table *t, void *config) MUSTER_MUSTCHECK;
+/* Frees the texts. */
+void settings_fini(const struct setting_table *t, void *config);
+/* NULL when there is no such key. */
+const struct setting *settings_find(const struct setting_table *t, struct slice key);
+/* The key that was probably meant. */
+const char *settings_nearest(const struct setting_table *t, struct slice key);
+
+/* Stores one value. Returns the same as setting_set(). */
+typedef int setting_take_fn(void *user, const struct setting *row, const char *value, char *why,
+                            size_t why_size);
+/* Reads a YAML file with one map of the table's keys. Stops at the first error; `why` then begins
+ * with file:line:column. Prints warnings about characters that only look like quotes or spaces.
+ * Returns MUSTER_EINVAL, MUSTER_EIO, MUSTER_ETOOBIG or MUSTER_ENOMEM. */
+int settings_read_file(const struct setting_table *t, const char *path, setting_take_fn *take,
+                       void *user, char *why, size_t why_size) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,139 @@
+/* yaml_warnings.c: finds plain texts whose meaning is doubtful. */
+#include "proto/settings/yaml/yaml_warnings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define DIGITS    "0123456789"
+#define TEXT_MAX  64 /* longer values are not numbers that people write */
+#define TEXT_SIZE (4 * TEXT_MAX + 160)
+
+struct walk {
+    const struct yaml_tree *tree;
+    yaml_doubt_fn *tell;
+    void *user;
+};
+
+/* ---- texts that are something else in YAML 1.1 ---- */
+
+/* `elsewhere` is what YAML 1.1 makes of it. */
+static bool tell_text(const char *text, const char *elsewhere, char *ret)
+{
+    (void)snprintf(
+        ret, TEXT_SIZE,
+        "%s is the text \"%s\" here, not %s as in YAML 1.1; write %s, or \"%s\" in quotes", text,
+        text, elsewhere, elsewhere, text);
+    return true;
+}
+
+static bool doubt_switch(const char *text, char *ret)
+{
+    static const struct {
+        const char *words[3], *value;
+    } switches[] = {{{"no", "No", "NO"}, "false"},
+                    {{"off", "Off", "OFF"}, "false"},
+                    {{"yes", "Yes", "YES"}, "true"},
+                    {{"on", "On", "ON"}, "true"}};
+    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
+        for (size_t j = 0; j < 3; j++)
+            if (strcmp(text, switches[i].words[j]) == 0)
+                return tell_text(text, switches[i].value, ret);
+    return false;
+}
+
+/* 1_000 and 0b101 */
+static bool doubt_number(const char *text, char *ret)
+{
+    char plain[TEXT_MAX + 1];
+    size_t len = 0, sign = *text == '-' || *text == '+';
+    if (strncmp(text, "0b", 2) == 0 && text[2] && !text[2 + strspn(text + 2, "01")]) {
+        (void)snprintf(plain, sizeof plain, "%llu", strtoull(text + 2, NULL, 2));
+        return tell_text(text, plain, ret);
+    }
+    if (!memchr(DIGITS, text[sign], 10) || !strchr(text, '_') ||
+        text[sign + strspn(text + sign, DIGITS "_")])
+        return false;
+    for (const char *p = text; *p; p++)
+        if (*p != '_')
+            plain[len++] = *p;
+    plain[len] = '\0';
+    return tell_text(text, plain, ret);
+}
+
+/* ---- numbers that lose part of what was written ---- */
+
+/* `note` is what YAML 1.1 makes of it, if that is another number. */
+static bool tell_number(const char *text, const char *value, const char *note, char *ret)
+{
+    (void)snprintf(ret, TEXT_SIZE,
+                   "%s is the number %s here%s; write \"%s\" in quotes to keep it as it is", text,
+                   value, note, text);
+    return true;
+}
+
+/* 08901, 0755 and +4930123 */
+static bool doubt_integer(const char *text, char *ret)
+{
+    const char *first = text + (*text == '-' || *text == '+');
+    size_t zeros = strspn(first, "0");
+    char value[TEXT_MAX + 2], note[64] = "";
+    zeros -= zeros > 0 && !first[zeros];
+    if (zeros == 0 && *text != '+')
+        return false;
+    (void)snprintf(value, sizeof value, "%s%s", *text == '-' ? "-" : "", first + zeros);
+    unsigned long long octal = strtoull(first, NULL, 8);
+    if (!first[strspn(first, "01234567")] && octal != strtoull(first, NULL, 10))
+        (void)snprintf(note, sizeof note, ", not %s%llu as in YAML 1.1", *text == '-' ? "-" : "",
+                       octal);
+    return tell_number(text, value, note, ret);
+}
+
+/* 1.10, 08.5 and 12e4 */
+static bool doubt_fraction(const char *text, size_t whole, char *ret)
+{
+    char *end, value[TEXT_MAX];
+    double number = strtod(text, &end);
+    const char *first = text + (*text == '-' || *text == '+'), *point = first + whole;
+    size_t part = *point == '.' ? strspn(point + 1, DIGITS) : 0;
+    bool cut = part > 1 && point[part] == '0' && !point[part + 1];
+    bool exponent = (*point | 0x20) == 'e';
+    if (*end || !(cut || exponent || (whole > 1 && *first == '0')))
+        return false;
+    (void)snprintf(value, sizeof value, "%.15g", number);
+    return tell_number(text, value, "", ret);
+}
+
+static bool doubt(const char *text, char *ret)
+{
+    size_t sign = *text == '-' || *text == '+', whole = strspn(text + sign, DIGITS);
+    if (strlen(text) > TEXT_MAX)
+        return false;
+    if (whole && !text[sign + whole])
+        return doubt_integer(text, ret);
+    return doubt_switch(text, ret) || doubt_number(text, ret) ||
+           (whole && doubt_fraction(text, whole, ret));
+}
+
+/* ---- the tree ---- */
+
+/* The recursion is as deep as in yaml_to_msgpack(). */
+static void look(const struct walk *w, const struct yaml_node *node)
+{
+    struct yaml_pair pair = {0};
+    char text[TEXT_SIZE];
+    if (node->kind == YAML_TEXT && node->style == YAML_PLAIN &&
+        doubt(yaml_cstr(w->tree, node), text))
+        w->tell(w->user, node, text);
+    while (yaml_next_pair(w->tree, node, &pair))
+        look(w, pair.value);
+    for (const struct yaml_node *item = NULL;
+         node->kind == YAML_LIST && (item = yaml_next(w->tree, node, item));)
+        look(w, item);
+}
+
+void yaml_doubts(const struct yaml_tree *t, const struct yaml_node *node, yaml_doubt_fn *tell,
+                 void *user)
+{
+    const struct walk w = {t, tell, user};
+    look(&w, node);
+}

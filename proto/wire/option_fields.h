@@ -1,0 +1,61 @@
+/* option_fields.h: the rows of model/job_options.def, and their fields in SUBMIT, SCHEDULE and
+ * DEFAULTS_SET. */
+#ifndef PROTO_WIRE_OPTION_FIELDS_H
+#define PROTO_WIRE_OPTION_FIELDS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "proto/base/slice.h"
+#include "proto/model/job_options.h"
+
+struct backoff;
+struct msg_submit;
+
+enum job_option_kind {
+    JOB_OPTION_IS_NAME,
+    JOB_OPTION_IS_NUMBER,
+    JOB_OPTION_IS_DURATION,
+    JOB_OPTION_IS_TIME,
+    JOB_OPTION_IS_BACKOFF,
+    JOB_OPTION_IS_KEY,
+    JOB_OPTION_IS_META,
+    JOB_OPTION_IS_TRACE
+};
+/* All others are numbers. */
+#define JOB_OPTION_HAS_TEXT(kind)                                                                  \
+    ((kind) != JOB_OPTION_IS_NUMBER && (kind) != JOB_OPTION_IS_DURATION &&                         \
+     (kind) != JOB_OPTION_IS_TIME)
+
+/* Position in a message's struct. A backoff has four members, of which this is the first. */
+struct job_option_place {
+    size_t at;
+    uint64_t bit; /* in `has` and `no_default`; 0: the message has no such member */
+};
+
+struct job_option_row {
+    const char *key;
+    enum job_option_kind kind;
+    uint64_t unsaid, least, most;
+    struct job_option_place submit, schedule;
+    struct job_option_place defaults; /* bit 0: it cannot have a default by kind or queue */
+};
+
+extern const struct job_option_row job_option_rows[JOB_OPTIONS];
+
+/* Returns the row for a key such as "max_attempts"; JOB_OPTIONS if there is none. */
+enum job_option job_option_of(struct slice key);
+
+/* People may want muster's own value instead of the broker's default for the kind or queue.
+ * `no_default` has to say so, because the value itself looks as if nothing had been requested. */
+
+/* Whether the text requests that: "none", except for options that are names or texts. */
+bool job_option_is_none(enum job_option option, struct slice text);
+/* Whether a given value is muster's own: a number, or the number of bytes of a text. */
+bool job_option_is_own(enum job_option option, uint64_t value);
+
+/* Sets all four members of a SUBMIT's backoff. A jitter of 0 is sent too, as it is not the default.
+ */
+void job_option_put_backoff(struct msg_submit *ret, const struct backoff *b);
+
+#endif

@@ -1,0 +1,1 @@
+muster_integration(data_sync moving table_walk tutorial)

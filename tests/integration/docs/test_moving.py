@@ -1,0 +1,121 @@
+"""docs/moving: muster's side of each page works as it stands there."""
+import http.server
+import json
+import pathlib
+import re
+import shutil
+import threading
+import unittest
+
+from lib.main import main
+from lib.pages import LINE, Reader
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
+
+
+class Moving(unittest.TestCase):
+    def open(self, page):
+        self.blocks = FENCED.findall((TOP / f"docs/moving/{page}.md").read_text())
+        self.reader = Reader()
+        self.addCleanup(lambda: self.assertFalse(self.reader.close()))
+        self.reader.obey("musterd --data jobs")
+
+    def block(self, language, part):
+        return next(text for one, text in self.blocks if one == language and part in text)
+
+    def obey(self):
+        """Runs the commands of the page, except that tests have their own environment."""
+        for line in LINE.findall(self.block("sh", "muster-worker")):
+            if not line.startswith("export "):
+                self.reader.obey(line)
+
+    def done(self, job):
+        self.reader.obey(f"muster wait {job} --timeout 60s")
+        return json.loads(self.reader.run(f"muster --json show {job}"))
+
+    def handler(self, page, program, ending, needs, more=""):
+        """The job that the page submits, done by its handler; `needs`: what an application has,
+        `more`: what it has loaded where it submits jobs."""
+        if not shutil.which(program):
+            self.skipTest(f"there is no {program}")
+        self.open(page)
+        self.reader.instead["bundle exec "] = ""
+        language = {"node": "js", "python3": "python"}.get(program, program)
+        example = (TOP / f"docs/examples/serve/serve.{ending}").read_text()
+        self.reader.save(f"jobs.{ending}", example[:example.index("---- your handlers")] +
+                         f"\n{needs}\n{self.block(language, 'serve(')}")
+        self.obey()
+        self.reader.obey("muster web")
+        url = re.search("url=(.*)", self.reader.find("muster web").out())[1]
+        submit = self.block(language, "/v1/jobs").replace("http://127.0.0.1:7680", url)
+        self.reader.save("submit.mjs", f"{more}\n{submit}")
+        self.reader.obey(f"{program} submit.mjs")
+        [job] = json.loads(self.reader.run("muster --json list"))
+        return self.done(job["id"])
+
+    def test_bullmq(self):
+        job = self.handler("bullmq", "node", "js",
+                           "const sendWelcome = async user => `welcome ${user}`;")
+        self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
+                         ("welcome 42", "mail", 5))
+        self.assertEqual(job["progress"]["percent"], 50)
+
+    def test_celery(self):
+        job = self.handler("celery", "python3", "py", "def resize_image(*args): return args",
+                           "import json, urllib.request")
+        self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
+
+    def test_sidekiq(self):
+        job = self.handler("sidekiq", "ruby", "rb", """
+            User = Struct.new(:id) { def self.find(id) = new(id) }
+            Mail = Struct.new(:user) { def deliver_now = warn("welcome #{user.id}") }
+            UserMailer = Struct.new(:none) { def self.welcome(user) = Mail.new(user) }
+            """, 'require "json"; require "net/http"')
+        self.assertEqual((job["state"], job["max_attempts"]), ("completed", 6))
+
+    def schedule(self, kind, name):
+        """The job of a run of the page's schedule, started now."""
+        self.reader.save("schedules.yaml", self.block("yaml", kind))
+        self.obey()
+        return self.done(self.reader.run(f"muster schedule trigger {name}").strip())
+
+    def test_cron(self):
+        self.open("cron")
+        shop = self.reader.folder / "opt/shop"
+        shop.mkdir(parents=True)
+        self.reader.save("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
+        self.reader.instead["/opt/shop"] = str(shop)
+        self.assertEqual(self.schedule("shop.cleanup", "cleanup")["result"], "--days 14")
+
+    def test_vercel(self):
+        """The route is one of an application here."""
+        asked = []
+
+        class Application(http.server.BaseHTTPRequestHandler):
+            def answer(self):
+                asked.append((self.path, self.headers["Authorization"]))
+                self.send_response(204)
+                self.end_headers()
+
+            do_GET = do_POST = answer
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), Application)
+        thread = threading.Thread(target=server.serve_forever, args=(0.02,))
+        thread.start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(thread.join)
+        self.addCleanup(server.shutdown)
+        self.open("vercel")
+        self.reader.environment |= {"APP_URL": f"http://127.0.0.1:{server.server_port}",
+                                    "CRON_SECRET": "s3cret"}
+        shutil.copy(TOP / "docs/examples/cron-service/call.py", self.reader.folder)
+        self.assertEqual(self.schedule("cron.call", "digest")["state"], "completed")
+        self.assertEqual(asked, [("/api/cron/digest", "Bearer s3cret")])
+
+
+if __name__ == "__main__":
+    main()

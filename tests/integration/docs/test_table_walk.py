@@ -1,0 +1,107 @@
+"""The example table-walk: however often it is killed, there is one job for each slice, and no row
+is left out.
+
+test_table_walk.py BIN_FOLDER"""
+import contextlib
+import json
+import os
+import pathlib
+import random
+import signal
+import sqlite3
+import time
+import unittest
+
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import bin_folder, wait_for
+
+EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/table-walk"
+KILLS = 20
+ROWS = """
+WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + :step FROM number
+    WHERE n + :step <= :last)
+INSERT INTO customer SELECT n, ' User' || n || '@Example.org' FROM number
+WHERE n NOT BETWEEN 40001 AND 90000
+"""
+
+
+class Walk(Case):
+    def make_table(self, last, step=1):
+        """One with a gap of 50 slices; a row each `step` keys."""
+        self.table = self.cluster.folder / "shop.db"
+        with contextlib.closing(sqlite3.connect(self.table)) as db, db:
+            db.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY, email TEXT)")
+            db.execute(ROWS, {"last": last, "step": step})
+
+    def change(self, statement):
+        with contextlib.closing(sqlite3.connect(self.table, timeout=30)) as db, db:
+            db.execute(statement)
+
+    def children(self):
+        """What each table.slice is for, sorted."""
+        found, after = [], ()
+        while page := self.json("list", "--kind", "table.slice", "--limit", "1000", *after):
+            found += [(job["args"]["from"], job["args"]["to"]) for job in page]
+            after = ("--after", page[-1]["id"])
+        return sorted(found)
+
+    def start_worker(self, *programs):
+        """Each start is noted with its process id."""
+        self.cluster.start_worker(
+            kinds={f"table.{name}": f'echo start $$ >>"$HANDLER_LOG"; '
+                                    f"exec /usr/bin/python3 -B {EXAMPLE}/{name}.py"
+                   for name in programs},
+            environment={"MUSTER_BROKER": self.cluster.endpoints["frontend"],
+                         "PATH": f"{bin_folder()}:/usr/bin:/bin"})
+
+    def submit_walk(self):
+        return self.submit("table.walk", json.dumps({"table": str(self.table)}),
+                           "--backoff", "fixed:20ms")
+
+    def ended(self, job):
+        return self.show(job)["state"] == "completed"
+
+    def test_through_kills(self):
+        """At any moment, while rows go."""
+        self.make_table(1_000_000, step=99)
+        self.start_worker("walk")
+        job, chance, before = self.submit_walk(), random.Random(15), 0
+        for kill in range(KILLS):
+            started = wait_for(lambda kill=kill: self.cluster.handled()[kill:] or self.ended(job),
+                               "the next attempt, or the end")
+            if started is True:
+                break
+            strike = time.monotonic() + chance.uniform(0, 0.15)
+            wait_for(lambda strike=strike: time.monotonic() >= strike, "time")
+            with contextlib.suppress(ProcessLookupError):  # it was quicker
+                os.killpg(int(started[0][1]), signal.SIGKILL)
+            told = self.show(job)
+            if told["state"] == "completed":
+                break
+            after = (told["checkpoint"] or {"after": 0})["after"]
+            self.assertGreaterEqual(after, before)
+            if after > before:
+                self.change(f"DELETE FROM customer WHERE id = "
+                            f"(SELECT min(id) FROM customer WHERE id > {after})")
+            before = after
+        self.assertGreater(kill, 0)
+        self.assertEqual(self.wait_state(job, "completed", timeout=60)["result"], {"slices": 950})
+        self.assertEqual(self.children(), [(first, first + 999) for first in range(1, 10**6, 1000)
+                                           if not 40000 < first <= 90000])
+
+    def test_every_row(self):
+        self.make_table(3500)
+        self.start_worker("walk", "slice")
+        self.assertEqual(self.wait_state(self.submit_walk(), "completed")["result"], {"slices": 4})
+        slices = [one["id"] for one in self.json("list", "--kind", "table.slice")]
+        self.assertEqual(len(slices), 4)
+        self.json("wait", *slices)
+        with contextlib.closing(sqlite3.connect(self.table)) as db:
+            wrong = db.execute("SELECT count(*) FROM customer WHERE email <> lower(trim(email))")
+            self.assertEqual(wrong.fetchone(), (0,))
+
+
+if __name__ == "__main__":
+    unittest.TestCase.maxDiff = 2000
+    main()

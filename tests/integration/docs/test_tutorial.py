@@ -1,0 +1,57 @@
+"""Runs the commands of the pages as a reader would type them, and compares their output.
+
+test_tutorial.py BIN_FOLDER [--write]
+
+--write puts what the commands say now into the pages.
+"""
+import os
+import pathlib
+import sys
+import unittest
+
+from lib.main import main
+from lib.pages import Reader, agrees
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+PAGES = ("README.md", "docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security.md",
+         "docs/operations.md", "docs/http.md", "docs/web.md",
+         "docs/man/muster.1.md", "docs/man/muster-worker.1.md", "docs/man/musterd.8.md")
+
+
+def follow(page):
+    reader = Reader()
+    try:
+        yield from reader.follow(TOP / page)
+    finally:
+        wrong = reader.close()
+        if wrong:
+            raise AssertionError("\n".join(wrong))
+
+
+def write(page):
+    text = (TOP / page).read_text(encoding="utf-8")
+    for command, expected, output in follow(page):
+        if not agrees(expected, output):
+            text = text.replace(f"$ {command}\n{expected}", f"$ {command}\n{output}", 1)
+    (TOP / page).write_text(text, encoding="utf-8")
+
+
+class Pages(unittest.TestCase):
+    def test_commands_say_what_stands_there(self):
+        for page in PAGES:
+            count = 0
+            with self.subTest(page):
+                for command, expected, output in follow(page):
+                    count += 1
+                    if not agrees(expected, output):
+                        self.assertEqual(output, expected, f"{page}: {command}")
+                self.assertGreaterEqual(count, 1, page)
+
+
+if __name__ == "__main__":
+    if sys.argv[2:] == ["--write"]:
+        os.environ["MUSTER_BIN"] = sys.argv[1]
+        for each in PAGES:
+            write(each)
+    else:
+        main()

@@ -1,0 +1,124 @@
+"""Each row of job_options.def, asked for alone in every way that there is, and shown by the job: a
+way that lacks a row, or a place that forgets it on the way, fails here."""
+import json
+import re
+import subprocess
+
+from lib import wire
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import bin_folder
+
+# KIND: as text, and as members of a message.
+SAMPLES = {
+    "NAME": ("other", lambda member: {member: "other"}),
+    "NUMBER": ("7", lambda member: {member: 7}),
+    "DURATION": ("90s", lambda member: {member: 90_000}),
+    "TIME": ("2030-01-31T09:00:00Z", lambda member: {member: 1_896_080_400_000}),
+    "BACKOFF": ("linear:5s:10m", lambda member: {
+        f"{member}_kind": 1, f"{member}_base_ms": 5_000, f"{member}_cap_ms": 600_000}),
+    "META": ("a note", lambda member: {member: b"a note"}),
+    "TRACE": (wire.TRACEPARENT, lambda member: {member: wire.TRACEPARENT}),
+}
+OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
+# What is shown as a time, and so differs a little from job to job.
+TIMES = {"delay": "run_at", "at": "run_at", "expires_in": "expires_at"}
+OF_EACH_JOB = {"id", "created_at", "run_at", "state", "waits", "schedule", "nominal_time",
+               "set_by"}
+
+
+class JobOptions(Case):
+    def setUp(self):
+        super().setUp()
+        self.client = self.cluster.client()
+        self.plain = self.show(self.submit("k"))
+
+    # ---- the ways: the job's id ----
+
+    def by_flag(self, option, text):
+        return self.submit("k", option["flag"], text)
+
+    def by_line(self, option, text):
+        line = json.dumps({"kind": "k", option["key"]: text})
+        return self.muster("submit", "--file=-", "--ids", stdin=line).out.split()[0]
+
+    def by_name(self, option, text):
+        """In C: muster_job_set()."""
+        program = bin_folder().parent / "tests/by_name"
+        command = [program, self.cluster.endpoints["frontend"], "k", option["key"], text]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout.strip()
+
+    def by_message(self, option, _):
+        fields = SAMPLES[option["kind"]][1](option["member"])
+        return wire.id_text(self.client.submit("k", **fields)[0])
+
+    def by_schedule(self, option, text):
+        self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", option["flag"], text)
+        return self.triggered("flag")
+
+    def by_schedules_file(self, option, text):
+        path = self.cluster.folder / "jobs.yaml"
+        entry = {"every": "1h", "kind": "k", option["key"]: text}
+        path.write_text(json.dumps({"schedules": {"file": entry}}))
+        scheduler = self.cluster.start_muster("scheduler", "scheduler", path)
+        scheduler.wait_ready(r"ready entries=")
+        job = self.triggered("file")
+        scheduler.stop()
+        return job
+
+    def triggered(self, name):
+        return self.json("schedule", "trigger", name)[0]["job"]
+
+    # ---- what is shown ----
+
+    def differences(self, job):
+        """What the job has otherwise than one without options."""
+        shown = self.show(job)
+        return {key: value for key, value in shown.items()
+                if value != self.plain[key] and key not in OF_EACH_JOB}, shown
+
+    def test_fields_of_both_messages_are_options(self):
+        """Else a row has been forgotten."""
+        both = wire.TABLE["SUBMIT"][1].keys() & wire.TABLE["SCHEDULE"][1].keys()
+        members = tuple(member for *_, member, place in wire.JOB_OPTIONS if place not in OF_SUBMIT)
+        self.assertEqual({field for field in both if not field.startswith(members)},
+                         {"kind", "args", "no_default"})
+
+    def test_the_protocol_tells_what_is_shown(self):
+        page = (wire.SOURCE / "proto/PROTOCOL.md").read_text()
+        job, defaults = (re.search(rf"(?ms)^\*\*{body}\*\*: .*?(?=^\*\*)", page)[0]
+                         for body in ("Job", "Defaults"))
+        lacking = [key for key, _, kind, _, place in wire.JOB_OPTIONS
+                   if place in wire.KEPT and f"`{key}`" not in job
+                   or place not in OF_SUBMIT and kind != "NAME" and f"`{key}`" not in defaults]
+        self.assertEqual(lacking, [], "the keys in section 10 of proto/PROTOCOL.md")
+
+    def test_each_alone(self):
+        text = (wire.SOURCE / "proto/model/job_options.def").read_text()
+        self.assertEqual(len(wire.JOB_OPTIONS), len(re.findall("^JOB_OPTION", text, re.M)))
+        for key, flag, kind, member, place in wire.JOB_OPTIONS:
+            if kind == "KEY":
+                continue  # shown by no job: test_duplicates.py
+            option = {"key": key, "flag": f"--{flag}", "kind": kind, "member": member}
+            ways = [self.by_flag, self.by_line, self.by_name, self.by_message]
+            if place not in OF_SUBMIT:
+                ways += [self.by_schedule, self.by_schedules_file]
+            found = set()
+            for way in ways:
+                with self.subTest(option=key, way=way.__name__):
+                    changed, shown = self.differences(way(option, SAMPLES[kind][0]))
+                    if key in TIMES:
+                        self.assertGreater(shown[TIMES[key]], shown["created_at"])
+                        self.assertLessEqual(set(changed), {TIMES[key]})
+                    else:
+                        self.assertEqual(list(changed), [key])
+                        self.assertRegex(self.muster("show", shown["id"]).out,
+                                         rf"(?m)^{key} +{changed[key]}$")
+                        found.add(str(changed[key]))
+            self.assertLessEqual(len(found), 1, f"{key} differs by the way: {found}")
+
+
+if __name__ == "__main__":
+    main()

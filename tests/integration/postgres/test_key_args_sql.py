@@ -1,0 +1,26 @@
+"""The same idempotency key and JSON from a client and from SQL, where jsonb sorts the keys of
+objects and rewrites numbers."""
+from jobs.test_key_args import CONFLICT, OTHER_JSON, SAME_JSON, cases
+from test_sql_jobs import FromSql
+
+from lib.main import main
+
+
+class Jsonb(FromSql):
+    def test_only_other_values_are_refused(self):
+        self.cluster.start_broker()
+        statements, conflicts = [], []
+        for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
+            self.submit("--idempotency-key", key, "--", "k", first)
+            statements += [f"SELECT muster.submit('k', '{args}', idempotency_key => '{key}');"
+                           for args in (first, second)]
+            conflicts += [key] * (outcome == CONFLICT)
+        self.sql("".join(statements))
+        self.wait_empty()
+        self.assertEqual(self.sql("SELECT key FROM muster.inbox ORDER BY id").split(),
+                         conflicts)
+        self.assertEqual(len(self.json("list")), len(SAME_JSON) + len(OTHER_JSON))
+
+
+if __name__ == "__main__":
+    main()

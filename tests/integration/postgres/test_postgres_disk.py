@@ -1,0 +1,81 @@
+"""PostgreSQL on a small disk of its own, which somebody else fills."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+from test_postgres import Shared
+from broker.test_small_disk import enter, hog, mount_image
+
+from lib.main import main
+from lib.postgres import Postgres
+from lib.programs import wait_for
+
+RESERVE = 8 << 20
+RESULT = b"\xc5\x1f\x40" + bytes(8000)
+
+
+class Elsewhere(Postgres):
+    """Its WAL is on another disk: without that it could not run at all."""
+
+    def make_data(self):
+        super().make_data()
+        wal = pathlib.Path(tempfile.mkdtemp(prefix="muster-wal-"))
+        if self.user:
+            os.chown(wal, self.user["user"], self.user["group"])
+        subprocess.run(["mv", f"{self.folder}/data/pg_wal", wal / "wal"], check=True)
+        os.symlink(wal / "wal", f"{self.folder}/data/pg_wal")
+        self.wal = wal
+
+    def close(self):
+        super().close()
+        shutil.rmtree(self.wal, ignore_errors=True)
+
+
+class Full(Shared):
+    settings = {"disk-reserve": RESERVE}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.disk = pathlib.Path(tempfile.mkdtemp(prefix="muster-disk-"))
+        if not mount_image(cls.disk, 160, "mkfs.ext4", "-q", "-F", "-m", "0"):
+            cls.skipTest(cls, "no disk can be mounted here")
+        cls.disk.chmod(0o755)
+        cls.postgres = Elsewhere(cls.disk)
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.postgres.close()
+        subprocess.run(["umount", cls.disk], check=True)
+        cls.disk.with_suffix(".img").unlink()
+        cls.disk.rmdir()
+
+    def reserve(self):
+        return int(self.postgres.sql("SELECT pg_relation_size('muster.reserve')", self.database))
+
+    def test_jobs_end(self):
+        """There is a reserve for that; new jobs are refused until there is space again."""
+        self.cluster.start_broker(lease="60s")
+        client = self.cluster.client()
+        client.submit("work", [b"\xc0"] * 500)
+        wait_for(lambda: self.reserve() >= RESERVE, "the reserve")
+        taken = hog(self.disk)
+        self.assertEqual(client.submit("work", [b"\xc0"] * 500).symbol, "BUSY")
+        worker = self.cluster.raw_worker(credit=2000)
+        jobs = list(worker.jobs(500))
+        for number in range(10):
+            done = dict.fromkeys(jobs[number * 50:(number + 1) * 50], 1)
+            worker.results(number + 1, done, result_lengths=[len(RESULT)] * 50,
+                           results=RESULT * 50)
+            worker.expect("RESULTS_ACK", timeout=20)
+        self.assertEqual(self.reserve(), 0)
+        self.assertEqual(client.submit("work").reason, "disk_reserve")
+        taken.unlink()
+        wait_for(lambda: isinstance(client.submit("work"), list), "room for new jobs")
+        self.assertGreaterEqual(self.reserve(), RESERVE)
+
+
+if __name__ == "__main__":
+    enter()
+    main()

@@ -1,0 +1,56 @@
+"""docs/postgres.md: its SQL is accepted, and its commands say what stands there."""
+import os
+import pathlib
+import re
+import subprocess
+
+from test_pair import PairCase
+
+from lib.main import main
+from lib.pages import COMMAND, agrees
+from lib.programs import bin_folder, wait_for
+
+PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs/postgres.md").read_text()
+BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```$", re.M | re.S)
+# As Rails, Django and Prisma have it: with a place for the args.
+PLACE = re.compile(r"SELECT muster\.submit\('order\.ship', (?:\?|%s|\$\{.*\})(?:::jsonb)?\)")
+
+
+class Page(PairCase):
+    def sql(self, text):
+        return self.postgres.sql(text, self.database)
+
+    def blocks(self, language):
+        return [text for _, one, text in BLOCK.findall(PAGE) if one == language]
+
+    def test_commands(self):
+        [block] = self.blocks("console")
+        environment = {**os.environ, "MUSTER_BROKER": self.cluster.endpoints["frontend"],
+                       "PATH": f"{bin_folder()}:{os.environ['PATH']}"}
+        wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
+        for command, expected in COMMAND.findall(block):
+            done = subprocess.run(command, shell=True, check=True, text=True, timeout=60,
+                                  stdout=subprocess.PIPE, env=environment)
+            self.assertTrue(agrees(expected, done.stdout), done.stdout)
+
+    def test_sql(self):
+        """The server has a role called muster already."""
+        [create] = [text for text in self.blocks("") if "CREATE ROLE" in text]
+        for line in create.replace("muster", self.database + "_page").splitlines():
+            self.sql(line)
+        self.sql("CREATE TABLE orders (id int, address text);"
+                 "CREATE ROLE application; CREATE ROLE analyst")
+        for block in self.blocks("sql"):
+            self.sql(block)
+        places = PLACE.findall(PAGE)
+        self.assertEqual(len(places), 3)
+        for statement in places:
+            self.sql(re.sub(r"\?|%s|\$\{.*\}", """'{"id": 8}'""", statement))
+        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "0", "jobs are taken")
+        jobs = self.json("list", "--kind", "order.ship")
+        self.assertEqual(sorted(self.show(job["id"])["args"]["id"] for job in jobs),
+                         [7, 7, 8, 8, 8])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,325 @@
+#!/usr/bin/env python3
+"""Today's programs beside those of the release: each part old among new ones, and new among old
+ones; data that goes over to the new broker and back; a C program that was built with the released
+headers."""
+import json
+import os
+import re
+import subprocess
+import unittest
+
+from lib import wire
+from lib.cluster import Case, Cluster
+from lib.main import main
+from lib.programs import NotReady, bin_folder, preloaded, wait_for
+from lib.released import SOURCE, released
+from jobs.test_job_options import SAMPLES
+
+PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
+KINDS = {"work": "cat", "fail": "exit 3", "nap": "sleep 60"}
+TOLD = ("id", "kind", "queue", "state", "priority", "args", "created_at", "run_at", "max_attempts",
+        "failures", "losses", "error", "attempts")
+TOLD_OF_ATTEMPTS = ("attempt", "worker", "started_at", "ended_at", "outcome", "code", "message",
+                    "exit_status", "signal", "log")
+# It tells how far it is, fails until something holds, and returns where it went on.
+LONG = """{ echo 'progress 1/2'; echo 'checkpoint 7'; } >&3
+    [ %s ] || exit 1
+    echo "${MUSTER_CHECKPOINT-0}" """
+SCHEDULES = """
+schedules:
+  each-second: {every: 1s, kind: tick}
+"""
+
+
+class Mixed(Cluster):
+    """Some parts are the release's."""
+
+    old = frozenset()
+
+    def placed(self, name, command):
+        if name not in self.old:
+            return command
+        program = os.path.basename(command[0])
+        return [str(released() / "build/bin" / program), *command[1:]]
+
+
+class Parts(Case):
+    """The life of jobs, whoever is older: any two parts meet as old and new, both ways round."""
+
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed()
+
+    def live(self):
+        cluster = self.cluster
+        cluster.start_broker()
+        monitor = cluster.start_muster("monitor", "--json", "monitor", "job", "schedule")
+        wait_for(monitor.out, "the monitor's snapshot")
+        self.jobs(monitor)
+        self.orders()
+        self.schedules()
+        wait_for(lambda: all(f'"topic":"{topic}' in monitor.out() for topic in (
+            "job.completed.default", "job.parked.default", "job.cancelled.default",
+            "schedule.fired")), lambda: monitor.out()[-3000:])
+
+    def jobs(self, monitor):
+        worker = self.cluster.start_worker(kinds={**KINDS, "tick": "true"})
+        done = self.json("submit", "work", '{"a": [1, "x"]}', "--wait")
+        self.assertEqual((done["state"], done["result"]), ("completed", {"a": [1, "x"]}))
+        lines = "".join(json.dumps({"kind": "never", "args": n}) + "\n" for n in range(600))
+        told = self.json("submit", "--file=-", "--idempotency-key=file", stdin=lines)
+        self.assertEqual(told["submitted"], 600)
+        told = self.json("submit", "--file=-", "--idempotency-key=file", stdin=lines)
+        self.assertEqual(told["duplicates"], 600)
+        nap = self.submit("nap")
+        self.cluster_restarts(nap)
+        self.wait_heard(monitor)
+        self.json("cancel", nap)
+        self.wait_state(nap, "cancelled")
+        self.assertTrue(worker.alive())
+
+    def cluster_restarts(self, running):
+        """The worker keeps its job over a restart of the broker."""
+        self.wait_state(running, "running")
+        self.cluster.restart_broker()
+        self.wait_state(running, "running")
+
+    def wait_heard(self, monitor):
+        """Until it has found the broker again: what happens before that, it misses."""
+        jobs = []
+
+        def heard():
+            jobs.append(self.submit("work"))
+            return any(job in monitor.out() for job in jobs)
+        wait_for(heard, "the monitor is back")
+
+    def orders(self):
+        failed = self.json("submit", "fail", "--max-attempts=1", "--wait", status=1)["id"]
+        self.assertEqual([job["id"] for job in self.json("parked", "list")], [failed])
+        self.json("parked", "retry", failed)
+        self.wait_state(failed, "parked")
+        waiting = self.submit("work", "--queue=other")
+        self.json("pause", "other")
+        self.json("resume", "other")
+        self.assertEqual(self.show(waiting)["state"], "ready")  # nobody serves that queue
+        self.json("cancel", waiting)
+        self.assertEqual({one["queue"] for one in self.json("queues")}, {"default", "other"})
+        self.assertEqual(len(self.json("workers")), 1)
+
+    def schedules(self):
+        path = self.cluster.folder / "schedules.yaml"
+        path.write_text(SCHEDULES)
+        self.cluster.start_muster("scheduler", "scheduler", path)
+        wait_for(lambda: any(row["verdict"] == "fired" for row in self.runs()), "a run")
+
+    def runs(self):
+        answer = self.cluster.muster("--json", "schedule", "history", "each-second")
+        return answer.json() if answer.status == 0 else []
+
+
+def with_old(*parts):
+    def test(self):
+        self.cluster.old = frozenset(parts)
+        self.live()
+    return test
+
+
+for part in PARTS:
+    setattr(Parts, f"test_old_{part}", with_old(part))
+    setattr(Parts, f"test_new_{part}", with_old(*(set(PARTS) - {part})))
+
+
+class Newer(Case):
+    """What the release does not know."""
+
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed()
+
+    def test_orders(self):
+        """Its broker is not asked for them."""
+        self.cluster.old = frozenset(["musterd"])
+        self.cluster.start_broker()
+        for order in ("retry", "--all"), ("workers", "drain", "w"), ("list", "--newest"), \
+                ("list", "--text", "x"), ("list", "--ended"):
+            answer = self.cluster.muster("--json", *order)
+            self.assertEqual((answer.status, answer.error()["code"]), (5, "unknown_type"))
+            self.assertIn("too old", answer.error()["error"])
+
+    def test_trace(self):
+        """A released worker or broker runs the job; who knows nothing of a trace tells none."""
+        command = {"trace": "printenv TRACEPARENT || true"}
+        for old, result in ("worker", None), ("musterd", None), ("", wire.TRACEPARENT):
+            with self.subTest(old=old):
+                self.cluster.old = frozenset([old])
+                self.cluster.data = self.cluster.folder / f"data-{old}"
+                self.cluster.start_broker()
+                worker = self.cluster.start_worker(kinds=command)
+                job = self.json("submit", "trace", "--traceparent", wire.TRACEPARENT, "--wait")
+                self.assertEqual((job["state"], job["result"]), ("completed", result))
+                worker.stop()
+                self.cluster.broker.stop()
+
+    def test_long_work(self):
+        """A released worker or broker knows nothing of it, and the job begins again."""
+        for old, result, done in ("worker", 0, None), ("musterd", 0, None), ("muster", 7, 1):
+            with self.subTest(old=old):
+                self.cluster.old = frozenset([old])
+                self.cluster.data = self.cluster.folder / f"data-{old}"
+                self.cluster.start_broker()
+                worker = self.cluster.start_worker(kinds={"long": LONG % '"$MUSTER_ATTEMPT" = 2'})
+                job = self.json("submit", "long", "--backoff=fixed:1ms", "--wait")
+                self.assertEqual((job["state"], job["result"], job["failures"]),
+                                 ("completed", result, 1))
+                self.cluster.old = self.cluster.old - {"muster"}
+                self.assertEqual((self.show(job["id"]).get("progress") or {}).get("done"), done)
+                worker.stop()
+                self.cluster.broker.stop()
+
+    def test_a_checkpoint_survives_a_released_worker(self):
+        """It runs the job from the start; the next one of today's goes on where the first was."""
+        self.cluster.start_broker()
+        job = self.submit("long", "--backoff=fixed:1h")
+        for attempts, old in enumerate(("", "worker", ""), 1):
+            self.cluster.old = frozenset([old])
+            worker = self.cluster.start_worker(kinds={"long": LONG % '-e "$GATES/gate"'})
+            if attempts == 3:
+                break
+            wait_for(lambda count=attempts: len(self.show(job)["attempts"]) == count,
+                     lambda: self.show(job))
+            worker.stop()
+            if attempts == 2:
+                self.cluster.open_gate()
+            self.muster("retry", job)
+        self.assertEqual(self.wait_state(job, "completed")["result"], 7)
+
+    def test_events(self):
+        """Its monitor shows topics that came later, and goes on."""
+        self.cluster.old = frozenset(["monitor"])
+        self.cluster.start_broker()
+        monitor = self.cluster.start_muster("monitor", "--json", "monitor", "worker", "job")
+        wait_for(monitor.out, "the monitor's snapshot")
+        self.cluster.start_worker(kinds=KINDS)
+        self.json("workers", "drain", "worker")
+        self.json("workers", "resume", "worker")
+        job = self.submit("work")
+        wait_for(lambda: f'"job.completed.default","id":"{job}"' in monitor.out(), monitor.out)
+        self.assertIn('"topic":"worker.drained"', monitor.out())
+        self.assertNotIn('"gap"', monitor.out())
+
+
+class Data(Case):
+    """An upgrade, and the way back."""
+
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed()
+
+    def test_data(self):
+        cluster = self.cluster
+        cluster.old = frozenset(["musterd"])
+        cluster.start_broker()
+        self.json("submit", "fail", "--max-attempts=1", "--queue=failed")
+        worker = cluster.start_worker(kinds=KINDS, queues=["failed"])
+        wait_for(lambda: self.json("parked", "list"), "a parked job")
+        worker.stop()
+        self.submit("later", "--delay=1h", "--meta", "m")
+        self.submit("never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
+        self.submit("never", "--queue=held")
+        self.json("pause", "held")
+        self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
+        before = self.state()
+        self.assertEqual([job["state"] for job in before["jobs"]],
+                         ["parked", "scheduled", "ready", "ready"])
+        for old in (), ("musterd",), ():
+            cluster.broker.stop()
+            cluster.old = frozenset(old)
+            cluster.start_broker()
+            self.assertEqual(self.state(), before)
+            told = self.json("submit", "never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
+            self.assertTrue(told["duplicate"])
+            self.submit("work", "--queue=held")  # what one writes, the other reads
+            before = self.state()
+
+    def test_defaults(self):
+        """The first one that is set makes the data today's: the released broker would forget it."""
+        cluster = self.cluster
+        cluster.old = frozenset(["musterd"])
+        cluster.start_broker()
+        before = self.show(self.submit("k", "--max-attempts=7"))
+        cluster.broker.stop()
+        cluster.old = frozenset()
+        cluster.start_broker()
+        self.json("defaults", "set", "--kind=k", "--max-attempts=5")
+        cluster.old = frozenset(["muster"])
+        self.assertEqual(self.show(self.submit("k"))["max_attempts"], 5)
+        self.assertEqual(self.show(self.submit("k", "--max-attempts=25"))["max_attempts"], 25)
+        self.assertEqual(self.show(before["id"])["max_attempts"], 7)
+        cluster.broker.stop()
+        cluster.old = frozenset(["musterd"])
+        older = cluster.start("musterd", cluster.broker_command())
+        self.assertNotEqual(older.wait(), 0)
+        self.assertIn("newer version", older.log())
+
+    def test_options(self):
+        """A job that has one: the released broker shows it, or refuses the data as too new."""
+        cluster = self.cluster
+        for key, flag, kind, _, place in wire.JOB_OPTIONS:
+            if place not in wire.KEPT:
+                continue
+            with self.subTest(option=key):
+                cluster.data = cluster.folder / key
+                cluster.old = frozenset()
+                cluster.start_broker()
+                job = self.submit("k", f"--{flag}", SAMPLES[kind][0])
+                cluster.broker.stop()
+                cluster.old = frozenset(["musterd"])
+                try:
+                    cluster.start_broker()
+                except NotReady:
+                    self.assertIn("newer version", cluster.programs[-1].log())
+                else:
+                    self.assertEqual(self.show(job)["state"], "ready")
+                    cluster.broker.stop()
+
+    def state(self):
+        schedules = [(one["name"], one["next"]) for one in self.json("schedule", "list")]
+        paused = {one["queue"]: one["paused"] for one in self.json("queues")}
+        jobs = [{key: job[key] for key in TOLD} for job in self.json("list")]
+        for job in jobs:
+            job["attempts"] = [{key: one[key] for key in TOLD_OF_ATTEMPTS}
+                               for one in job["attempts"]]
+        return {"jobs": jobs, "schedules": schedules, "paused": paused}
+
+
+class Library(Case):
+    def test_symbols_keep_their_versions(self):
+        then, today = (set(re.findall(r" [A-Z] (muster_\w+@@\w+)", subprocess.check_output(
+            ["nm", "-D", "--defined-only", build / "libmuster.so"], text=True)))
+                       for build in (released() / "build", bin_folder().parent))
+        self.assertTrue(then)
+        self.assertEqual(then - today, set())
+
+    def test_a_program_of_then(self):
+        """Compiled with the released headers and library, it runs with today's."""
+        program = self.cluster.folder / "consumer"
+        build = released() / "build"
+        subprocess.run(["cc", "-std=c99", SOURCE / "tests/consumer/consumer.c",
+                        f"-I{released() / 'client/include'}", f"-L{build}", "-lmuster", "-pthread",
+                        "-o", program], check=True)
+        sanitizer = subprocess.check_output(["cc", "-print-file-name=libasan.so"], text=True)
+        today = preloaded(sanitizer.strip(), LD_LIBRARY_PATH=str(bin_folder().parent))
+        for environment in {"LD_LIBRARY_PATH": str(build)}, today:
+            ends = self.cluster.endpoints
+            done = subprocess.run([program, ends["frontend"], ends["backend"]], text=True,
+                                  capture_output=True, check=False, timeout=60,
+                                  env={**os.environ, **environment})
+            self.assertIn("completed 42", done.stdout, done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.TestCase.maxDiff = None
+    main()

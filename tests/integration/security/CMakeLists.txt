@@ -1,0 +1,1 @@
+muster_integration(authorisation handshakes key_change keys revocation tenants)

@@ -1,0 +1,277 @@
+"""openapi.json has each call of routes.def, and each call answers as it says there: to programs, to
+curl, and to pages in a browser."""
+import email
+import io
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+from http.client import HTTPResponse
+
+import jsonschema
+
+from lib.main import main
+from lib.web import SOURCE, Answer, WebCase, routes
+
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
+BROWSERS = ("chromium", "chromium-browser", "google-chrome")
+API = json.loads((SOURCE / "openapi.json").read_text(encoding="utf-8"))
+
+
+def operations():
+    """{operation: (method, path, operation object)}"""
+    return {operation["operationId"]: (method.upper(), path, operation)
+            for path, methods in API["paths"].items() for method, operation in methods.items()}
+
+
+def resolved(part):
+    while "$ref" in part:
+        found = API
+        for key in part["$ref"].split("/")[1:]:
+            found = found[key]
+        part = found
+    return part
+
+
+class Told(Answer):
+    """An answer that others have read."""
+
+    def __init__(self, status, headers, body):
+        self.status, self.headers, self.body = status, headers, body
+        self.type = headers.get("Content-Type", "").split(";")[0]
+
+
+class Api(WebCase):
+    def setUp(self):
+        super().setUp()
+        self.called = set()
+        self.resolver = jsonschema.RefResolver.from_schema(API)
+
+    def check(self, value, schema):
+        jsonschema.Draft202012Validator(schema, resolver=self.resolver).validate(value)
+
+    def begin(self, path):
+        """The answer with the first bytes of a stream."""
+        status, headers, body = self.first("GET", path)
+        return Told(status, headers, body)
+
+    def call(self, operation, status, *, body=None, query="", endless=False, **path):
+        """Calls it, and checks the answer against what is said for its status."""
+        method, address, told = operations()[operation]
+        for name, value in path.items():
+            address = address.replace(f"{{{name}}}", value)
+        address += query
+        answer = self.begin(address) if endless else self.ask(method, address, body)
+        self.assertEqual(answer.status, status, answer)
+        responses = told["responses"]
+        said = resolved(responses.get(str(status), responses["default"]))
+        self.assertIn(answer.type, said["content"], answer)
+        schema = said["content"][answer.type]["schema"]
+        text = not answer.type.endswith("json")
+        lines = answer.type == "application/x-ndjson"
+        for value in answer.lines() if lines else [answer.body if text else answer.json()]:
+            self.check(value, schema)
+        self.called.add(operation)
+        return answer if lines or text else answer.json()
+
+    def test_file(self):
+        """The same calls with the same parameters in both."""
+        told = {}
+        for operation, (method, path, about) in operations().items():
+            names = [one["name"] for one in map(resolved, about.get("parameters", ()))
+                     if one["in"] == "query"]
+            told[operation] = (method, path, sorted(names))
+        rows = {row[0]: (row[1], row[2], sorted(row[5])) for row in routes()}
+        self.assertEqual(told, rows)
+        for about in resolved(API["components"]["schemas"]).values():
+            jsonschema.Draft202012Validator.check_schema(about)
+        self.assertEqual(self.get("/v1/openapi.json"), API)
+
+    def test_types(self):
+        """Generators make an empty record of an object whose properties are not described."""
+        def untyped(part, place):
+            if isinstance(part, dict) and "object" in part.get("type", ()) and not (
+                    part.get("properties") or part.get("additionalProperties")):
+                yield place
+            if isinstance(part, (dict, list)):
+                for key, value in part.items() if isinstance(part, dict) else enumerate(part):
+                    yield from untyped(value, f"{place}/{key}")
+        self.assertEqual(list(untyped(API, "#")), [])
+        table = (SOURCE.parents[1] / "proto/model/job_options.def").read_text(encoding="utf-8")
+        self.assertEqual(set(API["components"]["schemas"]["NewJob"]["properties"]),
+                         {"kind", "args", *re.findall(r"^JOB_OPTION\((\w+),", table, re.M)})
+
+    def test_calls(self):
+        job = self.call("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
+        once = {"kind": "good", "idempotency_key": "k"}
+        other = self.call("submit", 201, body=once)["id"]
+        self.call("submit", 200, body=once)
+        self.call("submit", 422, body={**once, "args": 2})
+        self.call("submit", 400, body={"kid": "good"})
+        self.assertEqual(self.call("job", 200, ID=job, query="?wait=30s")["result"], 5)
+        self.call("job", 400, ID="x")
+        self.call("jobs", 200, query="?limit=1&state=completed&kind=good&queue=default")
+        self.call("jobs", 200, query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
+        self.call("jobs", 400, query="?until=yesterday")
+        line, _ = self.call("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').lines()
+        for one in (other, line["id"]):  # what has ended cannot be cancelled below
+            self.call("job", 200, ID=one, query="?wait=30s")
+
+        later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertEqual(self.call("cancel", 200, ID=later)["state"], "cancelled")
+        self.call("cancel", 409, ID=job)
+        bad = self.call("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
+        self.assertEqual(self.call("job", 200, ID=bad, query="?wait=30s")["state"], "parked")
+        group = self.call("errors", 200)["groups"][0]["group"]
+        self.assertEqual(len(self.call("errors", 200, query=f"?group={group}")["groups"]), 1)
+        self.call("export", 200, body={"ids": [bad]})
+        for operation in ("retry_all", "cancel_all", "delete_all"):
+            self.call(operation, 200, body={"ids": [job]})
+        self.assertEqual(self.call("retry", 200, ID=bad)["failures"], 0)
+        self.call("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call("retry_all", 200, query="?kind=bad"), {"retried": 1})
+        self.call("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call("delete", 200, ID=bad), {"id": bad, "deleted": True})
+        self.call("delete", 409, ID=job)
+        self.assertEqual(self.call("delete_all", 200, query="?all=true"), {"deleted": 0})
+        self.assertEqual(self.call("cancel_all", 200, query="?queue=default"),
+                         {"cancelled": 0, "running": 0})
+
+        self.call("queues", 200)
+        self.call("history", 200)
+        self.call("history", 200, query="?queue=default&span=3d&points=60")
+        self.call("history", 400, query="?span=1w")
+        self.call("pause", 200, NAME="default")
+        self.call("resume", 200, NAME="default")
+        self.call("workers", 200)
+        self.assertTrue(self.call("drain", 200, NAME="worker")[0]["drained"])
+        self.assertFalse(self.call("worker_resume", 200, NAME="worker")[0]["drained"])
+        self.call("drain", 404, NAME="nobody")
+        self.call("workers_history", 200)
+        self.call("stats", 200)
+        self.call("orders", 200, query="?limit=3")
+        self.call("openapi", 200)
+        self.assertEqual(self.call("session", 200)["role"], "operate")
+        self.call("session_begin", 200)
+        self.call("session_end", 200)
+        self.assertEqual(self.call("session", 200)["role"], "operate")
+        self.call("session_begin", 200)
+        self.call("session_end", 200)
+        self.call("metrics", 200)
+        self.call("healthz", 200)
+        self.call("readyz", 200)
+
+        self.muster("schedule", "put", "a/b", "--every", "1h", "--kind", "good")
+        self.assertEqual(self.call("schedules", 200)[0]["name"], "a/b")
+        self.assertEqual(self.call("schedule", 200, NAME="a%2Fb")["entry"].keys(),
+                         API["components"]["schemas"]["ScheduleEntry"]["properties"].keys())
+        self.call("schedule", 404, NAME="b")
+        run = self.call("trigger", 201, NAME="a%2Fb")["job"]
+        self.assertEqual(self.call("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
+        day = "?from=2026-01-01T00:00:00Z&until=2026-01-01T23:59:59Z"
+        told = self.call("backfill", 200, NAME="a%2Fb", query=f"{day}&dry_run=true")
+        self.assertEqual(told["would_fire"], 24)
+        self.assertEqual(self.call("backfill", 200, NAME="a%2Fb", query=day)["fired"], 24)
+        self.call("calendar", 200, query="?timezone=UTC")
+        self.assertTrue(self.call("schedule_pause", 200, NAME="a%2Fb")["paused"])
+        self.assertFalse(self.call("schedule_resume", 200, NAME="a%2Fb")["paused"])
+        self.assertIn("event: end\n", self.call("job_events", 200, ID=job).body)
+        self.assertIn("retry: ", self.call("events", 200, endless=True).body)
+        self.assertEqual(self.called, {row[0] for row in routes()}, "each call has its line here")
+
+
+class Printed(io.BytesIO):
+    """What curl -i has printed, as if it came from a socket."""
+
+    def makefile(self, _):
+        return self
+
+
+class ByCurl(Api):
+    test_file = test_types = None
+
+    def curl(self, *words):
+        return ["curl", "-qsSiN", "--raw", "--noproxy", "*", *words]
+
+    def ask(self, method, path, body=None, **_):
+        body = json.dumps(body) if isinstance(body, dict) else body
+        words = () if body is None else ("--data-binary", body)
+        done = subprocess.run(self.curl("-X", method, *words, self.url + path), check=True,
+                              capture_output=True, timeout=60)
+        response = HTTPResponse(Printed(done.stdout))
+        response.begin()
+        return Answer(response)
+
+    def begin(self, path):
+        with subprocess.Popen(self.curl(self.url + path), stdout=subprocess.PIPE) as running:
+            head = b"".join(iter(running.stdout.readline, b"\r\n"))
+            status, headers = head.decode().split("\r\n", 1)
+            running.stdout.readline()  # the length of the first part
+            line = running.stdout.readline().decode()
+            running.kill()
+        return Told(int(status.split()[1]), email.message_from_string(headers), line)
+
+
+@unittest.skipUnless(shutil.which("node"), "node is not installed")
+@unittest.skipUnless((PAGE / "node_modules/playwright-core").exists(),
+                     "playwright-core is not there: npm ci --prefix tests/page")
+@unittest.skipUnless(any(map(shutil.which, BROWSERS)), "there is no chromium")
+class ByFetch(Api):
+    test_file = test_types = None
+
+    def setUp(self):
+        super().setUp()
+        self.browser = self.cluster.start("browser", ["node", PAGE / "fetch.js", self.url],
+                                          stdin=subprocess.PIPE)
+        self.browser.wait_ready("^ready$", timeout=120)
+        self.asked = 0
+
+    def tearDown(self):
+        self.browser.process.stdin.close()
+        self.assertEqual(self.browser.wait(120), 0, self.browser.log())
+        super().tearDown()
+
+    def fetch(self, path, begun=False, origin="here", **options):
+        """What the page is told; "refused": nothing but that."""
+        line = json.dumps({"from": origin, "path": path, "options": options, "begun": begun})
+        self.browser.process.stdin.write(f"{line}\n".encode())
+        self.browser.process.stdin.flush()
+        self.asked += 1
+        return json.loads(self.browser.wait_ready(r"^\{.*\}$", self.asked, 120)[0])
+
+    def told(self, answer):
+        self.assertNotIn("refused", answer)
+        headers = {name.title(): value for name, value in answer["headers"]}
+        return Told(answer["status"], headers, answer["body"])
+
+    def ask(self, method, path, body=None, **_):
+        body = json.dumps(body) if isinstance(body, dict) else body
+        return self.told(self.fetch(path, method=method, **({"body": body} if body else {})))
+
+    def begin(self, path):
+        return self.told(self.fetch(path, begun=True))
+
+    def test_another_site(self):
+        """Its pages read nothing and change nothing; but a job that they have the token of."""
+        made = self.call("submit", 201, body={"kind": "none"})
+        job = f"/v1/jobs/{made['id']}"
+        for path, options in (("/v1/jobs", {}), (job, {}), (f"{job}/events", {}),
+                              ("/v1/jobs", {"method": "POST", "body": '{"kind":"good"}'}),
+                              (f"{job}/cancel", {"method": "POST"}),
+                              ("/v1/session", {"method": "DELETE"})):
+            for more in {}, {"mode": "no-cors"}:
+                with self.subTest(path=path, **options, **more):
+                    answer = self.fetch(path, origin="elsewhere", **options, **more)
+                    if "refused" not in answer:  # it was sent, and the page cannot look at it
+                        self.assertEqual((answer["status"], answer["body"]), (0, ""))
+        [only] = self.call("jobs", 200)["jobs"]
+        self.assertEqual((only["id"], only["state"]), (made["id"], "ready"))
+        self.assertIn(f'audit: refused order="POST {job}/cancel"', self.web.log())
+        answer = self.fetch(f"{job}?token={made['watch_token']}", origin="elsewhere")
+        self.assertEqual(json.loads(answer["body"])["state"], "ready")
+
+
+if __name__ == "__main__":
+    main(browser=True)

@@ -1,0 +1,89 @@
+"""muster web's page in a browser, as an operator uses it."""
+import gzip
+import http.client
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from lib.main import main
+from lib.web import WebCase
+
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
+SOURCE = PAGE.parents[1] / "client/web/page"
+POLICY = "Content-Security-Policy"
+BROWSERS = ("chromium", "chromium-browser", "google-chrome")
+MESSAGE = "connection refused: <img src=x onerror=hacked=1>"
+
+
+class Files(WebCase):
+    """What a browser is given."""
+
+    def fetch(self, path):
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
+        self.addCleanup(connection.close)
+        connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
+        answer = connection.getresponse()
+        return answer, answer.read()
+
+    def test_files(self):
+        """Each view is the same document; what it names is there, gzipped, and may be kept."""
+        answer, index = self.fetch("/")
+        self.assertIn("default-src 'none'; script-src 'self'", answer.headers[POLICY])
+        self.assertNotIn(b"<script>", index)
+        table = (SOURCE / "files.def").read_text(encoding="utf-8")
+        for view in re.findall(r'^PAGE_VIEW\("(.+)"\)', table, re.M):
+            self.assertEqual(self.fetch(f"{view}?q=state:parked")[1], index, view)
+        first = set(re.findall(r'"page/\w+/([^"]+)"', index.decode()))
+        files = re.findall(r'^PAGE_FILE\(\w+, "(.+)",', table, re.M)
+        self.assertLess(first, set(files))
+        folder = re.search(r"page/\w+/", index.decode()).group()
+        bytes_sent = len(index)
+        for file in files:
+            answer, body = self.fetch(f"/{folder}{file}")
+            self.assertEqual((answer.status, answer.headers["Content-Encoding"]), (200, "gzip"))
+            self.assertIn("immutable", answer.headers["Cache-Control"])
+            self.assertEqual(gzip.decompress(body), (SOURCE / file).read_bytes())
+            bytes_sent += len(body) if file in first else 0
+        self.assertLess(bytes_sent, 60 << 10)
+
+    def test_nothing_there(self):
+        self.refused(self.ask("GET", "/page/0123456789ab/main.js"), 404, "not_found")
+        self.refused(self.ask("GET", "/page/../routes.def"), 404, "not_found")
+        self.refused(self.ask("POST", "/"), 404, "not_found")
+
+
+@unittest.skipUnless(shutil.which("node"), "node is not installed")
+class Text(unittest.TestCase):
+    def test_numbers_and_times(self):
+        for zone in ("UTC", "America/New_York", "Asia/Kathmandu", "Australia/Lord_Howe"):
+            with self.subTest(zone):
+                done = subprocess.run(["node", PAGE / "text.js"], env={**os.environ, "TZ": zone},
+                                      capture_output=True, text=True, timeout=60, check=False)
+                self.assertEqual(done.returncode, 0, done.stderr)
+
+
+@unittest.skipUnless(shutil.which("node"), "node is not installed")
+@unittest.skipUnless((PAGE / "node_modules/playwright-core").exists(),
+                     "playwright-core is not there: npm ci --prefix tests/page")
+@unittest.skipUnless(any(map(shutil.which, BROWSERS)), "there is no chromium")
+class Browser(WebCase):
+    # It fails once.
+    kinds = {"mail.send": f"mkdir tried && {{ echo '{MESSAGE}' >&2; exit 1; }}; "
+                          "echo '\"sent after all\"'"}
+
+    def browse(self, script, *words):
+        done = subprocess.run(["node", PAGE / script, self.url, *words], capture_output=True,
+                              text=True, timeout=300, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_failed_job(self):
+        """Find it, see why it failed, run it again; and what users wrote stays text."""
+        self.submit("mail.send", '{"body": "<script>hacked = 1</script>"}', "--max-attempts", "1")
+        self.browse("failed_job.js", MESSAGE)
+
+
+if __name__ == "__main__":
+    main(browser=True)

@@ -1,0 +1,263 @@
+"""docs/http.md: each example, run as it stands but for the port. Those that need a program
+which is not here are skipped with the reason."""
+import getpass
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import unittest
+
+from lib.main import main
+from lib.page import FOLDER, PageCase as InBrowser
+from lib.programs import bin_folder, wait_for
+from lib.web import Answer, WebCase
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
+EXAMPLE = re.compile(r"^<!-- tested: (\w+) -->\n```\w+\n(.*?)^```", re.M | re.S)
+
+# Around the example: what its page has, and what it shows at the end.
+BROWSER = (pathlib.Path(__file__).parents[1] / "lib/browser.js").read_text() + """
+const job = JSON.parse(process.argv[2]), bar = {}, text = {};
+process.on("exit", () => console.log(JSON.stringify([bar.value, text.textContent])));
+"""
+
+
+class Unix(http.client.HTTPConnection):
+    """To a proxy at a socket of its own: no port can be taken."""
+
+    def __init__(self, path, host):
+        super().__init__(host, timeout=60)
+        self.path = str(path)
+
+    def connect(self):
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self.path)
+
+
+class PageCase(WebCase):
+    kinds = {**WebCase.kinds, "word.count": "wc -w",
+             "export": """echo 'progress 50/100' >&3; sleep 1; echo '{"url": "/files/1.csv"}'""",
+             "bad": "exit 65"}
+
+    def example(self, name):
+        text = dict(EXAMPLE.findall(PAGE.read_text()))[name]
+        return text.replace("127.0.0.1:7680", f"{self.host}:{self.port}")
+
+    def command(self, *words, **variables):
+        """What it prints; it must succeed."""
+        done = subprocess.run(
+            [str(word) for word in words], capture_output=True, text=True, timeout=60, check=False,
+            cwd=self.cluster.folder, stdin=subprocess.DEVNULL,
+            env={"PATH": f"{bin_folder()}:{os.environ['PATH']}", "HOME": str(self.cluster.folder),
+                 **variables})
+        self.assertEqual(done.returncode, 0, f"{words}\n{done.stdout}{done.stderr}")
+        return done.stdout
+
+    def shell(self, name, **variables):
+        return self.command("bash", "-euo", "pipefail", "-c", self.example(name), **variables)
+
+
+class Examples(PageCase):
+    def test_all_are_tested(self):
+        page = PAGE.read_text()
+        names = [name for name, _ in EXAMPLE.findall(page)]
+        self.assertEqual(len(names), len(re.findall(r"^```(?!console)\w+$", page, re.M)))
+        named = re.findall(r"""["'](\w+)["']""", pathlib.Path(__file__).read_text())
+        self.assertLessEqual(set(names), set(named))
+
+    def test_curl(self):
+        look, *events = self.shell("curl").splitlines()
+        self.assertEqual(json.loads(look)["kind"], "word.count")
+        self.assertIn("event: end", events)
+        self.assertIn('"result":6', events[-2])
+
+    def run_language(self, program, ending):
+        """The program prints the id of the job that it has submitted."""
+        if not shutil.which(program):
+            self.skipTest(f"there is no {program}")
+        script = self.cluster.folder / f"submit.{ending}"
+        script.write_text(self.example(program))
+        job = self.command(program, script).strip()
+        self.assertEqual(self.wait_state(job, "completed")["result"], 6)
+
+    def test_python3(self):
+        self.run_language("python3", "py")
+
+    def test_node(self):
+        self.run_language("node", "mjs")
+
+    def test_ruby(self):
+        self.run_language("ruby", "rb")
+
+    def test_php(self):
+        self.run_language("php", "php")
+
+    def test_error(self):
+        self.assertIn(f"```\n{self.shell('error')}```", PAGE.read_text())
+
+    def test_idempotency(self):
+        first, again = (json.loads(self.shell("idempotency")) for _ in range(2))
+        self.assertEqual((first["duplicate"], again["duplicate"]), (False, True))
+        self.assertEqual(first["id"], again["id"])
+
+    def test_wait(self):
+        self.assertEqual(json.loads(self.shell("wait"))["result"], 2)
+
+    def test_find(self):
+        job = self.post("/v1/jobs", {"kind": "none", "args": "to be or not to be"}, 201)["id"]
+        self.post("/v1/jobs", {"kind": "none", "args": "to have"}, 201)
+        self.assertEqual([one["id"] for one in json.loads(self.shell("find"))["jobs"]], [job])
+
+    def test_bulk(self):
+        for duplicate in (False, True):
+            lines = [json.loads(line) for line in self.shell("bulk").splitlines()]
+            self.assertEqual([line["line"] for line in lines], list(range(1, 1001)))
+            self.assertEqual({line["duplicate"] for line in lines}, {duplicate})
+        shown = re.search(r'```\n(\{"line":1,.*\n)```', PAGE.read_text())[1]
+        self.assertEqual(json.loads(shown).keys(), lines[0].keys())
+
+    @unittest.skipUnless(shutil.which("jq"), "there is no jq")
+    def test_errors(self):
+        job = self.post("/v1/jobs", {"kind": "bad", "args": 4}, 201)["id"]
+        self.get(f"/v1/jobs/{job}?wait=30s")
+        self.assertEqual(json.loads(self.shell("errors"))["groups"][0]["ids"], [job])
+        self.assertEqual(json.loads(self.shell("group")), {"retried": 1, "refused": []})
+        lines = (self.cluster.folder / "failed.ndjson").read_text()
+        self.assertEqual(json.loads(lines), {"kind": "bad", "queue": "default", "args": 4})
+
+    def test_page(self):
+        if not shutil.which("node"):
+            self.skipTest("there is no node")
+        script = self.cluster.folder / "page.mjs"
+        script.write_text(BROWSER + self.example("page"))
+
+        def shown(job):
+            return json.loads(self.command("node", script, json.dumps(job)))
+        job = self.post("/v1/jobs", {"kind": "export"}, 201)
+        self.assertEqual(shown(job), [50, "ready: /files/1.csv"])
+        self.assertEqual(shown(self.post("/v1/jobs", {"kind": "bad"}, 201)),
+                         [None, "the export failed"])
+        self.assertEqual(shown({**job, "id": "0" * 13}),
+                         [None, "the export is no longer available"])
+
+
+class Tokens(PageCase):
+    def start_web(self, *flags, **more):
+        """By the tests, when there is a token."""
+        self.host, self.port = "127.0.0.1", 7680
+
+    def test_token(self):
+        token = self.shell("token").strip()
+        super().start_web(f"--tokens={self.cluster.folder}/tokens")
+        self.refused(self.ask("GET", "/v1/queues"), 401, "denied")
+        self.assertEqual(json.loads(self.shell("bearer", TOKEN=token)), [])
+
+
+class Proxies(PageCase):
+    base = ""
+
+    def start_proxy(self, name, config, *words):
+        """With its configuration in a file; it serves at a socket in the test's folder."""
+        program = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
+        if not program:
+            self.skipTest(f"there is no {name}")
+        folder = self.cluster.folder
+        (folder / "proxy.conf").write_text(config)
+        self.cluster.start(name, [program, *words], {"HOME": str(folder)})
+        self.path = folder / "proxy.sock"
+
+        def answers():
+            try:
+                return self.through("GET", f"{self.base}/healthz").status == 200
+            except OSError:
+                return False
+        wait_for(answers, f"{name} serves")
+
+    def connect(self, host="127.0.0.1"):
+        connection = Unix(self.path, host)
+        self.addCleanup(connection.close)
+        return connection
+
+    def through(self, method, path, body=None, host="127.0.0.1", **headers):
+        connection = self.connect(host)
+        connection.request(method, path, body, headers)
+        return Answer(connection.getresponse())
+
+    def check(self):
+        """Who comes from outside is refused without tokens; events come while the job runs."""
+        self.refused(self.through("GET", "/v1/queues", host="jobs.example.org"), 421, "denied")
+        job = self.through("POST", "/v1/jobs", '{"kind": "hold"}').json()["id"]
+        connection = self.connect()
+        connection.request("GET", f"/v1/jobs/{job}/events")
+        events = connection.getresponse()
+        self.assertEqual(events.status, 200)
+        self.assertIn(b"event: state\n", iter(events.readline, b""))
+        self.cluster.open_gate()
+        self.assertIn(b"event: end\n", events.read())
+
+    def start_nginx(self, server):
+        folder = self.cluster.folder
+        server = re.sub(r"ssl_certificate.*\n", "", server).replace(
+            "listen 443 ssl;", f"listen unix:{folder}/proxy.sock;")
+        temporary = "".join(f"{what}_temp_path {folder}/{what};\n" for what in
+                            ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        self.start_proxy("nginx", f"user {getpass.getuser()}; pid {folder}/nginx.pid;\n"
+                                  "daemon off; error_log stderr;\n"
+                                  f"events {{}}\nhttp {{\naccess_log off;\n{temporary}{server}}}\n",
+                         "-p", folder, "-c", folder / "proxy.conf", "-e", "stderr")
+
+    def start_caddy(self, site):
+        folder = self.cluster.folder
+        site = re.sub(r"^\S+ {", f"http:// {{\n    bind unix/{folder}/proxy.sock", site)
+        self.start_proxy("caddy", "{\n    admin off\n}\n" + site, "run", "--adapter", "caddyfile",
+                         "--config", folder / "proxy.conf")
+
+    def test_nginx(self):
+        self.start_nginx(self.example("nginx"))
+        self.check()
+
+    def test_caddy(self):
+        self.start_caddy(self.example("caddy"))
+        self.check()
+
+    def start_under_a_path(self):
+        """With the flags of the manual. Returns a token."""
+        flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", PAGE.read_text())
+        token = self.command("muster", "web", "token", "ann", "--role=operate", "--tokens=tokens")
+        self.start_web(*flags[1].split())
+        self.base = flags[2]
+        return token.strip()
+
+    def check_names(self, token):
+        """Names keep their slashes, and Location leads to the job."""
+        def through(method, path, body=None):
+            return self.through(method, path, body, "example.org", Authorization=f"Bearer {token}")
+        for queue in ("shop/mail", "a//b/../c"):
+            job = through("POST", f"{self.base}/v1/jobs", json.dumps({"kind": "k", "queue": queue}))
+            path = f"{self.base}/v1/queues/{queue.replace('/', '%2F')}/pause"
+            self.assertEqual(self.expect(200, through("POST", path)),
+                             {"queue": queue, "paused": True})
+        self.assertEqual(through("GET", job.headers["Location"]).json()["id"], job.json()["id"])
+        self.assertRegex(through("GET", self.base).headers["Location"], f"{self.base}/$")
+
+    def test_caddy_under_a_path(self):
+        token = self.start_under_a_path()
+        self.start_caddy(self.example("caddy_path"))
+        self.check_names(token)
+
+    def test_nginx_under_a_path(self):
+        token = self.start_under_a_path()
+        self.start_nginx(re.sub(r"location / {\n.*\n", self.example("nginx_path"),
+                                self.example("nginx")))
+        self.check_names(token)
+        InBrowser.setUpClass()  # skips the rest without one
+        self.command("node", FOLDER / "manual.js", self.path, self.example("feed"), token)
+
+
+if __name__ == "__main__":
+    main(browser=True)

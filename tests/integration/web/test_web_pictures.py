@@ -1,0 +1,53 @@
+"""The pictures of docs/web.md, taken of a cluster at work.
+
+MUSTER_PICTURES=docs/pictures python3 test_web_pictures.py BIN_FOLDER puts them into the pages."""
+import os
+import pathlib
+import re
+
+from lib.main import main
+from lib.page import PageCase
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+SCHEDULES = {"daily-report": ("0 7 * * mon-fri", "report.daily"),
+             "sync": ("*/5 * * * *", "crm.sync")}
+
+
+class Pictures(PageCase):
+    kinds = {
+        "mail.send": 'echo "connecting to smtp.example.com" >&2; '
+                     'echo "connect smtp.example.com:25: connection refused" >&2; exit 1',
+        "report.daily": 'echo "{\\"rows\\": 1200}"',
+        "crm.sync": 'echo "progress 420/1000 contacts" >&3; exec sh "$HANDLERS/gate.sh" gate',
+        "image.resize": "exec true"}
+
+    def work(self):
+        """The id of a job that has failed for good."""
+        for name, (cron, kind) in SCHEDULES.items():
+            self.muster("schedule", "put", name, "--cron", cron, "--kind", kind)
+        for number in range(30):
+            self.submit("image.resize", f'{{"path": "cat-{number}.png", "width": 800}}')
+        self.submit("crm.sync", '{"account": "north"}')
+        self.submit("video.cut", '{"path": "party.mp4"}')  # no worker has it
+        self.submit("report.daily", "--delay", "1h")
+        failed = [self.submit("mail.send", f'{{"to": "{name}@example.com", "template": "welcome"}}',
+                              "--max-attempts", "2", "--backoff", "fixed:10ms")
+                  for name in ("ada", "grace", "edsger")]
+        for job in failed:
+            self.wait_state(job, "parked")
+        return failed[-1]
+
+    def test_pictures(self):
+        job = self.work()
+        folder = pathlib.Path(os.environ.get("MUSTER_PICTURES", self.cluster.folder)).absolute()
+        folder.mkdir(exist_ok=True)
+        views = {"home": "./", "job": f"job?id={job}", "errors": "errors"}
+        self.browse("pictures.js", folder, *(f"{name}={view}" for name, view in views.items()))
+        named = re.findall(r"\]\(pictures/(\w+)\.png\)", (TOP / "docs/web.md").read_text("utf-8"))
+        self.assertEqual(set(named), set(views))
+        for name in views:
+            self.assertGreater((folder / f"{name}.png").stat().st_size, 10000, name)
+
+
+if __name__ == "__main__":
+    main(browser=True)

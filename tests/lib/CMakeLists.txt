@@ -1,0 +1,11 @@
+# What tests of several folders share.
+add_library(fake_broker STATIC fake_broker.c)
+target_link_libraries(fake_broker PUBLIC muster_proto PkgConfig::ZMQ PkgConfig::CMOCKA)
+
+# Loaded into other programs, which may have no sanitizer: so without our flags.
+foreach(name count_malloc hold_sync sleep_clock wall_clock)
+  add_library(${name} MODULE ${name}.c)
+  target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
+  target_compile_options(${name} PRIVATE -Wall -Wextra -fno-builtin)
+  set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()

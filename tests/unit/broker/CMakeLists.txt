@@ -1,0 +1,34 @@
+# The core with many jobs, one client and one worker.
+add_library(core_crowd STATIC core/crowd.c)
+target_link_libraries(core_crowd PUBLIC core_harness)
+muster_unit(core_crowd core/memory WRAP calloc realloc batch_copy)
+muster_unit(
+  core_crowd
+  core/clients/dones core/clients/waits core/jobs/due core/jobs/faults core/jobs/health
+  core/jobs/job_states core/jobs/marks core/jobs/window core/requests/cancel_all
+  core/requests/figures core/requests/questions core/restart core/schedules/schedules)
+
+# The store's contract tests run on each engine.
+add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/schedules.c)
+target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUND}>
+                                         PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(store_fixture PUBLIC muster_store muster_core PkgConfig::CMOCKA)
+muster_unit(
+  store_fixture
+  store/backup/backup store/batch store/crash store/engine/engine store/full store/life
+  store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
+  store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
+  store/room store/tables/checkpoints store/tables/history store/tables/history_index
+  store/tables/keys store/tables/ledger store/tables/record store/tables/schedule_random
+  store/tables/schedules)
+
+muster_unit(muster_net net/bind net/feed net/feed_topics net/keyring net/refusals net/router)
+muster_unit(
+  "muster_run;core_harness"
+  run/config/config run/config/endpoint run/config/options run/in/question run/in/schedules
+  run/in/translate run/log run/loop run/out/frames run/out/reply run/out/reply_schedules run/sleep
+  run/start run/store_thread)
+if(PQ_FOUND)
+  muster_unit("store_fixture;PkgConfig::PQ" store/pg/pg)
+  muster_unit("muster_run;core_harness" run/pg/intake)
+endif()

@@ -1,0 +1,116 @@
+/* A host that cannot start its jobs, in numbers: how long it pauses, that nobody takes the broker
+ * for ill meanwhile, and that many such kinds stand in no other's way. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "broker/core/state.h"
+#include "tests/unit/broker/core/crowd.h"
+
+#define KINDS 300
+
+static struct crowd crowd;
+
+static void start(uint32_t slots)
+{
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    options.heartbeat_ms = 600000; /* the worker is quiet, and well */
+    options.lease_ms = 3600000;
+    crowd_start(&crowd, &options);
+    crowd_hello(&crowd, slots, slots);
+}
+
+/* All that the worker holds ends as `outcome`. */
+static void report(enum outcome outcome, const char *code)
+{
+    static struct result_text texts[CROWD_HELD_MOST];
+    uint32_t count = crowd.held_count;
+    assert_int_not_equal(count, 0);
+    for (uint32_t i = 0; i < count; i++)
+        texts[i] = (struct result_text){
+            .id = crowd.held[i], .run = crowd.runs[i], .outcome = outcome, .code = code};
+    crowd.held_count = 0;
+    for (uint32_t at = 0, most; at < count; at += most) {
+        most = count - at < BATCH_JOBS_MAX ? count - at : BATCH_JOBS_MAX;
+        struct event e = event_results(2, crowd.hello, ++crowd.results, texts + at, most);
+        harness_step(&crowd.h, &e);
+        event_release(&e);
+    }
+    harness_settle(&crowd.h);
+}
+
+static void assert_healthy(void)
+{
+    struct health health;
+    core_get_health(crowd.h.core, &health);
+    assert_int_equal(health.count, 0);
+}
+
+static void pauses_grow_to_a_minute(void **unused)
+{
+    static const uint32_t seconds[] = {1, 2, 4, 8, 16, 32, 60, 60};
+    (void)unused;
+    start(3);
+    crowd_submit(&crowd, "a", 100, 10, 0);
+    report(OUTCOME_FAILED, "not_executable");
+    for (size_t i = 0; i < sizeof seconds / sizeof seconds[0]; i++) {
+        harness_advance(&crowd.h, seconds[i] * 1000 - 1, true);
+        assert_int_equal(crowd.held_count, 0);
+        assert_healthy();
+        harness_advance(&crowd.h, 1, true);
+        assert_int_equal(crowd.held_count, 1);
+        report(OUTCOME_FAILED, "cannot_start");
+    }
+    harness_advance(&crowd.h, 60000, true);
+    report(OUTCOME_FAILED, "exit_1"); /* it ran */
+    assert_int_equal(crowd.held_count, 3);
+    crowd_stop(&crowd);
+}
+
+/* Now and then a job is to blame itself. */
+static void jobs_that_run_between_them(void **unused)
+{
+    (void)unused;
+    start(1);
+    for (int i = 0; i < 20; i++) {
+        crowd_submit(&crowd, "a", 1, 10, 0);
+        for (int run = 0; run < 4; run++) /* there is no other worker to wait for */
+            report(OUTCOME_FAILED, "not_executable");
+        crowd_submit(&crowd, "a", 1, 10, 0);
+        report(OUTCOME_COMPLETED, NULL);
+    }
+    assert_int_equal(crowd.given, 100);
+    crowd_stop(&crowd);
+}
+
+/* More than a pick looks past, if all of them were shunned. */
+static void many_kinds(void **unused)
+{
+    (void)unused;
+    start(KINDS * 4);
+    for (int i = 0; i < KINDS; i++) {
+        char kind[16];
+        snprintf(kind, sizeof kind, "k%d", i);
+        crowd_submit(&crowd, kind, 4, 10, 0);
+    }
+    assert_int_equal(crowd.held_count, KINDS * 4);
+    while (crowd.held_count > 0)
+        report(OUTCOME_FAILED, "cannot_start");
+    crowd_submit(&crowd, "well", 1, 10, 0);
+    assert_int_equal(crowd.held_count, 1);
+    crowd_stop(&crowd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(pauses_grow_to_a_minute),
+        cmocka_unit_test(jobs_that_run_between_them),
+        cmocka_unit_test(many_kinds),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,293 @@
+/* test_intake.c: the intake of jobs from SQL when memory or descriptors are short. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <poll.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "broker/run/pg/intake.h"
+#include "broker/run/pg/intake_submit.h"
+#include "broker/run/pg/sql_views.h"
+#include "broker/store/pg/inbox.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+#define MEMORY (1u << 30)
+
+static const struct config config = {.store = "", .sql_views = 10, .max_payload = 4096};
+
+/* ---- the inbox of this test has one row ---- */
+
+struct inbox {
+    bool read;
+};
+
+static atomic_int refused;
+static atomic_bool hangs;
+
+struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
+                        struct serving *serving)
+{
+    (void)address;
+    (void)shard;
+    (void)args_max;
+    (void)serving;
+    return calloc(1, sizeof(struct inbox));
+}
+
+void inbox_free(struct inbox *i)
+{
+    free(i);
+}
+
+const char *inbox_error(const struct inbox *i)
+{
+    (void)i;
+    return "";
+}
+
+int inbox_begin(struct inbox *i)
+{
+    i->read = false;
+    return 0;
+}
+
+int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
+{
+    const struct inbox_row only = {.id = 7,
+                                   .kind = slice_str("mail"),
+                                   .args = slice_str("{\"to\": \"ada\"}"),
+                                   .key = slice_str("k"),
+                                   .options = slice_str("{}")};
+    bool again = i->read;
+    i->read = true;
+    return again ? 0 : row(user, &only);
+}
+
+void inbox_step_back(struct inbox *i)
+{
+    i->read = false;
+}
+
+int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
+{
+    (void)i;
+    (void)id;
+    (void)why;
+    refused++;
+    return 0;
+}
+
+int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+{
+    (void)i;
+    (void)skipped_too;
+    while (hangs)
+        (void)poll(NULL, 0, 1);
+    *ret = (struct inbox_counts){.waiting = 1, .oldest_ms = 5000, .refused = 2};
+    return 0;
+}
+
+int inbox_sleep(struct inbox *i, bool asleep)
+{
+    (void)i;
+    (void)asleep;
+    return 0;
+}
+
+void inbox_wait(struct inbox *i, int fd, int ms)
+{
+    struct pollfd stop = {.fd = fd, .events = POLLIN};
+    (void)i;
+    (void)poll(&stop, 1, ms < 10 ? ms : 10);
+}
+
+/* ---- */
+
+static atomic_int failures_left;
+
+static void *allocate(size_t size)
+{
+    return failures_left > 0 && failures_left-- > 0 ? NULL : malloc(size);
+}
+
+/* A job is not refused because there was no memory for a moment. */
+static void memory_is_short_once(void **state)
+{
+    static struct serving serving;
+    struct intake *intake = NULL;
+    (void)state;
+    refused = 0;
+    failures_left = 1;
+    json_set_alloc_funcs(allocate, free);
+    assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
+    struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
+    int ready = poll(&given, 1, 10000);
+    intake_stop(&intake);
+    json_set_alloc_funcs(malloc, free);
+    assert_int_equal(refused, 0);
+    assert_int_equal(failures_left, 0);
+    assert_int_equal(ready, 1);
+}
+
+static void a_hanging_statement_is_reported(void **state)
+{
+    static struct serving serving;
+    struct intake *intake = NULL;
+    struct intake_status during = {0};
+    (void)state;
+    hangs = true;
+    assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
+    for (int i = 0; i < 1000 && !during.stopped_ms; i++) {
+        (void)poll(NULL, 0, 10);
+        during = intake_status(intake);
+    }
+    hangs = false;
+    struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
+    (void)poll(&given, 1, 10000);
+    struct intake_status after = intake_status(intake);
+    intake_stop(&intake);
+    assert_true(during.stopped_ms >= 2000);
+    assert_non_null(strstr(during.why, "does not answer"));
+    assert_int_equal(after.waiting, 1);
+    assert_int_equal(after.refused, 2);
+    assert_in_range(after.oldest_ms, 5000, 25000);
+}
+
+/* Without a descriptor, its thread could not be woken or stopped. */
+static void no_descriptor_is_left(void **state)
+{
+    static struct serving serving;
+    struct intake *intake = NULL;
+    struct sql_views *views = NULL;
+    struct rlimit all, none;
+    (void)state;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &all), 0);
+    int next = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    assert_true(next >= 0);
+    close(next);
+    for (rlim_t left = 0; left < 2; left++) {
+        none = (struct rlimit){.rlim_cur = (rlim_t)next + left, .rlim_max = all.rlim_max};
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+        int error = intake_start(&intake, &config, MEMORY, &serving);
+        int views_error = left ? MUSTER_EIO : sql_views_start(&views, &config, &serving);
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &all), 0);
+        intake_stop(&intake);
+        sql_views_stop(&views);
+        assert_int_equal(error, MUSTER_EIO);
+        assert_int_equal(views_error, MUSTER_EIO);
+    }
+}
+
+static void given(const char *args, const char *options, struct buf *ret_args,
+                  struct msg_submit *ret)
+{
+    const struct inbox_row row = {
+        .kind = slice_str("k"), .args = slice_str(args), .options = slice_str(options)};
+    struct draft d;
+    struct msg msg;
+    char why[200] = "";
+    draft_init(&d, config.max_payload, MEMORY);
+    if (draft_add(&d, &row, why, sizeof why) != 0)
+        fail_msg("%s: %s", args, why);
+    struct blob *frame = draft_end(&d);
+    assert_non_null(frame);
+    assert_int_equal(wire_decode(frame->bytes, &msg, why, sizeof why), 0);
+    assert_int_equal(msgpack_to_json(msg.submit.args, ret_args), 0);
+    *ret = msg.submit;
+    blob_unref(frame);
+    draft_fini(&d);
+}
+
+/* PostgreSQL's jsonb writes 6.02e23 with all its digits. */
+static void large_floats_are_floats(void **state)
+{
+    static const char want[] = "{\"a 602000000000000000000000\":[6.02e+23,-1e+20,1.5],"
+                               "\"n\":[18446744073709551615,-9223372036854775808]}";
+    struct msg_submit submit;
+    struct buf args;
+    (void)state;
+    buf_init(&args, 1000);
+    given(
+        "{\"a 602000000000000000000000\": [602000000000000000000000, -100000000000000000000, 1.5],"
+        " \"n\": [18446744073709551615, -9223372036854775808]}",
+        "{}", &args, &submit);
+    assert_int_equal(args.len, sizeof want - 1);
+    assert_memory_equal(args.data, want, args.len);
+    buf_fini(&args);
+}
+
+/* An empty text is a value, and no default takes its place. */
+static void no_meta_is_asked_for(void **state)
+{
+    struct msg_submit submit;
+    struct buf args;
+    (void)state;
+    buf_init(&args, 1000);
+    given("1", "{\"meta\": \"\", \"priority\": 5, \"max_attempts\": 3}", &args, &submit);
+    assert_int_equal(submit.no_default, MSG_BIT(submit, meta) | MSG_BIT(submit, priority));
+    assert_int_equal(submit.max_attempts, 3);
+    buf_fini(&args);
+}
+
+static void generated_keys_are_temporary(void **state)
+{
+    struct msg_submit generated, chosen;
+    struct buf args;
+    (void)state;
+    buf_init(&args, 1000);
+    given("1", "{\"temporary_keys\": 1}", &args, &generated);
+    given("1", "{}", &args, &chosen);
+    assert_int_equal(generated.temporary_keys, 1);
+    assert_int_equal(chosen.temporary_keys, 0);
+    buf_fini(&args);
+}
+
+/* Jobs share a SUBMIT unless their delays would differ. */
+static void rows_of_other_times(void **state)
+{
+    static const struct {
+        const char *options;
+        uint64_t later_ms;
+        int error;
+    } cases[] = {{"{}", 5000, 0},
+                 {"{\"stall\": 9000}", 5000, 0},
+                 {"{\"delay\": 9000}", 9, 0},
+                 {"{\"delay\": 9000}", 10, MUSTER_EFULL},
+                 {"{\"expires_in\": 9000}", 10, MUSTER_EFULL}};
+    struct draft d;
+    char why[200];
+    (void)state;
+    draft_init(&d, config.max_payload, MEMORY);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct inbox_row row = {
+            .kind = slice_str("k"), .args = slice_str("1"), .options = slice_str(cases[i].options)};
+        assert_int_equal(draft_add(&d, &row, why, sizeof why), 0);
+        row.waited_ms = cases[i].later_ms;
+        assert_int_equal(draft_add(&d, &row, why, sizeof why), cases[i].error);
+        draft_reset(&d);
+    }
+    draft_fini(&d);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(large_floats_are_floats),
+        cmocka_unit_test(no_meta_is_asked_for),
+        cmocka_unit_test(generated_keys_are_temporary),
+        cmocka_unit_test(rows_of_other_times),
+        cmocka_unit_test(memory_is_short_once),
+        cmocka_unit_test(a_hanging_statement_is_reported),
+        cmocka_unit_test(no_descriptor_is_left),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

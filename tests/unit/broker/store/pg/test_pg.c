@@ -1,0 +1,374 @@
+/* test_pg.c: what PostgreSQL adds to the store's contract: the log has all of it, once, also when a
+ * connection ends in the middle, and only one broker writes it. */
+#include "tests/unit/broker/store/fixture.h"
+
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/pg/changes.h"
+#include "broker/store/pg/copy.h"
+#include "broker/store/pg/takeover.h"
+#include "proto/base/crc32c.h"
+#include "tests/unit/broker/store/pg_server.h"
+
+/* A connection of the test's own. */
+static struct db db;
+
+static int up(void **state)
+{
+    int error = fixture_pg(state);
+    return error ? error : db_open(&db, pg_server(), "test");
+}
+
+static int down(void **state)
+{
+    db_close(&db);
+    return fixture_down(state);
+}
+
+static uint64_t ask(const char *format, uint32_t shard)
+{
+    char sql[256];
+    uint64_t number;
+    snprintf(sql, sizeof sql, "%s%u", format, shard);
+    assert_int_equal(db_ask(&db, &number, 1, "%s", sql), 0);
+    return number;
+}
+
+/* Of all rows but the copy's own. */
+static uint32_t sum_of(struct fixture *fx)
+{
+    uint32_t sum = 0;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    for (int table = 0; table < TABLE_COUNT; table++) {
+        struct cursor c;
+        assert_int_equal(cursor_open(&c, fx->engine, (enum table)table), 0);
+        for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c)) {
+            if (table == TABLE_META && slice_is(c.key, "copy"))
+                continue;
+            sum = crc32c(sum, c.key.data, c.key.len);
+            sum = crc32c(sum, c.value.data, c.value.len);
+        }
+        cursor_close(&c);
+    }
+    engine_abort(fx->engine);
+    return sum;
+}
+
+/* Submits, ends and updates: rows come, change and go. */
+static void work(struct fixture *fx, int rounds)
+{
+    for (int i = 0; i < rounds; i++) {
+        struct op *op = fx_submit(fx, 1, 20, "some args ");
+        uint64_t first = op->submit.first_id;
+        fx_commit(fx);
+        for (uint64_t n = 0; n < 19; n++)
+            fx_end(fx, first + n * 256, 1, JOB_COMPLETED)->result = slice_str("ok");
+        fx_commit(fx);
+    }
+}
+
+static void the_log_makes_the_same_copy(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    work(fx, 10);
+    uint32_t sum = sum_of(fx);
+    copy_distrust(fx->dir);
+    fx_reopen(fx);
+    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(fx_rows(fx, TABLE_READY), 10);
+    fx_verify(fx);
+}
+
+/* Until the log has been cut behind a snapshot. */
+static void work_until_snapshot(struct fixture *fx)
+{
+    fx->pg.snapshot_bytes = 1;
+    fx_reopen(fx);
+    fx_lane(fx, 1, "default", "mail");
+    for (int i = 0;
+         i < 100 && ask("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) == 1;
+         i++)
+        work(fx, 60);
+    assert_true(ask("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) > 1);
+}
+
+static void a_snapshot_makes_the_same_copy(void **state)
+{
+    struct fixture *fx = *state;
+    work_until_snapshot(fx);
+    uint32_t sum = sum_of(fx);
+    copy_distrust(fx->dir);
+    fx_reopen(fx);
+    assert_int_equal(sum_of(fx), sum);
+    fx_verify(fx);
+}
+
+/* A standby whose connection ends meanwhile tries again with the same copy. */
+static void half_a_snapshot_is_no_copy(void **state)
+{
+    struct fixture *fx = *state;
+    struct copy copy;
+    work_until_snapshot(fx);
+    uint32_t sum = sum_of(fx);
+    engine_destroy(store_detach(&fx->store));
+    copy_distrust(fx->dir);
+    assert_int_equal(copy_open(&copy, &fx->options), 0);
+    assert_int_equal(db_run(&db,
+                            "INSERT INTO muster.snap SELECT shard, number, -1, epoch, '\\xff'"
+                            " FROM muster.snap WHERE shard = %u",
+                            fx->pg.shard),
+                     0);
+    assert_int_equal(copy_follow(&copy, &db, fx->pg.shard), MUSTER_EDAMAGED);
+    assert_int_equal(db_reopen(&db), 0);
+    assert_int_equal(db_run(&db, "DELETE FROM muster.snap WHERE part = -1"), 0);
+    assert_int_equal(copy_follow(&copy, &db, fx->pg.shard), 0);
+    copy_close(&copy);
+    assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
+    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(
+        store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
+}
+
+/* As after a failover to a replica that was behind: the numbers are the same, the commits are not.
+ */
+static void a_copy_of_lost_commits_is_made_anew(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint32_t sum = sum_of(fx);
+    uint64_t last = ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    work(fx, 3);
+    engine_destroy(store_detach(&fx->store));
+    assert_int_equal(db_run(&db, "DELETE FROM muster.log WHERE shard = %u AND number > %llu",
+                            fx->pg.shard, (unsigned long long)last),
+                     0);
+    assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
+    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(
+        store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
+}
+
+/* Only in the copy, and only who reads that table notices. */
+static void damage(struct fixture *fx, enum table table)
+{
+    struct engine *copy = fx->engine->copy;
+    assert_int_equal(engine_begin(copy), 0);
+    assert_int_equal(engine_put(copy, table, slice_str("K"), slice_str("no record"), PUT_NEW), 0);
+    assert_int_equal(engine_commit(copy), 0);
+}
+
+static void a_damaged_copy_is_made_anew(void **state)
+{
+    struct fixture *fx = *state;
+    struct boot boot;
+    fx_lane(fx, 1, "default", "mail");
+    damage(fx, TABLE_DEFAULTS); /* which only store_boot() reads */
+    store_close(&fx->store);
+    if (store_open_pg(&fx->store, &boot, &fx->options, &fx->pg, fx->why, sizeof fx->why) != 0)
+        fail_msg("%s", fx->why);
+    assert_int_equal(boot.lane_count, 1);
+    boot_free(&boot);
+    fx->engine = fx->store->engine;
+    fx_verify(fx);
+}
+
+static void a_snapshot_has_no_damaged_record(void **state)
+{
+    struct fixture *fx = *state;
+    int error = 0;
+    fx_lane(fx, 1, "default", "mail");
+    damage(fx, TABLE_DEFAULTS);
+    fx->pg.snapshot_bytes = 1;
+    fx_reopen(fx);
+    for (int i = 0; i < 1000 && !error; i++) {
+        (void)fx_submit(fx, 1, 20, "some args ");
+        error = fx_try_commit(fx);
+        poll(NULL, 0, 10);
+    }
+    assert_int_equal(error, MUSTER_EDAMAGED);
+    assert_non_null(strstr(fx->why, "the local copy is damaged"));
+    assert_int_equal(ask("SELECT count(*) FROM muster.snap WHERE shard = ", fx->pg.shard), 0);
+    fx_reopen(fx);
+    fx_verify(fx);
+}
+
+static void who_was_replaced_writes_nothing(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t last = ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    (void)ask("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
+              fx->pg.shard);
+    (void)fx_submit(fx, 1, 5, "late ");
+    assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
+    assert_non_null(strstr(fx->why, "another broker serves shard"));
+    assert_int_equal(ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard), last);
+    for (int i = 0; i < 100 && !fx->serving.over; i++)
+        poll(NULL, 0, 50);
+    assert_true(fx->serving.over);
+    assert_false(serving_now(&fx->serving));
+}
+
+/* Ends the broker's connections again and again. */
+static atomic_bool cutting;
+
+static void *cut(void *arg)
+{
+    const struct fixture *fx = arg;
+    int error = 0;
+    while (cutting && !error) {
+        poll(NULL, 0, 3 + (int)(clock_us() % 30));
+        error = db_run(&db,
+                       "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                       " WHERE application_name = '" SERVING_NAME "'",
+                       fx->pg.shard);
+    }
+    return error ? arg : NULL;
+}
+
+static void each_commit_happens_once(void **state)
+{
+    struct fixture *fx = *state;
+    pthread_t thread;
+    fx_lane(fx, 1, "default", "mail");
+    cutting = true;
+    assert_int_equal(pthread_create(&thread, NULL, cut, fx), 0);
+    work(fx, 100);
+    cutting = false;
+    void *failed;
+    pthread_join(thread, &failed);
+    assert_null(failed);
+    uint32_t sum = sum_of(fx);
+    assert_int_equal(fx_rows(fx, TABLE_READY), 100);
+    copy_distrust(fx->dir);
+    fx_reopen(fx);
+    assert_int_equal(sum_of(fx), sum);
+    fx_verify(fx);
+}
+
+/* Two jobs out of the inbox, whose rows have the highest ids. */
+static void submit_from_inbox(struct fixture *fx)
+{
+    static uint8_t ids[16];
+    assert_int_equal(db_run(&db,
+                            "INSERT INTO muster.inbox (shard, kind, args, key, options)"
+                            " SELECT %u, 'mail', '{}', 'key', '{}' FROM generate_series(1, 2)",
+                            fx->pg.shard),
+                     0);
+    uint64_t last = ask("SELECT max(id) FROM muster.inbox WHERE shard = ", fx->pg.shard);
+    for (int i = 0; i < 16; i++)
+        ids[i] = (uint8_t)((last - (uint64_t)(i / 8)) >> 8 * (i % 8));
+    fx_submit(fx, 1, 2, "some args ")->submit.rows = slice_of(ids, sizeof ids);
+}
+
+static void rows_leave_the_inbox_with_their_jobs(void **state)
+{
+    static const char left[] = "SELECT count(*) FROM muster.inbox WHERE shard = ";
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    submit_from_inbox(fx);
+    assert_int_equal(ask(left, fx->pg.shard), 2);
+    fx_commit(fx);
+    assert_int_equal(ask(left, fx->pg.shard), 0);
+    assert_int_equal(fx_rows(fx, TABLE_READY), 2);
+
+    /* What a person has locked holds up no commit. */
+    submit_from_inbox(fx);
+    assert_int_equal(db_run(&db, "BEGIN; SELECT * FROM muster.inbox FOR UPDATE"), 0);
+    fx_commit(fx);
+    assert_int_equal(db_run(&db, "COMMIT"), 0);
+    assert_int_equal(ask(left, fx->pg.shard), 2);
+    assert_int_equal(ask("SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
+                         "tx) WHERE shard = ",
+                         fx->pg.shard),
+                     2);
+
+    submit_from_inbox(fx);
+    (void)ask("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
+              fx->pg.shard);
+    assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
+    assert_int_equal(ask(left, fx->pg.shard), 4);
+    assert_int_equal(db_run(&db, "DELETE FROM muster.inbox"), 0);
+}
+
+static int migrate(void)
+{
+    struct buf said;
+    buf_init(&said, 4096);
+    int error = pg_migrate(pg_server(), &said);
+    buf_fini(&said);
+    return error;
+}
+
+static void a_newer_schema_is_refused(void **state)
+{
+    struct fixture *fx = *state;
+    struct engine *engine;
+    char why[256];
+    assert_int_equal(db_run(&db, "INSERT INTO muster.version VALUES (999)"), 0);
+    int error = engine_pg(&engine, &fx->options, &fx->pg, why, sizeof why);
+    int migrated = migrate();
+    assert_int_equal(db_run(&db, "DELETE FROM muster.version WHERE version = 999"), 0);
+    assert_int_equal(error, MUSTER_ENEWER);
+    assert_int_equal(migrated, MUSTER_ENEWER);
+    assert_non_null(strstr(why, "a newer musterd has changed the database"));
+    assert_int_equal(migrate(), 0);
+}
+
+/* Any bytes: an error, and nothing is read beyond them. */
+static void what_is_no_change_is_said(void **state)
+{
+    struct fixture *fx = *state;
+    struct buf b;
+    buf_init(&b, 1000);
+    assert_int_equal(changes_put(&b, TABLE_JOB, slice_str("key"), slice_str("value")), 0);
+    assert_int_equal(changes_delete(&b, TABLE_JOB, slice_str("other")), 0);
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(changes_apply(buf_slice(&b), fx->engine), 0);
+    for (size_t len = 1; len < b.len; len++) {
+        uint8_t *bytes = malloc(len);
+        memcpy(bytes, b.data, len);
+        int error = changes_apply(slice_of(bytes, len), fx->engine);
+        assert_int_equal(error, len == 8 + 3 + 5 ? 0 : MUSTER_EDAMAGED);
+        free(bytes);
+    }
+    b.data[0] = 0xff;
+    assert_int_equal(changes_apply(buf_slice(&b), fx->engine), MUSTER_ENEWER);
+    engine_abort(fx->engine);
+    buf_fini(&b);
+}
+
+static void passwords_are_seen(void **state)
+{
+    (void)state;
+    assert_true(pg_has_password("postgresql://me:secret@host/db"));
+    assert_true(pg_has_password("host=a password='x y'"));
+    assert_false(pg_has_password("postgresql://me@host/db"));
+    assert_false(pg_has_password("host=a user=password"));
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, up, down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_log_makes_the_same_copy),
+        TEST(a_snapshot_makes_the_same_copy),
+        TEST(half_a_snapshot_is_no_copy),
+        TEST(a_copy_of_lost_commits_is_made_anew),
+        TEST(a_damaged_copy_is_made_anew),
+        TEST(a_snapshot_has_no_damaged_record),
+        TEST(who_was_replaced_writes_nothing),
+        TEST(each_commit_happens_once),
+        TEST(rows_leave_the_inbox_with_their_jobs),
+        TEST(a_newer_schema_is_refused),
+        TEST(what_is_no_change_is_said),
+        cmocka_unit_test(passwords_are_seen),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

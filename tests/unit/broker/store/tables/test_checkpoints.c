@@ -1,0 +1,243 @@
+/* test_checkpoints.c: where jobs can go on: which value counts, and how long it is kept. */
+#include "tests/unit/broker/store/fixture.h"
+
+#include "broker/store/backup/verify.h"
+
+static uint64_t submit(struct fixture *fx)
+{
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t id = fx_submit(fx, 1, 1, "a")->submit.first_id;
+    fx_commit(fx);
+    return id;
+}
+
+static void write(struct fixture *fx, uint64_t id, uint32_t run, uint32_t number, const char *value)
+{
+    fx_checkpoint(fx, id, run, number, value);
+    fx_commit(fx);
+}
+
+/* "": the job has none. */
+static void expect(struct fixture *fx, uint64_t id, const char *value)
+{
+    struct op show = fx_jobs(fx, id);
+    const struct job_view *v = show.jobs.views;
+    if (!text_is(v->checkpoint, value))
+        fail_msg("%.*s instead of %s", (int)v->checkpoint.len, (const char *)v->checkpoint.data,
+                 value);
+    blob_unref(show.memory);
+}
+
+static void update(struct fixture *fx, uint64_t id, uint8_t state)
+{
+    struct job_head head = fx_failed_head(fx, id, state);
+    fx_update(fx, &head);
+    fx_commit(fx);
+}
+
+static void the_newest_counts(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    expect(fx, id, "");
+    write(fx, id, 1, 1, "page1");
+    write(fx, id, 1, 3, "page3");
+    expect(fx, id, "page3");
+    write(fx, id, 1, 3, "again");
+    write(fx, id, 1, 2, "page2");
+    expect(fx, id, "page3");
+    write(fx, id, 2, 1, "next");
+    expect(fx, id, "next");
+    write(fx, id, 1, 9, "older run");
+    expect(fx, id, "next");
+    assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 1);
+    fx_verify(fx);
+}
+
+/* Two in one batch, and the change of the job behind them, as a run ends. */
+static void one_commit_has_it_with_the_retry(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    fx_checkpoint(fx, id, 1, 1, "page1");
+    fx_checkpoint(fx, id, 1, 2, "page2");
+    struct job_head head = fx_failed_head(fx, id, JOB_READY);
+    struct op *op = fx_update(fx, &head);
+    op->update.want = true;
+    fx_commit(fx);
+    assert_true(text_is(op->update.record->checkpoint, "page2"));
+    struct op page = fx_page(fx, 1, PRIORITY_DEFAULT, 0, 10);
+    assert_int_equal(page.page.count, 1);
+    assert_true(text_is(page.page.records[0].checkpoint, "page2"));
+    blob_unref(page.memory);
+}
+
+static void it_survives_a_restart(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    write(fx, id, 1, 2, "page2");
+    fx_reopen(fx);
+    expect(fx, id, "page2");
+    write(fx, id, 1, 1, "page1");
+    expect(fx, id, "page2");
+    fx_end(fx, id, 1, JOB_COMPLETED);
+    fx_commit(fx);
+    assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
+}
+
+static void it_goes_with_the_job(void **state)
+{
+    struct fixture *fx = *state;
+    static const uint8_t ends[] = {JOB_COMPLETED, JOB_CANCELLED, JOB_EXPIRED, JOB_STATE_COUNT};
+    for (size_t i = 0; i < 2 * sizeof ends; i++) {
+        uint64_t id = submit(fx);
+        write(fx, id, 1, 1, "here");
+        bool has_row = i % 2;
+        if (has_row)
+            update(fx, id, JOB_SCHEDULED);
+        expect(fx, id, "here");
+        fx_end(fx, id, 1, ends[i / 2])->flags = has_row ? JOB_HAS_ROW : 0;
+        fx_commit(fx);
+        expect(fx, id, "");
+        assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
+    }
+    fx_verify(fx);
+}
+
+static void it_stays_while_the_job_is_parked(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    write(fx, id, 1, 1, "here");
+    update(fx, id, JOB_PARKED);
+    expect(fx, id, "here");
+    fx_reopen(fx);
+    expect(fx, id, "here");
+    update(fx, id, JOB_READY); /* retried */
+    expect(fx, id, "here");
+    update(fx, id, JOB_PARKED);
+    fx->wall_ms += fx->options.parked_age_ms;
+    fx_lane(fx, 2, "default", "other");
+    fx->wall_ms += 3600000;
+    fx_lane(fx, 3, "default", "others"); /* any commit lets old ones go */
+    expect(fx, id, "");
+    assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
+}
+
+/* Whoever orders it: in the same commit as the new run. */
+static void a_retry_from_the_start_drops_it(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    write(fx, id, 1, 1, "here");
+    update(fx, id, JOB_PARKED);
+    struct job_head head = fx_failed_head(fx, id, JOB_READY);
+    struct op *op = fx_update(fx, &head);
+    op->update.from_start = op->update.want = true;
+    fx_commit(fx);
+    assert_int_equal(op->update.record->checkpoint.len, 0);
+    assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
+}
+
+/* Else the settings would keep many times what they say. */
+static void it_counts_in_the_space_of_parked_jobs(void **state)
+{
+    struct fixture *fx = *state;
+    static char large[CHECKPOINT_MAX_BYTES];
+    memset(large, 'c', sizeof large - 1);
+    uint64_t id = submit(fx);
+    write(fx, id, 1, 1, large);
+    update(fx, id, JOB_PARKED);
+    assert_true(fx->store->parked_bytes >= sizeof large - 1);
+    update(fx, id, JOB_READY);
+    assert_int_equal(fx->store->parked_bytes, 0);
+    fx_verify(fx);
+}
+
+/* The core does not know a parked job: the store judges who may write. */
+static void a_run_that_was_given_up_may_go_on(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    struct job_head head = fx_failed_head(fx, id, JOB_PARKED);
+    head.flags = JOB_SPENT | JOB_LOSS_PARKED;
+    fx_update(fx, &head);
+    fx_commit(fx);
+    static const struct {
+        uint32_t run;
+        const char *value;
+    } writes[] = {{1, ""}, {3, ""}, {2, "late"}};
+    for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
+        struct op *op = fx_op(fx, OP_CHECKPOINT);
+        struct checkpoint row = {
+            .id = id, .run = writes[i].run, .number = 1, .value = slice_str("late")};
+        op->checkpoint.rows = &row;
+        op->checkpoint.count = 1;
+        fx_commit(fx);
+        expect(fx, id, writes[i].value);
+    }
+    head.flags = 0; /* parked by failures: its run is over */
+    fx_update(fx, &head);
+    struct op *op = fx_op(fx, OP_CHECKPOINT);
+    struct checkpoint row = {.id = id, .run = 2, .number = 2, .value = slice_str("later")};
+    op->checkpoint.rows = &row;
+    op->checkpoint.count = 1;
+    fx_commit(fx);
+    expect(fx, id, "late");
+}
+
+/* Older programs refuse the data only when there is something that they would not understand. */
+static void the_format_is_raised_by_the_first(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    fx_end(fx, fx_submit(fx, 1, 1, "b")->submit.first_id, 1, JOB_COMPLETED);
+    fx_commit(fx);
+    assert_true(fx->store->format < 4);
+    write(fx, id, 1, 1, "here");
+    assert_int_equal(fx->store->format, 4);
+    fx_reopen(fx);
+    assert_int_equal(fx->store->format, 4);
+}
+
+static void verify_finds_a_damaged_one(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit(fx);
+    write(fx, id, 1, 1, "here");
+    fx_verify(fx);
+    struct key k;
+    struct slice value;
+    struct verify v = {.engine = fx->engine};
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(engine_get(fx->engine, TABLE_CHECKPOINT, key_u64(&k, id), &value), 0);
+    uint8_t bytes[64];
+    size_t len = value.len;
+    memcpy(bytes, value.data, len);
+    bytes[len - 1] ^= 1;
+    assert_int_equal(
+        engine_put(fx->engine, TABLE_CHECKPOINT, key_u64(&k, id), slice_of(bytes, len), PUT_SET),
+        0);
+    assert_int_equal(verify_records(&v), 0);
+    assert_true(v.problems > 0);
+    assert_non_null(strstr(v.first, "checkpoint"));
+    engine_abort(fx->engine);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        BOTH(the_newest_counts),
+        BOTH(one_commit_has_it_with_the_retry),
+        BOTH(it_survives_a_restart),
+        BOTH(it_goes_with_the_job),
+        BOTH(it_stays_while_the_job_is_parked),
+        BOTH(a_retry_from_the_start_drops_it),
+        BOTH(it_counts_in_the_space_of_parked_jobs),
+        BOTH(a_run_that_was_given_up_may_go_on),
+        BOTH(the_format_is_raised_by_the_first),
+        BOTH(verify_finds_a_damaged_one),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,329 @@
+/* test_keys.c: who holds an idempotency key, after whatever end its job had. */
+#include <stdio.h>
+
+#include "broker/store/tables/value_hash.h"
+#include "tests/unit/broker/store/fixture.h"
+
+#define MINUTE_MS 60000ull
+#define DAY_MS    86400000ull
+
+static struct op *submit(struct fixture *fx, const char *key, const char *args)
+{
+    struct op *op = fx_submit(fx, 1, 1, args);
+    fx_keys(fx, op, (const char *const[]){key});
+    op->submit.settled = true;
+    return op;
+}
+
+static int outcome(const struct op *op)
+{
+    return op->submit.outcomes ? op->submit.outcomes[0] : SUBMIT_NEW;
+}
+
+static int claim(struct fixture *fx, const char *key)
+{
+    struct op *op = submit(fx, key, "a");
+    fx_commit(fx);
+    return outcome(op);
+}
+
+static uint64_t first(struct fixture *fx, const char *key)
+{
+    struct op *op = submit(fx, key, "a");
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_NEW);
+    return op->submit.first_id;
+}
+
+static struct end_row *end(struct fixture *fx, uint64_t id, uint8_t state, bool by_hand)
+{
+    struct end_row *r = fx_end(fx, id, 1, state);
+    r->flags = JOB_HAS_ROW | JOB_KEYED;
+    r->by_hand = by_hand;
+    return r;
+}
+
+static void park(struct fixture *fx, uint64_t id)
+{
+    fx_update(fx, &(struct job_head){.id = id,
+                                     .seq = id,
+                                     .lane = 1,
+                                     .run = 2,
+                                     .failures = 1,
+                                     .flags = JOB_HAS_ROW | JOB_KEYED,
+                                     .priority = PRIORITY_DEFAULT,
+                                     .state = JOB_PARKED});
+    fx_commit(fx);
+}
+
+static void an_end_by_hand_frees_the_key(void **state)
+{
+    static const struct {
+        const char *key;
+        bool parked;
+        uint8_t state;
+        bool by_hand;
+        int then;
+    } rows[] = {
+        {"cancelled", false, JOB_CANCELLED, true, SUBMIT_NEW},
+        {"deleted", true, JOB_STATE_COUNT, true, SUBMIT_NEW},
+        {"completed", false, JOB_COMPLETED, false, SUBMIT_DUPLICATE},
+        {"discarded by its handler", false, JOB_CANCELLED, false, SUBMIT_DUPLICATE},
+        {"expired", false, JOB_EXPIRED, false, SUBMIT_DUPLICATE},
+    };
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        uint64_t id = first(fx, rows[i].key);
+        assert_int_equal(claim(fx, rows[i].key), SUBMIT_DUPLICATE);
+        if (rows[i].parked)
+            park(fx, id);
+        end(fx, id, rows[i].state, rows[i].by_hand);
+        fx_commit(fx);
+        fx_reopen(fx);
+        assert_int_equal(claim(fx, rows[i].key), rows[i].then);
+        assert_int_equal(claim(fx, rows[i].key), SUBMIT_DUPLICATE);
+    }
+    fx_verify(fx);
+}
+
+/* A conflict is one with the job that holds the key, and with no other. */
+static void another_body_may_take_a_freed_key(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t id = first(fx, "k");
+    struct op *op = submit(fx, "k", "other");
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_CONFLICT);
+    end(fx, id, JOB_CANCELLED, true);
+    op = submit(fx, "k", "other"); /* in the same commit */
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_NEW);
+    uint64_t holder = op->submit.first_id;
+    op = submit(fx, "k", "a");
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_CONFLICT);
+    assert_true(op->submit.ids[0] == holder);
+}
+
+static void a_run_that_goes_on_keeps_the_key(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t id = first(fx, "k");
+    end(fx, id, JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    fx_op(fx, OP_STOPPED)->stopped.id = id;
+    struct op *op = submit(fx, "k", "a");
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_NEW);
+    /* One that ended otherwise meanwhile is no matter. */
+    fx_op(fx, OP_STOPPED)->stopped.id = op->submit.first_id;
+    fx_commit(fx);
+    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+}
+
+/* After a restart nobody knows of the run, before the workers have spoken. */
+static void a_restart_keeps_the_key_until_all_is_settled(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t stopping = first(fx, "stopping"), doubt = first(fx, "doubt");
+    end(fx, stopping, JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    struct boot boot = fx_boot(fx);
+    boot_free(&boot);
+    end(fx, doubt, JOB_CANCELLED, true);
+    fx_commit(fx);
+    static const char *const keys[] = {"stopping", "doubt"};
+    for (int i = 0; i < 2; i++) {
+        struct op *op = submit(fx, keys[i], "a");
+        op->submit.settled = false;
+        fx_commit(fx);
+        assert_int_equal(outcome(op), SUBMIT_DUPLICATE);
+        assert_int_equal(claim(fx, keys[i]), SUBMIT_NEW);
+    }
+}
+
+/* What says that a key is free goes with age; the key, which is older, is not held again by that.
+ */
+static void a_freed_key_stays_free(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t id = first(fx, "k");
+    fx->wall_ms += DAY_MS / 2;
+    end(fx, id, JOB_CANCELLED, true);
+    fx_commit(fx);
+    assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
+    fx->wall_ms += DAY_MS + 1;
+    assert_int_equal(claim(fx, "k"), SUBMIT_NEW);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    (void)first(fx, "other");
+    assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
+}
+
+/* A completed job's key is held for a day, whether or not it has been swept away by then. */
+static void a_day_is_a_day(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t id = first(fx, "k");
+    end(fx, id, JOB_COMPLETED, false);
+    fx_commit(fx);
+    fx->wall_ms += DAY_MS;
+    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    fx->wall_ms += 1;
+    assert_int_equal(claim(fx, "k"), SUBMIT_NEW);
+}
+
+static uint64_t temporary(struct fixture *fx, const char *key)
+{
+    struct op *op = submit(fx, key, "a");
+    op->submit.temporary_keys = true;
+    fx_commit(fx);
+    assert_int_equal(outcome(op), SUBMIT_NEW);
+    return op->submit.first_id;
+}
+
+/* A commit that writes, and so sweeps. */
+static void sweep(struct fixture *fx)
+{
+    fx_submit(fx, 1, 1, "plain");
+    fx_commit(fx);
+}
+
+static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t ended = temporary(fx, "ended"), slow = temporary(fx, "slow");
+    uint64_t chosen = first(fx, "chosen");
+    end(fx, ended, JOB_COMPLETED, false);
+    end(fx, chosen, JOB_COMPLETED, false);
+    submit(fx, "chosen", "a")->submit.temporary_keys = true; /* a duplicate changes nothing */
+    fx_commit(fx);
+    fx_reopen(fx);
+    fx_verify(fx);
+    fx->wall_ms += 10 * MINUTE_MS;
+    sweep(fx);
+    assert_int_equal(claim(fx, "ended"), SUBMIT_DUPLICATE);
+    fx->wall_ms += 1;
+    assert_int_equal(claim(fx, "ended"), SUBMIT_NEW);
+    assert_int_equal(claim(fx, "chosen"), SUBMIT_DUPLICATE);
+    fx->wall_ms += 2 * DAY_MS;
+    sweep(fx);
+    assert_int_equal(claim(fx, "slow"), SUBMIT_DUPLICATE);
+    end(fx, slow, JOB_COMPLETED, false);
+    assert_int_equal(claim(fx, "slow"), SUBMIT_NEW);
+}
+
+static void a_temporary_key_is_freed_like_any_other(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t waiting = temporary(fx, "waiting"), running = temporary(fx, "running");
+    end(fx, waiting, JOB_CANCELLED, true);
+    assert_int_equal(claim(fx, "waiting"), SUBMIT_NEW);
+    fx->wall_ms += 60 * MINUTE_MS;
+    end(fx, running, JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    sweep(fx);
+    assert_int_equal(claim(fx, "running"), SUBMIT_DUPLICATE);
+    fx_op(fx, OP_STOPPED)->stopped.id = running;
+    assert_int_equal(claim(fx, "running"), SUBMIT_NEW);
+}
+
+/* Nobody ever said that the run has stopped. */
+static void a_blocked_key_goes_after_a_day(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    end(fx, temporary(fx, "k"), JOB_CANCELLED, true)->ran = true;
+    fx_commit(fx);
+    fx->wall_ms += DAY_MS + 1;
+    sweep(fx);
+    assert_int_equal(fx_rows(fx, TABLE_KEY), 0);
+}
+
+enum { PER_MINUTE = 100 };
+
+/* Submits a minute's jobs with keys in no order, or in rising order, and completes them. */
+static void busy_minute(struct fixture *fx, uint32_t minute, bool rising)
+{
+    char texts[PER_MINUTE][16];
+    const char *keys[PER_MINUTE];
+    for (uint32_t i = 0; i < PER_MINUTE; i++) {
+        uint32_t n = minute * PER_MINUTE + i;
+        snprintf(texts[i], sizeof texts[i], "%08x", rising ? n : n * 2654435761u);
+        keys[i] = texts[i];
+    }
+    struct op *op = fx_submit(fx, 1, PER_MINUTE, "a");
+    fx_keys(fx, op, keys);
+    op->submit.temporary_keys = true;
+    uint64_t first_id = op->submit.first_id;
+    for (uint64_t i = 0; i < PER_MINUTE; i++)
+        end(fx, first_id + (i << SHARD_BITS), JOB_COMPLETED, false);
+    fx_commit(fx);
+    fx->wall_ms += MINUTE_MS;
+}
+
+static void temporary_keys_go_as_fast_as_they_come(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    for (uint32_t minute = 0; minute < 120; minute++) {
+        busy_minute(fx, minute, minute >= 60);
+        assert_in_range(fx_rows(fx, TABLE_KEY), (minute < 10 ? minute : 10) * PER_MINUTE,
+                        23 * PER_MINUTE);
+    }
+}
+
+static uint64_t hash_of(struct slice value)
+{
+    uint64_t hash;
+    assert_int_equal(value_hash(value, 1, &hash), 0);
+    return hash;
+}
+
+/* They are on disk. */
+static void value_hashes_never_change(void **state)
+{
+    (void)state;
+    /* {"a": [null, true, 1, -1, 1.5], bin "b": {1: 2, 1: 3}} */
+    static const char value[] = "\x82\xa1\x61\x95\xc0\xc3\x01\xff\xca\x3f\xc0\x00\x00"
+                                "\xc4\x01\x62\x82\x01\x02\x01\x03";
+    assert_int_equal(hash_of(slice_of(value, sizeof value - 1)), 0xfb395f30681b0bfe);
+}
+
+static void what_is_no_value_is_hashed_as_bytes(void **state)
+{
+    (void)state;
+    static uint8_t deep[1 << 20];
+    memset(deep, 0x91, sizeof deep);
+    assert_int_not_equal(hash_of(slice_of(deep, sizeof deep)), hash_of(slice_of(deep, 1000)));
+    assert_int_not_equal(hash_of(slice_str("\x01\x02")), hash_of(slice_str("\x01\x03")));
+    assert_int_not_equal(hash_of(slice_str("\xdf\xff\xff\xff\xff")), hash_of(SLICE_EMPTY));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        BOTH(an_end_by_hand_frees_the_key),
+        BOTH(another_body_may_take_a_freed_key),
+        BOTH(a_run_that_goes_on_keeps_the_key),
+        BOTH(a_restart_keeps_the_key_until_all_is_settled),
+        BOTH(a_freed_key_stays_free),
+        BOTH(a_day_is_a_day),
+        BOTH(a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job),
+        BOTH(a_temporary_key_is_freed_like_any_other),
+        BOTH(a_blocked_key_goes_after_a_day),
+        BOTH(temporary_keys_go_as_fast_as_they_come),
+        cmocka_unit_test(value_hashes_never_change),
+        cmocka_unit_test(what_is_no_value_is_hashed_as_bytes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,98 @@
+/* Lists of schedules and their runs, which come page by page. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "client/schedules/answers.h"
+#include "client/schedules/status.h"
+#include "proto/json/json.h"
+
+static int advance(struct schedules_cursor *c, uint64_t revision, bool reset, bool more)
+{
+    const struct schedules_answer page = {
+        .epoch = 7, .revision = revision, .newest = 90, .reset = reset};
+    return schedules_cursor_advance(c, &page, more);
+}
+
+static void schedules_continue(void **state)
+{
+    (void)state;
+    struct schedules_cursor c = {0};
+    assert_int_equal(advance(&c, 10, true, true), 0);
+    assert_int_equal(c.at.epoch, 7);
+    assert_int_equal(c.at.after, 10);
+    assert_int_equal(c.at.since, 90);
+    assert_int_equal(advance(&c, 11, false, true), 0);
+    assert_int_equal(advance(&c, 11, false, false), 0); /* nothing new at the end */
+    assert_int_equal(c.at.after, 11);
+}
+
+static void schedules_that_would_never_end(void **state)
+{
+    (void)state;
+    struct schedules_cursor c = {0};
+    assert_int_equal(advance(&c, 10, true, true), 0);
+    assert_int_equal(advance(&c, 10, false, true), MUSTER_EPROTO);
+}
+
+/* After a restart of the broker, revisions begin again. */
+static void schedules_start_over(void **state)
+{
+    (void)state;
+    struct schedules_cursor c = {0};
+    int error = 0, restarts = -1;
+    assert_int_equal(advance(&c, 10, true, true), 0);
+    assert_int_equal(advance(&c, 3, true, true), 0);
+    assert_int_equal(c.at.after, 3);
+    for (; !error && restarts < 1000; restarts++)
+        error = advance(&c, 3, true, true);
+    assert_int_equal(error, MUSTER_EPROTO);
+    assert_in_range(restarts, 1, 100);
+}
+
+static json_t *ledger(const char *text, uint64_t *before_ms)
+{
+    struct buf packed;
+    char why[256];
+    buf_init(&packed, 1024);
+    assert_int_equal(json_to_msgpack(text, strlen(text), &packed, why, sizeof why), 0);
+    json_t *rows = ledger_page(buf_slice(&packed), before_ms);
+    buf_fini(&packed);
+    return rows;
+}
+
+static void ledgers(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *page;
+        uint64_t before_ms, next_ms; /* 0: not readable */
+    } rows[] = {
+        {"[{\"nominal\":9},{\"nominal\":5}]", 0, 5},
+        {"[{\"nominal\":4}]", 5, 4},
+        {"[]", 5, 5},
+        {"[{\"nominal\":5}]", 5, 0}, /* it would never end */
+        {"[{}]", 5, 0},
+        {"{}", 5, 0},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        uint64_t before_ms = rows[i].before_ms;
+        json_t *page = ledger(rows[i].page, &before_ms);
+        assert_int_equal(page != NULL, rows[i].next_ms != 0);
+        assert_int_equal(before_ms, page ? rows[i].next_ms : rows[i].before_ms);
+        json_decref(page);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(schedules_continue),
+        cmocka_unit_test(schedules_that_would_never_end),
+        cmocka_unit_test(schedules_start_over),
+        cmocka_unit_test(ledgers),
+    };
+    return cmocka_run_group_tests_name("pages", tests, NULL, NULL);
+}

@@ -1,0 +1,49 @@
+/* auto_broker.h: for the client's tests, a fake broker in a thread of its own that answers HELLO,
+ * SUBMIT, WAIT, GET, LIST, PAUSE, CANCEL and HEARTBEAT, and can be told to misbehave; and clients
+ * of it. */
+#ifndef TESTS_UNIT_CLIENT_LIB_AUTO_BROKER_H
+#define TESTS_UNIT_CLIENT_LIB_AUTO_BROKER_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "muster/client.h"
+#include "tests/lib/fake_broker.h"
+
+#define PATIENCE_MS 20000
+
+struct auto_broker {
+    struct fake_broker by_hand;
+    const char *endpoint;
+    /* what it does: set at any time */
+    atomic_int unknown; /* answer this many messages with UNKNOWN, and forget the route */
+    atomic_int lose;    /* take this many SUBMITs, and forget the route before they are answered */
+    atomic_int busy;    /* answer this many SUBMITs with BUSY, to be tried again at once */
+    atomic_int waits;   /* answer this many WAITs before their job has ended */
+    atomic_bool end_jobs; /* tell the end of jobs that ask for it, before the acknowledgement */
+    atomic_bool one_id;   /* acknowledge all jobs under the id 256 */
+    atomic_bool mute;     /* answer nothing */
+    /* what it saw */
+    atomic_int hellos, goodbyes, submits, jobs, resent, done_acks;
+    atomic_ullong confirmed;
+    /* its own */
+    pthread_t thread;
+    atomic_bool stop;
+    uint64_t taken[16384];      /* by number of SUBMIT: first id + 1 */
+    uint64_t next_id, next_end; /* the last id that was given out */
+    uint8_t shard;
+    bool known;
+};
+
+void auto_broker_start(struct auto_broker *b);
+void auto_broker_start_shard(struct auto_broker *b, uint8_t shard);
+void auto_broker_stop(struct auto_broker *b);
+
+/* A client of it, without a name. As muster_client_new(). */
+int auto_broker_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret);
+/* Waits until the counter has that value; false when it takes too long. */
+bool reaches(const atomic_int *counter, int value);
+/* Waits until so many calls of other threads are waiting in the client; false as above. */
+bool are_waiting(muster_client_t *client, uint32_t calls);
+
+#endif

@@ -1,0 +1,144 @@
+/* A question to several brokers that is under way in a loop of the caller's: one answer, in
+ * muster_client_process(), or none. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+#include <poll.h>
+
+#include "client/lib/question.h"
+#include "tests/unit/client/lib/auto_broker.h"
+
+#define BROKERS 2
+
+static struct auto_broker brokers[BROKERS];
+static muster_client_t *client;
+static int answers, last_error;
+static muster_reply_t *last;
+
+static int setup(void **state)
+{
+    const char *endpoints[BROKERS];
+    struct muster_client_status status = {0};
+    (void)state;
+    answers = 0;
+    last = NULL;
+    for (uint8_t i = 0; i < BROKERS; i++) {
+        auto_broker_start_shard(&brokers[i], i);
+        endpoints[i] = brokers[i].endpoint;
+    }
+    struct muster_client_options options = {
+        .brokers = endpoints, .broker_count = BROKERS, .own_loop = true};
+    int error = muster_client_new(&options, &client, NULL, 0);
+    for (int i = 0; !error && i < PATIENCE_MS && status.connected < BROKERS; i++) {
+        (void)poll(NULL, 0, 1);
+        error = muster_client_status(client, &status);
+    }
+    return error;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    muster_client_destroy(&client);
+    muster_reply_destroy(&last);
+    for (size_t i = 0; i < BROKERS; i++)
+        auto_broker_stop(&brokers[i]);
+    return 0;
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    assert_ptr_equal(user, &answers);
+    answers++;
+    last_error = error;
+    muster_reply_destroy(&last);
+    last = reply;
+}
+
+static void process(int until)
+{
+    struct pollfd p = {muster_client_fd(client), POLLIN, 0};
+    while (answers < until) {
+        assert_int_equal(poll(&p, 1, PATIENCE_MS), 1);
+        assert_true(muster_client_process(client) >= 0);
+    }
+}
+
+/* The entries of both brokers, in the order of the ids. */
+static void test_one_answer_of_both(void **state)
+{
+    const uint64_t ids[] = {256, 257, 512};
+    struct ask a = ask_get(ids, 3);
+    struct question *q;
+    size_t bytes;
+    (void)state;
+    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(answers, 0); /* only when it is processed */
+    process(1);
+    assert_int_equal(last_error, 0);
+    const uint8_t *body = muster_reply_body(last, &bytes);
+    assert_true(bytes > 0);
+    assert_int_equal(body[0], 0x93); /* an array of three */
+    assert_int_equal(muster_client_process(client), 0);
+}
+
+static void test_many_at_once(void **state)
+{
+    struct question *q;
+    (void)state;
+    for (uint64_t i = 0; i < 500; i++) {
+        uint64_t id = 256 + i % BROKERS;
+        struct ask a = ask_get(&id, 1);
+        assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    }
+    process(500);
+    assert_int_equal(answers, 500);
+}
+
+/* Who gives up is told why, and hears no more of it. */
+static void test_given_up(void **state)
+{
+    const uint64_t ids[] = {256, 257};
+    struct ask a = ask_get(ids, 2);
+    struct question *q;
+    (void)state;
+    brokers[1].mute = true;
+    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    int error = client_stop_asking(client, q); /* it may not even have been sent */
+    assert_true(error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER);
+    brokers[1].mute = false;
+    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    process(1);
+    assert_int_equal(answers, 1);
+}
+
+/* The end of the handle answers what is under way. */
+static void test_closed(void **state)
+{
+    const uint64_t ids[] = {256, 257};
+    struct ask a = ask_get(ids, 2);
+    struct question *q;
+    (void)state;
+    brokers[0].mute = brokers[1].mute = true;
+    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(muster_client_destroy(&client), 0);
+    assert_int_equal(answers, 1);
+    assert_int_equal(last_error, MUSTER_ECLOSED);
+    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), MUSTER_EINVAL);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_one_answer_of_both),
+        TEST(test_many_at_once),
+        TEST(test_given_up),
+        TEST(test_closed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

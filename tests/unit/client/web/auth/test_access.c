@@ -1,0 +1,519 @@
+/* test_access.c: every verdict, as a table: what a request says, and what it gets. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/web/auth/access.h"
+#include "proto/conn/curve.h"
+
+#define NOW 1800000000u
+
+/* The signer's texts, which rows name as <shop>. */
+static struct {
+    const char *name, *line;
+    char text[TOKEN_TEXT_BYTES];
+} known[] = {
+    {"looker", "looker read %s\n", ""},
+    {"shop", "shop submit %s shop.* mail\n", ""},
+    {"cron", "cron submit %s schedule=nightly\n", ""},
+    {"root", "root operate %s\n", ""},
+    {"watch", NULL, ""},  /* of job 7 */
+    {"ended", NULL, ""},  /* the same, but it is over */
+    {"visit", NULL, ""},  /* root's session */
+    {"glance", NULL, ""}, /* looker's */
+    {"past", NULL, ""},   /* root's, which is over */
+    {"cookie", NULL, ""}, /* what the session's is called, by the row's rules */
+};
+
+static struct tokens *tokens, *anyone;
+
+static char *text_of(const char *name, size_t len)
+{
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (strlen(known[i].name) == len && memcmp(known[i].name, name, len) == 0)
+            return known[i].text;
+    fail_msg("no text is called %s", name);
+    return NULL;
+}
+
+static struct token *token_of(const char *name)
+{
+    return strmap_get(&tokens->by_name, slice_str(name));
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/muster-access-XXXXXX", why[300], hash_text[CURVE_TEXT_BYTES];
+    uint8_t hash[TOKEN_HASH_BYTES];
+    int fd = mkstemp(path);
+    if (fd < 0 || tokens_of_anyone(&anyone))
+        return -1;
+    for (size_t i = 0; known[i].line; i++) {
+        char line[200] = "", *end = strstr(known[i].line, "%s") ? line : NULL;
+        assert_int_equal(token_make(known[i].text, hash), 0);
+        curve_format(hash, hash_text);
+        size_t before = (size_t)(strstr(known[i].line, "%s") - known[i].line);
+        (void)snprintf(end, sizeof line, "%.*s%s%s", (int)before, known[i].line, hash_text,
+                       known[i].line + before + 2);
+        if (write(fd, line, strlen(line)) != (ssize_t)strlen(line))
+            return -1;
+    }
+    (void)close(fd);
+    int error = tokens_read(path, &tokens, why, sizeof why);
+    (void)unlink(path);
+    if (error)
+        return -1;
+    pass_write(token_of("shop"), PASS_WATCH, &(struct pass){7, NOW + 1}, text_of("watch", 5));
+    pass_write(token_of("shop"), PASS_WATCH, &(struct pass){7, NOW}, text_of("ended", 5));
+    pass_write(token_of("root"), PASS_SESSION, &(struct pass){0, NOW + 1}, text_of("visit", 5));
+    pass_write(token_of("looker"), PASS_SESSION, &(struct pass){0, NOW + 1}, text_of("glance", 6));
+    pass_write(token_of("root"), PASS_SESSION, &(struct pass){0, NOW}, text_of("past", 4));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    tokens_free(&tokens);
+    tokens_free(&anyone);
+    return 0;
+}
+
+struct row {
+    const char *host, *origin, *site, *authorization, *cookie, *token, *queue, *schedule;
+    const char *url; /* public */
+    enum right right;
+    enum access_subject about;
+    bool changes;
+    uint64_t job;
+    unsigned status;
+    const char *said; /* of why not; or whose it is */
+};
+
+/* Puts texts in the place of their names. */
+static struct slice filled(const char *form, char out[300])
+{
+    size_t len = 0;
+    if (!form)
+        return SLICE_EMPTY;
+    for (const char *at = form; *at; at++) {
+        const char *end = *at == '<' ? strchr(at, '>') : NULL;
+        if (end)
+            len += (size_t)snprintf(out + len, 300 - len, "%s",
+                                    text_of(at + 1, (size_t)(end - at - 1)));
+        else
+            out[len++] = *at;
+        at = end ? end : at;
+    }
+    return slice_of(out, len);
+}
+
+static void check(const struct row *rows, size_t count, bool open)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct row *row = &rows[i];
+        char authorization[300], cookie[300], token[300];
+        const struct access_rules rules = {open ? anyone : tokens, open, row->url, NULL};
+        access_cookie_name(&rules, slice_str(row->host), text_of("cookie", 6));
+        const struct access_request request = {
+            .host = slice_str(row->host),
+            .origin = slice_str(row->origin),
+            .fetch_site = slice_str(row->site),
+            .authorization = filled(row->authorization, authorization),
+            .cookie = filled(row->cookie, cookie),
+            .token = filled(row->token, token),
+            .changes = row->changes,
+            .right = row->right,
+            .about = row->about,
+            .queue = slice_str(row->queue),
+            .schedule = slice_str(row->schedule),
+            .job = row->job,
+        };
+        struct access_verdict verdict;
+        access_judge(&rules, &request, NOW, &verdict);
+        const char *said = verdict.status ? verdict.why : grant_name(&verdict.grant);
+        if (verdict.status != row->status || !strstr(said, row->said))
+            fail_msg("row %zu: %u, not %u; \"%s\", not \"%s\"", i, verdict.status, row->status,
+                     said, row->said);
+        assert_int_equal(verdict.status == 401, verdict.challenge != NULL);
+        assert_true(!verdict.status || !verdict.grant.token);
+        grant_release(&verdict.grant);
+    }
+}
+
+#define CHECK(rows, open) check(rows, sizeof(rows) / sizeof(rows)[0], open)
+
+static void without_tokens(void **state)
+{
+    (void)state;
+#define HERE "localhost:7680"
+    static const struct row rows[] = {
+        {.host = HERE, .right = RIGHT_OPERATE, .said = "this-machine"},
+        {.host = "127.0.0.1", .right = RIGHT_READ, .said = "this-machine"},
+        {.host = "[::1]:80", .right = RIGHT_READ, .said = "this-machine"},
+        {.host = "LocalHost:1", .right = RIGHT_READ, .said = "this-machine"},
+        /* a name that somebody else may give to 127.0.0.1 */
+        {.host = "evil.example:7680", .right = RIGHT_READ, .status = 421, .said = "evil.example"},
+        {.host = "evil.example", .right = RIGHT_ANYONE, .status = 421, .said = "evil.example"},
+        {.host = "localhost.evil.example", .status = 421, .said = "only this machine"},
+        {.host = "127.0.0.1.evil.example", .status = 421, .said = "only this machine"},
+        {.host = "127.0.0.2", .status = 421, .said = "only this machine"},
+        {.host = "localhost:1:1", .status = 421, .said = "only this machine"},
+        {.host = "::1", .status = 421, .said = "only this machine"},
+        {.host = "", .status = 421, .said = "only this machine"},
+        {.right = RIGHT_READ, .status = 421, .said = "only this machine"},
+        /* programs */
+        {.host = HERE, .right = RIGHT_SUBMIT, .changes = true, .said = "this-machine"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .authorization = "Bearer for-another-place",
+         .said = "this-machine"},
+        /* a watch token limits here, too: so that a page is tried as it will be */
+        {.host = HERE, .right = RIGHT_WATCH, .token = "x", .status = 401, .said = "not known"},
+    };
+    CHECK(rows, true);
+}
+
+static void pages_without_tokens(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        /* our own page */
+        {.host = HERE,
+         .right = RIGHT_OPERATE,
+         .changes = true,
+         .origin = "http://" HERE,
+         .site = "same-origin",
+         .said = "this-machine"},
+        {.host = HERE,
+         .right = RIGHT_OPERATE,
+         .changes = true,
+         .origin = "null",
+         .site = "same-origin",
+         .said = "this-machine"},
+        /* pages of others */
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .origin = "http://evil.example",
+         .status = 403,
+         .said = "evil.example"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .origin = "http://localhost:3000",
+         .status = 403,
+         .said = "localhost:3000"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .origin = "https://" HERE,
+         .status = 403,
+         .said = "--public-url"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .origin = "null",
+         .status = 403,
+         .said = "null"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .site = "cross-site",
+         .status = 403,
+         .said = "pages of other sites"},
+        {.host = HERE,
+         .right = RIGHT_SUBMIT,
+         .changes = true,
+         .site = "same-site",
+         .status = 403,
+         .said = "pages of other sites"},
+        {.host = HERE,
+         .right = RIGHT_ANYONE,
+         .changes = true,
+         .site = "cross-site",
+         .status = 403,
+         .said = "pages of other sites"},
+    };
+    CHECK(rows, true);
+}
+
+static void whose_token(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {.right = RIGHT_ANYONE, .said = "nobody"},
+        {.right = RIGHT_READ, .status = 401, .said = "a token is missing"},
+        {.right = RIGHT_OPERATE, .status = 401, .said = "--role operate"},
+        {.right = RIGHT_WATCH, .status = 401, .said = "--role read"},
+        {.right = RIGHT_READ, .authorization = "Bearer <looker>", .said = "looker"},
+        {.right = RIGHT_READ, .authorization = "bearer  <looker>", .said = "looker"},
+        {.right = RIGHT_READ, .authorization = "<looker>", .status = 401, .said = "Bearer TOKEN"},
+        {.right = RIGHT_READ, .authorization = "Basic eDp5", .status = 401, .said = "Bearer TOKEN"},
+        {.right = RIGHT_READ, .authorization = "Bearer ", .status = 401, .said = "not known"},
+        {.right = RIGHT_READ,
+         .authorization = "Bearer <root>x",
+         .status = 401,
+         .said = "not known"},
+        /* the first one given counts, and is not passed over when it is wrong */
+        {.right = RIGHT_READ,
+         .authorization = "Bearer x",
+         .cookie = "<cookie>=<visit>",
+         .status = 401,
+         .said = "not known"},
+        {.right = RIGHT_READ, .token = "<root>", .status = 401, .said = "written into logs"},
+        {.right = RIGHT_READ, .cookie = "<cookie>=<visit>", .said = "root"},
+        {.right = RIGHT_READ, .cookie = "a=b; <cookie>=<visit>; c", .said = "root"},
+        {.right = RIGHT_READ, .cookie = "<cookie>=<past>", .status = 401, .said = "has expired"},
+        {.right = RIGHT_READ, .cookie = "<cookie>=<root>", .status = 401, .said = "not known"},
+        {.right = RIGHT_READ, .cookie = "x<cookie>=<visit>", .status = 401, .said = "missing"},
+        {.right = RIGHT_READ,
+         .authorization = "Bearer <visit>",
+         .status = 401,
+         .said = "not known"},
+        {.right = RIGHT_READ, .cookie = "muster_session=<visit>", .status = 401, .said = "missing"},
+    };
+    CHECK(rows, false);
+}
+
+static void what_a_role_may(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"looker", "shop", "root"};
+    static const bool may[RIGHT_COUNT][3] = {
+        [RIGHT_ANYONE] = {true, true, true}, [RIGHT_WATCH] = {true, true, true},
+        [RIGHT_READ] = {true, true, true},   [RIGHT_SUBMIT] = {false, true, true},
+        [RIGHT_ORDER] = {false, true, true}, [RIGHT_OPERATE] = {false, false, true},
+    };
+    for (enum right right = RIGHT_WATCH; right < RIGHT_COUNT; right++) {
+        for (size_t who = 0; who < 3; who++) {
+            char header[40], needs[60];
+            (void)snprintf(header, sizeof header, "Bearer <%s>", names[who]);
+            (void)snprintf(needs, sizeof needs, "and this needs %s",
+                           right != RIGHT_OPERATE ? "submit" : "operate");
+            const struct row row = {.right = right,
+                                    .changes = true,
+                                    .authorization = header,
+                                    .status = may[right][who] ? 0 : 403,
+                                    .said = may[right][who] ? names[who] : needs};
+            check(&row, 1, false);
+        }
+    }
+}
+
+static void what_a_token_reaches(void **state)
+{
+    (void)state;
+#define SHOP .authorization = "Bearer <shop>", .right = RIGHT_SUBMIT
+#define CRON .authorization = "Bearer <cron>", .right = RIGHT_SUBMIT
+    static const struct row rows[] = {
+        {SHOP, .said = "shop"},
+        {SHOP, .queue = "mail", .said = "shop"},
+        {SHOP, .queue = "shop.orders", .said = "shop"},
+        {SHOP, .queue = "other", .status = 403, .said = "not for the queue other"},
+        {SHOP, .about = ABOUT_SCHEDULES, .schedule = "nightly", .said = "shop"},
+        {CRON, .about = ABOUT_SCHEDULES, .schedule = "nightly", .said = "cron"},
+        {CRON, .about = ABOUT_SCHEDULES, .said = "cron"},
+        {CRON, .about = ABOUT_ITSELF, .said = "cron"},
+        {CRON, .about = ABOUT_SCHEDULES, .schedule = "x", .status = 403, .said = "the schedule x"},
+        {CRON, .status = 403, .said = "for schedules alone (nightly)"},
+        {CRON, .queue = "mail", .status = 403, .said = "for schedules alone"},
+    };
+    CHECK(rows, false);
+}
+
+static void a_watch_token(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {.token = "<watch>", .right = RIGHT_WATCH, .job = 7, .said = "shop"},
+        {.authorization = "Bearer <watch>", .right = RIGHT_WATCH, .job = 7, .said = "shop"},
+        {.token = "<watch>", .right = RIGHT_WATCH, .job = 8, .status = 403, .said = "another job"},
+        {.token = "<watch>", .right = RIGHT_WATCH, .status = 403, .said = "another job"},
+        {.token = "<watch>",
+         .right = RIGHT_READ,
+         .job = 7,
+         .status = 403,
+         .said = "only reading one job"},
+        {.token = "<watch>", .right = RIGHT_SUBMIT, .status = 403, .said = "only reading one job"},
+        {.token = "<ended>", .right = RIGHT_WATCH, .job = 7, .status = 401, .said = "has expired"},
+        {.token = "<visit>", .right = RIGHT_WATCH, .job = 7, .status = 401, .said = "not known"},
+        {.cookie = "<cookie>=<watch>", .right = RIGHT_READ, .status = 401, .said = "session"},
+    };
+    CHECK(rows, false);
+}
+
+/* A cookie goes along with whatever page makes the browser ask. */
+static void what_browsers_send_by_themselves(void **state)
+{
+    (void)state;
+#define VISIT .cookie = "<cookie>=<visit>", .right = RIGHT_OPERATE, .host = "10.0.0.5:7680"
+#define SECURE                                                                                     \
+    .cookie = "<cookie>=<visit>", .right = RIGHT_OPERATE, .host = "127.0.0.1:7680",                \
+    .url = "https://jobs.example/muster"
+    static const struct row rows[] = {
+        {VISIT, .said = "root"},
+        {VISIT, .site = "cross-site", .said = "root"}, /* it only reads */
+        {VISIT, .changes = true, .status = 403, .said = "the Origin header is required"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5:7680", .said = "root"},
+        {VISIT, .changes = true, .site = "same-origin", .said = "root"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5", .status = 403, .said = "10.0.0.5"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5:7680/", .status = 403,
+         .said = "pages of http"},
+        {VISIT, .changes = true, .origin = "http://", .status = 403, .said = "pages of http"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5:7680", .site = "same-site",
+         .status = 403, .said = "pages of other sites"},
+        {SECURE, .changes = true, .origin = "https://jobs.example", .said = "root"},
+        {SECURE, .changes = true, .origin = "https://Jobs.example:443", .said = "root"},
+        {SECURE, .changes = true, .origin = "http://jobs.example", .status = 403,
+         .said = "pages of http"},
+        {SECURE, .changes = true, .origin = "https://jobs.example:8", .status = 403, .said = ":8"},
+        {SECURE, .changes = true, .origin = "https://a.example", .status = 403,
+         .said = "a.example"},
+        /* a page that has a token itself may be anywhere */
+        {.authorization = "Bearer <root>",
+         .right = RIGHT_OPERATE,
+         .changes = true,
+         .origin = "https://elsewhere.example",
+         .site = "cross-site",
+         .said = "root"},
+    };
+    CHECK(rows, false);
+}
+
+static void sessions(void **state)
+{
+    (void)state;
+    struct access_rules rules = {tokens, false, NULL, NULL};
+    const struct slice host = slice_str("10.0.0.5:7680");
+    struct grant root = {.token = token_of("root")};
+    char cookie[ACCESS_COOKIE_BYTES];
+    access_cookie(&rules, host, &root, NOW, cookie);
+    assert_non_null(strstr(cookie, "; Path=/; Max-Age=2592000; HttpOnly; SameSite=Strict"));
+    assert_null(strstr(cookie, "Secure"));
+    *strchr(cookie, ';') = '\0';
+    struct row row = {
+        .right = RIGHT_OPERATE, .host = "10.0.0.5:7680", .cookie = cookie, .said = "root"};
+    check(&row, 1, false);
+    root.until_unix = NOW + 60; /* a session cannot make itself longer */
+    access_cookie(&rules, host, &root, NOW, cookie);
+    assert_non_null(strstr(cookie, "; Max-Age=60;"));
+    access_cookie(&rules, host, NULL, NOW, cookie);
+    assert_non_null(strstr(cookie, "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
+    rules.public_url = "https://jobs.example";
+    access_cookie(&rules, host, &root, NOW, cookie);
+    assert_int_equal(strncmp(cookie, "__Host-muster_session_", 22),
+                     0); /* no other host can set it */
+    assert_non_null(strstr(cookie, "; Secure"));
+}
+
+/* A browser has one cookie of a name for all that serve at one host. */
+static void names_of_cookies(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *host, *url, *base;
+    } rows[] = {{"10.0.0.5:7680", NULL, NULL},
+                {"10.0.0.5:7681", NULL, NULL},
+                {"10.0.0.5", NULL, NULL},
+                {"10.0.0.5", NULL, "/muster"},
+                {"10.0.0.5", "http://jobs.example", NULL},
+                {"10.0.0.5", "http://jobs.example/muster", NULL}};
+    enum { COUNT = sizeof rows / sizeof rows[0] };
+    char names[COUNT][ACCESS_NAME_BYTES];
+    for (size_t i = 0; i < COUNT; i++) {
+        const struct access_rules rules = {tokens, false, rows[i].url, rows[i].base};
+        access_cookie_name(&rules, slice_str(rows[i].host), names[i]);
+        for (size_t k = 0; k < i; k++)
+            assert_string_not_equal(names[k], names[i]);
+    }
+}
+
+static void what_a_grant_reaches(void **state)
+{
+    (void)state;
+    const struct slice mail = slice_str("mail"), other = slice_str("other"),
+                       nightly = slice_str("nightly");
+    struct grant nobody = {0}, root = {.token = token_of("root")},
+                 shop = {.token = token_of("shop")}, cron = {.token = token_of("cron")},
+                 watch = {token_of("root"), 7, NOW};
+    assert_true(grant_is_whole(&root) && grant_reaches(&root, other));
+    assert_true(!grant_is_whole(&shop) && grant_reaches(&shop, mail));
+    assert_false(grant_reaches(&shop, other));
+    assert_true(grant_reaches_schedule(&shop, nightly, mail));
+    assert_false(grant_reaches_schedule(&shop, nightly, other));
+    assert_true(grant_reaches_schedule(&cron, nightly, other));
+    assert_false(grant_reaches_schedule(&cron, other, other));
+    assert_false(grant_is_whole(&cron) || grant_reaches(&cron, mail));
+    assert_false(grant_is_whole(&watch) || grant_reaches(&watch, mail));
+    assert_false(grant_is_whole(&nobody) || grant_reaches(&nobody, mail));
+    assert_true(grant_holds(&root, NOW) && grant_holds(&watch, NOW - 1));
+    assert_false(grant_holds(&watch, NOW) || grant_holds(&nobody, NOW));
+    root.token->revoked = true;
+    assert_false(grant_holds(&root, NOW));
+    root.token->revoked = false;
+}
+
+static void where_it_may_listen(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t address;
+        bool open;
+        const char *url, *said; /* NULL: it may */
+    } rows[] = {
+        {INADDR_LOOPBACK, true, NULL, NULL},
+        {INADDR_LOOPBACK + 1, true, "https://localhost:8443", NULL},
+        {INADDR_ANY, true, NULL, "serving other machines"},
+        {0x0a000005, true, NULL, "serving other machines"},
+        {INADDR_LOOPBACK, true, "https://jobs.example", "which needs tokens"},
+        {INADDR_ANY, false, "https://jobs.example/x", NULL},
+        {INADDR_ANY, false, "jobs.example", "not an address such as"},
+        {INADDR_ANY, false, "https://", "not an address such as"},
+        {INADDR_ANY, false, "https://a b", "not an address such as"},
+    };
+    char why[500];
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct access_rules rules = {NULL, rows[i].open, rows[i].url, NULL};
+        const struct sockaddr_in address = {.sin_family = AF_INET,
+                                            .sin_addr.s_addr = htonl(rows[i].address)};
+        why[0] = '\0';
+        int error = access_check_start(&rules, (const struct sockaddr *)&address, why, sizeof why);
+        assert_int_equal(error, rows[i].said ? MUSTER_EINVAL : 0);
+        if (rows[i].said && !strstr(why, rows[i].said))
+            fail_msg("not \"%s\": %s", rows[i].said, why);
+    }
+    const struct access_rules open = {NULL, true, NULL, NULL};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    assert_int_equal(access_check_start(&open, (struct sockaddr *)&v6, why, sizeof why), 0);
+    v6.sin6_addr = in6addr_any;
+    assert_int_equal(access_check_start(&open, (struct sockaddr *)&v6, why, sizeof why),
+                     MUSTER_EINVAL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_tokens),
+        cmocka_unit_test(pages_without_tokens),
+        cmocka_unit_test(whose_token),
+        cmocka_unit_test(what_a_role_may),
+        cmocka_unit_test(what_a_token_reaches),
+        cmocka_unit_test(a_watch_token),
+        cmocka_unit_test(what_browsers_send_by_themselves),
+        cmocka_unit_test(sessions),
+        cmocka_unit_test(names_of_cookies),
+        cmocka_unit_test(what_a_grant_reaches),
+        cmocka_unit_test(where_it_may_listen),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}

@@ -1,0 +1,74 @@
+/* test_signed_token.c: what is signed holds as it was signed, for that alone, and with that signer.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/web/auth/signed_token.h"
+
+static struct tokens *tokens;
+
+static int set_up(void **state)
+{
+    (void)state;
+    return tokens_of_anyone(&tokens);
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    tokens_free(&tokens);
+    return 0;
+}
+
+static void as_it_was_signed(void **state)
+{
+    (void)state;
+    struct token *by = strmap_get(&tokens->by_name, SLICE_EMPTY);
+    const struct pass pass = {.job = 0x0123456789abcdef, .until_unix = 1800000000};
+    struct pass read;
+    char text[PASS_TEXT_BYTES];
+    pass_write(by, PASS_WATCH, &pass, text);
+    assert_ptr_equal(pass_read(tokens, PASS_WATCH, slice_str(text), &read), by);
+    assert_true(read.job == pass.job);
+    assert_true(read.until_unix == pass.until_unix);
+    assert_null(pass_read(tokens, PASS_SESSION, slice_str(text), &read));
+    assert_null(pass_read(tokens, PASS_WATCH, slice_of(text, 63), &read));
+    assert_null(pass_read(tokens, PASS_WATCH, SLICE_EMPTY, &read));
+    for (size_t i = 0; i < sizeof text - 1; i++) {
+        static const char instead[] = "AZ0_-=";
+        for (size_t c = 0; c < sizeof instead; c++) {
+            char was = text[i];
+            text[i] = instead[c];
+            if (was != instead[c])
+                assert_null(pass_read(tokens, PASS_WATCH, slice_of(text, sizeof text - 1), &read));
+            text[i] = was;
+        }
+    }
+}
+
+static void of_another_signer(void **state)
+{
+    (void)state;
+    struct tokens *others;
+    struct pass read;
+    char text[PASS_TEXT_BYTES];
+    assert_int_equal(tokens_of_anyone(&others), 0);
+    struct token *by = strmap_get(&others->by_name, SLICE_EMPTY);
+    by->number = ((struct token *)strmap_get(&tokens->by_name, SLICE_EMPTY))->number;
+    pass_write(by, PASS_WATCH, &(struct pass){1, 2}, text);
+    assert_null(pass_read(tokens, PASS_WATCH, slice_str(text), &read));
+    tokens_free(&others);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(as_it_was_signed),
+        cmocka_unit_test(of_another_signer),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}

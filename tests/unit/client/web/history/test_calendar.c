@@ -1,0 +1,131 @@
+/* test_calendar.c: on which days the rows of a ledger are counted, also when it is read again. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "client/web/history/calendar_file.h"
+
+#define MIDNIGHT INT64_C(1774656000) /* 2026-03-28T00:00:00Z, a Saturday */
+#define HOUR     3600
+
+static struct calendar calendar;
+static struct calendar_entry *entry;
+
+static int setup(void **state)
+{
+    (void)state;
+    calendar_init(&calendar);
+    entry = calendar_entry(&calendar, slice_str("nightly"), true);
+    entry->plan.every_s = 12 * HOUR;
+    entry->planned = true;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    calendar_fini(&calendar);
+    return 0;
+}
+
+/* `first`: of a row for `count`. All from MIDNIGHT. */
+static void row(const char *verdict, const char *reason, int64_t at, int64_t first, int count)
+{
+    json_t *one = json_pack("{s:s, s:s, s:I, s:I}", "verdict", verdict, "reason", reason, "nominal",
+                            (json_int_t)(MIDNIGHT + at) * 1000 + (count != 0), "judged",
+                            (json_int_t)(MIDNIGHT + 100 * HOUR) * 1000);
+    if (count) {
+        (void)json_object_set_new(one, "first", json_integer((MIDNIGHT + first) * 1000));
+        (void)json_object_set_new(one, "count", json_integer(count));
+    }
+    assert_int_equal(calendar_row(entry, one), 0);
+    json_decref(one);
+}
+
+static void assert_days(const char *days, const char *due)
+{
+    json_t *told = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000);
+    json_t *expected = json_loads(days, 0, NULL);
+    assert_true(json_equal(json_object_get(told, "days"), expected));
+    assert_string_equal(json_string_value(json_array_get(json_object_get(told, "due"), 0)), due);
+    json_decref(expected);
+    json_decref(told);
+}
+
+static void test_a_row_for_many(void **state)
+{
+    (void)state;
+    row("missed", "superseded", 36 * HOUR, 0, 4);
+    assert_days("[{\"date\":\"2026-03-28\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0},"
+                "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+                "2026-03-28");
+    /* one of them runs after all: the row for many stays in the ledger */
+    row("fired", "backfill", 12 * HOUR, 0, 0);
+    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":1,\"waiting\":0},"
+                "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+                "2026-03-28");
+}
+
+static void test_counted_anew(void **state)
+{
+    (void)state;
+    row("fired", "due", 12 * HOUR, 0, 0);
+    row("waiting", "due", 24 * HOUR, 0, 0);
+    entry->read_ms = UINT64_MAX; /* those rows were there */
+    entry->begin_ms = (uint64_t)(MIDNIGHT + 24 * HOUR) * 1000;
+    calendar_cut(entry, entry->begin_ms);
+    row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
+    row("fired", "due", 24 * HOUR, 0, 0);
+    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
+                "{\"date\":\"2026-03-29\",\"fired\":1,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+                "2026-03-28");
+    calendar_trim(entry, (uint64_t)(MIDNIGHT + (CALENDAR_DAYS * 24 + 30) * HOUR) * 1000);
+    assert_days("[{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":1,\"waiting\":0}]",
+                "2026-03-28");
+}
+
+static void test_over_a_restart(void **state)
+{
+    char path[] = "/tmp/muster-calendar-XXXXXX";
+    int fd = mkstemp(path);
+    (void)state;
+    assert_true(fd >= 0);
+    (void)close(fd);
+    row("fired", "due", 12 * HOUR, 0, 0);
+    entry->since_ms = 5;
+    entry->read_ms = 7;
+    calendar_save(&calendar, path);
+    (void)teardown(NULL);
+    (void)setup(NULL);
+    calendar_load(&calendar, path);
+    assert_int_equal(entry->since_ms, 5);
+    assert_int_equal(entry->read_ms, 7);
+    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0}]",
+                "2026-03-28");
+    /* a damaged one counts for nothing */
+    FILE *file = fopen(path, "r+");
+    assert_int_equal(fseek(file, 40, SEEK_SET), 0);
+    assert_int_equal(fputc('x', file), 'x');
+    (void)fclose(file);
+    (void)teardown(NULL);
+    (void)setup(NULL);
+    calendar_load(&calendar, path);
+    assert_int_equal(entry->since_ms, 0);
+    (void)unlink(path);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_row_for_many, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_counted_anew, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_over_a_restart, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,93 @@
+/* test_submit_queue.c: who tries when there may be room for jobs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/web/request/submit_queue.h"
+#include "client/web/web.h"
+
+#define COUNT 3
+
+struct job {
+    struct roomless roomless;
+    bool fits;
+    unsigned tries;
+};
+
+static bool again(struct roomless *r)
+{
+    struct job *j = CONTAINER_OF(r, struct job, roomless);
+    j->tries++;
+    if (j->fits)
+        list_remove(&r->link);
+    return j->fits;
+}
+
+/* The brokers are away: nobody listens in this new folder. */
+static void begin(struct web *w, size_t brokers, struct job jobs[COUNT])
+{
+    char folder[] = "/tmp/test_room.XXXXXX", endpoints[2][64];
+    const char *const texts[] = {endpoints[0], endpoints[1]};
+    struct muster_client_options options = {
+        .brokers = texts, .broker_count = brokers, .own_loop = true};
+    assert_non_null(mkdtemp(folder));
+    for (size_t i = 0; i < 2; i++)
+        (void)snprintf(endpoints[i], sizeof endpoints[i], "ipc://%s/%zu", folder, i);
+    *w = (struct web){0};
+    assert_int_equal(muster_client_new(&options, &w->client, NULL, 0), 0);
+    assert_int_equal(rmdir(folder), 0);
+    list_init(&w->roomless);
+    for (int i = 0; i < COUNT; i++) {
+        jobs[i] = (struct job){.roomless.again = again, .fits = i > 0};
+        list_init(&jobs[i].roomless.link);
+        room_wait(w, &jobs[i].roomless);
+    }
+}
+
+/* The first may belong to a broker that is away. */
+static void test_several_brokers(void **state)
+{
+    struct web w;
+    struct job jobs[COUNT];
+    (void)state;
+    begin(&w, 2, jobs);
+    room_again(&w);
+    room_again(&w);
+    assert_int_equal(jobs[0].tries, 2);
+    assert_int_equal(jobs[1].tries, 1);
+    assert_int_equal(jobs[2].tries, 1);
+    assert_ptr_equal(w.roomless.next, &jobs[0].roomless.link);
+    muster_client_destroy(&w.client);
+}
+
+static void test_one_broker(void **state)
+{
+    struct web w;
+    struct job jobs[COUNT];
+    (void)state;
+    begin(&w, 1, jobs);
+    room_again(&w);
+    assert_int_equal(jobs[1].tries, 0);
+    jobs[0].fits = true;
+    room_again(&w);
+    assert_int_equal(jobs[0].tries, 2);
+    assert_int_equal(jobs[2].tries, 1);
+    assert_true(list_empty(&w.roomless));
+    muster_client_destroy(&w.client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_several_brokers),
+        cmocka_unit_test(test_one_broker),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,119 @@
+/* test_search.c: words are found in texts and values as people read them, and nowhere else. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/base/text/search.h"
+
+#define BYTES(text) slice_of(text, sizeof(text) - 1)
+
+static bool in_text(const char *words, const char *text)
+{
+    struct sought s;
+    assert_true(sought_begin(&s, slice_str(words)));
+    return sought_in_text(&s, slice_str(text));
+}
+
+static bool in_value(const char *words, struct slice value)
+{
+    struct sought s;
+    assert_true(sought_begin(&s, slice_str(words)));
+    return sought_in_value(&s, value);
+}
+
+static void test_texts(void **state)
+{
+    (void)state;
+    assert_true(in_text("refused", "Connection REFUSED by peer"));
+    assert_true(in_text("  REFUSED\tconn ", "connection refused"));
+    assert_true(in_text("a", "a"));
+    assert_true(in_text("", ""));
+    assert_true(in_text("aab", "aaaaab"));
+    assert_true(in_text("\xc3\x84rger", "\xc3\x84RGER"));
+    assert_false(in_text("\xc3\x84rger", "\xc3\xa4rger")); /* letters of ASCII alone */
+    assert_false(in_text("refused often", "connection refused"));
+    assert_false(in_text(".*", "anything"));
+    assert_false(in_text("abc", "ab"));
+}
+
+/* What is found in one text stays found for the next, until there is another job. */
+static void test_several_texts(void **state)
+{
+    (void)state;
+    struct sought s;
+    assert_true(sought_begin(&s, slice_str("ada refused")));
+    assert_false(sought_in_text(&s, slice_str("ada@example.org")));
+    assert_true(sought_in_text(&s, slice_str("refused")));
+    sought_reset(&s);
+    assert_false(sought_in_text(&s, slice_str("refused")));
+}
+
+static void test_values(void **state)
+{
+    (void)state;
+    /* {"to": "Ada", "n": [70000, -5, 12.5, -70000], "ok": true} */
+    struct slice value = BYTES("\x83\xa2to\xa3"
+                               "Ada\xa1n\x94\xce\x00\x01\x11\x70\xfb\xcb\x40\x29\x00\x00\x00\x00"
+                               "\x00\x00\xd2\xff\xfe\xee\x90\xa2ok\xc3");
+    static const char *const there[] = {"ada", "to", "70000", "700", "-5", "12.5", "-70000 ok"};
+    static const char *const not_there[] = {"toada", "adan", "7000000", "5.5", "true", "\x83"};
+    for (size_t i = 0; i < sizeof there / sizeof *there; i++)
+        assert_true(in_value(there[i], value));
+    for (size_t i = 0; i < sizeof not_there / sizeof *not_there; i++)
+        assert_false(in_value(not_there[i], value));
+    assert_true(in_value("18446744073709551615", BYTES("\xcf\xff\xff\xff\xff\xff\xff\xff\xff")));
+    assert_true(in_value("0.25", BYTES("\xca\x3e\x80\x00\x00")));
+    assert_true(in_value("-128", BYTES("\xd0\x80")));
+    assert_true(in_value("b", BYTES("\xd9\x01"
+                                    "b")));
+    assert_true(in_value("c", BYTES("\xc5\x00\x01"
+                                    "c")));
+    assert_false(in_value("x", BYTES("\xdb\xff\xff\xff\xff"))); /* cut off: nothing is read */
+}
+
+static void test_limits(void **state)
+{
+    (void)state;
+    struct sought s;
+    char text[SOUGHT_BYTES + 1];
+    memset(text, 'a', sizeof text);
+    assert_false(sought_begin(&s, slice_of(text, SOUGHT_BYTES)));
+    assert_true(sought_begin(&s, slice_of(text, SOUGHT_BYTES - 1)));
+    assert_true(sought_in_text(&s, slice_of(text, SOUGHT_BYTES)));
+    assert_false(sought_in_text(&s, SLICE_EMPTY) && s.count == 0);
+    assert_true(sought_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16")));
+    assert_false(sought_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17")));
+}
+
+/* As a plain search finds it; and bytes that are no value do no harm. */
+static void test_at_random(void **state)
+{
+    (void)state;
+    struct rng rng = {.state = 5};
+    for (int i = 0; i < 20000; i++) {
+        char text[24] = "", word[5] = "";
+        uint8_t bytes[24];
+        for (size_t at = 0; at < 20; at++)
+            text[at] = (char)('a' + rng_below(&rng, 3));
+        for (size_t at = 0; at <= rng_below(&rng, 4); at++)
+            word[at] = (char)('a' + rng_below(&rng, 3));
+        assert_int_equal(in_text(word, text), strstr(text, word) != NULL);
+        for (size_t at = 0; at < sizeof bytes; at++)
+            bytes[at] = (uint8_t)rng_below(&rng, 256);
+        (void)in_value("a 1", slice_of(bytes, sizeof bytes));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_texts),     cmocka_unit_test(test_several_texts),
+        cmocka_unit_test(test_values),    cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_at_random),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,80 @@
+/* Which commands need no shell: those that a shell would execute word by word as they stand. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+#include <string.h>
+
+#include "worker/process/no_shell.h"
+
+/* The words with "|" between them; "shell" when it takes one. */
+static void expect(const char *command, const char *wanted)
+{
+    char **words = direct_words(command), text[200] = "";
+
+    for (char **word = words; word && *word; word++)
+        snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", *text ? "|" : "", *word);
+    if (strcmp(words ? text : "shell", wanted) != 0)
+        fail_msg("%s: %s instead of %s", command, words ? text : "shell", wanted);
+    free(words);
+}
+
+static void only_a_path_and_plain_words(void **state)
+{
+    (void)state;
+    expect("exec /bin/true", "/bin/true");
+    expect("exec ./a.py", "./a.py");
+    expect("exec  bin/run\t--to=a,b  -n 5% x@y:1+2 ", "bin/run|--to=a,b|-n|5%|x@y:1+2");
+}
+
+static void a_shell_for_all_else(void **state)
+{
+    static const char *const commands[] = {
+        "",
+        "exec",
+        "exec ",
+        "exec true",
+        "/bin/true",
+        " exec ./a",
+        "execute ./a",
+        "exec -c ./a",
+        "exec -/a",
+        "exec ./a $HOME",
+        "exec ./a &",
+        "exec ./a;b",
+        "exec ./a|./b",
+        "exec ./a >b",
+        "exec ./a 'b c'",
+        "exec ~/a",
+        "exec ./a *",
+        "exec ./a {b,c}",
+        "exec ./a # b",
+        "exec ./a \\b",
+        "exec ./a\nb",
+        "exec ./a `b`",
+        "exec ./a (b)",
+        "exec ./a [b]",
+        "exec ./a ?",
+        "exec ./a !b",
+        "exec ./a \"b\"",
+        "exec ./\xc3\xa4",
+        "exec ./a <b",
+        "exec ./a ^b",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        expect(commands[i], "shell");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_path_and_plain_words),
+        cmocka_unit_test(a_shell_for_all_else),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

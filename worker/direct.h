@@ -1,9 +1,0 @@
-/* direct.h: commands that need no shell. */
-#ifndef WORKER_DIRECT_H
-#define WORKER_DIRECT_H
-
-/* If a shell would only execute the words of `exec PATH WORD...`, returns them, with a final NULL,
- * in one allocation for the caller to free. Otherwise returns NULL. */
-char **direct_words(const char *command);
-
-#endif

@@ -1,0 +1,5 @@
+# --exec: a command for each job.
+target_sources(
+  muster_exec PRIVATE
+  capture.c command.c exec.c exec_outcome.c exit_status.c log_out.c progress_text.c report_lines.c
+  screen.c script_hints.c stack_trace.c)

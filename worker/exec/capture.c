@@ -1,0 +1,258 @@
+/* capture.c: keeps the beginning or the end of a stream, and converts it to a result. */
+#include "worker/exec/capture.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/err.h"
+#include "proto/base/text/encoding.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+#include "worker/exec/screen.h"
+#include "worker/exec/stack_trace.h"
+#include "worker/lib/clean.h"
+#include "worker/lib/live_log.h"
+
+#define TEXT_HEADER 5u  /* of the longest msgpack string header */
+#define MARK_BYTES  64u /* for the note that the output was cut */
+#define FAULT_BYTES 160
+
+int capture_init(struct capture *c, size_t limit, bool keep_end)
+{
+    memset(c, 0, sizeof *c);
+    c->limit = limit;
+    c->keep_end = keep_end;
+    c->bytes = malloc(keep_end ? limit * 2 : limit);
+    return c->bytes ? 0 : MUSTER_ENOMEM;
+}
+
+void capture_fini(struct capture *c)
+{
+    free(c->bytes);
+    c->bytes = NULL;
+}
+
+void capture_reset(struct capture *c)
+{
+    c->len = 0;
+    c->total = 0;
+    memset(c->remarks, 0, sizeof c->remarks);
+}
+
+static void add_to_end(struct capture *c, const uint8_t *data, size_t len)
+{
+    if (len > c->limit) {
+        data += len - c->limit;
+        len = c->limit;
+    }
+    if (c->len + len > c->limit * 2) {
+        memmove(c->bytes, c->bytes + (c->len - c->limit), c->limit);
+        c->len = c->limit;
+    }
+    memcpy(c->bytes + c->len, data, len);
+    c->len += len;
+}
+
+static void add_to_beginning(struct capture *c, const uint8_t *data, size_t len)
+{
+    if (len > c->limit - c->len)
+        len = c->limit - c->len;
+    if (len)
+        memcpy(c->bytes + c->len, data, len);
+    c->len += len;
+}
+
+void capture_add(struct capture *c, const void *data, size_t len)
+{
+    if (c->live)
+        live_log_lock(c->live);
+    c->total += len;
+    if (c->keep_end)
+        add_to_end(c, data, len);
+    else
+        add_to_beginning(c, data, len);
+    if (c->live)
+        live_log_unlock(c->live);
+}
+
+/* Converts a position in the kept bytes to one in everything that was added. */
+static uint64_t place_of(const struct capture *c, const uint8_t *at)
+{
+    struct slice kept = capture_slice(c);
+
+    return c->total - (uint64_t)(kept.data + kept.len - at);
+}
+
+void capture_remark(struct capture *c, size_t at, struct slice line)
+{
+    struct slice kept = capture_slice(c);
+
+    if (c->remarks[at] && c->remarks[at] > place_of(c, kept.data))
+        return;
+    if (kept.len && kept.data[kept.len - 1] != '\n')
+        capture_add(c, "\n", 1);
+    c->remarks[at] = c->total + 1;
+    capture_add(c, line.data, line.len);
+}
+
+static bool is_remark(const struct capture *c, const uint8_t *line)
+{
+    uint64_t place = place_of(c, line);
+
+    for (size_t i = 0; i < CAPTURE_REMARKS; i++)
+        if (c->remarks[i] == place + 1)
+            return true;
+    return false;
+}
+
+/* ---- converting to a result ---- */
+
+static bool is_space(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\n' || c == '\r';
+}
+
+static bool is_line_end(uint8_t c)
+{
+    return c == '\n' || c == '\r';
+}
+
+static struct slice trim(struct slice s)
+{
+    while (s.len && is_space(s.data[s.len - 1]))
+        s.len--;
+    while (s.len && is_space(*s.data)) {
+        s.data++;
+        s.len--;
+    }
+    return s;
+}
+
+/* Stores it as text; `max` limits the msgpack string. */
+static int text_result(struct slice text, uint64_t total, bool cut, size_t max, struct buf *out)
+{
+    size_t room = max > TEXT_HEADER + MARK_BYTES ? max - TEXT_HEADER : MARK_BYTES, size, len;
+    char *copy;
+
+    while (!cut && text.len && is_line_end(text.data[text.len - 1]))
+        text.len--;
+    size = clean_text_size(text);
+    cut = cut || size > room;
+    if (room > size + MARK_BYTES)
+        room = size + MARK_BYTES;
+    copy = malloc(room + 1);
+    if (!copy)
+        return MUSTER_ENOMEM;
+    len = clean_text(text, copy, cut ? room + 1 - MARK_BYTES : room + 1);
+    if (cut)
+        len += (size_t)snprintf(copy + len, MARK_BYTES, "\n[cut: the output had %llu bytes]",
+                                (unsigned long long)total);
+    wire_str(out, slice_of(copy, len));
+    free(copy);
+    return out->error;
+}
+
+int capture_cut(struct slice value, size_t max, struct buf *out)
+{
+    struct wire_reader r = {value};
+    struct wire_token token;
+    struct buf json;
+    int err = wire_read(&r, &token);
+
+    buf_init(&json, value.len * JSON_GROWTH + 64);
+    if (!err && token.kind != WIRE_STR)
+        err = msgpack_to_json(value, &json);
+    if (!err) {
+        struct slice text = token.kind == WIRE_STR ? token.bytes : buf_slice(&json);
+        err = text_result(text, text.len, false, max, out);
+    }
+    buf_fini(&json);
+    return err;
+}
+
+/* Text may also begin with a bracket, as log lines often do. JSON either ends with one or is
+ * incomplete. */
+static bool is_meant_as_json(struct slice value)
+{
+    uint8_t last = value.len ? value.data[value.len - 1] : 0;
+
+    return value.len && (*value.data == '{' || *value.data == '[') &&
+           (last == '}' || last == ']' || json_is_open(value));
+}
+
+/* Tries to read it as JSON. Returns true if `out` has the value. Otherwise, if JSON was meant,
+ * `why` says what is wrong. */
+static bool json_result(struct slice value, uint64_t total, bool cut, size_t max, struct buf *out,
+                        char *why, size_t why_size)
+{
+    char fault[FAULT_BYTES] = "";
+    bool valid = !cut && json_to_msgpack_near((const char *)value.data, value.len, out, fault,
+                                              sizeof fault) == 0;
+
+    if (valid && out->len <= max) {
+        snprintf(why, why_size, "%s", fault);
+        return true;
+    }
+    if (is_meant_as_json(value) && (cut || valid))
+        snprintf(why, why_size, "as text, since %llu bytes are more than a result may have",
+                 (unsigned long long)total);
+    else if (is_meant_as_json(value))
+        snprintf(why, why_size, "as text, since it is not valid JSON: %s", fault);
+    return false;
+}
+
+int capture_result(const struct capture *c, size_t max, struct buf *out, char *why, size_t why_size)
+{
+    struct slice all = capture_slice(c), value;
+    const char *other = encoding_begin(&all);
+    bool cut = c->total > c->limit;
+
+    *why = 0;
+    value = trim(all);
+    if (!value.len && !cut)
+        return 0;
+    if (other)
+        snprintf(why, why_size, "as text, since the output is %s", other);
+    else if (json_result(value, c->total, cut, max, out, why, why_size))
+        return 0;
+    if (!*why && !cut && clean_text_size(all) != all.len)
+        snprintf(
+            why, why_size,
+            "as text, with U+FFFD for each byte that is not UTF-8; text in a Windows code page "
+            "is converted by iconv -f WINDOWS-1252 -t UTF-8");
+    buf_reset(out);
+    return text_result(all, c->total, cut, max, out);
+}
+
+/* Returns the log as far as the line that it has copied. */
+static struct slice last_line(const struct capture *c, char *out, size_t out_size)
+{
+    struct slice left = capture_slice(c);
+
+    (void)encoding_begin(&left);
+    *out = 0;
+    while (left.len) {
+        const uint8_t *end = memrchr(left.data, '\n', left.len);
+        size_t from = end ? (size_t)(end - left.data) + 1 : 0;
+        if (!is_remark(c, left.data + from))
+            screen_line(slice_of(left.data + from, left.len - from), out, out_size);
+        if (*out)
+            break;
+        left.len = end ? from - 1 : 0;
+    }
+    return left;
+}
+
+void capture_last_line(const struct capture *c, char *out, size_t out_size)
+{
+    (void)last_line(c, out, out_size);
+}
+
+void capture_reason(const struct capture *c, char *out, size_t out_size)
+{
+    struct slice left = last_line(c, out, out_size);
+
+    screen_line(trace_reason(left), out, out_size);
+    if (!*out) /* a terminal shows nothing of the line above the trace */
+        capture_last_line(c, out, out_size);
+}

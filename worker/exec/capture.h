@@ -1,0 +1,54 @@
+/* capture.h: the output of a command: keeps the first or last bytes of a stream, and converts them
+ * to a result. */
+#ifndef WORKER_EXEC_CAPTURE_H
+#define WORKER_EXEC_CAPTURE_H
+
+#include "proto/base/buf.h"
+
+#define CAPTURE_REMARKS 8u
+
+struct capture {
+    size_t limit;
+    bool keep_end; /* keep the last bytes instead of the first */
+    uint64_t total;
+    size_t len;
+    uint8_t *bytes;                    /* limit bytes, or 2 * limit if the end is kept */
+    struct live_log *live;             /* NULL: no other thread reads it */
+    uint64_t remarks[CAPTURE_REMARKS]; /* position of each remark plus 1; 0: none */
+};
+
+/* 0 or MUSTER_ENOMEM. */
+int capture_init(struct capture *c, size_t limit, bool keep_end);
+void capture_fini(struct capture *c);
+/* Forgets everything that was added. */
+void capture_reset(struct capture *c);
+void capture_add(struct capture *c, const void *data, size_t len);
+/* Adds a line from the worker itself, with its newline, which never counts as the command's last
+ * line. It is remark number `at`, and is not repeated while it is still kept. Only allowed if the
+ * end is kept. */
+void capture_remark(struct capture *c, size_t at, struct slice line);
+/* The bytes that are kept. */
+static inline struct slice capture_slice(const struct capture *c)
+{
+    size_t len = c->len < c->limit ? c->len : c->limit;
+
+    return slice_of(c->bytes + (c->len - len), len);
+}
+
+/* Converts a command's standard output to one msgpack value of at most `max` bytes in `out`: its
+ * JSON value, or otherwise its text without trailing newlines. If it was cut, the text says so at
+ * its end. Blank output gives no value. If a value was meant as JSON but could only be stored
+ * approximately, perhaps as text, `why` says so; otherwise it is empty. Returns 0 or
+ * MUSTER_ENOMEM. */
+int capture_result(const struct capture *c, size_t max, struct buf *out, char *why,
+                   size_t why_size);
+/* Stores a msgpack value that is larger than `max` as text, and cuts that if necessary. Returns 0
+ * or an error. */
+int capture_cut(struct slice value, size_t max, struct buf *out);
+/* Copies the last line that is visible on a terminal. Empty if there is none. */
+void capture_last_line(const struct capture *c, char *out, size_t out_size);
+/* Copies the line that says why the command failed, as it would be visible on a terminal: its last
+ * one, or the error above a stack trace (stack_trace.h). Empty if there is none. */
+void capture_reason(const struct capture *c, char *out, size_t out_size);
+
+#endif

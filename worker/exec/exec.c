@@ -1,0 +1,413 @@
+/* exec.c: runs one command from start to end: its pipes, its time limit, and signals. */
+#include "worker/exec/exec.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/base/os/thread.h"
+#include "proto/json/json.h"
+#include "worker/exec/capture.h"
+#include "worker/exec/exec_outcome.h"
+#include "worker/exec/report_lines.h"
+#include "worker/lib/pool.h"
+#include "worker/lib/run.h"
+#include "worker/process/pipes.h"
+
+#define DRAIN_MOST 64u /* chunks read after the end; no process is left that could write more */
+
+enum { ON_CONTROL, ON_CANCEL, ON_IN, ON_OUT, ON_ERR, ON_SAID, ON_COUNT };
+
+/* A running command. Descriptors are -1 if closed. */
+struct exec {
+    muster_run_t *run;
+    struct command *command;
+    struct reaper_ends reaper;
+    int cancel, in, out, err;
+    struct buf input, checkpoint; /* as JSON */
+    size_t written;
+    struct capture output, log;
+    struct report_lines reports;
+    enum job_stop stop; /* why it was last asked to stop */
+    uint64_t kill_ms;   /* when to send SIGKILL; UINT64_MAX: never, or already sent */
+    bool killed;
+    bool told;        /* it was sent a signal */
+    bool ended;       /* `end` is valid */
+    bool end_unknown; /* its reaper died without an answer */
+    bool untaken;     /* its reaper died before it read the request */
+    bool no_file;     /* the file for its checkpoint could not be created */
+    struct reaper_answer end;
+};
+
+static void close_all(struct exec *x)
+{
+    reaper_ends_close(&x->reaper);
+    close_fd(&x->in);
+    close_fd(&x->out);
+    close_fd(&x->err);
+}
+
+static void exec_fini(struct exec *x)
+{
+    close_all(x);
+    pool_close_cancel_fd(run_current());
+    run_hide_log(&x->log);
+    buf_fini(&x->input);
+    buf_fini(&x->checkpoint);
+    report_lines_fini(&x->reports);
+    capture_fini(&x->output);
+    capture_fini(&x->log);
+}
+
+/* ---- start ---- */
+
+static int prepare(struct exec *x)
+{
+    size_t len, max = muster_run_result_max(x->run);
+    const void *args = muster_run_args(x->run, &len), *last;
+    int err;
+
+    if (capture_init(&x->output, max < RESULT_MAX_BYTES ? max : RESULT_MAX_BYTES, false) ||
+        capture_init(&x->log, LOG_LAST_BYTES, true))
+        return MUSTER_ENOMEM;
+    run_show_log(&x->log);
+    err = msgpack_to_json(slice_of(args, len), &x->input);
+    last = muster_run_last_checkpoint(x->run, &len);
+    if (!err && len)
+        err = msgpack_to_json(slice_of(last, len), &x->checkpoint);
+    return err ? err : buf_append(&x->input, "\n", 1); /* so that `read` in sh succeeds */
+}
+
+static void copy_name(char out[NAME_MAX_BYTES + 1], struct slice name)
+{
+    snprintf(out, NAME_MAX_BYTES + 1, "%.*s", SLICE_FMT(name));
+}
+
+/* Variables cannot contain NUL; in that case there is none. */
+static void copy_meta(const muster_run_t *run, char out[META_MAX_BYTES + 1])
+{
+    size_t len;
+    const void *meta = muster_run_meta(run, &len);
+
+    if (len && len <= META_MAX_BYTES && !memchr(meta, 0, len))
+        memcpy(out, meta, len);
+}
+
+/* Creates a file without a name, which disappears when the run is over, however it ends. */
+static int make_file(struct slice text)
+{
+    int fd = memfd_create("muster-checkpoint", MFD_CLOEXEC);
+
+    while (fd >= 0 && text.len) {
+        ssize_t n = write(fd, text.data, text.len);
+        if (n <= 0) {
+            close_fd(&fd);
+            break;
+        }
+        slice_skip(&text, (size_t)n);
+    }
+    return fd;
+}
+
+/* Passes the checkpoint as a variable, or as a file if it is too long. False: errno. */
+static bool give_checkpoint(struct exec *x, struct job_env *job, int *ret_file)
+{
+    struct slice text = buf_slice(&x->checkpoint);
+
+    if (text.len <= JOB_ENV_CHECKPOINT) {
+        memcpy(job->checkpoint, text.len ? text.data : (const uint8_t *)"", text.len);
+        job->checkpoint[text.len] = 0;
+        return true;
+    }
+    *ret_file = make_file(text);
+    *job->checkpoint_file = '?'; /* the reaper knows its path */
+    x->no_file = *ret_file < 0;
+    return !x->no_file;
+}
+
+static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
+{
+    struct job_env job;
+    struct slice name;
+
+    memset(&job, 0, JOB_ENV_LEAST);
+    muster_run_id(x->run, job.job_id);
+    muster_run_token(x->run, job.token);
+    name.data = (const uint8_t *)muster_run_kind(x->run, &name.len);
+    copy_name(job.kind, name);
+    name.data = (const uint8_t *)muster_run_queue(x->run, &name.len);
+    copy_name(job.queue, name);
+    name.data = (const uint8_t *)muster_run_schedule(x->run, &name.len);
+    copy_name(job.schedule, name);
+    run_nominal_time(x->run, job.nominal_time);
+    snprintf(job.attempt, sizeof job.attempt, "%u", muster_run_attempt(x->run));
+    snprintf(job.run_timeout_ms, sizeof job.run_timeout_ms, "%llu",
+             (unsigned long long)muster_run_timeout_ms(x->run));
+    copy_meta(x->run, job.meta);
+    name.data = (const uint8_t *)muster_run_traceparent(x->run, &name.len);
+    snprintf(job.traceparent, sizeof job.traceparent, "%.*s", SLICE_FMT(name));
+    if (!give_checkpoint(x, &job, &theirs[LAUNCH_CHECKPOINT]))
+        return MUSTER_EIO;
+    return supervisor_spawn(x->command->host->supervisor, x->command->number, &job, theirs,
+                            &x->reaper);
+}
+
+static void write_input(struct exec *x)
+{
+    ssize_t n = write(x->in, x->input.data + x->written, x->input.len - x->written);
+
+    if (n > 0)
+        x->written += (size_t)n;
+    if ((n < 0 && errno != EAGAIN && errno != EINTR) || x->written == x->input.len)
+        close_fd(&x->in); /* everything is written, or nobody reads; both are fine */
+}
+
+/* Creates the pipes and has the command started. Returns 0, MUSTER_ECLOSED, or MUSTER_EIO with
+ * errno. */
+static int start(struct exec *x)
+{
+    int theirs[LAUNCH_FDS] = {-1, -1, -1, -1}, result = MUSTER_EIO, saved;
+
+    x->cancel = muster_run_cancel_fd(x->run);
+    if (x->cancel >= 0 && make_pipe(&x->in, &theirs[0], true) &&
+        make_pipe(&x->out, &theirs[1], false) && make_pipe(&x->err, &theirs[2], false)) {
+        write_input(x); /* usually this writes everything */
+        result = spawn(x, theirs);
+    }
+    saved = errno;
+    for (int i = 0; i < LAUNCH_FDS; i++)
+        close_fd(&theirs[i]);
+    errno = saved;
+    return result;
+}
+
+/* ---- while it runs ---- */
+
+static void send_order(struct exec *x, int32_t sig)
+{
+    x->told = true;
+    (void)!send(x->reaper.control, &sig, sizeof sig, MSG_NOSIGNAL);
+}
+
+/* Sends SIGTERM or SIGKILL if it is due. */
+static void look_at_stop(struct exec *x, uint64_t now)
+{
+    enum job_stop stop = run_stop(x->run);
+    uint64_t grace = command_grace_ms(x->command, stop);
+
+    if (x->killed)
+        return;
+    if (stop > x->stop) {
+        if (x->stop == STOP_NONE && grace)
+            send_order(x, stop == STOP_RESUMABLE ? REAPER_FINISH : SIGTERM);
+        if (now + grace < x->kill_ms)
+            x->kill_ms = now + grace;
+        x->stop = stop;
+    }
+    if (now >= x->kill_ms) {
+        send_order(x, SIGKILL);
+        x->kill_ms = UINT64_MAX;
+        x->killed = true;
+    }
+}
+
+/* Reads one chunk; returns false if there is nothing for now. */
+static bool read_output(int *fd, struct capture *c)
+{
+    uint8_t chunk[PIPE_CHUNK];
+    ssize_t n = read(*fd, chunk, sizeof chunk);
+
+    if (n > 0) {
+        capture_add(c, chunk, (size_t)n);
+        return true;
+    }
+    if (n == 0 || (errno != EAGAIN && errno != EINTR))
+        close_fd(fd);
+    return false;
+}
+
+/* Reads one chunk of descriptor 3; returns false if there is nothing for now. */
+static bool read_said_chunk(struct exec *x)
+{
+    uint8_t chunk[PIPE_CHUNK];
+    ssize_t n = read(x->reaper.said, chunk, sizeof chunk);
+
+    if (n > 0)
+        report_lines_read(&x->reports, slice_of(chunk, (size_t)n));
+    return n > 0;
+}
+
+/* Reads everything that the command has left there. */
+static void read_said(struct exec *x)
+{
+    while (x->reaper.said >= 0 && read_said_chunk(x))
+        continue;
+    report_lines_end(&x->reports);
+}
+
+static void read_answer(struct exec *x)
+{
+    ssize_t n = recv(x->reaper.control, &x->end, sizeof x->end, MSG_DONTWAIT);
+
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    x->ended = true;
+    /* Something was not read. If no signal was sent, that can only be the request. */
+    x->untaken = n < 0 && errno == ECONNRESET && !x->told;
+    x->end_unknown = n != (ssize_t)sizeof x->end;
+    if (!x->end_unknown && x->end.again) {
+        read_said(x); /* the next command uses the same pipe */
+        supervisor_return(x->command->host->supervisor, x->reaper);
+        x->reaper = (struct reaper_ends){-1, -1};
+    }
+}
+
+static void handle_events(struct exec *x)
+{
+    struct pollfd p[ON_COUNT] = {
+        [ON_CONTROL] = {x->reaper.control, POLLIN, 0},
+        [ON_CANCEL] = {x->cancel, POLLIN, 0},
+        [ON_IN] = {-1, POLLOUT, 0},
+        [ON_OUT] = {-1, POLLIN, 0},
+        [ON_ERR] = {-1, POLLIN, 0},
+        [ON_SAID] = {x->reaper.said, POLLIN, 0},
+    };
+
+    while (!x->ended) {
+        p[ON_IN].fd = x->in;
+        p[ON_OUT].fd = x->out;
+        p[ON_ERR].fd = x->err;
+        if (poll(p, ON_COUNT, wait_ms(x->kill_ms, clock_ms())) < 0 && errno != EINTR)
+            break;
+        if (p[ON_CANCEL].revents)
+            (void)thread_woken(x->cancel); /* until there is a stronger reason to stop */
+        look_at_stop(x, clock_ms());
+        if (x->in >= 0 && p[ON_IN].revents)
+            write_input(x);
+        if (x->out >= 0 && p[ON_OUT].revents)
+            read_output(&x->out, &x->output);
+        if (x->err >= 0 && p[ON_ERR].revents && read_output(&x->err, &x->log))
+            report_alive(run_current());
+        if (p[ON_SAID].revents)
+            read_said_chunk(x);
+        if (p[ON_CONTROL].revents)
+            read_answer(x);
+    }
+}
+
+/* Reads what the command left in the pipes. */
+static void read_rest(struct exec *x)
+{
+    for (unsigned i = 0; i < DRAIN_MOST && x->out >= 0 && read_output(&x->out, &x->output); i++)
+        continue;
+    for (unsigned i = 0; i < DRAIN_MOST && x->err >= 0 && read_output(&x->err, &x->log); i++)
+        continue;
+    for (unsigned i = 0; i < DRAIN_MOST && x->reaper.said >= 0 && read_said_chunk(x); i++)
+        continue;
+    report_lines_end(&x->reports);
+}
+
+/* ---- the job ---- */
+
+/* This is not the command's fault: other jobs can be started. */
+static void no_file(const struct exec *x, int system_error)
+{
+    char text[160];
+
+    snprintf(text, sizeof text,
+             "its checkpoint, %zu bytes of JSON, could not be written to a file: %s",
+             x->checkpoint.len, strerror(system_error));
+    muster_run_fail(x->run, "cannot_start", text, 0);
+}
+
+static void could_not_start(struct exec *x, int err, int system_error)
+{
+    const struct command_host *host = x->command->host;
+
+    if (err == MUSTER_ECLOSED) {
+        muster_run_release(x->run);
+        host->on_orphaned(host->user);
+    } else if (!x->no_file) {
+        exec_outcome_unstarted(x->run, x->command, system_error);
+    } else if (!exec_outcome_if_put_off(x->run, x->command, system_error)) {
+        no_file(x, system_error);
+    }
+}
+
+static void conclude(struct exec *x)
+{
+    report_lines_repeat(&x->reports);
+    if (!x->ended || x->end_unknown) {
+        struct slice said = capture_slice(&x->log);
+        muster_run_set_log(x->run, said.data, said.len);
+        muster_run_fail(x->run, "supervision_lost",
+                        "the process that watched the command was killed", 0);
+    } else if (x->end.error)
+        could_not_start(x, MUSTER_EIO, x->end.error);
+    else
+        exec_outcome(x->run, x->command, x->end.status, x->reports.again_ms, &x->output, &x->log);
+}
+
+/* Starts the command; nothing is left of an earlier try. */
+static int try_start(struct exec *x)
+{
+    close_all(x);
+    x->written = 0;
+    x->ended = x->untaken = x->no_file = false;
+    return start(x);
+}
+
+/* Runs the command to its end, and starts it again if no reaper had begun with it. */
+static int run_command(struct exec *x)
+{
+    int err;
+
+    do {
+        err = try_start(x);
+        if (err == MUSTER_EIO && (errno == EMFILE || errno == ENFILE)) {
+            idle_reapers_close(x->command->host->supervisor->reapers); /* they have descriptors */
+            err = try_start(x);
+        }
+        if (!err)
+            handle_events(x);
+    } while (!err && x->untaken);
+    return err;
+}
+
+void exec_run(muster_run_t *run, void *user)
+{
+    struct exec x = {
+        .run = run,
+        .command = user,
+        .reaper = {-1, -1},
+        .cancel = -1,
+        .in = -1,
+        .out = -1,
+        .err = -1,
+        .kill_ms = UINT64_MAX,
+    };
+    int err;
+
+    buf_init(&x.input, INPUT_MAX);
+    buf_init(&x.checkpoint, CHECKPOINT_MAX_BYTES * JSON_GROWTH);
+    report_lines_init(&x.reports, run, &x.log);
+    err = prepare(&x);
+    if (err) {
+        muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
+                        "the args could not be written as JSON", 0);
+    } else if ((err = run_command(&x))) {
+        could_not_start(&x, err, errno);
+    } else {
+        read_rest(&x);
+        conclude(&x);
+    }
+    command_attempted(user, run_current());
+    exec_fini(&x);
+}

@@ -1,0 +1,12 @@
+/* exec.h: the handler that runs a command, as described in docs/exec.md. */
+#ifndef WORKER_EXEC_EXEC_H
+#define WORKER_EXEC_EXEC_H
+
+#include <muster/worker.h>
+
+#include "worker/exec/command.h"
+
+/* Runs one job; `user` is a struct command. */
+void exec_run(muster_run_t *run, void *user);
+
+#endif

@@ -1,0 +1,199 @@
+/* exec_outcome.c: the table of exit statuses, and messages for people. */
+#include "worker/exec/exec_outcome.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "proto/base/text/text.h"
+#include "worker/exec/exit_status.h"
+#include "worker/exec/script_hints.h"
+#include "worker/lib/pool.h"
+#include "worker/lib/run.h"
+
+/* Exit statuses with a special meaning. Others are failures with the code exit_N. */
+static const struct exit_row {
+    int status;
+    enum outcome outcome;
+    const char *code; /* NULL: exit_N */
+} exit_table[] = {
+    {0, OUTCOME_COMPLETED, NULL},
+    {65, OUTCOME_PARKED, NULL},              /* EX_DATAERR: retrying cannot help */
+    {75, OUTCOME_SNOOZED, NULL},             /* EX_TEMPFAIL */
+    {78, OUTCOME_PARKED, NULL},              /* EX_CONFIG */
+    {126, OUTCOME_FAILED, "not_executable"}, /* sh: found, but cannot be executed */
+    {127, OUTCOME_FAILED, "not_executable"}, /* sh: not found */
+};
+
+/* For a wait status. */
+static const struct exit_row *row_for(int status)
+{
+    static const struct exit_row other = {-1, OUTCOME_FAILED, NULL};
+
+    for (size_t i = 0; i < sizeof exit_table / sizeof *exit_table; i++)
+        if (WIFEXITED(status) && exit_table[i].status == WEXITSTATUS(status))
+            return &exit_table[i];
+    return &other;
+}
+
+bool exec_not_executable(int status)
+{
+    return row_for(status)->code;
+}
+
+/* For people: the command's last line, or how it ended. */
+static void describe(int status, const struct capture *log, char *out, size_t out_size)
+{
+    char words[EXIT_TEXT_BYTES], name[SIGNAL_NAME_BYTES];
+    int code = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
+
+    capture_reason(log, out, out_size);
+    if (*out)
+        return;
+    exit_status_words(status, words);
+    if (code > 128 && sigabbrev_np(code - 128))
+        snprintf(out, out_size, "%s: one of its processes was probably ended by %s", words,
+                 signal_name(code - 128, name));
+    else
+        snprintf(out, out_size, "%s", words);
+}
+
+void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why)
+{
+    char id[MUSTER_RUN_ID_BYTES];
+
+    if (*why)
+        command_say(command, true, ", job %s: its result was stored as closely as possible: %s",
+                    muster_run_id(run, id), why);
+}
+
+static void complete(muster_run_t *run, const struct command *command, const struct capture *output)
+{
+    struct buf result;
+    size_t max = muster_run_result_max(run);
+    char why[256];
+
+    buf_init(&result, max + RESULT_MAX_BYTES * 9); /* a value may be longer than its JSON */
+    if (capture_result(output, max, &result, why, sizeof why) ||
+        muster_run_complete(run, result.data, result.len))
+        muster_run_complete(run, NULL, 0); /* the work is done, whatever happens to its output */
+    exec_tell_near(run, command, why);
+    buf_fini(&result);
+}
+
+/* It was not asked to stop, or how it ended counts anyway. */
+static void conclude(muster_run_t *run, const struct command *command, int status,
+                     uint64_t again_ms, const char *message, const struct capture *output)
+{
+    const struct exit_row *row = row_for(status);
+    char code[EXIT_TEXT_BYTES];
+
+    exit_status_code(status, code);
+    if (row->outcome == OUTCOME_COMPLETED)
+        complete(run, command, output);
+    else if (row->outcome == OUTCOME_SNOOZED)
+        muster_run_snooze(run, again_ms);
+    else if (row->outcome == OUTCOME_PARKED)
+        muster_run_park(run, code, message);
+    else
+        muster_run_fail(run, row->code ? row->code : code, message, 0);
+}
+
+/* "1h30m" as people say it: "1 h 30 min". */
+static void spoken_duration(uint64_t ms, char out[DURATION_TEXT_BYTES * 2])
+{
+    char text[DURATION_TEXT_BYTES];
+    size_t len = 0;
+
+    duration_format(ms, text);
+    for (size_t i = 0; text[i]; i++) {
+        if (i && !isdigit((unsigned char)text[i]) != !isdigit((unsigned char)text[i - 1]))
+            out[len++] = ' ';
+        out[len++] = text[i];
+        if (text[i] == 'm' && text[i + 1] != 's')
+            len += (size_t)snprintf(out + len, 3, "in");
+    }
+    out[len] = 0;
+}
+
+static void timed_out(muster_run_t *run, const char *label, const char *words)
+{
+    char message[MESSAGE_MAX_BYTES + 200]; /* cut between characters when it is set */
+    char limit[DURATION_TEXT_BYTES * 2];
+    uint32_t stalled_ms = run_stalled_ms(run);
+
+    spoken_duration(stalled_ms ? stalled_ms : muster_run_timeout_ms(run), limit);
+    snprintf(message, sizeof message, "stopped after %s%s; %s%s", limit,
+             stalled_ms ? " without progress, checkpoint or log" : "",
+             *words ? label : "it had logged nothing", words);
+    run_stopped(run, OUTCOME_TIMEOUT, stalled_ms ? "stalled" : "timeout", message);
+}
+
+bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *label,
+                             const char *words)
+{
+    if (stop == STOP_TIMEOUT)
+        timed_out(run, label, words);
+    else if (stop == STOP_CANCEL)
+        run_stopped(run, OUTCOME_CANCELLED, "cancelled", words);
+    else if (stop != STOP_NONE)
+        run_stopped(run, OUTCOME_RELEASED, "worker_stopped", "its worker was stopped");
+    return stop != STOP_NONE;
+}
+
+bool exec_is_shortage(int system_error)
+{
+    return system_error == EAGAIN || system_error == EMFILE || system_error == ENFILE;
+}
+
+bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error)
+{
+    if (system_error == EAGAIN) /* idle reapers are processes, too */
+        idle_reapers_close(command->host->supervisor->reapers);
+    if (!exec_is_shortage(system_error) || !pool_no_room(run_current()))
+        return false;
+    muster_run_release(run);
+    command_put_off(command, strerror(system_error));
+    return true;
+}
+
+void exec_outcome_unstarted(muster_run_t *run, struct command *command, int system_error)
+{
+    char text[160];
+
+    if (exec_outcome_if_put_off(run, command, system_error))
+        return;
+    command_failed(command, true, strerror(system_error));
+    snprintf(text, sizeof text, "the command could not be started: %s", strerror(system_error));
+    muster_run_fail(run, "cannot_start", text, 0);
+}
+
+void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
+                  const struct capture *output, const struct capture *log)
+{
+    enum job_stop stop = run_stop(run);
+    struct slice said = capture_slice(log);
+    enum outcome outcome = row_for(status)->outcome;
+    bool counts = (outcome == OUTCOME_COMPLETED && stop != STOP_TIMEOUT) ||
+                  (outcome == OUTCOME_SNOOZED && stop <= STOP_DRAIN);
+    char message[MESSAGE_MAX_BYTES + 1];
+
+    if (said.len)
+        muster_run_set_log(run, said.data, said.len);
+    exit_status_note(run, status);
+    describe(status, log, message, sizeof message);
+    if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
+        script_explain(command->text, exec_not_executable(status), message, sizeof message);
+    if (exec_not_executable(status))
+        command_failed(command, true, message);
+    else
+        command_works(command);
+
+    if (stop == STOP_TIMEOUT)
+        capture_last_line(log, message, sizeof message);
+    if (counts || !exec_outcome_if_stopped(run, stop, "last line: ", message))
+        conclude(run, command, status, again_ms, message, output);
+}

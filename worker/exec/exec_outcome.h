@@ -1,0 +1,35 @@
+/* exec_outcome.h: sets the outcome of a job from the way its command ended, according to the table
+ * in docs/exec.md. */
+#ifndef WORKER_EXEC_EXEC_OUTCOME_H
+#define WORKER_EXEC_EXEC_OUTCOME_H
+
+#include <muster/worker.h>
+
+#include "worker/exec/capture.h"
+#include "worker/exec/command.h"
+#include "worker/lib/job.h"
+
+/* Whether this is the wait status of a shell that could not execute its command. */
+bool exec_not_executable(int status);
+/* Whether this errno says that the machine has no process or descriptor left. */
+bool exec_is_shortage(int system_error);
+
+/* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
+void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);
+/* Sets the outcome for a wait status, with the result from standard output, and the log and message
+ * from standard error. The reason for which it was asked to stop matters, too. `again_ms` is the
+ * delay if the job is snoozed; 0: the job's own. */
+void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
+                  const struct capture *output, const struct capture *log);
+/* Gives the job back to the broker if processes or descriptors have run out while other jobs are
+ * running: those will free some, so it is not a failure. Returns true if the job was given back. */
+bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error);
+/* No process could be created; the reason is this errno. The job is put off, or else fails. */
+void exec_outcome_unstarted(muster_run_t *run, struct command *command, int system_error);
+/* If the job was asked to stop, sets the outcome for that reason, and returns true. Not for one
+ * that ended in a way that counts anyway. `words` say what it did last; after a timeout they follow
+ * `label`, and may be empty. */
+bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *label,
+                             const char *words);
+
+#endif

@@ -1,0 +1,48 @@
+/* exit_status.c: wait statuses as text and codes. */
+#include "worker/exec/exit_status.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES])
+{
+    const char *name = sigabbrev_np(sig);
+
+    if (name)
+        snprintf(out, SIGNAL_NAME_BYTES, "SIG%s", name);
+    else
+        snprintf(out, SIGNAL_NAME_BYTES, "SIG%d", sig);
+    return out;
+}
+
+static const char *put(int status, const char *by_signal, const char *by_itself, char *out)
+{
+    char name[SIGNAL_NAME_BYTES];
+
+    if (WIFSIGNALED(status))
+        snprintf(out, EXIT_TEXT_BYTES, "%s%s", by_signal, signal_name(WTERMSIG(status), name));
+    else
+        snprintf(out, EXIT_TEXT_BYTES, "%s%d", by_itself, WEXITSTATUS(status));
+    return out;
+}
+
+const char *exit_status_words(int status, char out[EXIT_TEXT_BYTES])
+{
+    return put(status, "ended by ", "exit status ", out);
+}
+
+const char *exit_status_code(int status, char out[EXIT_TEXT_BYTES])
+{
+    return put(status, "signal_", "exit_", out);
+}
+
+void exit_status_note(muster_run_t *run, int status)
+{
+    char name[SIGNAL_NAME_BYTES];
+
+    if (WIFSIGNALED(status))
+        muster_run_set_exit(run, -1, signal_name(WTERMSIG(status), name));
+    else
+        muster_run_set_exit(run, WEXITSTATUS(status), NULL);
+}

@@ -1,0 +1,52 @@
+/* log_out.c: writes to standard error in pieces that a pipe accepts as a whole, and only when there
+ * is room. */
+#include "worker/exec/log_out.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/base/os/writable.h"
+#include "proto/base/text/text.h"
+#include "worker/lib/clean.h"
+
+#define PATIENCE_MS 1000
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static bool stuck; /* nobody read the last piece; protected by the lock */
+
+void log_out(const void *data, size_t len)
+{
+    const uint8_t *at = data;
+
+    pthread_mutex_lock(&lock);
+    while (len) {
+        stuck = !has_room(STDERR_FILENO, stuck ? 0 : PATIENCE_MS);
+        if (stuck)
+            break;
+        ssize_t n = write(STDERR_FILENO, at, len < PIPE_BUF ? len : PIPE_BUF);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0)
+            break;
+        at += n;
+        len -= (size_t)n;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+void log_out_line(const char *level, const char *text)
+{
+    char when[TIME_TEXT_BYTES], words[901], line[1024];
+    int n;
+
+    time_format(clock_wall_ms(), when);
+    clean_line(slice_str(text), words, sizeof words);
+    n = snprintf(line, sizeof line, "%s %-5s %s\n", when, level, words);
+    log_out(line, (size_t)n);
+}

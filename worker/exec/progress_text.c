@@ -1,0 +1,175 @@
+/* progress_text.c: accepts numbers of any size without overflow. Anything above the total counts as
+ * all of it. */
+#include "worker/exec/progress_text.h"
+
+#include "proto/base/text/words.h"
+#include "proto/wire/wire.h"
+#include "worker/lib/clean.h"
+
+static const char form[] =
+    "report progress as \"progress 420/1000 TEXT\", \"progress 420 TEXT\" or \"progress 42%\"";
+static const char value_form[] = "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT}, "
+                                 "where total may be left out, or {\"percent\": 42}";
+static const char no_total[] = "the total must be above 0; leave it out if it is not known";
+
+static void skip_blanks(struct slice *s)
+{
+    while (s->len && is_blank(*s->data))
+        slice_skip(s, 1);
+}
+
+struct slice progress_word(struct slice *text)
+{
+    struct slice word;
+
+    skip_blanks(text);
+    word = slice_of(text->data, 0);
+    while (text->len && !is_blank(*text->data)) {
+        slice_skip(text, 1);
+        word.len++;
+    }
+    skip_blanks(text);
+    return word;
+}
+
+/* Reads digits; returns false if there are none. A number that is too large becomes the largest
+ * one. */
+static bool take_number(struct slice *s, uint64_t *ret)
+{
+    bool any = false;
+
+    *ret = 0;
+    while (s->len && *s->data >= '0' && *s->data <= '9') {
+        *ret = *ret < UINT64_MAX / 10 ? *ret * 10 + (*s->data - '0') : UINT64_MAX;
+        slice_skip(s, 1);
+        any = true;
+    }
+    return any;
+}
+
+static bool take_character(struct slice *s, char c)
+{
+    if (!s->len || *s->data != c)
+        return false;
+    slice_skip(s, 1);
+    return true;
+}
+
+/* In 42.5, reads ".5" as 50 hundredths. */
+static uint64_t take_hundredths(struct slice *s)
+{
+    uint64_t hundredths = 0, worth = 10;
+
+    if (!take_character(s, '.'))
+        return 0;
+    for (; s->len && *s->data >= '0' && *s->data <= '9'; worth /= 10) {
+        hundredths += (*s->data - '0') * worth;
+        slice_skip(s, 1);
+    }
+    return hundredths;
+}
+
+static void set(struct progress *p, uint64_t done, uint64_t total, struct slice text)
+{
+    uint64_t all = total ? total : PROGRESS_PERCENT_ALL;
+
+    p->done = done < all ? done : all;
+    p->total = total;
+    p->text_len = (uint32_t)clean_line(text, p->text, sizeof p->text);
+}
+
+const char *progress_of_text(struct slice text, struct progress *ret)
+{
+    struct slice word = progress_word(&text);
+    uint64_t done, total = 0, hundredths;
+
+    if (!take_number(&word, &done))
+        return form;
+    if (!word.len) {
+        if (text.len && (*text.data == '%' || *text.data == '/')) /* "42 %" is no count */
+            return form;
+        total = PROGRESS_COUNT;
+    } else if (take_character(&word, '/')) {
+        if (!take_number(&word, &total) || word.len)
+            return form;
+        if (!total)
+            return no_total;
+    } else {
+        hundredths = take_hundredths(&word);
+        if (!take_character(&word, '%') || word.len)
+            return form;
+        done = done < 100 ? done * 100 + hundredths : PROGRESS_PERCENT_ALL;
+    }
+    set(ret, done, total, text);
+    return NULL;
+}
+
+/* ---- as a value ---- */
+
+/* Some languages have no integers, and write 420.0. */
+static bool read_number(const struct wire_token *t, double scale, uint64_t *ret)
+{
+    double real = (t->kind == WIRE_UINT ? (double)t->uint : t->real) * scale;
+
+    if (t->kind == WIRE_UINT && scale == 1) {
+        *ret = t->uint;
+        return true;
+    }
+    if ((t->kind != WIRE_UINT && t->kind != WIRE_FLOAT) || !(real >= 0))
+        return false;
+    *ret = real < (double)(UINT64_MAX / 2) ? (uint64_t)(real + 0.5) : UINT64_MAX / 2;
+    return true;
+}
+
+struct reading {
+    uint64_t done, total, percent;
+    bool has_done, has_total, has_percent;
+    struct slice text;
+};
+
+/* Reads one pair; unknown keys are ignored. */
+static bool read_pair(struct wire_reader *r, struct reading *into)
+{
+    struct wire_token key, value;
+    struct slice bytes;
+    struct wire_reader inner;
+
+    if (wire_read(r, &key) || wire_skip(r, &bytes))
+        return false;
+    inner.left = bytes;
+    if (key.kind != WIRE_STR || wire_read(&inner, &value))
+        return false;
+    if (slice_is(key.bytes, "done"))
+        return into->has_done = read_number(&value, 1, &into->done);
+    if (slice_is(key.bytes, "total"))
+        return value.kind == WIRE_NIL || (into->has_total = read_number(&value, 1, &into->total));
+    if (slice_is(key.bytes, "percent"))
+        return into->has_percent = read_number(&value, 100, &into->percent);
+    if (slice_is(key.bytes, "text") && value.kind == WIRE_STR)
+        into->text = value.bytes;
+    return true;
+}
+
+const char *progress_of_value(struct slice value, struct progress *ret)
+{
+    struct wire_reader r = {value};
+    struct reading got = {0};
+    struct wire_token map;
+
+    if (wire_read(&r, &map) || map.kind != WIRE_MAP)
+        return value_form;
+    for (uint32_t i = 0; i < map.count; i++)
+        if (!read_pair(&r, &got))
+            return value_form;
+    if (got.has_done && got.has_total && !got.total)
+        return no_total;
+    if (got.has_done && got.has_total)
+        set(ret, got.done, got.total, got.text);
+    else if (got.has_percent)
+        set(ret, got.percent, 0, got.text);
+    else if (got.has_done)
+        set(ret, got.done, PROGRESS_COUNT, got.text);
+    else
+        return value_form;
+    return NULL;
+}

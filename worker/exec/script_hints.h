@@ -1,0 +1,14 @@
+/* script_hints.h: explains problems with a handler's file where the shell's own message does not
+ * help: people save scripts on Windows, or copy them to machines without the interpreter. */
+#ifndef WORKER_EXEC_SCRIPT_HINTS_H
+#define WORKER_EXEC_SCRIPT_HINTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Checks the files that a failed command's message and its command line mention. If one has a
+ * problem, adds that to the message, and what to do. `unexecuted`: the shell could not execute
+ * something. */
+void script_explain(const char *command, bool unexecuted, char *message, size_t message_size);
+
+#endif

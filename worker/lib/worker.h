@@ -1,0 +1,87 @@
+/* worker.h: the state behind a worker handle: its options, and what exists while
+ * muster_worker_run() is running. */
+#ifndef WORKER_LIB_WORKER_H
+#define WORKER_LIB_WORKER_H
+
+#include <muster/worker.h>
+
+#include "proto/base/os/handle.h"
+#include "proto/conn/curve.h"
+#include "proto/conn/endpoints.h"
+#include "worker/lib/link.h"
+#include "worker/lib/pool.h"
+
+struct handler {
+    char *kind;
+    muster_handler_fn *fn;
+    void *user;
+};
+
+/* What another thread or a signal handler has requested. A higher order replaces a lower one. */
+enum worker_order { ORDER_NONE, ORDER_DRAIN, ORDER_STOP };
+
+#define WAIT_KINDS 5u
+
+/* What a drain waits for. */
+struct worker_wait {
+    uint64_t left_ms; /* until running jobs are stopped; 0: now */
+    uint32_t jobs;    /* running ones */
+    struct slice kinds[WAIT_KINDS];
+    size_t kind_count; /* WAIT_KINDS means that there may be more */
+    uint32_t results;  /* waiting for a broker that cannot be reached */
+};
+
+struct worker {
+    struct handle *handle; /* its lock protects the handlers, has_run and running */
+    struct worker_identity who;
+    struct curve_client curve; /* its key, when `secured` */
+    bool secured;
+    char session_text[SESSION_ID_BYTES + 1]; /* half of it, for people: the whole is a secret */
+    char *name, *host;
+    struct endpoints brokers;
+    struct slice *queues;
+    uint32_t *weights;
+    struct slice *kinds; /* of the handlers; created when it runs */
+    struct handler *handlers;
+    size_t handler_count;
+    uint64_t drain_ms;
+    void (*on_ready)(void *user, const char *name, const char *session, uint32_t slots);
+    void (*on_log)(void *user, bool trouble, const char *text);
+    void (*on_drain)(void *user, const struct worker_wait *wait);
+    void *user;
+
+    _Atomic int order; /* enum worker_order */
+    int order_fd;      /* eventfd: order has changed */
+    bool has_run, running;
+
+    /* while it is running */
+    void *zmq;
+    struct pool *pool;
+    struct link *links;
+    size_t link_count;
+    int order_seen;
+    uint64_t stop_ms;    /* draining: when to stop handlers; UINT64_MAX: not draining */
+    uint64_t tell_ms;    /* when to call on_drain next; UINT64_MAX: never */
+    uint64_t give_up_ms; /* when to give up on whatever is left */
+};
+
+/* Begins the only run of a handle. Returns 0; MUSTER_ESTATE: it was run before, or is running;
+ * MUSTER_EINVAL: it has no handler, or is not a worker. */
+int worker_begin(muster_worker_t *worker, struct worker **ret);
+/* The run is over, so the worker may be destroyed. */
+void worker_end(struct worker *w);
+
+#define DRAIN_TELL_MS 5000u
+
+/* For the program: calls a function in the thread that runs the worker when a drain begins, every
+ * DRAIN_TELL_MS during it, and when its time is over, but not after an order to stop. Call this
+ * before muster_worker_run(). */
+int worker_on_drain(muster_worker_t *worker,
+                    void (*on_drain)(void *user, const struct worker_wait *wait));
+
+/* Returns the handler for a kind, or the one for "*", or NULL. */
+const struct handler *worker_handler(const struct worker *w, struct slice kind);
+/* Runs one job in a thread of the pool. */
+void worker_run_job(struct job *job);
+
+#endif

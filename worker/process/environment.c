@@ -1,0 +1,91 @@
+/* environment.c: keeps the inherited variables, and appends those of each job. */
+#include "worker/process/environment.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+
+#define ROW(name, member)                                                                          \
+    {                                                                                              \
+        name, offsetof(struct job_env, member)                                                     \
+    }
+
+/* Not inherited from the worker's own environment. */
+static const struct {
+    const char *name;
+    size_t at; /* in struct job_env */
+} rows[] = {
+    ROW("MUSTER_SERVE", serve),
+    ROW("MUSTER_JOB_ID", job_id),
+    ROW("MUSTER_KIND", kind),
+    ROW("MUSTER_QUEUE", queue),
+    ROW("MUSTER_ATTEMPT", attempt),
+    ROW("MUSTER_RUN_TIMEOUT_MS", run_timeout_ms),
+    ROW("MUSTER_TOKEN", token),
+    ROW("MUSTER_SCHEDULE", schedule),
+    ROW("MUSTER_NOMINAL_TIME", nominal_time),
+    ROW("MUSTER_META", meta),
+    ROW("TRACEPARENT", traceparent),
+    ROW("MUSTER_CONTROL", control),
+    ROW("MUSTER_CHECKPOINT", checkpoint),
+    ROW("MUSTER_CHECKPOINT_FILE", checkpoint_file),
+};
+
+enum { ROWS = sizeof rows / sizeof *rows };
+
+static bool is_job_variable(const char *variable)
+{
+    for (size_t i = 0; i < ROWS; i++) {
+        size_t len = strlen(rows[i].name);
+        if (!strncmp(variable, rows[i].name, len) && variable[len] == '=')
+            return true;
+    }
+    return false;
+}
+
+/* As the shell does it: a command that needs no shell finds the same. */
+static void name_folder(void)
+{
+    char *folder = get_current_dir_name();
+
+    if (folder)
+        (void)setenv("PWD", folder, 1);
+    free(folder);
+}
+
+int environment_init(struct environment *e)
+{
+    size_t count = 0;
+
+    name_folder();
+    while (environ[count])
+        count++;
+    e->inherited = 0;
+    e->variables = calloc(count + ROWS + 1, sizeof *e->variables);
+    if (!e->variables)
+        return MUSTER_ENOMEM;
+    for (size_t i = 0; i < count; i++)
+        if (!is_job_variable(environ[i]))
+            e->variables[e->inherited++] = environ[i];
+    return 0;
+}
+
+char **environment_for(struct environment *e, const struct job_env *job)
+{
+    char **next = e->variables + e->inherited, *at = e->told;
+
+    for (size_t i = 0; i < ROWS; i++) {
+        const char *value = (const char *)job + rows[i].at;
+        if (!*value)
+            continue;
+        *next++ = at;
+        at +=
+            1 + snprintf(at, (size_t)(e->told + sizeof e->told - at), "%s=%s", rows[i].name, value);
+    }
+    *next = NULL;
+    return e->variables;
+}

@@ -1,0 +1,52 @@
+/* environment.h: the environment of a command: the worker's own variables, and those about the
+ * job. */
+#ifndef WORKER_PROCESS_ENVIRONMENT_H
+#define WORKER_PROCESS_ENVIRONMENT_H
+
+#include <stddef.h>
+#include <string.h>
+
+#include "proto/base/limits.h"
+#include "proto/base/text/text.h"
+
+#define PROC_PATH_BYTES    40 /* /proc/PID/fd/N */
+#define JOB_ENV_CHECKPOINT 32768
+
+/* Variables for a command. Empty ones are left out. */
+struct job_env {
+    char serve[4];                  /* with --serve: version of the line format */
+    char job_id[JOB_ID_TEXT_BYTES]; /* the rest is for a single job */
+    char kind[NAME_MAX_BYTES + 1];
+    char queue[NAME_MAX_BYTES + 1];
+    char attempt[12];
+    char run_timeout_ms[12];
+    char token[32];
+    char schedule[NAME_MAX_BYTES + 1]; /* with nominal_time, if a schedule created the job */
+    char nominal_time[TIME_TEXT_BYTES];
+    char meta[META_MAX_BYTES + 1]; /* as it was submitted */
+    char traceparent[TRACEPARENT_BYTES + 1];
+    char control[PROC_PATH_BYTES]; /* where to report progress; filled in by the reaper */
+    /* where to continue: JSON, or, if it is longer than JOB_ENV_CHECKPOINT, a file with it */
+    char checkpoint_file[PROC_PATH_BYTES];
+    char checkpoint[JOB_ENV_CHECKPOINT + 1]; /* last, because only the used part is sent */
+};
+
+#define JOB_ENV_LEAST (offsetof(struct job_env, checkpoint) + 1)
+
+static inline size_t job_env_bytes(const struct job_env *job)
+{
+    return JOB_ENV_LEAST + strlen(job->checkpoint);
+}
+
+struct environment {
+    char **variables; /* the inherited ones, with room for those of a command */
+    size_t inherited;
+    char told[sizeof(struct job_env) + 256]; /* including the names */
+};
+
+/* Copies this process's environment. Returns 0 or MUSTER_ENOMEM. */
+int environment_init(struct environment *e);
+/* Returns the environment for one command, valid until the next call. */
+char **environment_for(struct environment *e, const struct job_env *job);
+
+#endif

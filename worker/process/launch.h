@@ -1,0 +1,30 @@
+/* launch.h: creates the processes of the worker's commands. */
+#ifndef WORKER_PROCESS_LAUNCH_H
+#define WORKER_PROCESS_LAUNCH_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "worker/process/environment.h"
+
+/* Standard input, output and error, and optionally a file with the checkpoint. */
+enum { LAUNCH_STREAMS = 3, LAUNCH_CHECKPOINT = LAUNCH_STREAMS, LAUNCH_FDS };
+
+struct launcher {
+    const char *const *commands;
+    char ***words; /* for each command that needs no shell, otherwise NULL */
+    size_t count;
+    int said; /* descriptor 3 of commands for a single job */
+    struct environment environment;
+};
+
+/* Prepares everything that is the same for all commands. Returns 0 or MUSTER_ENOMEM. */
+int launcher_init(struct launcher *l, const char *const *commands, size_t count);
+/* Starts command `index` with these streams, in a process group of its own. All signals must be
+ * blocked here and have their default handling; the command gets them unblocked. The previous
+ * command must have ended. Returns its process, or -1 with errno. */
+pid_t launch(struct launcher *l, size_t index, const struct job_env *job,
+             const int streams[LAUNCH_STREAMS]);
+
+#endif

@@ -1,0 +1,236 @@
+/* reaper.c: the process between the supervisor and a command. */
+#include "worker/process/reaper.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proto/base/os/signals.h"
+#include "worker/process/tree.h"
+
+struct reaper {
+    struct launcher *launcher;
+    int control, signals;
+    pid_t command; /* also its process group */
+    bool finishes; /* the request was REAPER_FINISH */
+    bool ended;    /* the command has ended, and its group has been killed */
+    int status;
+};
+
+static void answer(const struct reaper *r, int error, bool again)
+{
+    struct reaper_answer a = {.error = error, .status = r->status, .again = again};
+
+    (void)!send(r->control, &a, sizeof a, MSG_NOSIGNAL);
+}
+
+/* If this fails, the supervisor kills whatever is still running. */
+static void await_any(struct pollfd *fds, nfds_t count)
+{
+    while (poll(fds, count, -1) < 0)
+        if (errno != EINTR)
+            _exit(1);
+}
+
+/* The command's own process was probably a shell, and the programs that it started may need time to
+ * finish a step. Waits until the group is gone, or there is another request. */
+static void wait_for_group(const struct reaper *r)
+{
+    struct pollfd fds[] = {{r->control, POLLIN, 0}, {r->signals, POLLIN, 0}};
+    struct signalfd_siginfo info;
+
+    while (!fds[0].revents) {
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            continue;
+        if (waitpid(-r->command, NULL, WNOHANG) < 0)
+            return;
+        await_any(fds, 2);
+        if (fds[1].revents)
+            (void)!read(r->signals, &info, sizeof info);
+    }
+}
+
+/* Notices the end of the command while its process ID cannot be reused yet, and kills its group. */
+static void look_for_end(struct reaper *r)
+{
+    siginfo_t info = {0};
+
+    if (waitid(P_PID, (id_t)r->command, &info, WEXITED | WNOWAIT | WNOHANG) || !info.si_pid)
+        return;
+    r->ended = true;
+    if (r->finishes && info.si_code == CLD_KILLED && info.si_status == SIGTERM) {
+        waitpid(r->command, &r->status, 0);
+        wait_for_group(r);
+        return;
+    }
+    kill(-r->command, SIGKILL);
+    waitpid(r->command, &r->status, 0);
+}
+
+/* The command may now belong to another user, as with sudo; then do not wait for it. */
+static void end_command(struct reaper *r)
+{
+    kill(-r->command, SIGKILL);
+    tree_kill_children(NULL);
+    if (kill(r->command, SIGKILL) && errno == EPERM)
+        r->status = SIGKILL;
+    else
+        waitpid(r->command, &r->status, 0);
+    r->ended = true;
+}
+
+static void handle_request(struct reaper *r)
+{
+    int32_t sig;
+    ssize_t n = recv(r->control, &sig, sizeof sig, 0);
+
+    if (n == (ssize_t)sizeof sig && sig == 0) {
+        answer(r, REAPER_HEARD, false);
+        return;
+    }
+    if (n == (ssize_t)sizeof sig && sig != SIGKILL) {
+        r->finishes = sig == REAPER_FINISH;
+        kill(-r->command, r->finishes ? SIGTERM : sig);
+        return;
+    }
+    if (n < 0 && (errno == EINTR || errno == EAGAIN))
+        return;
+    end_command(r); /* the request was SIGKILL, or the worker is gone */
+}
+
+/* Reaps orphans of the command's processes, but leaves the command itself to look_for_end(). */
+static void reap_orphans(const struct reaper *r)
+{
+    siginfo_t info;
+
+    for (;;) {
+        info.si_pid = 0;
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOWAIT | WNOHANG) || !info.si_pid ||
+            info.si_pid == r->command)
+            return;
+        waitpid(info.si_pid, NULL, 0);
+    }
+}
+
+static void watch(struct reaper *r)
+{
+    struct pollfd fds[] = {{r->control, POLLIN, 0}, {r->signals, POLLIN, 0}};
+    struct signalfd_siginfo info;
+
+    while (!r->ended) {
+        await_any(fds, 2);
+        if (fds[1].revents)
+            (void)!read(r->signals, &info, sizeof info);
+        look_for_end(r);
+        if (!r->ended)
+            reap_orphans(r);
+        if (!r->ended && fds[0].revents)
+            handle_request(r);
+    }
+}
+
+/* Programs do not always pass on descriptors, so these can also be opened by their path. */
+static void name_paths(const struct reaper *r, struct job_env *job, const int *streams)
+{
+    if (!*job->serve)
+        snprintf(job->control, sizeof job->control, "/proc/%ld/fd/%d", (long)getpid(),
+                 r->launcher->said);
+    if (*job->checkpoint_file)
+        snprintf(job->checkpoint_file, sizeof job->checkpoint_file, "/proc/%ld/fd/%d",
+                 (long)getpid(), streams[LAUNCH_CHECKPOINT]);
+}
+
+/* Runs one command until nothing of it is left. */
+static void run(struct reaper *r, struct request *request, const int *streams)
+{
+    size_t count = request_streams(&request->job);
+    bool serves = *request->job.serve, gone;
+
+    name_paths(r, &request->job, streams);
+
+    r->ended = r->finishes = false;
+    r->status = 0;
+    r->command = launch(r->launcher, request->command, &request->job, streams);
+    if (r->command < 0) {
+        answer(r, errno, true);
+        request_close(streams, count);
+        return;
+    }
+    close(streams[0]);
+    /* The worker sees the end of an output when the last copy of the pipe is closed. For processes
+     * that stay this matters, because closing the output and continuing is an error. For a single
+     * job, our copies stay open until the answer is sent, so that the worker wakes up only once. */
+    if (serves)
+        request_close(streams + 1, count - 1);
+    watch(r);
+    gone = tree_end();
+    answer(r, 0, gone);
+    if (!gone)
+        _exit(0); /* we may not kill what is left, and the next command must not inherit it */
+    if (!serves)
+        request_close(streams + 1, count - 1);
+}
+
+/* Waits for the worker's next request without reading it. If we are killed meanwhile, it stays
+ * unread, and the worker sees that nobody has started it. */
+static void take_next(struct reaper *r)
+{
+    struct pollfd p = {r->control, POLLIN, 0};
+    struct request request;
+    int streams[REQUEST_FDS], got;
+    size_t count;
+
+    await_any(&p, 1);
+    got = request_receive(r->control, &request, streams, &count);
+    if (got == 0)
+        _exit(0);
+    if (got < 0)
+        return; /* a request that arrived too late for the last command */
+    if (count == request_streams(&request.job)) {
+        run(r, &request, streams);
+        return;
+    }
+    answer(r, EMFILE, true);
+    request_close(streams, count);
+}
+
+/* This is permanent: commands start with these signal settings, and a signal for a command waits
+ * until that is ready. */
+static int take_signals(void)
+{
+    sigset_t child, all;
+
+    signals_default();
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    return signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+_Noreturn void reaper_main(struct launcher *launcher, struct request *first,
+                           const int fds[REQUEST_FDS])
+{
+    struct reaper r = {.launcher = launcher, .control = fds[REQUEST_CONTROL]};
+
+    launcher->said = fds[REQUEST_SAID];
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    prctl(PR_SET_NAME, "muster-reaper");
+    prctl(PR_SET_PDEATHSIG, SIGCONT); /* if suspended, we would not notice its end */
+    r.signals = take_signals();
+    if (r.signals < 0) {
+        answer(&r, errno, false);
+        _exit(1);
+    }
+    run(&r, first, fds + REQUEST_STREAMS);
+    for (;;)
+        take_next(&r);
+}

@@ -1,0 +1,23 @@
+/* tree.h: ends everything that a process has started. Works for a child subreaper: whatever its
+ * children leave behind becomes its own child, no matter to which session or group it has moved. */
+#ifndef WORKER_PROCESS_TREE_H
+#define WORKER_PROCESS_TREE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+/* Processes to leave alone. */
+struct tree_keep {
+    const pid_t *pids;
+    size_t count;
+};
+
+/* Sends SIGKILL to all children of this process, except those to keep. Returns how many were
+ * signalled, without those that we may not signal (such as set-user-ID programs). */
+size_t tree_kill_children(const struct tree_keep *keep);
+/* Kills and reaps children until there are none (returns true), or none that we may kill. Only for
+ * single-threaded processes. */
+bool tree_end(void);
+
+#endif

@@ -1,0 +1,350 @@
+/* serve_line.c: writes jobs and reads answers as lines of JSON. */
+#include "worker/serve/serve_line.h"
+
+#include <stdio.h>
+
+#include "proto/base/text/encoding.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+#include "proto/base/text/words.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+#include "worker/lib/clean.h"
+#include "worker/lib/job.h"
+#include "worker/lib/run.h"
+
+#define LINE_MARGIN 65536u
+#define LINE_LEAST  (16u << 20)
+#define QUOTE_BYTES 40 /* how much of a key is quoted in an error */
+
+/* ---- a job ---- */
+
+/* Writes `meta` as a string, or as base64 if it is not text. */
+static int put_meta(struct slice meta, struct buf *out)
+{
+    struct buf value;
+    int err;
+
+    if (!meta.len)
+        return 0;
+    buf_init(&value, META_MAX_BYTES + 8);
+    if (utf8_is_text(meta))
+        wire_str(&value, meta);
+    else
+        wire_bin(&value, meta);
+    (void)buf_append(out, ",\"meta\":", 8);
+    err = value.error ? value.error : msgpack_to_json(buf_slice(&value), out);
+    buf_fini(&value);
+    return err;
+}
+
+/* Only for scheduled jobs. Names contain no characters that JSON would escape. */
+static int put_schedule(const muster_run_t *run, struct buf *out)
+{
+    char time[TIME_TEXT_BYTES];
+    size_t len;
+    const char *name = muster_run_schedule(run, &len);
+
+    if (!len)
+        return 0;
+    return buf_printf(out, ",\"schedule\":\"%.*s\",\"nominal_time\":\"%s\"", (int)len, name,
+                      run_nominal_time(run, time));
+}
+
+static int put_traceparent(const muster_run_t *run, struct buf *out)
+{
+    size_t len;
+    const char *text = muster_run_traceparent(run, &len);
+
+    return len ? buf_printf(out, ",\"traceparent\":\"%.*s\"", (int)len, text) : 0;
+}
+
+/* Writes the rest of the line: that reports are accepted, and the checkpoint. */
+static int put_checkpoint(const muster_run_t *run, struct buf *out)
+{
+    size_t len;
+    const void *last = muster_run_last_checkpoint(run, &len);
+
+    (void)buf_printf(out, ",\"reports\":1");
+    if (!len)
+        return out->error;
+    (void)buf_printf(out, ",\"checkpoint\":");
+    return msgpack_to_json(slice_of(last, len), out);
+}
+
+int serve_line_job(muster_run_t *run, struct buf *out)
+{
+    char id[MUSTER_RUN_ID_BYTES], token[MUSTER_RUN_TOKEN_BYTES];
+    size_t kind_len, queue_len, args_len, meta_len;
+    /* names contain no characters that JSON would escape */
+    const char *kind = muster_run_kind(run, &kind_len);
+    const char *queue = muster_run_queue(run, &queue_len);
+    const void *args = muster_run_args(run, &args_len);
+    const void *meta = muster_run_meta(run, &meta_len);
+    int err;
+
+    (void)buf_printf(out,
+                     "{\"id\":\"%s\",\"kind\":\"%.*s\",\"queue\":\"%.*s\",\"attempt\":%u,"
+                     "\"token\":\"%s\",\"run_timeout_ms\":%llu,\"args\":",
+                     muster_run_id(run, id), (int)kind_len, kind, (int)queue_len, queue,
+                     muster_run_attempt(run), muster_run_token(run, token),
+                     (unsigned long long)muster_run_timeout_ms(run));
+    err = msgpack_to_json(slice_of(args, args_len), out);
+    if (!err)
+        err = put_meta(slice_of(meta, meta_len), out);
+    if (!err)
+        err = put_schedule(run, out);
+    if (!err)
+        err = put_traceparent(run, out);
+    if (!err)
+        err = put_checkpoint(run, out);
+    return err ? err : buf_append(out, "}\n", 2); /* also returns earlier errors */
+}
+
+/* ---- an answer ---- */
+
+/* Why something is not a valid answer. */
+struct complaint {
+    char *text;
+    size_t size;
+};
+
+static int complain(const struct complaint *c, const char *what)
+{
+    snprintf(c->text, c->size, "%s", what);
+    return MUSTER_EINVAL;
+}
+
+static int complain_is(const struct complaint *c, const char *other)
+{
+    snprintf(c->text, c->size, "the line is %s", other);
+    return MUSTER_EINVAL;
+}
+
+static int complain_of(const struct complaint *c, const char *what, struct slice word)
+{
+    char quoted[QUOTE_BYTES + 1];
+
+    clean_line(word, quoted, sizeof quoted);
+    snprintf(c->text, c->size, "%s \"%s\"", what, quoted);
+    return MUSTER_EINVAL;
+}
+
+/* Copies the text of a token as a string; returns false if it is not a string or does not fit. */
+static bool text_of(const struct wire_token *t, char *out, size_t out_size)
+{
+    if (t->kind != WIRE_STR || t->bytes.len >= out_size)
+        return false;
+    if (t->bytes.len)
+        memcpy(out, t->bytes.data, t->bytes.len);
+    out[t->bytes.len] = 0;
+    return strlen(out) == t->bytes.len;
+}
+
+static bool delay_of(const struct wire_token *t, uint64_t *ret_ms)
+{
+    char text[DURATION_TEXT_BYTES];
+    uint64_t ms;
+
+    if (!text_of(t, text, sizeof text) || duration_parse(text, &ms))
+        return false;
+    *ret_ms = run_delay_ms(ms);
+    return true;
+}
+
+static int read_ok(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    return wire_skip(r, &a->result) ? complain(c, "no value") : 0;
+}
+
+/* Skips a null value, which is the same as an absent key. */
+static bool skip_null(struct wire_reader *r)
+{
+    struct wire_reader ahead = *r;
+    struct wire_token value;
+
+    if (wire_read(&ahead, &value) || value.kind != WIRE_NIL)
+        return false;
+    *r = ahead;
+    return true;
+}
+
+/* Reads one pair of {"code", "message", "retry_after"}. */
+static int read_fault_pair(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token key, value;
+
+    if (wire_read(r, &key))
+        return complain(c, "no key");
+    if (skip_null(r))
+        return 0;
+    if (wire_read(r, &value))
+        return complain(c, "no value");
+    if (slice_is(key.bytes, "code")) {
+        if (value.kind != WIRE_STR || !value.bytes.len)
+            return complain(c, "\"code\" is a string that is not empty");
+        clean_line(value.bytes, a->code, sizeof a->code);
+        return 0;
+    }
+    if (slice_is(key.bytes, "message")) {
+        if (value.kind != WIRE_STR)
+            return complain(c, "\"message\" is a string");
+        clean_line(value.bytes, a->message, sizeof a->message);
+        return 0;
+    }
+    if (a->verdict == SERVE_ERROR && slice_is(key.bytes, "retry_after"))
+        return delay_of(&value, &a->delay_ms) ? 0
+                                              : complain(c, "\"retry_after\" is a duration such "
+                                                            "as \"90s\"");
+    return complain_of(c,
+                       a->verdict == SERVE_ERROR ? "\"error\" has an unknown key"
+                                                 : "\"park\" has an unknown key",
+                       key.bytes);
+}
+
+static int read_fault(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token map;
+    int err;
+
+    if (wire_read(r, &map) || map.kind != WIRE_MAP)
+        return complain(c, "\"error\" and \"park\" are objects with \"code\" and \"message\"");
+    for (uint32_t i = 0; i < map.count; i++)
+        if ((err = read_fault_pair(r, a, c)))
+            return err;
+    return *a->code ? 0 : complain(c, "\"error\" and \"park\" need a \"code\"");
+}
+
+static int read_snooze(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token value;
+
+    if (wire_read(r, &value) == 0 &&
+        ((value.kind == WIRE_BOOL && value.boolean) || delay_of(&value, &a->delay_ms)))
+        return 0;
+    return complain(c, "\"snooze\" is a duration such as \"10s\", or true");
+}
+
+static int read_true(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token value;
+
+    (void)a;
+    if (wire_read(r, &value) == 0 && value.kind == WIRE_BOOL && value.boolean)
+        return 0;
+    return complain(c, "\"discard\" and \"release\" are true or absent");
+}
+
+typedef int read_verdict_fn(struct wire_reader *r, struct serve_answer *a,
+                            const struct complaint *c);
+
+static const struct verdict_row {
+    const char *key;
+    read_verdict_fn *read;
+} verdict_rows[SERVE_VERDICTS] = {
+    [SERVE_OK] = {"ok", read_ok},
+    [SERVE_ERROR] = {"error", read_fault},
+    [SERVE_SNOOZE] = {"snooze", read_snooze},
+    [SERVE_PARK] = {"park", read_fault},
+    [SERVE_DISCARD] = {"discard", read_true},
+    [SERVE_RELEASE] = {"release", read_true},
+};
+
+static int read_id(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token value;
+
+    if (wire_read(r, &value) || value.kind != WIRE_STR)
+        return complain(c, "\"id\" is the job's id, a string");
+    a->id = value.bytes;
+    return 0;
+}
+
+/* Reads one pair of the answer. */
+static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token key;
+
+    if (wire_read(r, &key))
+        return complain(c, "no key");
+    if (slice_is(key.bytes, "ok"))
+        a->result = slice_of(r->left.data, 1); /* null, unless there is another outcome */
+    if (skip_null(r))
+        return 0;
+    if (slice_is(key.bytes, "id"))
+        return read_id(r, a, c);
+    if (slice_is(key.bytes, "progress"))
+        return wire_skip(r, &a->progress);
+    if (slice_is(key.bytes, "checkpoint"))
+        return wire_skip(r, &a->checkpoint);
+    for (size_t i = 0; i < SERVE_VERDICTS; i++) {
+        if (!slice_is(key.bytes, verdict_rows[i].key))
+            continue;
+        if (a->verdict != SERVE_NOTHING)
+            return complain(c, "more than one outcome");
+        a->verdict = (enum serve_verdict)i;
+        return verdict_rows[i].read(r, a, c);
+    }
+    return complain_of(c, "unknown key", key.bytes);
+}
+
+int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
+                      size_t why_size)
+{
+    struct complaint c = {why, why_size};
+    struct wire_reader r;
+    struct wire_token map;
+    const char *other;
+    int err;
+
+    buf_reset(scratch);
+    if ((other = encoding_begin(&line)))
+        return complain_is(&c, other);
+    err = json_to_msgpack_near((const char *)line.data, line.len, scratch, why, why_size);
+    if (err == MUSTER_EINVAL && json_is_open(line))
+        return complain(&c,
+                        SERVE_LINE_RULE " without line breaks, and this line ends in the middle");
+    if (err == MUSTER_EINVAL && line.len && *line.data != '{')
+        return complain(&c, SERVE_STDOUT_RULE);
+    if (err)
+        return err;
+    r.left = buf_slice(scratch);
+    *ret = (struct serve_answer){.verdict = SERVE_NOTHING};
+    if (wire_read(&r, &map) || map.kind != WIRE_MAP)
+        return complain(&c, SERVE_STDOUT_RULE);
+    for (uint32_t i = 0; i < map.count; i++)
+        if ((err = read_pair(&r, ret, &c)))
+            return err;
+    if (!ret->id.data)
+        return complain(&c, "no \"id\"");
+    if (ret->verdict == SERVE_NOTHING && ret->result.len)
+        ret->verdict = SERVE_OK;
+    if (ret->verdict == SERVE_NOTHING && !ret->progress.len && !ret->checkpoint.len)
+        return complain(&c, "no outcome: \"ok\", \"error\", \"snooze\", \"park\", \"discard\" or "
+                            "\"release\"");
+    return 0;
+}
+
+void serve_line_unended(struct slice line, char *out, size_t out_size)
+{
+    char begin[QUOTE_BYTES * 2 + 1];
+
+    clean_line(line, begin, sizeof begin);
+    snprintf(out, out_size, SERVE_LINE_RULE ", and this one has no newline at its end: %s", begin);
+}
+
+bool serve_line_blank(struct slice line)
+{
+    (void)encoding_begin(&line);
+    for (size_t i = 0; i < line.len; i++)
+        if (!is_blank(line.data[i]))
+            return false;
+    return true;
+}
+
+size_t serve_line_max(size_t result_max)
+{
+    size_t needed = result_max * JSON_GROWTH + LINE_MARGIN;
+
+    return needed > LINE_LEAST ? needed : LINE_LEAST;
+}
