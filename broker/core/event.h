@@ -103,7 +103,7 @@ struct event {
             uint64_t number, confirmed;
             struct slice rows; /* COL64: where in the inbox they are */
             struct slice queue, kind;
-            struct asked asked;
+            struct job_request asked;
             uint64_t at_ms; /* 0: now */
             bool notify, temporary_keys;
             uint32_t count;

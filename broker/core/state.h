@@ -461,7 +461,7 @@ bool defaults_any(const struct core *core);
 /* Adds the defaults of the kind, then of the queue, for options that were not given, and records
  * that in the spec. The defaults are borrowed. */
 void defaults_fill(const struct core *core, struct slice queue, struct slice kind,
-                   struct asked *asked);
+                   struct job_request *asked);
 
 /* ---- submits.c, dones.c ---- */
 /* Finds the lane, or creates it, its row and the queue's. NULL: LANES_MAX is reached. */

@@ -43,7 +43,7 @@ enum { LIST_ANY = -1, LIST_FAILED = -2 };
 
 /* More filters for OP_LIST. All 0: none. */
 struct job_search {
-    struct slice text; /* words, as for sought_begin() */
+    struct slice text; /* words, as for text_search_begin() */
     bool no_values;    /* do not search args and results for them */
     uint64_t end;      /* only IDs below this one; 0: no limit */
     bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */

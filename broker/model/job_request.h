@@ -6,21 +6,23 @@
 #include "broker/model/job_spec.h"
 #include "proto/model/job_options.h"
 
-/* For a row of job_options.def, ASKED_<place>(KIND, ...) is `...` if struct asked itself has the
- * member, which is then a number. What the job keeps is in its spec, and the queue next to it. */
-#define ASKED_KEPT(KIND, ...)
-#define ASKED_SUBMIT(KIND, ...)
-#define ASKED_ALONE(KIND, ...)
-#define ASKED_BOTH(KIND, ...) ASKED_##KIND(__VA_ARGS__)
-#define ASKED_NAME(...)
-#define ASKED_NUMBER(...)   __VA_ARGS__
-#define ASKED_DURATION(...) __VA_ARGS__
+/* For a row of job_options.def, REQUEST_<place>(KIND, ...) is `...` if struct job_request itself
+ * has the member, which is then a number. What the job keeps is in its spec, and the queue next to
+ * it.
+ */
+#define REQUEST_KEPT(KIND, ...)
+#define REQUEST_SUBMIT(KIND, ...)
+#define REQUEST_ALONE(KIND, ...)
+#define REQUEST_BOTH(KIND, ...) REQUEST_##KIND(__VA_ARGS__)
+#define REQUEST_NAME(...)
+#define REQUEST_NUMBER(...)   __VA_ARGS__
+#define REQUEST_DURATION(...) __VA_ARGS__
 
-struct asked {
+struct job_request {
     /* JOB_OPTION_BIT() of those that were given; for a submit, also of those that get no default */
     uint32_t said;
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    ASKED_##place(KIND, uint64_t member;)
+    REQUEST_##place(KIND, uint64_t member;)
 #include "proto/model/job_options.def"
     struct job_spec spec;
 };
@@ -29,21 +31,21 @@ struct asked {
 struct defaults {
     struct slice name;
     bool of_kind; /* otherwise of a queue */
-    struct asked asked;
+    struct job_request asked;
 };
 
 /* All options have their usual values. */
-static inline struct asked asked_nothing(void)
+static inline struct job_request job_request_nothing(void)
 {
-    return (struct asked){
+    return (struct job_request){
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    ASKED_##place(KIND, .member = (unsaid), )
+    REQUEST_##place(KIND, .member = (unsaid), )
 #include "proto/model/job_options.def"
         .spec = job_spec_default};
 }
 
 /* JOB_OPTION_BIT() of the options with unusual values. */
-static inline uint32_t asked_unusual(const struct asked *a)
+static inline uint32_t job_request_unusual(const struct job_request *a)
 {
     uint32_t options = 0, kept = job_spec_unusual(&a->spec);
 #define UNUSUAL_KEPT(KIND, member, unsaid) (kept >> SPEC_BIT_##member & 1)

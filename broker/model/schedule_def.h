@@ -16,7 +16,7 @@ struct schedule_def {
     uint64_t every_s, start_ms, end_ms;
     /* which job */
     struct slice queue, kind, args;
-    struct asked asked;
+    struct job_request asked;
     /* what happens to a nominal time */
     uint8_t overlap;  /* enum overlap */
     uint8_t catch_up; /* enum catch_up */

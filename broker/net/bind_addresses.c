@@ -52,8 +52,8 @@ static void of_interface(const struct host_port *of, struct addresses *ret)
     freeifaddrs(all);
 }
 
-int places_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
-                size_t why_size)
+int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
+                        size_t why_size)
 {
     struct host_port of;
     *ret_named = false;

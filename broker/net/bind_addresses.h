@@ -8,7 +8,7 @@
 /* Returns endpoints with numeric addresses, or ipc://; the port may still be "*". *ret_named: the
  * endpoint has a host name, with which others can find an address that they can reach. May wait for
  * a name server. MUSTER_EIO with `why`. */
-int places_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
-                size_t why_size) MUSTER_MUSTCHECK;
+int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
+                        size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

@@ -123,7 +123,7 @@ static int bind_new(void *socket, const struct socket_options *options, struct s
 {
     struct addresses wanted;
     bool named;
-    if (places_find(options->endpoint, &wanted, &named, why, why_size))
+    if (bind_addresses_find(options->endpoint, &wanted, &named, why, why_size))
         return MUSTER_EIO;
     int error = bind_all(socket, &wanted, place);
     if (error)

@@ -30,7 +30,7 @@ struct broker {
     struct sql_views *sql_views; /* sql_views.h; may be NULL */
     uint64_t epoch;
     struct serving serving; /* whether this broker serves; others may share the store */
-    struct pair pair;
+    struct standby_watch standby_watch;
     uint64_t waited_ms; /* for the database, since the core's last step */
     int signal_fd;
 
@@ -57,7 +57,7 @@ struct broker {
     uint64_t refused[SIDE_COUNT][REFUSAL_COUNT];
     uint64_t put_off[REFUSAL_COUNT]; /* SUBMITs answered with BUSY, by reason */
     struct drop_report *drops;       /* drops.h */
-    struct away *away;               /* outage.h */
+    struct outage *outage;           /* outage.h */
 
     uint64_t inbox_looked_ms; /* health_report.h */
     bool inbox_late;          /* the log has said that jobs from SQL wait too long */

@@ -87,7 +87,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (away_takes(b, frame)) {
+    if (outage_takes(b, frame)) {
         blob_unref(frame);
         return;
     }
@@ -233,7 +233,7 @@ static void answer_silently(struct broker *b)
 {
     if (b->zap)
         zap_serve(b->zap, HANDSHAKES_PER_TURN, b->full);
-    away_answer(b);
+    outage_answer(b);
 }
 
 bool loop_speaks(struct broker *b)
@@ -350,7 +350,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain(b, EV_TICK);
     backup_task_turn(b);
-    away_look(b);
+    outage_look(b);
     tell_second(b);
     resources_look(b);
     admission_open_feed(b);
@@ -359,8 +359,8 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TURN);
     flush_feed(b);
     drops_report(b);
-    probe_alive(b->config->data, away_reason(b) ? PROBE_WAITING : PROBE_SERVING, b->now_ms);
-    pair_look(b);
+    probe_alive(b->config->data, outage_reason(b) ? PROBE_WAITING : PROBE_SERVING, b->now_ms);
+    standby_watch_look(b);
     health_report_look(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
         loop_stop(b, EXIT_HANDOVER);

@@ -59,13 +59,14 @@ static int fail(int status, const char *what, const char *why)
 static void warn_of_place(const char *data)
 {
     static const char *const texts[] = {
-        [LASTS_BOOT] = "the data directory is on tmpfs and will be lost when the machine restarts",
-        [LASTS_SERVICE] =
+        [MOUNT_UNTIL_REBOOT] =
+            "the data directory is on tmpfs and will be lost when the machine restarts",
+        [MOUNT_UNTIL_STOP] =
             "the data directory is private to this service and will be lost when it stops",
     };
-    enum lasting lasting = folder_lasting(data);
-    if (lasting != LASTS)
-        log_write(LEVEL_WARN, texts[lasting], LOG_FIELDS(log_text("data", data)));
+    enum mount_lifetime lifetime = mount_lifetime_of(data);
+    if (lifetime != MOUNT_PERMANENT)
+        log_write(LEVEL_WARN, texts[lifetime], LOG_FIELDS(log_text("data", data)));
     if (lmdb_file_takes_new_blocks(data))
         log_write(LEVEL_WARN,
                   "btrfs copies the data file on write, so jobs may be unable to complete on a "
@@ -175,8 +176,8 @@ static int await_store(struct parts *p, const struct config *c)
     struct standby standby;
     (void)pthread_mutex_init(&p->broker.serving.lock, NULL);
     p->broker.serving.until_ms = SERVING_ALWAYS;
-    p->broker.away = away_new();
-    if (!p->broker.away || (c->store && standby_begin(&standby, &p->broker)))
+    p->broker.outage = outage_new();
+    if (!p->broker.outage || (c->store && standby_begin(&standby, &p->broker)))
         return fail(EXIT_STORE, "cannot start", "out of memory");
     int status = open_store(p, c);
     if (c->store)
@@ -357,7 +358,7 @@ static int close_all(struct parts *p, int status)
         store_close(&p->store);
     sql_views_stop(&b->sql_views); /* may wait for a lock: another broker can serve by now */
     drops_free(b->drops);
-    away_free(b->away);
+    outage_free(b->outage);
     jobs_frame_fini(&b->jobs);
     buf_fini(&b->frame);
     buf_fini(&b->body);
@@ -381,7 +382,7 @@ int start_broker(const struct config *config, int signal_fd, bool handed_over)
     buf_init(&b->body, REPLY_MAX);
     int status = await_store(p, config);
     b->epoch = p->boot.epoch;
-    b->pair.expected = handed_over || b->serving.stood_by;
+    b->standby_watch.expected = handed_over || b->serving.stood_by;
     if (status == EXIT_NOT_YET)
         status = open_sockets(p, config);
     if (status == EXIT_NOT_YET)

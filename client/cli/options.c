@@ -146,7 +146,7 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_PAST:
-        if (past_read(value, clock_wall_ms(), &number, reason))
+        if (time_words_read(value, clock_wall_ms(), &number, reason))
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_COUNT:

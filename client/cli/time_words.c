@@ -61,7 +61,8 @@ static int check_zone(char why[TIME_WHY_SIZE])
     return error;
 }
 
-int past_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms, char why[TIME_WHY_SIZE])
+int time_words_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
+                    char why[TIME_WHY_SIZE])
 {
     char ignored[DURATION_WHY_SIZE];
     uint64_t ago_ms;

@@ -154,7 +154,8 @@ static void look_at_first(struct slice text, bool *ret_no_kind, bool *ret_no_arg
     json_decref(first);
 }
 
-bool not_lines(struct slice begin, const char *file, bool *ret_no_kind, char why[NOT_LINES_BYTES])
+bool format_hint(struct slice begin, const char *file, bool *ret_no_kind,
+                 char why[FORMAT_HINT_BYTES])
 {
     char word[SHELL_WORD_BYTES];
     struct slice text = pass_blanks(begin);
@@ -166,17 +167,17 @@ bool not_lines(struct slice begin, const char *file, bool *ret_no_kind, char why
     if (forms[form].jobs)
         look_at_first(text, ret_no_kind, &no_args);
     (void)snprintf(
-        why, NOT_LINES_BYTES, "%s, but --file needs one job per line; convert it with: %s%s%s%s",
+        why, FORMAT_HINT_BYTES, "%s, but --file needs one job per line; convert it with: %s%s%s%s",
         forms[form].what, *ret_no_kind && no_args ? forms[form].rows : forms[form].jobs,
         input ? "" : " ", input ? "" : forms[form].from, input ? "" : shell_word(file, word));
     return true;
 }
 
-bool not_lines_body(struct slice begin, char why[NOT_LINES_BYTES])
+bool format_hint_of_body(struct slice begin, char why[FORMAT_HINT_BYTES])
 {
     const char *other = encoding_begin(&begin);
     if (other) {
-        (void)snprintf(why, NOT_LINES_BYTES, "the body is %s", other);
+        (void)snprintf(why, FORMAT_HINT_BYTES, "the body is %s", other);
         return true;
     }
     struct slice text = pass_blanks(begin);
@@ -189,7 +190,7 @@ bool not_lines_body(struct slice begin, char why[NOT_LINES_BYTES])
     bool rows = no_kind && no_args;
     const char *tool = rows ? forms[form].rows : forms[form].jobs, *args = strstr(tool, "args");
     size_t before = rows ? (size_t)(args - tool) - (args[-1] == '"') : 0;
-    (void)snprintf(why, NOT_LINES_BYTES,
+    (void)snprintf(why, FORMAT_HINT_BYTES,
                    "the body %s, but this call needs one job per line; convert it with: %.*s%s%s",
                    forms[form].what, (int)before, tool, rows ? "\"kind\":\"KIND\"," : "",
                    tool + before);

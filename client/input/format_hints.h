@@ -7,14 +7,15 @@
 
 #include "proto/base/slice.h"
 
-#define NOT_LINES_BYTES 900
+#define FORMAT_HINT_BYTES 900
 
 /* Checks the beginning of a file. If it is an array, has objects that span several lines or are
  * followed by commas, or is CSV or plain text, returns true, and `why` ends with the command that
  * converts it. `ret_no_kind`: its jobs do not name their kind. */
-bool not_lines(struct slice begin, const char *file, bool *ret_no_kind, char why[NOT_LINES_BYTES]);
+bool format_hint(struct slice begin, const char *file, bool *ret_no_kind,
+                 char why[FORMAT_HINT_BYTES]);
 /* The same for the body of a request, in which every job names its kind; also if it is compressed
  * or not UTF-8. */
-bool not_lines_body(struct slice begin, char why[NOT_LINES_BYTES]);
+bool format_hint_of_body(struct slice begin, char why[FORMAT_HINT_BYTES]);
 
 #endif

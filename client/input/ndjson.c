@@ -196,7 +196,7 @@ static int set_pair(struct parser *p, struct slice key, struct slice value)
     return kind ? set_kind(p, &token) : set_option(p, option, &token, value);
 }
 
-static enum plain_pair judge_pair(void *line, struct slice key, struct slice value)
+static enum row_hint_pair judge_pair(void *line, struct slice key, struct slice value)
 {
     struct parser aside = {.line = line};
     if (!set_pair(&aside, key, value))
@@ -208,7 +208,7 @@ static enum plain_pair judge_pair(void *line, struct slice key, struct slice val
  * key. */
 static int add_example(struct parser *p, int error)
 {
-    char example[PLAIN_ROW_BYTES];
+    char example[ROW_HINT_BYTES];
     struct slice first = SLICE_EMPTY;
     if (plain_row_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
         (void)snprintf(p->why, p->why_size,

@@ -23,7 +23,7 @@ static void put_pair(struct pairs *to, struct slice key, struct slice value)
 }
 
 /* False when there are args, or no data. */
-static bool sort_pairs(struct slice line, plain_row_fn *judge, void *user, struct pairs *job,
+static bool sort_pairs(struct slice line, row_hint_fn *judge, void *user, struct pairs *job,
                        struct pairs *data, struct slice *ret_first)
 {
     bool any = false;
@@ -36,7 +36,7 @@ static bool sort_pairs(struct slice line, plain_row_fn *judge, void *user, struc
         if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value) ||
             slice_is(key.bytes, "args"))
             return false;
-        enum plain_pair is = judge(user, key.bytes, value);
+        enum row_hint_pair is = judge(user, key.bytes, value);
         if (is == PAIR_DATA && !any)
             *ret_first = key.bytes;
         any = any || is == PAIR_DATA;
@@ -46,19 +46,19 @@ static bool sort_pairs(struct slice line, plain_row_fn *judge, void *user, struc
 }
 
 /* Text that is too long ends with dots, and never within a character. */
-static void copy_cut(struct slice text, char out[PLAIN_ROW_BYTES])
+static void copy_cut(struct slice text, char out[ROW_HINT_BYTES])
 {
     static const char dots[] = "...";
     size_t at = 0, bytes;
     while (at < text.len && (bytes = utf8_sequence(slice_of(text.data + at, text.len - at))) &&
-           at + bytes <= PLAIN_ROW_BYTES - sizeof dots)
+           at + bytes <= ROW_HINT_BYTES - sizeof dots)
         at += bytes;
-    (void)snprintf(out, PLAIN_ROW_BYTES, "%.*s%s", (int)at, (const char *)text.data,
+    (void)snprintf(out, ROW_HINT_BYTES, "%.*s%s", (int)at, (const char *)text.data,
                    at < text.len ? dots : "");
 }
 
 static int write_example(const struct pairs *job, const struct pairs *data,
-                         char out[PLAIN_ROW_BYTES])
+                         char out[ROW_HINT_BYTES])
 {
     struct buf packed, text;
     buf_init(&packed, LINE_MAX_BYTES);
@@ -76,8 +76,8 @@ static int write_example(const struct pairs *job, const struct pairs *data,
     return error;
 }
 
-bool plain_row_example(struct slice line, plain_row_fn *judge, void *user, struct slice *ret_first,
-                       char out[PLAIN_ROW_BYTES])
+bool plain_row_example(struct slice line, row_hint_fn *judge, void *user, struct slice *ret_first,
+                       char out[ROW_HINT_BYTES])
 {
     struct pairs job = {.count = 0}, data = {.count = 0};
     buf_init(&job.bytes, LINE_MAX_BYTES);

@@ -6,16 +6,16 @@
 
 #include "proto/base/slice.h"
 
-#define PLAIN_ROW_BYTES 200
+#define ROW_HINT_BYTES 200
 
 /* What a pair is: an option of the job; data; or wrong: its key is an option's, or similar to one,
  * but it is not valid. A wrong pair counts as data if there is other data. */
-enum plain_pair { PAIR_OF_JOB, PAIR_WRONG, PAIR_DATA };
-typedef enum plain_pair plain_row_fn(void *user, struct slice key, struct slice value);
+enum row_hint_pair { PAIR_OF_JOB, PAIR_WRONG, PAIR_DATA };
+typedef enum row_hint_pair row_hint_fn(void *user, struct slice key, struct slice value);
 
 /* Writes the line as it should be, cut if it is long, and gives the first key that is data. False
  * when the line has args already, or no such key. `line` is a msgpack map. */
-bool plain_row_example(struct slice line, plain_row_fn *judge, void *user, struct slice *ret_first,
-                       char out[PLAIN_ROW_BYTES]);
+bool plain_row_example(struct slice line, row_hint_fn *judge, void *user, struct slice *ret_first,
+                       char out[ROW_HINT_BYTES]);
 
 #endif

@@ -209,8 +209,8 @@ static const struct muster_filter no_filter;
 
 bool client_search_fits(const char *text)
 {
-    struct sought words;
-    return sought_begin(&words, slice_str(text));
+    struct text_search words;
+    return text_search_begin(&words, slice_str(text));
 }
 
 struct ask ask_list(const struct muster_filter *filter, const struct client_search *search,

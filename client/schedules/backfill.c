@@ -95,7 +95,7 @@ uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms)
 
 /* ---- asking the broker ---- */
 
-uint64_t backfill_remembered(const struct schedule_seen *seen)
+uint64_t backfill_remembered(const struct schedule_status *seen)
 {
     uint64_t window = seen->definition.has & MSG_BIT(schedule, catch_up_window_ms)
                           ? seen->definition.catch_up_window_ms

@@ -50,7 +50,7 @@ uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms);
 
 /* Runs from before this time, Unix ms, might be repeated, because the ledger no longer has their
  * verdicts. */
-uint64_t backfill_remembered(const struct schedule_seen *seen);
+uint64_t backfill_remembered(const struct schedule_status *seen);
 /* Reads a policy for a backfill. cancel_old is not one, since each run would cancel the previous
  * one. */
 int backfill_overlap(const char *name, enum overlap *ret);

@@ -139,7 +139,7 @@ static void take_args(struct reader *r, struct entry *e, const struct yaml_node 
     if (!error) {
         entry_set_args(e, buf_slice(&r->args));
         r->doubting = true;
-        yaml_doubts(r->tree, value, doubt_args, r);
+        yaml_warnings(r->tree, value, doubt_args, r);
         r->doubting = false;
         return;
     }

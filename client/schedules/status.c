@@ -13,7 +13,7 @@
 
 /* Reads the definition, which may come from a newer program, with a time zone of another
  * machine. */
-static void read_definition(struct schedule_seen *seen, struct zones *zones)
+static void read_definition(struct schedule_status *seen, struct zones *zones)
 {
     int error =
         wire_decode_schedule(seen->told.definition, &seen->definition, seen->why, sizeof seen->why);
@@ -26,11 +26,11 @@ static void read_definition(struct schedule_seen *seen, struct zones *zones)
         (void)snprintf(seen->why, sizeof seen->why, "%s", err_text(error));
 }
 
-int schedule_seen_next(struct schedules_answer *answer, struct zones *zones,
-                       struct schedule_seen *ret)
+int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
+                         struct schedule_status *ret)
 {
     struct wire_reader ahead = answer->items;
-    *ret = (struct schedule_seen){.now_ms = answer->now_ms, .epoch = answer->epoch};
+    *ret = (struct schedule_status){.now_ms = answer->now_ms, .epoch = answer->epoch};
     if (answer->left && wire_skip(&ahead, &ret->raw))
         return MUSTER_EPROTO;
     int more = schedules_answer_next(answer, &ret->told);
@@ -41,14 +41,14 @@ int schedule_seen_next(struct schedules_answer *answer, struct zones *zones,
 
 /* ---- times ---- */
 
-bool schedule_next(const struct schedule_seen *seen, struct occurrence *ret)
+bool schedule_next(const struct schedule_status *seen, struct occurrence *ret)
 {
     /* Nothing before `through` runs again, even if the clock went back. */
     uint64_t after = seen->told.through_ms > seen->now_ms ? seen->told.through_ms : seen->now_ms;
     return seen->planned && plan_next(&seen->plan, (int64_t)(after / SECOND_MS), ret);
 }
 
-uint64_t schedule_owed(const struct schedule_seen *seen)
+uint64_t schedule_first_due(const struct schedule_status *seen)
 {
     struct occurrence due;
     if (!seen->planned || seen->told.paused || seen->told.through_ms >= seen->now_ms ||
@@ -58,12 +58,12 @@ uint64_t schedule_owed(const struct schedule_seen *seen)
     return due_ms <= seen->now_ms ? due_ms : 0;
 }
 
-const char *schedule_state(const struct schedule_seen *seen)
+const char *schedule_state(const struct schedule_status *seen)
 {
     struct occurrence next;
     if (!seen->planned)
         return "error";
-    if (!schedule_owed(seen) && !schedule_next(seen, &next))
+    if (!schedule_first_due(seen) && !schedule_next(seen, &next))
         return "ended";
     if (seen->told.paused)
         return "paused";
@@ -106,7 +106,7 @@ static json_t *last_json(const json_t *last)
                      "judged_at", schedule_time_of(last, "judged"));
 }
 
-static json_t *next_json(const struct schedule_seen *seen, unsigned count)
+static json_t *next_json(const struct schedule_status *seen, unsigned count)
 {
     json_t *times = json_array();
     struct occurrence next;
@@ -116,7 +116,7 @@ static json_t *next_json(const struct schedule_seen *seen, unsigned count)
     return times;
 }
 
-json_t *schedule_json(const struct schedule_seen *seen, unsigned count)
+json_t *schedule_json(const struct schedule_status *seen, unsigned count)
 {
     json_t *state = msgpack_to_jansson(seen->raw);
     if (!json_is_object(state)) {
@@ -124,16 +124,16 @@ json_t *schedule_json(const struct schedule_seen *seen, unsigned count)
         return NULL;
     }
     json_t *runs = json_object_get(state, "runs");
-    json_t *object =
-        json_pack("{s:O, s:O?, s:b, s:s, s:o, s:o, s:o, s:O, s:o, s:o, s:o, s:s?}", "name",
-                  json_object_get(state, "name"), "source", json_object_get(state, "source"),
-                  "paused", seen->told.paused, "state", schedule_state(seen), "through",
-                  schedule_time(seen->told.through_ms), "owed_since",
-                  schedule_time(schedule_owed(seen)), "waiting", schedule_time_of(state, "waiting"),
-                  "runs", json_is_array(runs) ? runs : json_null(), "last",
-                  last_json(json_object_get(state, "last")), "next", next_json(seen, count),
-                  "entry", seen->readable ? entry_view(&seen->definition) : json_null(), "error",
-                  seen->planned ? NULL : seen->why);
+    json_t *object = json_pack(
+        "{s:O, s:O?, s:b, s:s, s:o, s:o, s:o, s:O, s:o, s:o, s:o, s:s?}", "name",
+        json_object_get(state, "name"), "source", json_object_get(state, "source"), "paused",
+        seen->told.paused, "state", schedule_state(seen), "through",
+        schedule_time(seen->told.through_ms), "owed_since", schedule_time(schedule_first_due(seen)),
+        "waiting", schedule_time_of(state, "waiting"), "runs",
+        json_is_array(runs) ? runs : json_null(), "last", last_json(json_object_get(state, "last")),
+        "next", next_json(seen, count), "entry",
+        seen->readable ? entry_view(&seen->definition) : json_null(), "error",
+        seen->planned ? NULL : seen->why);
     json_decref(state);
     return object;
 }

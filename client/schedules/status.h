@@ -11,7 +11,7 @@
 #define SCHEDULE_WHY_SIZE (ZONE_WHY_SIZE + ENTRY_WHY_SIZE)
 
 /* A schedule. Everything is borrowed from the answer and the time zones. */
-struct schedule_seen {
+struct schedule_status {
     uint64_t now_ms, epoch; /* of that answer */
     struct told_schedule told;
     struct slice raw;               /* the map that the broker sent */
@@ -23,22 +23,22 @@ struct schedule_seen {
 
 /* Returns the next schedule of an answer; without zones, its definition is not read. Returns the
  * same as schedules_answer_next(). */
-int schedule_seen_next(struct schedules_answer *answer, struct zones *zones,
-                       struct schedule_seen *ret);
+int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
+                         struct schedule_status *ret);
 
 /* Returns the next run after the broker's current time and the judged times; false: none. */
-bool schedule_next(const struct schedule_seen *seen, struct occurrence *ret);
+bool schedule_next(const struct schedule_status *seen, struct occurrence *ret);
 /* Returns the first nominal time that is due and not judged, Unix ms; 0: none. */
-uint64_t schedule_owed(const struct schedule_seen *seen);
+uint64_t schedule_first_due(const struct schedule_status *seen);
 /* "error", "ended", "paused", "begins" (its start is in the future) or "active". */
-const char *schedule_state(const struct schedule_seen *seen);
+const char *schedule_state(const struct schedule_status *seen);
 /* Returns the nominal time for a run started by hand, by the broker's clock. Its milliseconds
  * identify it as one. `after_ms`: that of the previous one, or 0. */
 uint64_t schedule_by_hand(uint64_t now_ms, uint64_t after_ms);
 
 /* Returns an object with the schedule's state, the next `count` times after the broker's current
  * time, and its definition as `entry`. A new reference; NULL: out of memory. */
-json_t *schedule_json(const struct schedule_seen *seen, unsigned count);
+json_t *schedule_json(const struct schedule_status *seen, unsigned count);
 
 /* ---- the ledger ---- */
 

@@ -5,7 +5,7 @@
 
 #include "proto/model/schedule.h"
 
-struct msg trigger_message(struct trigger *t, const struct schedule_seen *seen)
+struct msg trigger_message(struct trigger *t, const struct schedule_status *seen)
 {
     struct msg m = {.type = MSG_FIRE};
     if (!t->nominal_ms)

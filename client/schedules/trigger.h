@@ -23,7 +23,7 @@ enum trigger_step {
 };
 
 /* Creates the FIRE; it is borrowed from `t`. */
-struct msg trigger_message(struct trigger *t, const struct schedule_seen *seen);
+struct msg trigger_message(struct trigger *t, const struct schedule_status *seen);
 /* Handles the body of the answer. */
 enum trigger_step trigger_take(struct trigger *t, struct slice body);
 /* Handles the rows for its nominal time. If there is no job yet, try again. */

@@ -56,7 +56,7 @@ static int on_client(zloop_t *loop, zmq_pollitem_t *item, void *user)
     (void)loop;
     (void)item;
     (void)muster_client_process(w->client);
-    room_again(w);
+    submit_queue_retry(w);
     return web_turn(w);
 }
 
@@ -122,7 +122,7 @@ void web_hurry(struct web *w, uint64_t until_ms)
 static void requests_tick(struct web *w, uint64_t now_ms)
 {
     notify_alive(now_ms);
-    room_again(w); /* a broker may be available again */
+    submit_queue_retry(w); /* a broker may be available again */
     pending_tick(w, now_ms);
     http_tick(w->http, now_ms);
     admission_review(w);

@@ -58,7 +58,7 @@ static int open_http(struct web *w, char *why, size_t why_size)
         .max_connections = w->options.max_connections,
         .idle_ms = w->options.idle_ms,
         .begin = routes_begin,
-        .handle = reach_handle,
+        .handle = scope_handle,
         .refuse = routes_refuse,
         .end = routes_end,
         .may_listen = admission_may_listen,
@@ -75,7 +75,7 @@ int main(int argc, char **argv)
     options_read(argc, argv, &web.options);
     hide_keys(web.options.hide);
     list_init(&web.pending);
-    list_init(&web.roomless);
+    list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)
         list_init(&web.turns[i].waiting);
     ndjson_init(&web.line, web.options.max_body);

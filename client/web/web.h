@@ -33,7 +33,7 @@ struct web {
     struct list pending;              /* requests that wait for a broker: pending.h */
     struct turns turns[TURNS_KINDS];
     uint64_t triggered_ms;   /* nominal time of the last manual run of a schedule */
-    struct list roomless;    /* jobs that wait for room in the client's handle: submit_queue.h */
+    struct list queued;      /* jobs that wait for room in the client's handle: submit_queue.h */
     unsigned bulks;          /* number of uploads in progress */
     struct ndjson_line line; /* temporary, for parsing a job */
     struct events *events;   /* events.h */
@@ -43,7 +43,7 @@ struct web {
     uint64_t ticks;                 /* since the start */
     bool ending;                    /* SIGTERM was received */
     uint64_t end_ms;                /* then, open requests are dropped */
-    struct owed owed;               /* for /metrics */
+    struct overdue overdue;         /* for /metrics */
 };
 
 /* Serves until SIGTERM or SIGINT. Returns 0, or the error that prevented the start, with `why`. */

@@ -408,7 +408,7 @@ static void defaults(struct trace *t, const struct command *c)
     const char *kind = command_option(c, "kind"), *queue = command_option(c, "queue");
     struct event e = {.type = kind || queue ? EV_DEFAULTS_SET : EV_DEFAULTS, .route = p->route};
     struct defaults *set = &e.defaults.set;
-    set->asked = asked_nothing();
+    set->asked = job_request_nothing();
     set->of_kind = kind != NULL;
     set->name = slice_str(kind ? kind : queue);
     set->asked.priority = command_number(t, c, "priority", PRIORITY_DEFAULT);
@@ -416,7 +416,7 @@ static void defaults(struct trace *t, const struct command *c)
     set->asked.expires_in_ms = command_time(t, c, "expires", 0);
     set->asked.spec.max_attempts =
         (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
-    set->asked.said = asked_unusual(&set->asked);
+    set->asked.said = job_request_unusual(&set->asked);
     e.defaults.unset = command_has(c, "unset") ? UINT32_MAX : 0;
     step(t, &e);
 }

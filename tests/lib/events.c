@@ -64,7 +64,7 @@ struct event event_submit(route_t route, const struct submit_text *t)
     e.submit.asked.expires_in_ms = t->expires_in_ms;
     e.submit.notify = t->notify;
     e.submit.asked.spec = t->spec;
-    e.submit.asked.said = asked_unusual(&e.submit.asked);
+    e.submit.asked.said = job_request_unusual(&e.submit.asked);
     e.submit.count = t->count;
     for (uint32_t i = 0; i < t->count; i++) {
         buf_u32(&c.bytes, (uint32_t)strlen(t->jobs[i].args));

@@ -201,7 +201,7 @@ static void reply_queues(struct buf *out, const struct namer *n, const struct ac
 /* "a(kind):priority=3,attempts=5": only those that are set. */
 static void one_default(struct buf *out, const struct defaults *d)
 {
-    const struct asked *a = &d->asked;
+    const struct job_request *a = &d->asked;
     buf_printf(out, " %.*s(%s)", SLICE_FMT(d->name), d->of_kind ? "kind" : "queue");
     if (a->said & JOB_OPTION_BIT(JOB_OPTION_priority))
         buf_printf(out, " priority=%llu", (unsigned long long)a->priority);

@@ -252,7 +252,7 @@ void capture_reason(const struct capture *c, char *out, size_t out_size)
 {
     struct slice left = last_line(c, out, out_size);
 
-    screen_line(trace_reason(left), out, out_size);
+    screen_line(stack_trace_reason(left), out, out_size);
     if (!*out) /* a terminal shows nothing of the line above the trace */
         capture_last_line(c, out, out_size);
 }

@@ -186,7 +186,7 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, uint64
     exit_status_note(run, status);
     describe(status, log, message, sizeof message);
     if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
-        script_explain(command->text, exec_not_executable(status), message, sizeof message);
+        script_hint(command->text, exec_not_executable(status), message, sizeof message);
     if (exec_not_executable(status))
         command_failed(command, true, message);
     else

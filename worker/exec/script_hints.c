@@ -172,7 +172,7 @@ static bool explain_words(const char *text, bool unexecuted, char *out, size_t o
     return false;
 }
 
-void script_explain(const char *command, bool unexecuted, char *message, size_t message_size)
+void script_hint(const char *command, bool unexecuted, char *message, size_t message_size)
 {
     /* with "#!/usr/bin/env python3" and a Windows line end, env does not find the program, and does
      * not name the file */

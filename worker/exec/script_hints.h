@@ -9,6 +9,6 @@
 /* Checks the files that a failed command's message and its command line mention. If one has a
  * problem, adds that to the message, and what to do. `unexecuted`: the shell could not execute
  * something. */
-void script_explain(const char *command, bool unexecuted, char *message, size_t message_size);
+void script_hint(const char *command, bool unexecuted, char *message, size_t message_size);
 
 #endif

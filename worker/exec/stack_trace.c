@@ -152,7 +152,7 @@ static struct slice find(struct slice log, const struct trace *trace)
     return SLICE_EMPTY;
 }
 
-struct slice trace_reason(struct slice log)
+struct slice stack_trace_reason(struct slice log)
 {
     struct slice rest = log, last = log, reason;
 

@@ -146,7 +146,7 @@ static void abandon_one(struct worker_core *c, struct job *job)
         return;
     }
     job->fate = FATE_ABANDONED;
-    reports_mute(&c->reports, job);
+    report_sender_mute(&c->reports, job);
     c->abandoned++;
     tell_abandoned(c, job);
     if (job_ask_stop(job, STOP_ABANDON))
@@ -248,7 +248,7 @@ static void learn_room(struct worker_core *c, const struct job *job)
 void worker_core_reported(struct worker_core *c, struct report *report)
 {
     if (report->job->fate == FATE_HELD)
-        reports_hear(&c->reports, report);
+        report_sender_hear(&c->reports, report);
 }
 
 /* Whether the job may have another run after this outcome. */
@@ -266,9 +266,9 @@ static void finished_run(struct worker_core *c, struct job *job)
         return;
     }
     if (c->takes_reports)
-        reports_end(&c->reports, job, is_resumable(job->outcome));
+        report_sender_end(&c->reports, job, is_resumable(job->outcome));
     else
-        reports_mute(&c->reports, job);
+        report_sender_mute(&c->reports, job);
     add_result(c, &(struct result_entry){.id = job->id,
                                          .run = job->run,
                                          .run_us = job->run_us,

@@ -22,17 +22,17 @@ static struct report *report_at(struct list *link)
     return CONTAINER_OF(link, struct report, link);
 }
 
-void reports_init(struct reports *o)
+void report_sender_init(struct report_sender *o)
 {
     memset(o, 0, sizeof *o);
     list_init(&o->all);
     idmap_init(&o->by_id);
-    for (size_t i = 0; i < REPORTS_COLUMNS; i++)
+    for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
         buf_init(&o->columns[i], COLUMN_MAX);
 }
 
 /* Sends nothing more about it. If its run is over, it belongs to us and is freed. */
-static void forget(struct reports *o, struct report *r)
+static void forget(struct report_sender *o, struct report *r)
 {
     list_remove(&r->link);
     idmap_remove(&o->by_id, r->id);
@@ -43,18 +43,18 @@ static void forget(struct reports *o, struct report *r)
     report_free(r);
 }
 
-void reports_fini(struct reports *o)
+void report_sender_fini(struct report_sender *o)
 {
     LIST_FOREACH_SAFE (it, &o->all)
         forget(o, report_at(it));
     idmap_fini(&o->by_id);
-    for (size_t i = 0; i < REPORTS_COLUMNS; i++)
+    for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
         buf_fini(&o->columns[i]);
 }
 
 /* ---- jobs ---- */
 
-void reports_hear(struct reports *o, struct report *r)
+void report_sender_hear(struct report_sender *o, struct report *r)
 {
     struct report *older = idmap_get(&o->by_id, r->id);
 
@@ -66,7 +66,7 @@ void reports_hear(struct reports *o, struct report *r)
     r->due = o->due = true;
 }
 
-void reports_mute(struct reports *o, const struct job *job)
+void report_sender_mute(struct report_sender *o, const struct job *job)
 {
     struct report *r = idmap_get(&o->by_id, job->id);
 
@@ -79,7 +79,7 @@ static bool all_told(const struct report *r)
     return r->words == r->words_sent && r->number == r->number_acked;
 }
 
-void reports_end(struct reports *o, struct job *job, bool resumable)
+void report_sender_end(struct report_sender *o, struct job *job, bool resumable)
 {
     struct report *r = job->report;
 
@@ -100,14 +100,14 @@ void reports_end(struct reports *o, struct job *job, bool resumable)
 
 /* ---- messages ---- */
 
-static void begin_columns(struct reports *o)
+static void begin_columns(struct report_sender *o)
 {
-    for (size_t i = 0; i < REPORTS_COLUMNS; i++)
+    for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
         buf_reset(&o->columns[i]);
 }
 
 /* Whether another report with `more` bytes fits into the message; the first one always does. */
-static bool has_room(const struct reports *o, const struct form *form, size_t more)
+static bool has_room(const struct report_sender *o, const struct form *form, size_t more)
 {
     size_t count = o->columns[IDS].len / 8;
     size_t bytes = (count + 1) * form->entry + o->columns[form->last].len + more;
@@ -124,7 +124,7 @@ static bool checkpoint_waits(const struct report *r, uint64_t now)
            (r->job && (now < r->rests_ms || r->number_sent > r->number_acked));
 }
 
-static void add_checkpoint(struct reports *o, struct report *r, uint64_t now)
+static void add_checkpoint(struct report_sender *o, struct report *r, uint64_t now)
 {
     struct buf *c = o->columns;
 
@@ -136,12 +136,13 @@ static void add_checkpoint(struct reports *o, struct report *r, uint64_t now)
         (void)buf_u32(&c[CHECKPOINT_LENGTHS], r->checkpoint_len);
         (void)buf_append(&c[CHECKPOINT_VALUES], r->checkpoint, r->checkpoint_len);
         r->number_sent = r->number;
-        r->rests_ms = now + REPORTS_BEAT_MS - REPORTS_LOOK_MS / 2; /* looks may come early */
+        r->rests_ms =
+            now + REPORT_SENDER_BEAT_MS - REPORT_SENDER_LOOK_MS / 2; /* looks may come early */
     }
     pthread_mutex_unlock(&r->lock);
 }
 
-static void add_progress(struct reports *o, struct report *r)
+static void add_progress(struct report_sender *o, struct report *r)
 {
     struct buf *c = o->columns;
     const struct progress *p = &r->progress;
@@ -164,7 +165,7 @@ static void add_progress(struct reports *o, struct report *r)
 }
 
 /* Only acknowledged reports count as sent. */
-static void unsend(struct reports *o)
+static void unsend(struct report_sender *o)
 {
     LIST_FOREACH (it, &o->all) {
         struct report *r = report_at(it);
@@ -175,9 +176,9 @@ static void unsend(struct reports *o)
 }
 
 /* Whether there is a message. When out of memory there is none, and the next beat tries again. */
-static bool columns_ready(struct reports *o)
+static bool columns_ready(struct report_sender *o)
 {
-    for (size_t i = 0; i < REPORTS_COLUMNS; i++) {
+    for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++) {
         if (o->columns[i].error) {
             unsend(o);
             return false;
@@ -186,7 +187,7 @@ static bool columns_ready(struct reports *o)
     return o->columns[IDS].len > 0;
 }
 
-static bool next_checkpoints(struct reports *o, uint64_t now, struct msg *ret)
+static bool next_checkpoints(struct report_sender *o, uint64_t now, struct msg *ret)
 {
     const struct buf *c = o->columns;
 
@@ -203,7 +204,7 @@ static bool next_checkpoints(struct reports *o, uint64_t now, struct msg *ret)
     return columns_ready(o);
 }
 
-static bool next_progress(struct reports *o, struct msg *ret)
+static bool next_progress(struct report_sender *o, struct msg *ret)
 {
     const struct buf *c = o->columns;
 
@@ -225,21 +226,22 @@ static bool next_progress(struct reports *o, struct msg *ret)
     return columns_ready(o);
 }
 
-static void set_due(struct reports *o, bool due)
+static void set_due(struct report_sender *o, bool due)
 {
     LIST_FOREACH (it, &o->all)
         report_at(it)->due = due;
     o->due = due;
 }
 
-bool reports_next(struct reports *o, uint64_t now, struct msg *ret)
+bool report_sender_next(struct report_sender *o, uint64_t now, struct msg *ret)
 {
     if (now >= o->beat_ms) {
-        o->beat_ms = now + REPORTS_BEAT_MS;
+        o->beat_ms = now + REPORT_SENDER_BEAT_MS;
         set_due(o, true);
     }
     if (now >= o->look_ms) {
-        o->look_ms = now - now % REPORTS_LOOK_MS + REPORTS_LOOK_MS; /* delays do not add up */
+        o->look_ms =
+            now - now % REPORT_SENDER_LOOK_MS + REPORT_SENDER_LOOK_MS; /* delays do not add up */
         o->due = true;
     }
     if (!o->due)
@@ -250,12 +252,12 @@ bool reports_next(struct reports *o, uint64_t now, struct msg *ret)
     return false;
 }
 
-uint64_t reports_due(const struct reports *o)
+uint64_t report_sender_due(const struct report_sender *o)
 {
     return list_empty(&o->all) ? UINT64_MAX : o->look_ms;
 }
 
-void reports_ack(struct reports *o, const struct msg_checkpoint_ack *m)
+void report_sender_ack(struct report_sender *o, const struct msg_checkpoint_ack *m)
 {
     for (size_t i = 0; i < m->ids.len / 8; i++) {
         struct report *r = idmap_get(&o->by_id, slice_u64_at(m->ids, i));
@@ -270,7 +272,7 @@ void reports_ack(struct reports *o, const struct msg_checkpoint_ack *m)
     }
 }
 
-void reports_rewind(struct reports *o, bool taken)
+void report_sender_rewind(struct report_sender *o, bool taken)
 {
     unsend(o);
     LIST_FOREACH_SAFE (it, &o->all)

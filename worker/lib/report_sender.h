@@ -13,12 +13,12 @@
 
 /* Less than a second. With the time for storing it, at most about a second of a job's work has to
  * be repeated. */
-#define REPORTS_BEAT_MS 900u
-#define REPORTS_LOOK_MS 100u /* how often to check for new checkpoints */
+#define REPORT_SENDER_BEAT_MS 900u
+#define REPORT_SENDER_LOOK_MS 100u /* how often to check for new checkpoints */
 
-enum { REPORTS_COLUMNS = 6 };
+enum { REPORT_SENDER_COLUMNS = 6 };
 
-struct reports {
+struct report_sender {
     struct list all;    /* of running jobs that have said something, and of runs that are over and
                            whose last words are not told yet */
     struct idmap by_id; /* the same by job */
@@ -28,27 +28,27 @@ struct reports {
     uint64_t look_ms;   /* when to check all checkpoints again */
     bool due;           /* some have to be checked now */
     bool takes_counts;  /* the broker has CAN_COUNTS */
-    struct buf columns[REPORTS_COLUMNS]; /* for the next message */
+    struct buf columns[REPORT_SENDER_COLUMNS]; /* for the next message */
 };
 
-void reports_init(struct reports *o);
-void reports_fini(struct reports *o);
+void report_sender_init(struct report_sender *o);
+void report_sender_fini(struct report_sender *o);
 
 /* A job has reported for the first time. */
-void reports_hear(struct reports *o, struct report *r);
+void report_sender_hear(struct report_sender *o, struct report *r);
 /* The job's run is over. Its last report is still sent, before its result. If another run may
  * follow (`resumable`), the report is kept until its checkpoint is acknowledged. */
-void reports_end(struct reports *o, struct job *job, bool resumable);
+void report_sender_end(struct report_sender *o, struct job *job, bool resumable);
 /* Sends nothing more about this running job. */
-void reports_mute(struct reports *o, const struct job *job);
+void report_sender_mute(struct report_sender *o, const struct job *job);
 
 /* Returns the next message to send now, or false. It is borrowed until the next call. */
-bool reports_next(struct reports *o, uint64_t now_ms, struct msg *ret);
+bool report_sender_next(struct report_sender *o, uint64_t now_ms, struct msg *ret);
 /* When to call that again if nothing else happens; UINT64_MAX: never. */
-uint64_t reports_due(const struct reports *o);
-void reports_ack(struct reports *o, const struct msg_checkpoint_ack *m);
+uint64_t report_sender_due(const struct report_sender *o);
+void report_sender_ack(struct report_sender *o, const struct msg_checkpoint_ack *m);
 /* After a new WELCOME: everything is sent again except for acknowledged checkpoints. `taken`: this
  * broker accepts reports; otherwise those of finished runs are dropped. */
-void reports_rewind(struct reports *o, bool taken);
+void report_sender_rewind(struct report_sender *o, bool taken);
 
 #endif

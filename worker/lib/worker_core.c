@@ -35,7 +35,7 @@ void worker_core_init(struct worker_core *c, const struct worker_identity *who,
     list_init(&c->fresh);
     list_init(&c->old);
     results_init(&c->results);
-    reports_init(&c->reports);
+    report_sender_init(&c->reports);
     list_init(&c->log_questions);
     buf_init(&c->log_part, LOG_LAST_BYTES);
 }
@@ -50,7 +50,8 @@ void worker_core_fini(struct worker_core *c)
 {
     log_questions_drop(c);
     buf_fini(&c->log_part);
-    reports_fini(&c->reports); /* before the jobs, since they own reports that this only lists */
+    report_sender_fini(
+        &c->reports); /* before the jobs, since they own reports that this only lists */
     free_batches(&c->fresh);
     free_batches(&c->old);
     results_fini(&c->results);
@@ -240,7 +241,7 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     results_rewind(&c->results, w->results_next);
     c->takes_reports = w->capabilities & CAN_REPORTS;
     c->reports.takes_counts = w->capabilities & CAN_COUNTS;
-    reports_rewind(&c->reports, c->takes_reports);
+    report_sender_rewind(&c->reports, c->takes_reports);
     c->credit_told = false;
     if (c->told_count)
         c->ops->note(c->ctx, false, "connected");
@@ -265,7 +266,7 @@ static void on_results_ack(struct worker_core *c, const struct msg *m, uint64_t 
 static void on_checkpoint_ack(struct worker_core *c, const struct msg *m, uint64_t now)
 {
     (void)now;
-    reports_ack(&c->reports, &m->checkpoint_ack);
+    report_sender_ack(&c->reports, &m->checkpoint_ack);
 }
 
 static void on_abandon(struct worker_core *c, const struct msg *m, uint64_t now)
@@ -360,7 +361,7 @@ static void send_reports(struct worker_core *c, uint64_t now)
 {
     struct msg m;
 
-    while (c->takes_reports && reports_next(&c->reports, now, &m)) {
+    while (c->takes_reports && report_sender_next(&c->reports, now, &m)) {
         if (m.type == MSG_PROGRESS) /* it is not answered, so it does not replace a heartbeat */
             c->ops->send(c->ctx, &m);
         else
@@ -495,8 +496,9 @@ static uint64_t link_deadline(const struct worker_core *c)
     case LINK_GREETING:
         return c->greeted_ms + greet_limit(c);
     case LINK_SERVING:
-        beat =
-            c->takes_reports && reports_due(&c->reports) < beat ? reports_due(&c->reports) : beat;
+        beat = c->takes_reports && report_sender_due(&c->reports) < beat
+                   ? report_sender_due(&c->reports)
+                   : beat;
         beat = log_questions_due(c) < beat ? log_questions_due(c) : beat;
         return silent < beat ? silent : beat;
     case LINK_OPENING:

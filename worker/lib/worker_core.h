@@ -84,7 +84,7 @@ struct worker_core {
     uint32_t abandoned;     /* number of running jobs that will not be reported */
     uint32_t abandoned_now; /* of these, those stopped by the latest ABANDON */
     struct results results;
-    struct reports reports;
+    struct report_sender reports;
     bool takes_reports;        /* the broker accepts reports */
     struct list log_questions; /* for log_questions.c */
     uint32_t log_question_count;

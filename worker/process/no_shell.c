@@ -11,7 +11,7 @@
 static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
                             "/._-+,:=@%" BLANK;
 
-char **direct_words(const char *command)
+char **no_shell_words(const char *command)
 {
     size_t len = strlen(command), count = 0;
     char **words, *rest, *word;

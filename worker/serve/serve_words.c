@@ -31,7 +31,7 @@ void serve_words_failure(const struct serve_child *c, char *out, size_t out_size
     snprintf(out, out_size, "%s%s%s%s", how, c->end.error ? "" : " before it had read a job",
              *line ? ": " : "", line);
     if (!c->end.error && WIFEXITED(c->end.status))
-        script_explain(c->command->text, exec_not_executable(c->end.status), out, out_size);
+        script_hint(c->command->text, exec_not_executable(c->end.status), out, out_size);
 }
 
 void serve_say(const struct serve_child *c, const char *what)

@@ -40,11 +40,11 @@ void defaults_fini(struct core *core)
 }
 
 /* Copies the options that are missing in `to`, and returns which ones. */
-static uint32_t take_missing(struct asked *to, const struct asked *from)
+static uint32_t take_missing(struct job_request *to, const struct job_request *from)
 {
     uint32_t taken = from->said & ~to->said;
 #define TAKE_KEPT(KIND, member)   to->spec.member = from->spec.member;
-#define TAKE_BOTH(KIND, member)   ASKED_##KIND(to->member = from->member;)
+#define TAKE_BOTH(KIND, member)   REQUEST_##KIND(to->member = from->member;)
 #define TAKE_SUBMIT(KIND, member) /* has no default */
 #define TAKE_ALONE(KIND, member)
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
@@ -62,7 +62,7 @@ bool defaults_any(const struct core *core)
 }
 
 void defaults_fill(const struct core *core, struct slice queue, struct slice kind,
-                   struct asked *asked)
+                   struct job_request *asked)
 {
     const struct defaults *d;
     uint32_t said = asked->said, defaulted = 0;
@@ -159,8 +159,9 @@ void core_on_defaults_set(struct core *core, const struct event *e)
         request_refuse(core, e, MUSTER_EFULL, WHY_DEFAULTS_FULL);
         return;
     }
-    struct defaults now = {.name = set->name, .of_kind = set->of_kind, .asked = asked_nothing()};
-    struct asked rest = old ? old->asked : asked_nothing();
+    struct defaults now = {
+        .name = set->name, .of_kind = set->of_kind, .asked = job_request_nothing()};
+    struct job_request rest = old ? old->asked : job_request_nothing();
     rest.said &= ~e->defaults.unset;
     (void)take_missing(&now.asked, &set->asked);
     (void)take_missing(&now.asked, &rest);

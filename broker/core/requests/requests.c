@@ -271,17 +271,17 @@ void core_on_list(struct core *core, const struct event *e)
 /* Moves jobs that contain the words to the front, and returns their number. */
 static uint32_t find_words(const struct request *r, struct job_view *views, uint32_t count)
 {
-    struct sought words;
+    struct text_search words;
     uint32_t found = 0;
-    if (!r->text.len || !sought_begin(&words, r->text))
+    if (!r->text.len || !text_search_begin(&words, r->text))
         return count;
     for (uint32_t i = 0; i < count; i++) {
         const struct job_view *v = &views[i];
-        sought_reset(&words);
-        if (sought_in_text(&words, v->kind) || sought_in_text(&words, v->code) ||
-            sought_in_text(&words, v->message) || sought_in_text(&words, v->spec.meta) ||
+        text_search_reset(&words);
+        if (text_search_in_text(&words, v->kind) || text_search_in_text(&words, v->code) ||
+            text_search_in_text(&words, v->message) || text_search_in_text(&words, v->spec.meta) ||
             (!r->no_values &&
-             (sought_in_value(&words, v->args) || sought_in_value(&words, v->result))))
+             (text_search_in_value(&words, v->args) || text_search_in_value(&words, v->result))))
             views[found++] = *v;
     }
     return found;

@@ -119,7 +119,7 @@ static uint64_t jitter_of(const struct schedule *s, uint64_t nominal_ms)
     return s->def.jitter_ms ? hash_bytes(slice_of(mix, sizeof mix)) % (s->def.jitter_ms + 1) : 0;
 }
 
-static struct job_spec *spec_of(struct core *core, struct schedule *s, struct asked *asked,
+static struct job_spec *spec_of(struct core *core, struct schedule *s, struct job_request *asked,
                                 uint64_t nominal_ms)
 {
     if (asked->expires_in_ms)
@@ -137,7 +137,7 @@ static struct fire_note *fire(struct core *core, struct schedule *s, const struc
     *ret_refusal = VERDICT_FULL;
     struct lane *lane = lane_for(core, s->def.queue, s->def.kind);
     struct fire_note *note = lane ? note_new(core, s, item, VERDICT_FIRED, item->reason) : NULL;
-    struct asked asked = s->def.asked;
+    struct job_request asked = s->def.asked;
     defaults_fill(core, s->def.queue, s->def.kind, &asked);
     struct job_spec *spec = note ? spec_of(core, s, &asked, item->nominal_ms) : NULL;
     if (!spec)

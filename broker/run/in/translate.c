@@ -152,7 +152,7 @@ static const struct access *take_patterns(struct translator *t, const struct str
 /* IDs contain the time of the submit, so nothing outside of that range is examined. */
 static int take_search(struct request *r, const struct msg_list *list)
 {
-    struct sought words;
+    struct text_search words;
     struct job_search *search = &r->event->list.search;
     uint64_t since = list->since && !list->ended ? job_id_at(list->since) - 1 : 0;
     if (since > list->after)
@@ -166,8 +166,9 @@ static int take_search(struct request *r, const struct msg_list *list)
                                   .key = list->key};
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
-    if (!sought_begin(&words, list->text))
-        return refuse(r, MUSTER_EINVAL, "text: at most %d words can be looked for", SOUGHT_WORDS);
+    if (!text_search_begin(&words, list->text))
+        return refuse(r, MUSTER_EINVAL, "text: at most %d words can be looked for",
+                      TEXT_SEARCH_WORDS);
     return 0;
 }
 

@@ -5,13 +5,13 @@
 #include "proto/model/traceparent.h"
 #include "proto/wire/option_fields.h"
 
-/* Position in struct asked; bytes 0: it has none. */
+/* Position in struct job_request; bytes 0: it has none. */
 static const struct {
     size_t at, bytes;
 } members[JOB_OPTIONS] = {
 #define MEMBER(member)                                                                             \
     {                                                                                              \
-        offsetof(struct asked, member), sizeof(((struct asked *)0)->member)                        \
+        offsetof(struct job_request, member), sizeof(((struct job_request *)0)->member)            \
     }
 #define IN_KEPT(KIND, member) MEMBER(spec.member)
 #define IN_ALONE              IN_KEPT
@@ -85,7 +85,7 @@ static bool is_said(enum job_option option, const void *from)
 }
 
 static int take_option(struct request *r, enum job_option option, const struct asking *a,
-                       struct asked *ret)
+                       struct job_request *ret)
 {
     const struct job_option_place *place =
         (const void *)((const char *)&job_option_rows[option] + a->places);
@@ -116,16 +116,16 @@ static int take_option(struct request *r, enum job_option option, const struct a
     return 0;
 }
 
-static int take_options(struct request *r, const struct asking *a, struct asked *ret)
+static int take_options(struct request *r, const struct asking *a, struct job_request *ret)
 {
     int error = 0;
-    *ret = asked_nothing();
+    *ret = job_request_nothing();
     for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
         error = take_option(r, i, a, ret);
     return error;
 }
 
-int take_submit_options(struct request *r, const struct msg_submit *m, struct asked *ret)
+int take_submit_options(struct request *r, const struct msg_submit *m, struct job_request *ret)
 {
     bool usual = m->priority == PRIORITY_DEFAULT; /* released clients always send it */
     uint64_t has = usual ? m->has & ~MSG_BIT(submit, priority) : m->has;
@@ -133,7 +133,7 @@ int take_submit_options(struct request *r, const struct msg_submit *m, struct as
         r, &(struct asking){m, has, m->no_default, offsetof(struct job_option_row, submit)}, ret);
 }
 
-int take_schedule_options(struct request *r, const struct msg_schedule *m, struct asked *ret)
+int take_schedule_options(struct request *r, const struct msg_schedule *m, struct job_request *ret)
 {
     return take_options(
         r, &(struct asking){m, m->has, m->no_default, offsetof(struct job_option_row, schedule)},

@@ -34,8 +34,8 @@ void about(struct request *r, const char *format, ...) __attribute__((format(pri
 
 /* Checks the job's options in the message, and copies them to *ret. Absent ones have their usual
  * values. */
-int take_submit_options(struct request *r, const struct msg_submit *m, struct asked *ret);
-int take_schedule_options(struct request *r, const struct msg_schedule *m, struct asked *ret);
+int take_submit_options(struct request *r, const struct msg_submit *m, struct job_request *ret);
+int take_schedule_options(struct request *r, const struct msg_schedule *m, struct job_request *ret);
 
 /* There are two ways to handle a message that becomes an ASK. Here, `answer` is called when the
  * core has accepted the sender, and answers the action's route and request with apply_body() or

@@ -38,9 +38,9 @@ static void find_reasons(struct findings *f, const struct broker *b,
 {
     struct health health;
     core_get_health(b->core, &health);
-    if (away_reason(b))
-        add(f, "database_away", "%s", away_reason(b));
-    else if (intake->stopped_ms >= STOPPED_MS && away_over_ms(b) >= STOPPED_MS)
+    if (outage_reason(b))
+        add(f, "database_away", "%s", outage_reason(b));
+    else if (intake->stopped_ms >= STOPPED_MS && outage_over_ms(b) >= STOPPED_MS)
         add(f, "sql_jobs_stopped", "jobs from SQL have not been taken for %" PRIu64 " s: %s",
             intake->stopped_ms / 1000, intake->why);
     for (uint32_t i = 0; i < health.count; i++)
@@ -50,7 +50,7 @@ static void find_reasons(struct findings *f, const struct broker *b,
 static void find_warnings(struct findings *f, const struct broker *b,
                           const struct intake_status *intake)
 {
-    const struct pair_warning *standby = pair_warning(b);
+    const struct standby_watch_warning *standby = standby_watch_warning(b);
     uint64_t served_ms = b->now_ms - b->started_ms;
     if (standby)
         add(f, standby->code, "%s", standby->text);

@@ -200,11 +200,12 @@ static void put_backoff(struct buf *out, const char *key, struct backoff b)
 static void put_set_by(struct buf *out, const struct job_view *view)
 {
     const struct job_spec *spec = &view->spec;
-    struct asked asked = asked_nothing();
+    struct job_request asked = job_request_nothing();
     asked.priority = view->head.priority;
     asked.expires_in_ms = spec->expires_ms;
     asked.spec = *spec;
-    uint32_t options = asked_unusual(&asked) | spec->of_kind | spec->of_queue | spec->of_submit;
+    uint32_t options =
+        job_request_unusual(&asked) | spec->of_kind | spec->of_queue | spec->of_submit;
     wire_cstr(out, "set_by");
     wire_map(out, (uint32_t)__builtin_popcount(options));
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
@@ -346,7 +347,7 @@ void reply_defaults(struct buf *out, const struct defaults *d)
     wire_map(out, count);
     put_text(out, d->of_kind ? "kind" : "queue", d->name);
 #define DEFAULT_KEPT(KIND, key, member) PUT_##KIND(out, key, d->asked.spec.member);
-#define DEFAULT_BOTH(KIND, key, member) ASKED_##KIND(PUT_##KIND(out, key, d->asked.member);)
+#define DEFAULT_BOTH(KIND, key, member) REQUEST_##KIND(PUT_##KIND(out, key, d->asked.member);)
 #define DEFAULT_SUBMIT(KIND, key, member)
 #define DEFAULT_ALONE(KIND, key, member)
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \

@@ -21,7 +21,7 @@ struct greeting {
     uint64_t request;
 };
 
-struct away {
+struct outage {
     bool told;        /* the problem has been reported */
     uint64_t over_ms; /* when the last one ended */
     char reason[SERVING_WHY_BYTES + 64];
@@ -33,9 +33,9 @@ struct away {
     uint32_t greeting_count;
 };
 
-struct away *away_new(void)
+struct outage *outage_new(void)
 {
-    struct away *a = calloc(1, sizeof *a);
+    struct outage *a = calloc(1, sizeof *a);
     if (a) {
         buf_init(&a->frame, REPLY_BYTES);
         buf_init(&a->body, REPLY_BYTES);
@@ -43,7 +43,7 @@ struct away *away_new(void)
     return a;
 }
 
-void away_free(struct away *a)
+void outage_free(struct outage *a)
 {
     if (!a)
         return;
@@ -54,9 +54,9 @@ void away_free(struct away *a)
 
 /* ---- what is wrong ---- */
 
-void away_look(struct broker *b)
+void outage_look(struct broker *b)
 {
-    struct away *a = b->away;
+    struct outage *a = b->outage;
     char why[SERVING_WHY_BYTES] = "";
     uint64_t ms = serving_trouble(&b->serving, why);
     bool wrong = ms >= TOLD_MS;
@@ -73,21 +73,21 @@ void away_look(struct broker *b)
     a->told = wrong;
 }
 
-const char *away_reason(const struct broker *b)
+const char *outage_reason(const struct broker *b)
 {
-    return b->away->told ? b->away->reason : NULL;
+    return b->outage->told ? b->outage->reason : NULL;
 }
 
-uint64_t away_over_ms(const struct broker *b)
+uint64_t outage_over_ms(const struct broker *b)
 {
-    return b->away->told ? 0 : clock_ms() - b->away->over_ms;
+    return b->outage->told ? 0 : clock_ms() - b->outage->over_ms;
 }
 
 /* ---- answers ---- */
 
 static void tell(struct broker *b, route_t route, const struct msg *msg)
 {
-    struct buf *frame = &b->away->frame;
+    struct buf *frame = &b->outage->frame;
     buf_reset(frame);
     if (wire_encode(frame, msg) == 0)
         (void)router_send(b->sides[SIDE_CLIENT], route, buf_slice(frame));
@@ -95,7 +95,7 @@ static void tell(struct broker *b, route_t route, const struct msg *msg)
 
 static void put_off_submit(struct broker *b, route_t route)
 {
-    const struct msg *m = &b->away->msg;
+    const struct msg *m = &b->outage->msg;
     drops_put_off(b, MUSTER_EBUSY);
     tell(b, route,
          &(struct msg){.type = MSG_BUSY,
@@ -103,12 +103,12 @@ static void put_off_submit(struct broker *b, route_t route)
                        .busy = {.number = m->submit.number,
                                 .reason = slice_str(err_code(MUSTER_EBUSY)),
                                 .retry_ms = RETRY_MS,
-                                .text = slice_str(b->away->reason)}});
+                                .text = slice_str(b->outage->reason)}});
 }
 
 static void put_off_greetings(struct broker *b)
 {
-    struct away *a = b->away;
+    struct outage *a = b->outage;
     for (uint32_t i = 0; i < a->greeting_count; i++)
         tell(b, a->greetings[i].route,
              &(struct msg){.type = MSG_ERROR,
@@ -120,19 +120,19 @@ static void put_off_greetings(struct broker *b)
 
 static void tell_state(struct broker *b, route_t route)
 {
-    struct buf *body = &b->away->body;
+    struct buf *body = &b->outage->body;
     buf_reset(body);
     reply_stats(body, b, NULL, 0);
     if (!body->error)
         tell(b, route,
              &(struct msg){.type = MSG_REPLY,
-                           .request = b->away->msg.request,
+                           .request = b->outage->msg.request,
                            .reply = {.body = buf_slice(body)}});
 }
 
 static void answer(struct broker *b, route_t route)
 {
-    struct away *a = b->away;
+    struct outage *a = b->outage;
     switch (a->msg.type) {
     case MSG_SUBMIT:
         put_off_submit(b, route);
@@ -153,24 +153,24 @@ static void answer(struct broker *b, route_t route)
 static bool decode(struct broker *b, const struct blob *frame)
 {
     char why[WHY_BYTES];
-    return wire_decode(frame->bytes, &b->away->msg, why, sizeof why) == 0;
+    return wire_decode(frame->bytes, &b->outage->msg, why, sizeof why) == 0;
 }
 
-bool away_takes(struct broker *b, struct blob *frame)
+bool outage_takes(struct broker *b, struct blob *frame)
 {
-    if (!b->away->told || b->from.side != SIDE_CLIENT || !b->from.key || !decode(b, frame) ||
-        b->away->msg.type != MSG_SUBMIT)
+    if (!b->outage->told || b->from.side != SIDE_CLIENT || !b->from.key || !decode(b, frame) ||
+        b->outage->msg.type != MSG_SUBMIT)
         return false;
     put_off_submit(b, b->from.route);
     return true;
 }
 
-void away_answer(struct broker *b)
+void outage_answer(struct broker *b)
 {
     struct principal *key;
     struct blob *frame;
     route_t route;
-    away_look(b);
+    outage_look(b);
     put_off_greetings(b);
     for (int i = 0; i < FRAMES_MAX; i++) {
         if (!router_receive(b->sides[SIDE_CLIENT], &route, &key, &frame))

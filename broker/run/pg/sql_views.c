@@ -42,8 +42,8 @@ struct sql_views {
     bool given; /* the page, the buffers and `error` belong to the thread until it says so */
     bool stop;
     int written_fd;
-    struct job_rows *rows;
-    struct job_rows_page page;
+    struct view_rows *rows;
+    struct view_rows_page page;
     struct buf ids, jobs; /* jobs: an array in msgpack */
     int error;
 
@@ -91,10 +91,10 @@ static int write_page(struct sql_views *s)
     replace_nuls(&s->text);
     s->page.jobs = buf_slice(&s->text);
     s->page.ids = buf_slice(&s->ids);
-    int error = job_rows_replace(s->rows, &s->page);
+    int error = view_rows_replace(s->rows, &s->page);
     if (error && !s->failing)
         log_write(LEVEL_WARN, "cannot update the views muster.jobs and muster.runs; trying again",
-                  LOG_FIELDS(log_text("reason", job_rows_error(s->rows))));
+                  LOG_FIELDS(log_text("reason", view_rows_error(s->rows))));
     s->failing = error != 0;
     if (s->text.cap > BYTES_KEPT)
         buf_fini(&s->text);
@@ -347,7 +347,7 @@ void sql_views_turn(struct broker *b)
 
 static void sql_views_free(struct sql_views *s)
 {
-    job_rows_free(s->rows);
+    view_rows_free(s->rows);
     buf_fini(&s->ids);
     buf_fini(&s->jobs);
     buf_fini(&s->text);
@@ -372,7 +372,7 @@ int sql_views_start(struct sql_views **ret, const struct config *config, struct 
     buf_init(&s->ids, sizeof(uint64_t) * PAGE_JOBS);
     buf_init(&s->jobs, REPLY_MAX);
     buf_init(&s->text, JSON_GROWTH * (size_t)REPLY_MAX);
-    s->rows = job_rows_new(config->store, (uint32_t)config->shard, s->keep, serving);
+    s->rows = view_rows_new(config->store, (uint32_t)config->shard, s->keep, serving);
     int error = s->written_fd < 0 ? MUSTER_EIO : 0;
     if (!error && (!s->rows || pthread_create(&s->thread, NULL, run, s) != 0))
         error = MUSTER_ENOMEM;

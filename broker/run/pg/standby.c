@@ -29,7 +29,7 @@ static void read_signals(int signal_fd)
 
 static enum probe_state state_of(const struct broker *b)
 {
-    if (away_reason(b))
+    if (outage_reason(b))
         return PROBE_WAITING;
     return b->serving.stood_by && b->serving.until_ms == SERVING_ALWAYS ? PROBE_STANDBY
                                                                         : PROBE_STARTING;
@@ -47,7 +47,7 @@ static void *run(void *arg)
             notify_state("EXTEND_TIMEOUT_USEC=60000000"); /* loading the copy may take long */
         }
         read_signals(s->broker->signal_fd);
-        away_look(s->broker);
+        outage_look(s->broker);
         probe_alive(s->broker->config->data, state_of(s->broker), clock_ms());
     }
     return NULL;

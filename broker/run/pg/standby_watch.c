@@ -9,21 +9,21 @@
 #define WRONG_MS 3000 /* a standby needs less to come back after a handover or an outage */
 #define LEAVE_MS 1500 /* longer than what is known about the standbys may be out of date */
 
-static const struct pair_warning warnings[] = {
-    [PAIR_NO_ROOM] = {"standby_disk_low",
-                      "the standby's own disk is nearly full: free space there"},
-    [PAIR_LAGS] = {"standby_lags",
-                   "the standby lags behind and cannot take over: check its host and its log"},
-    [PAIR_NONE] = {"no_standby",
-                   "there is no standby to take over: start musterd on the other host"},
+static const struct standby_watch_warning warnings[] = {
+    [STANDBY_NO_ROOM] = {"standby_disk_low",
+                         "the standby's own disk is nearly full: free space there"},
+    [STANDBY_LAGS] = {"standby_lags",
+                      "the standby lags behind and cannot take over: check its host and its log"},
+    [STANDBY_NONE] = {"no_standby",
+                      "there is no standby to take over: start musterd on the other host"},
 };
 
-static enum pair_state state_of(const struct standbys *all)
+static enum standby_watch_state state_of(const struct standbys *all)
 {
-    enum pair_state best = all->count ? PAIR_LAGS : PAIR_NONE;
-    for (uint32_t i = 0; i < all->count && best != PAIR_WELL; i++)
+    enum standby_watch_state best = all->count ? STANDBY_LAGS : STANDBY_NONE;
+    for (uint32_t i = 0; i < all->count && best != STANDBY_WELL; i++)
         if (standby_is_ready(&all->list[i]))
-            best = all->list[i].has_room ? PAIR_WELL : PAIR_NO_ROOM;
+            best = all->list[i].has_room ? STANDBY_WELL : STANDBY_NO_ROOM;
     return best;
 }
 
@@ -35,51 +35,51 @@ static bool lasts(const struct broker *b, uint64_t *since_ms, bool holds, uint64
     return holds && b->now_ms - *since_ms >= ms;
 }
 
-static void tell_state(struct broker *b, enum pair_state state)
+static void tell_state(struct broker *b, enum standby_watch_state state)
 {
-    struct pair *p = &b->pair;
-    bool first = !p->expected && state == PAIR_WELL;
-    p->expected = p->expected || state != PAIR_NONE;
-    bool wrong = lasts(b, &p->wrong_ms, p->expected && state != PAIR_WELL, WRONG_MS);
+    struct standby_watch *p = &b->standby_watch;
+    bool first = !p->expected && state == STANDBY_WELL;
+    p->expected = p->expected || state != STANDBY_NONE;
+    bool wrong = lasts(b, &p->wrong_ms, p->expected && state != STANDBY_WELL, WRONG_MS);
     if (wrong && state != p->told)
         log_write(LEVEL_WARN, warnings[state].text, LOG_NO_FIELDS);
-    if (first || (state == PAIR_WELL && p->told != PAIR_WELL))
+    if (first || (state == STANDBY_WELL && p->told != STANDBY_WELL))
         log_write(LEVEL_INFO, "a standby is ready to take over", LOG_NO_FIELDS);
-    if (wrong || state == PAIR_WELL)
+    if (wrong || state == STANDBY_WELL)
         p->told = state;
 }
 
-static void leave_if_full(struct broker *b, enum pair_state state)
+static void leave_if_full(struct broker *b, enum standby_watch_state state)
 {
-    struct pair *p = &b->pair;
+    struct standby_watch *p = &b->standby_watch;
     bool full = b->serving.disk_full;
     if (full && !p->told_full)
         log_write(LEVEL_WARN, "the broker's own disk is full, not the database's: free space there",
                   LOG_FIELDS(log_text("data", b->config->data)));
     p->told_full = full;
-    if (!lasts(b, &p->leave_ms, full && state == PAIR_WELL, LEAVE_MS))
+    if (!lasts(b, &p->leave_ms, full && state == STANDBY_WELL, LEAVE_MS))
         return;
     log_write(LEVEL_WARN, "handing over to a standby that has disk space", LOG_NO_FIELDS);
     loop_stop(b, EXIT_HANDOVER);
 }
 
-void pair_look(struct broker *b)
+void standby_watch_look(struct broker *b)
 {
-    struct pair *p = &b->pair;
+    struct standby_watch *p = &b->standby_watch;
     if (!b->config->store || b->stopping || b->now_ms < p->looked_ms + LOOK_MS)
         return;
     p->looked_ms = b->now_ms;
-    if (away_reason(b)) {
+    if (outage_reason(b)) {
         p->wrong_ms = p->leave_ms = 0;
         return;
     }
     struct standbys standbys = serving_standbys(&b->serving);
-    enum pair_state state = state_of(&standbys);
+    enum standby_watch_state state = state_of(&standbys);
     tell_state(b, state);
     leave_if_full(b, state);
 }
 
-const struct pair_warning *pair_warning(const struct broker *b)
+const struct standby_watch_warning *standby_watch_warning(const struct broker *b)
 {
-    return b->pair.told == PAIR_WELL ? NULL : &warnings[b->pair.told];
+    return b->standby_watch.told == STANDBY_WELL ? NULL : &warnings[b->standby_watch.told];
 }

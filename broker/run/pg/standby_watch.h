@@ -8,24 +8,24 @@
 struct broker;
 
 /* The state of the best standby. */
-enum pair_state { PAIR_WELL, PAIR_NO_ROOM, PAIR_LAGS, PAIR_NONE };
+enum standby_watch_state { STANDBY_WELL, STANDBY_NO_ROOM, STANDBY_LAGS, STANDBY_NONE };
 
-struct pair {
-    bool expected;        /* there has been another broker, so its absence is a problem */
-    enum pair_state told; /* what log and health say */
-    bool told_full;       /* the log has said that this broker's disk is full */
+struct standby_watch {
+    bool expected;                 /* there has been another broker, so its absence is a problem */
+    enum standby_watch_state told; /* what log and health say */
+    bool told_full;                /* the log has said that this broker's disk is full */
     uint64_t looked_ms;
-    uint64_t wrong_ms; /* since when the state has not been PAIR_WELL; or 0 */
+    uint64_t wrong_ms; /* since when the state has not been STANDBY_WELL; or 0 */
     uint64_t leave_ms; /* since when a standby has had the room that this broker lacks; or 0 */
 };
 
-struct pair_warning {
+struct standby_watch_warning {
     const char *code, *text;
 };
 
 /* Call once per turn. */
-void pair_look(struct broker *b);
+void standby_watch_look(struct broker *b);
 /* Returns what is wrong with the standbys; NULL: nothing. */
-const struct pair_warning *pair_warning(const struct broker *b);
+const struct standby_watch_warning *standby_watch_warning(const struct broker *b);
 
 #endif

@@ -281,9 +281,9 @@ static void take_back(const struct copying *c)
 
 static int check_lasting(struct copying *c)
 {
-    enum lasting lasting = folder_lasting(c->b->directory);
-    c->b->in_memory = lasting == LASTS_BOOT;
-    if (lasting != LASTS_SERVICE)
+    enum mount_lifetime lifetime = mount_lifetime_of(c->b->directory);
+    c->b->in_memory = lifetime == MOUNT_UNTIL_REBOOT;
+    if (lifetime != MOUNT_UNTIL_STOP)
         return 0;
     snprintf(c->why, c->why_size,
              "%.120s is private to the broker's service (systemd's PrivateTmp) and vanishes when "

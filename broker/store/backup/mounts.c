@@ -85,13 +85,13 @@ static bool in_runtime_directory(const char *directory)
     return len && strncmp(directory, runtime, len) == 0 && strchr("/", directory[len]);
 }
 
-enum lasting folder_lasting(const char *directory)
+enum mount_lifetime mount_lifetime_of(const char *directory)
 {
     struct mount root = {0}, folder = {0};
     int id = mount_id(directory);
     if (id)
         find_mounts(id, &root, &folder);
     if (in_runtime_directory(directory) || (folder.id && is_private(&root, &folder)))
-        return LASTS_SERVICE;
-    return in_memory(&folder) ? LASTS_BOOT : LASTS;
+        return MOUNT_UNTIL_STOP;
+    return in_memory(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
 }

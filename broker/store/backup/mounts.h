@@ -2,12 +2,12 @@
 #ifndef BROKER_STORE_BACKUP_MOUNTS_H
 #define BROKER_STORE_BACKUP_MOUNTS_H
 
-enum lasting {
-    LASTS,         /* on a disk, as far as can be determined */
-    LASTS_BOOT,    /* in memory: until the machine shuts down */
-    LASTS_SERVICE, /* until this service stops; invisible to other processes */
+enum mount_lifetime {
+    MOUNT_PERMANENT,    /* on a disk, as far as can be determined */
+    MOUNT_UNTIL_REBOOT, /* in memory: until the machine shuts down */
+    MOUNT_UNTIL_STOP,   /* until this service stops; invisible to other processes */
 };
 
-enum lasting folder_lasting(const char *directory);
+enum mount_lifetime mount_lifetime_of(const char *directory);
 
 #endif

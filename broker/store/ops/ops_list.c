@@ -43,7 +43,7 @@ struct listing {
     struct heap heap;
     uint32_t looks, view_cap;
     size_t searched;
-    struct sought words;
+    struct text_search words;
 };
 
 static struct stream *stream_of(struct heap_node *node)
@@ -128,13 +128,13 @@ static bool names_fit(const struct op *op, struct slice queue, struct slice kind
 static void search_job(struct listing *l)
 {
     l->searched += SEARCH_JOB;
-    sought_reset(&l->words);
+    text_search_reset(&l->words);
 }
 
 static bool in_text(struct listing *l, struct slice text)
 {
     l->searched += text.len;
-    return sought_in_text(&l->words, text);
+    return text_search_in_text(&l->words, text);
 }
 
 static bool in_value(struct listing *l, struct slice value)
@@ -142,7 +142,7 @@ static bool in_value(struct listing *l, struct slice value)
     if (l->op->list.search.no_values)
         return false;
     l->searched += value.len;
-    return sought_in_value(&l->words, value);
+    return text_search_in_value(&l->words, value);
 }
 
 /* Includes the last attempt, which has the error that users see. */
@@ -486,7 +486,7 @@ static int list(struct listing *l)
         l->op->list.last = l->end;
     if (l->op->list.after == UINT64_MAX)
         return 0;
-    if (!sought_begin(&l->words, l->op->list.search.text))
+    if (!text_search_begin(&l->words, l->op->list.search.text))
         return store_misuse(l->s, "more to look for than there can be", 0);
     int error = history_flush(l->s);
     if (l->op->list.search.key.len)

@@ -120,25 +120,25 @@ void inbox_wait(struct inbox *i, int fd, int ms)
 
 /* ---- the views of its jobs ---- */
 
-struct job_rows *job_rows_new(const char *address, uint32_t shard, uint32_t keep,
-                              struct serving *serving)
+struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t keep,
+                                struct serving *serving)
 {
     (void)address, (void)shard, (void)keep, (void)serving;
     return NULL;
 }
 
-void job_rows_free(struct job_rows *r)
+void view_rows_free(struct view_rows *r)
 {
     (void)r;
 }
 
-int job_rows_replace(struct job_rows *r, const struct job_rows_page *page)
+int view_rows_replace(struct view_rows *r, const struct view_rows_page *page)
 {
     (void)r, (void)page;
     return MUSTER_ENOTFOUND;
 }
 
-const char *job_rows_error(const struct job_rows *r)
+const char *view_rows_error(const struct view_rows *r)
 {
     (void)r;
     return "";

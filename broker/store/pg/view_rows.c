@@ -12,7 +12,7 @@
 #define IDS_BYTES  (1u << 20)
 #define TRIM_LEAST 1000 /* new jobs between two deletions of the oldest */
 
-struct job_rows {
+struct view_rows {
     struct db db;
     const char *address;
     uint32_t shard, keep;
@@ -20,10 +20,10 @@ struct job_rows {
     struct buf ids; /* as an array of PostgreSQL */
 };
 
-struct job_rows *job_rows_new(const char *address, uint32_t shard, uint32_t keep,
-                              struct serving *serving)
+struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t keep,
+                                struct serving *serving)
 {
-    struct job_rows *r = calloc(1, sizeof *r);
+    struct view_rows *r = calloc(1, sizeof *r);
     if (!r)
         return NULL;
     r->address = address;
@@ -35,7 +35,7 @@ struct job_rows *job_rows_new(const char *address, uint32_t shard, uint32_t keep
     return r;
 }
 
-void job_rows_free(struct job_rows *r)
+void view_rows_free(struct view_rows *r)
 {
     if (!r)
         return;
@@ -44,14 +44,14 @@ void job_rows_free(struct job_rows *r)
     free(r);
 }
 
-const char *job_rows_error(const struct job_rows *r)
+const char *view_rows_error(const struct view_rows *r)
 {
     return r->db.error;
 }
 
 /* An earlier connection, perhaps of another broker, may still have an old page to write. Commits
  * need no sync, because everything can be written again. */
-static int connect(struct job_rows *r)
+static int connect(struct view_rows *r)
 {
     char name[DB_NAME_BYTES];
     snprintf(name, sizeof name, "musterd views of shard %u", r->shard);
@@ -66,7 +66,7 @@ static int connect(struct job_rows *r)
                                   name);
 }
 
-static int put_ids(struct job_rows *r, struct slice ids)
+static int put_ids(struct view_rows *r, struct slice ids)
 {
     char id[JOB_ID_TEXT_BYTES];
     buf_reset(&r->ids);
@@ -77,7 +77,7 @@ static int put_ids(struct job_rows *r, struct slice ids)
     return buf_printf(&r->ids, "%s", ids.len ? "}" : "{}") || buf_append(&r->ids, "", 1);
 }
 
-static int trim(struct job_rows *r)
+static int trim(struct view_rows *r)
 {
     r->added = 0;
     return db_run(&r->db,
@@ -86,7 +86,7 @@ static int trim(struct job_rows *r)
                   r->shard, r->shard, r->keep);
 }
 
-int job_rows_replace(struct job_rows *r, const struct job_rows_page *page)
+int view_rows_replace(struct view_rows *r, const struct view_rows_page *page)
 {
     char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
     int error = connect(r);

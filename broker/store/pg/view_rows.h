@@ -7,10 +7,10 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-struct job_rows;
+struct view_rows;
 
 /* Jobs that replace those with the same IDs, and all others from `low` to before `high`. */
-struct job_rows_page {
+struct view_rows_page {
     struct slice jobs; /* a JSON array, as of `muster show --json`; null: the job is gone */
     struct slice ids;  /* COL64 */
     uint64_t low, high;
@@ -19,13 +19,13 @@ struct job_rows_page {
 
 /* Keeps about `keep` jobs. Does not connect yet. Waits for the database until `serving` says that
  * the broker ends. NULL: out of memory. */
-struct job_rows *job_rows_new(const char *address, uint32_t shard, uint32_t keep,
-                              struct serving *serving);
-void job_rows_free(struct job_rows *r);
+struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t keep,
+                                struct serving *serving);
+void view_rows_free(struct view_rows *r);
 
 /* Connects first if necessary. After an error, the page is not there. */
-int job_rows_replace(struct job_rows *r, const struct job_rows_page *page) MUSTER_MUSTCHECK;
+int view_rows_replace(struct view_rows *r, const struct view_rows_page *page) MUSTER_MUSTCHECK;
 /* Why the last call failed. */
-const char *job_rows_error(const struct job_rows *r);
+const char *view_rows_error(const struct view_rows *r);
 
 #endif

@@ -20,8 +20,8 @@ int search_check(const struct cli *cli, const char *command, const struct search
         return cli_usage(cli, command, "--text needs a word");
     if (!v->text || client_search_fits(v->text))
         return 0;
-    return cli_usage(cli, command, "--text takes %d words and %d bytes at most", SOUGHT_WORDS,
-                     SOUGHT_BYTES - 1);
+    return cli_usage(cli, command, "--text takes %d words and %d bytes at most", TEXT_SEARCH_WORDS,
+                     TEXT_SEARCH_BYTES - 1);
 }
 
 struct client_search search_of(const struct search_values *v)

@@ -51,13 +51,13 @@ struct filling {
 
 /* ---- the schedule ---- */
 
-static int too_new(const struct filling *f, const struct schedule_seen *seen)
+static int too_new(const struct filling *f, const struct schedule_status *seen)
 {
     return cli_error(f->cli, MUSTER_EINVAL, "%s: %s", f->name, seen->why);
 }
 
 /* Saves its definition the first time. Later, only its revision may have changed. */
-static int keep(struct filling *f, const struct schedule_seen *seen)
+static int keep(struct filling *f, const struct schedule_status *seen)
 {
     struct slice definition = seen->told.definition;
     f->revision = seen->told.revision;
@@ -82,7 +82,7 @@ static int keep(struct filling *f, const struct schedule_seen *seen)
 
 static int read_schedule(struct filling *f)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     muster_reply_t *reply;
     int status = schedules_find(f->cli, f->zones, f->name, &seen, &reply);
     if (!status)

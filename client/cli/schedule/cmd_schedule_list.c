@@ -58,7 +58,7 @@ static json_t *relative(uint64_t now_ms, uint64_t then_ms)
 }
 
 /* `ret_at`: Unix ms, 0 if it is not a time. */
-static const char *next_word(const struct schedule_seen *seen, uint64_t *ret_at)
+static const char *next_word(const struct schedule_status *seen, uint64_t *ret_at)
 {
     struct occurrence next;
     *ret_at = 0;
@@ -70,7 +70,7 @@ static const char *next_word(const struct schedule_seen *seen, uint64_t *ret_at)
     return NULL;
 }
 
-static json_t *row_of(const struct schedule_seen *seen, const json_t *told)
+static json_t *row_of(const struct schedule_status *seen, const json_t *told)
 {
     uint64_t next_ms;
     const char *word = next_word(seen, &next_ms);
@@ -93,7 +93,7 @@ static json_t *row_of(const struct schedule_seen *seen, const json_t *told)
         seen->planned ? NULL : seen->why);
 }
 
-static int fill(const struct listing *l, struct line *line, const struct schedule_seen *seen)
+static int fill(const struct listing *l, struct line *line, const struct schedule_status *seen)
 {
     json_t *told = schedule_json(seen, 1);
     line->overdue_ms = schedule_overdue(seen);
@@ -105,7 +105,7 @@ static int fill(const struct listing *l, struct line *line, const struct schedul
     return line->json || line->row ? 0 : MUSTER_ENOMEM;
 }
 
-static int take(void *user, const struct schedule_seen *seen)
+static int take(void *user, const struct schedule_status *seen)
 {
     struct listing *l = user;
     if (l->count == l->room) {

@@ -73,7 +73,7 @@ static int put(struct cli *cli, const char *name, const char *source, struct sli
 
 /* ---- what it is now ---- */
 
-static int print_json(const struct cli *cli, const struct schedule_seen *seen, bool changed)
+static int print_json(const struct cli *cli, const struct schedule_status *seen, bool changed)
 {
     json_t *told = schedule_json(seen, 1);
     if (!told)
@@ -86,7 +86,7 @@ static int print_json(const struct cli *cli, const struct schedule_seen *seen, b
 
 static int tell(struct cli *cli, struct zones *zones, const char *name, bool changed)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     struct occurrence next;
     muster_reply_t *reply;
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];

@@ -61,7 +61,8 @@ static void print_jobs(const struct cli *cli, const json_t *runs)
     print_text(cli, "jobs", some);
 }
 
-static void print_state(const struct cli *cli, const struct schedule_seen *seen, const json_t *told)
+static void print_state(const struct cli *cli, const struct schedule_status *seen,
+                        const json_t *told)
 {
     const char *state = schedule_state(seen);
     json_t *start = schedule_seconds((uint64_t)seen->plan.start * 1000);
@@ -77,7 +78,7 @@ static void print_state(const struct cli *cli, const struct schedule_seen *seen,
     table_print_field(cli, TITLE_WIDTH, "error", json_object_get(told, "error"));
 }
 
-static void print_times(const struct cli *cli, const struct schedule_seen *seen)
+static void print_times(const struct cli *cli, const struct schedule_status *seen)
 {
     static const struct table_column columns[] = {{"NEXT", "local", TABLE_TEXT},
                                                   {"UTC", "utc", TABLE_TEXT},
@@ -100,7 +101,7 @@ static void print_times(const struct cli *cli, const struct schedule_seen *seen)
     json_decref(times);
 }
 
-static int print(const struct cli *cli, const struct schedule_seen *seen)
+static int print(const struct cli *cli, const struct schedule_status *seen)
 {
     json_t *told = schedule_json(seen, TIMES);
     if (!told)
@@ -122,7 +123,7 @@ static int print(const struct cli *cli, const struct schedule_seen *seen)
 
 static int run(struct cli *cli, const void *values, char **args, int count)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     muster_reply_t *reply = NULL;
     struct zones *zones;
     (void)values;

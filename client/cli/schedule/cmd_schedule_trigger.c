@@ -43,7 +43,7 @@ static int take(struct triggering *t, const muster_reply_t *reply)
     return status;
 }
 
-static int fire(struct triggering *t, const struct schedule_seen *seen)
+static int fire(struct triggering *t, const struct schedule_status *seen)
 {
     muster_reply_t *reply;
     struct msg m = trigger_message(&t->trigger, seen);
@@ -56,7 +56,7 @@ static int fire(struct triggering *t, const struct schedule_seen *seen)
 /* Reads the schedule and requests a run. Returns 0 without a job if this has to be repeated. */
 static int try(struct triggering *t)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     muster_reply_t *reply;
     int status = schedules_find(t->cli, NULL, t->name, &seen, &reply);
     status = status ? status : fire(t, &seen);

@@ -25,7 +25,7 @@ static bool has_zone(const struct msg_schedule *s)
     return s->every_s == 0 && s->timezone.len > 0 && !slice_is(s->timezone, "UTC");
 }
 
-json_t *schedule_local(const struct schedule_seen *seen, uint64_t unix_ms)
+json_t *schedule_local(const struct schedule_status *seen, uint64_t unix_ms)
 {
     char text[OCCURRENCE_TEXT_BYTES];
     struct zone_period period;
@@ -51,9 +51,9 @@ json_t *schedule_rule(const struct msg_schedule *s, bool brief)
     return json_sprintf("%.*s %.*s", SLICE_FMT(s->cron), SLICE_FMT(zone));
 }
 
-uint64_t schedule_overdue(const struct schedule_seen *seen)
+uint64_t schedule_overdue(const struct schedule_status *seen)
 {
-    uint64_t owed_ms = schedule_owed(seen);
+    uint64_t owed_ms = schedule_first_due(seen);
     return owed_ms && seen->now_ms - owed_ms >= OVERDUE_MS ? seen->now_ms - owed_ms : 0;
 }
 

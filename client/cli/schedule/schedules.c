@@ -31,7 +31,7 @@ int schedules_zones(const struct cli *cli, struct zones **ret)
 }
 
 int schedules_find(struct cli *cli, struct zones *zones, const char *name,
-                   struct schedule_seen *ret, muster_reply_t **ret_reply)
+                   struct schedule_status *ret, muster_reply_t **ret_reply)
 {
     struct schedules_answer answer;
     struct msg m = {.type = MSG_SCHEDULES};
@@ -42,7 +42,7 @@ int schedules_find(struct cli *cli, struct zones *zones, const char *name,
     if (error)
         return cli_reply_error(cli, error, *ret_reply, "");
     if (schedules_answer_read(reply_body(*ret_reply), &answer) ||
-        schedule_seen_next(&answer, zones, ret) != 1)
+        schedule_status_next(&answer, zones, ret) != 1)
         return cli_unreadable(cli);
     return ret->told.deleted ? schedules_not_found(cli, name) : 0;
 }
@@ -52,13 +52,13 @@ static int read_page(struct cli *cli, struct zones *zones, const struct schedule
                      struct schedules_cursor *cursor, const muster_reply_t *reply)
 {
     struct schedules_answer answer;
-    struct schedule_seen seen;
+    struct schedule_status seen;
     int more = 0, error = 0;
     if (schedules_answer_read(reply_body(reply), &answer))
         return cli_unreadable(cli);
     if (answer.reset)
         reader->forget(reader->user);
-    while (!error && (more = schedule_seen_next(&answer, zones, &seen)) == 1)
+    while (!error && (more = schedule_status_next(&answer, zones, &seen)) == 1)
         error = reader->take(reader->user, &seen);
     if (error)
         return cli_error(cli, error, "%s", err_text(error));
@@ -91,7 +91,7 @@ struct search {
     char best[NAME_MAX_BYTES + 1], name[NAME_MAX_BYTES + 1];
 };
 
-static int offer(void *user, const struct schedule_seen *seen)
+static int offer(void *user, const struct schedule_status *seen)
 {
     struct search *s = user;
     if (seen->told.deleted || seen->told.name.len >= sizeof s->name)
@@ -132,7 +132,7 @@ struct owned {
 };
 
 /* It may be returned again, now deleted or owned by another source. */
-static int take_owned(void *user, const struct schedule_seen *seen)
+static int take_owned(void *user, const struct schedule_status *seen)
 {
     struct owned *o = user;
     bool ours = !seen->told.deleted && slice_is(seen->told.source, o->source);

@@ -25,14 +25,14 @@ int schedules_not_found(struct cli *cli, const char *name);
  * status after printing the error. *ret is borrowed from *ret_reply, which the caller destroys in
  * any case. */
 int schedules_find(struct cli *cli, struct zones *zones, const char *name,
-                   struct schedule_seen *ret, muster_reply_t **ret_reply);
+                   struct schedule_status *ret, muster_reply_t **ret_reply);
 
 /* Reads all schedules page by page, by rising revision. One that is changed meanwhile may be
  * returned twice, and one that is deleted meanwhile is returned as deleted. `forget`: the broker
  * has restarted, and earlier results are void. `take` returns 0 or an error. Returns the same as
  * above. */
 struct schedules_reader {
-    int (*take)(void *user, const struct schedule_seen *seen);
+    int (*take)(void *user, const struct schedule_status *seen);
     void (*forget)(void *user);
     void *user;
 };

@@ -17,10 +17,10 @@
 #define RARE_MS  600000 /* the same for a job that cannot expire */
 #define DRAW_MS  100
 
-void followed_init(struct followed *f, struct cli *cli, bool ids, bool wait,
-                   struct progress *progress)
+void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool wait,
+                       struct progress *progress)
 {
-    *f = (struct followed){.cli = cli, .ids = ids, .wait = wait, .progress = progress};
+    *f = (struct file_results){.cli = cli, .ids = ids, .wait = wait, .progress = progress};
     (void)pthread_mutex_init(&f->lock, NULL);
     cond_init(&f->all_ended);
     list_init(&f->unprinted);
@@ -29,38 +29,38 @@ void followed_init(struct followed *f, struct cli *cli, bool ids, bool wait,
     buf_init(&f->duplicates, SIZE_MAX / 2);
 }
 
-static struct followed_job *job_of(struct followed_state *state)
+static struct file_results_job *job_of(struct file_results_state *state)
 {
-    return CONTAINER_OF(state, struct followed_job, state);
+    return CONTAINER_OF(state, struct file_results_job, state);
 }
 
-static void free_state(struct followed_state *state)
+static void free_state(struct file_results_state *state)
 {
     list_remove(&state->order);
     list_remove(&state->open);
     free(job_of(state));
 }
 
-void followed_fini(struct followed *f)
+void file_results_fini(struct file_results *f)
 {
     LIST_FOREACH_SAFE (it, &f->unprinted)
-        free_state(CONTAINER_OF(it, struct followed_state, order));
+        free_state(CONTAINER_OF(it, struct file_results_state, order));
     LIST_FOREACH_SAFE (open, &f->open)
-        free_state(CONTAINER_OF(open, struct followed_state, open));
+        free_state(CONTAINER_OF(open, struct file_results_state, open));
     LIST_FOREACH_SAFE (lost, &f->lost)
-        free_state(CONTAINER_OF(lost, struct followed_state, open));
+        free_state(CONTAINER_OF(lost, struct file_results_state, open));
     buf_fini(&f->duplicates);
 }
 
 /* ---- ids ---- */
 
-static void free_if_done(struct followed_state *state)
+static void free_if_done(struct file_results_state *state)
 {
     if (state->answered && list_empty(&state->order) && list_empty(&state->open))
         free_state(state);
 }
 
-static void print_id(struct followed *f, uint64_t id)
+static void print_id(struct file_results *f, uint64_t id)
 {
     char text[MUSTER_ID_TEXT_BYTES] = "";
     if (id)
@@ -75,11 +75,11 @@ static void print_id(struct followed *f, uint64_t id)
 }
 
 /* An ID is printed after those of all lines before it. */
-static void print_ids(struct followed *f)
+static void print_ids(struct file_results *f)
 {
     bool any = false;
     LIST_FOREACH_SAFE (it, &f->unprinted) {
-        struct followed_state *state = CONTAINER_OF(it, struct followed_state, order);
+        struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, order);
         if (!state->answered)
             break;
         print_id(f, state->id);
@@ -93,24 +93,24 @@ static void print_ids(struct followed *f)
 
 /* ---- from line to end ---- */
 
-static struct followed_job *make(struct followed *f, uint64_t line)
+static struct file_results_job *make(struct file_results *f, uint64_t line)
 {
-    bool followed = f->ids || f->wait;
-    struct followed_job *job = malloc(sizeof *job + followed * sizeof *job->state);
+    bool results = f->ids || f->wait;
+    struct file_results_job *job = malloc(sizeof *job + results * sizeof *job->state);
     if (!job)
         return NULL;
-    *job = (struct followed_job){.followed = f, .line = line};
-    if (!followed)
+    *job = (struct file_results_job){.results = f, .line = line};
+    if (!results)
         return job;
-    job->state[0] = (struct followed_state){0};
+    job->state[0] = (struct file_results_state){0};
     list_init(&job->state[0].order);
     list_init(&job->state[0].open);
     return job;
 }
 
-struct followed_job *followed_add(struct followed *f, uint64_t line)
+struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
 {
-    struct followed_job *job = make(f, line);
+    struct file_results_job *job = make(f, line);
     if (!job || !f->ids)
         return job;
     (void)pthread_mutex_lock(&f->lock);
@@ -119,19 +119,19 @@ struct followed_job *followed_add(struct followed *f, uint64_t line)
     return job;
 }
 
-void followed_skip(struct followed *f, uint64_t line)
+void file_results_skip(struct file_results *f, uint64_t line)
 {
-    struct followed_job *job = f->ids ? make(f, line) : NULL;
+    struct file_results_job *job = f->ids ? make(f, line) : NULL;
     if (!job)
         return;
     list_push_back(&f->unprinted, &job->state[0].order);
-    followed_answer(job, NULL);
+    file_results_answer(job, NULL);
 }
 
-void followed_answer(struct followed_job *job, const struct muster_ack *ack)
+void file_results_answer(struct file_results_job *job, const struct muster_ack *ack)
 {
-    struct followed *f = job->followed;
-    struct followed_state *state = job->state;
+    struct file_results *f = job->results;
+    struct file_results_state *state = job->state;
     bool there = ack && !ack->error;
     f->jobs += there;
     if (!f->ids && !f->wait) {
@@ -150,7 +150,7 @@ void followed_answer(struct followed_job *job, const struct muster_ack *ack)
         free_if_done(state);
 }
 
-static void count_end(struct followed *f, const char *id, struct slice state, struct slice code,
+static void count_end(struct file_results *f, const char *id, struct slice state, struct slice code,
                       struct slice message)
 {
     enum job_state known;
@@ -170,8 +170,8 @@ static void count_end(struct followed *f, const char *id, struct slice state, st
 
 void followed_end(void *user, const struct muster_end *end)
 {
-    struct followed_job *job = user;
-    struct followed *f = job->followed;
+    struct file_results_job *job = user;
+    struct file_results *f = job->results;
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(end->id, id);
     (void)pthread_mutex_lock(&f->lock);
@@ -187,7 +187,7 @@ void followed_end(void *user, const struct muster_end *end)
 
 /* ---- waiting ---- */
 
-static void draw(struct followed *f)
+static void draw(struct file_results *f)
 {
     char line[sizeof f->obstacle + 64];
     if (!*f->obstacle) {
@@ -200,12 +200,12 @@ static void draw(struct followed *f)
 }
 
 /* If a terminal shows no end for a while, asks why the oldest job waits. Unlocks meanwhile. */
-static void look_for_obstacle(struct followed *f, uint64_t left_ms)
+static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
 {
     muster_reply_t *reply;
     if (!f->progress->shown || list_empty(&f->open) || clock_ms() - f->ended_ms < QUIET_MS)
         return;
-    uint64_t id = CONTAINER_OF(f->open.next, struct followed_state, open)->id;
+    uint64_t id = CONTAINER_OF(f->open.next, struct file_results_state, open)->id;
     (void)pthread_mutex_unlock(&f->lock);
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
@@ -218,7 +218,7 @@ static void look_for_obstacle(struct followed *f, uint64_t left_ms)
 }
 
 /* A job that is missing twice is gone, unless its end was on its way. */
-static void judge(struct followed *f, struct followed_state *state, bool missing)
+static void judge(struct file_results *f, struct file_results_state *state, bool missing)
 {
     if (missing && state->missing) {
         state->lost = true;
@@ -232,13 +232,13 @@ static void judge(struct followed *f, struct followed_state *state, bool missing
 
 /* Takes the answer. Jobs that were asked for are still in the order of `ids`, and have this
  * `look_ms`; some may have ended meanwhile. */
-static void take_look(struct followed *f, const uint64_t *ids, uint64_t look_ms,
+static void take_look(struct file_results *f, const uint64_t *ids, uint64_t look_ms,
                       const muster_reply_t *reply)
 {
     struct packed_list jobs = packed_list_of(reply);
     struct slice job;
     LIST_FOREACH_SAFE (it, &f->open) {
-        struct followed_state *state = CONTAINER_OF(it, struct followed_state, open);
+        struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, open);
         if (state->look_ms != look_ms)
             continue;
         bool there = packed_list_next(&jobs, &job);
@@ -257,7 +257,7 @@ static void take_look(struct followed *f, const uint64_t *ids, uint64_t look_ms,
 
 /* Jobs expire only when somebody looks at them. Unlocks meanwhile. Returns whether there are more
  * to check now. */
-static bool look_at_expired(struct followed *f, uint64_t left_ms)
+static bool look_at_expired(struct file_results *f, uint64_t left_ms)
 {
     uint64_t ids[IDS_PER_REQUEST] = {0}, now_ms = clock_ms();
     size_t count = 0;
@@ -265,7 +265,7 @@ static bool look_at_expired(struct followed *f, uint64_t left_ms)
     if (now_ms - f->ended_ms < QUIET_MS)
         return false;
     LIST_FOREACH (it, &f->open) {
-        struct followed_state *state = CONTAINER_OF(it, struct followed_state, open);
+        struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, open);
         if (state->look_ms > now_ms)
             continue;
         state->look_ms = now_ms + LOOK_MS;
@@ -285,14 +285,14 @@ static bool look_at_expired(struct followed *f, uint64_t left_ms)
     return !error && count == IDS_PER_REQUEST;
 }
 
-static int late(const struct followed *f)
+static int late(const struct file_results *f)
 {
     progress_clear(f->progress);
     return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not ended",
                      f->jobs - f->ended, f->jobs);
 }
 
-static int await_open(struct followed *f, uint64_t begun_ms)
+static int await_open(struct file_results *f, uint64_t begun_ms)
 {
     uint64_t looked_ms = begun_ms, limit_ms = cli_wait_ms(f->cli), passed_ms = 0;
     bool more = false;
@@ -315,7 +315,7 @@ static int await_open(struct followed *f, uint64_t begun_ms)
 }
 
 /* Counts ends in a reply of WAIT. */
-static void count_ends(struct followed *f, const muster_reply_t *reply)
+static void count_ends(struct file_results *f, const muster_reply_t *reply)
 {
     struct packed_list jobs = packed_list_of(reply);
     struct slice job;
@@ -333,7 +333,7 @@ static void count_ends(struct followed *f, const muster_reply_t *reply)
     }
 }
 
-static int await_duplicates(struct followed *f, uint64_t begun_ms)
+static int await_duplicates(struct file_results *f, uint64_t begun_ms)
 {
     const uint64_t *ids = (const uint64_t *)(const void *)f->duplicates.data;
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
@@ -367,7 +367,7 @@ static int await_duplicates(struct followed *f, uint64_t begun_ms)
     return 0;
 }
 
-static int status_of(const struct followed *f)
+static int status_of(const struct file_results *f)
 {
     if (f->states[JOB_PARKED] || f->states[JOB_CANCELLED] || f->states[JOB_EXPIRED])
         return EXIT_JOBS;
@@ -379,7 +379,7 @@ static int status_of(const struct followed *f)
                      f->gone);
 }
 
-int followed_await(struct followed *f)
+int file_results_await(struct file_results *f)
 {
     uint64_t begun_ms = clock_ms();
     (void)pthread_mutex_lock(&f->lock);
@@ -393,7 +393,7 @@ int followed_await(struct followed *f)
     return status ? status : status_of(f);
 }
 
-void followed_print_ends(const struct followed *f, FILE *out)
+void file_results_print_ends(const struct file_results *f, FILE *out)
 {
     static const enum job_state ends[] = {JOB_COMPLETED, JOB_PARKED, JOB_CANCELLED, JOB_EXPIRED};
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {

@@ -14,11 +14,11 @@
 
 /* The job of one line, passed to its callbacks. One is allocated for every line, so it is small if
  * the file is not followed, which is the usual case. */
-struct followed_job {
-    struct followed *followed;
+struct file_results_job {
+    struct file_results *results;
     uint64_t line;
     bool keyed; /* its idempotency key was derived from the line */
-    struct followed_state {
+    struct file_results_state {
         struct list order; /* in followed.unprinted */
         struct list open;  /* in followed.open */
         uint64_t id;       /* 0: there is no job */
@@ -29,7 +29,7 @@ struct followed_job {
     } state[]; /* one, if it is followed */
 };
 
-struct followed {
+struct file_results {
     struct cli *cli;
     bool ids, wait;
     pthread_mutex_t lock;
@@ -46,23 +46,23 @@ struct followed {
     uint64_t gone; /* not kept by the broker, so their ends are unknown */
 };
 
-void followed_init(struct followed *f, struct cli *cli, bool ids, bool wait,
-                   struct progress *progress);
-void followed_fini(struct followed *f);
-/* followed_add(), followed_end() and followed_await() take the lock themselves. Call the others
- * with the lock held. */
+void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool wait,
+                       struct progress *progress);
+void file_results_fini(struct file_results *f);
+/* file_results_add(), followed_end() and file_results_await() take the lock themselves. Call the
+ * others with the lock held. */
 
 /* Adds a line that is being sent; NULL when out of memory. */
-struct followed_job *followed_add(struct followed *f, uint64_t line);
+struct file_results_job *file_results_add(struct file_results *f, uint64_t line);
 /* Adds a line without a job. */
-void followed_skip(struct followed *f, uint64_t line);
+void file_results_skip(struct file_results *f, uint64_t line);
 /* The job was acknowledged or refused, or never sent (NULL). It is kept only if it is followed
  * further. */
-void followed_answer(struct followed_job *job, const struct muster_ack *ack);
+void file_results_answer(struct file_results_job *job, const struct muster_ack *ack);
 muster_end_fn followed_end;
 /* Waits for the ends. Returns 0 or the exit status, as `muster wait` does. */
-int followed_await(struct followed *f);
+int file_results_await(struct file_results *f);
 /* Prints how the jobs ended: for people ", 2 completed, 1 parked", as JSON in further keys. */
-void followed_print_ends(const struct followed *f, FILE *out);
+void file_results_print_ends(const struct file_results *f, FILE *out);
 
 #endif

@@ -41,7 +41,7 @@ struct bulk {
     struct ndjson_line line;
     struct line_keys keys;
     struct progress progress;
-    struct followed followed; /* its lock is that of all below: acknowledgements come on another
+    struct file_results results; /* its lock is that of all below: acknowledgements come on another
                                  thread */
     struct refusals refusals;
     uint64_t sent, submitted, duplicates, answered;
@@ -55,12 +55,12 @@ static struct bulk bulk; /* must outlive the callbacks: the client is closed at 
 
 static void lock(struct bulk *b)
 {
-    (void)pthread_mutex_lock(&b->followed.lock);
+    (void)pthread_mutex_lock(&b->results.lock);
 }
 
 static void unlock(struct bulk *b)
 {
-    (void)pthread_mutex_unlock(&b->followed.lock);
+    (void)pthread_mutex_unlock(&b->results.lock);
 }
 
 static void add_unknown(struct bulk *b, uint64_t line)
@@ -73,7 +73,7 @@ static void add_unknown(struct bulk *b, uint64_t line)
 
 static void on_ack(void *user, const struct muster_ack *ack)
 {
-    struct followed_job *job = user;
+    struct file_results_job *job = user;
     struct bulk *b = &bulk;
     lock(b);
     b->answered++;
@@ -87,7 +87,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
         b->duplicates++;
     else
         b->submitted++;
-    followed_answer(job, ack);
+    file_results_answer(job, ack);
     b->answered_ms = clock_ms(); /* after all output, which may have had to wait */
     unlock(b);
 }
@@ -167,7 +167,7 @@ static void skip_job(struct bulk *b, uint64_t line, int error, const char *why)
 {
     lock(b);
     refusals_add(&b->refusals, line, error, why);
-    followed_skip(&b->followed, line);
+    file_results_skip(&b->results, line);
     unlock(b);
 }
 
@@ -176,13 +176,13 @@ static int take_job(struct bulk *b, bool keyed)
 {
     struct new_job *job = &b->line.job;
     uint64_t number = b->lines.number;
-    struct followed_job *followed = followed_add(&b->followed, number);
-    if (!followed)
+    struct file_results_job *results = file_results_add(&b->results, number);
+    if (!results)
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
-    followed->keyed = keyed;
+    results->keyed = keyed;
     job->on_ack = on_ack;
     job->on_end = b->values->wait ? followed_end : NULL;
-    job->user = followed;
+    job->user = results;
     int error, status = send_job(b, job, &error);
     if (!status && !error)
         return 0;
@@ -190,7 +190,7 @@ static int take_job(struct bulk *b, bool keyed)
     b->sent--;
     if (!status)
         refusals_add(&b->refusals, number, error, err_text(error));
-    followed_answer(followed, NULL);
+    file_results_answer(results, NULL);
     unlock(b);
     return status;
 }
@@ -229,13 +229,13 @@ static int take_line(struct bulk *b, struct slice text)
 /* Refuses a file as a whole if it cannot have one job per line. Returns 0 or the exit status. */
 static int check_begin(struct bulk *b, const char *kind)
 {
-    char why[NOT_LINES_BYTES], again[RETYPE_BYTES] = "";
+    char why[FORMAT_HINT_BYTES], again[RETYPE_BYTES] = "";
     bool no_kind, other = false;
     struct slice begin;
     int error = lines_ahead(&b->lines, &begin);
     if (error == MUSTER_EINVAL)
         (void)snprintf(why, sizeof why, "is %s", b->lines.other);
-    else if (error || !(other = not_lines(begin, b->values->file, &no_kind, why)))
+    else if (error || !(other = format_hint(begin, b->values->file, &no_kind, why)))
         return 0; /* reading on will report the error */
     if (other)
         cli_retype(b->cli, b->values->file, "-", kind || !no_kind ? NULL : "KIND", again);
@@ -293,15 +293,15 @@ static int finish(struct bulk *b)
 /* With --ids, standard output contains nothing else. */
 static void tell_sum(struct bulk *b)
 {
-    FILE *out = b->followed.ids && !b->cli->json ? stderr : stdout;
+    FILE *out = b->results.ids && !b->cli->json ? stderr : stdout;
     progress_clear(&b->progress);
     fprintf(out,
             b->cli->json ? "\"submitted\":%" PRIu64 ",\"duplicates\":%" PRIu64
                            ",\"refused\":%" PRIu64
                          : "%" PRIu64 " submitted, %" PRIu64 " duplicates, %" PRIu64 " refused",
             b->submitted, b->duplicates, b->refusals.count);
-    if (b->followed.wait)
-        followed_print_ends(&b->followed, out);
+    if (b->results.wait)
+        file_results_print_ends(&b->results, out);
     fputs(b->cli->json ? "}\n" : "\n", out);
 }
 
@@ -399,10 +399,10 @@ static void prepare_interrupt(const struct bulk *b)
     if (!b->values->wait || !b->progress.shown)
         return;
     interrupt_say("submitted jobs continue; %s",
-                  b->keys.key       ? "repeat the command to wait again"
-                  : b->followed.ids ? "to wait again: muster wait ID... with the IDs above"
-                                    : "to wait again: muster wait ID... with the IDs from muster "
-                                      "list. Repeating the command would submit them again");
+                  b->keys.key      ? "repeat the command to wait again"
+                  : b->results.ids ? "to wait again: muster wait ID... with the IDs above"
+                                   : "to wait again: muster wait ID... with the IDs from muster "
+                                     "list. Repeating the command would submit them again");
 }
 
 static void begin(struct bulk *b, int fd, uint64_t size)
@@ -413,7 +413,7 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     ndjson_init(&b->line, line_max);
     line_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
     refusals_init(&b->refusals, b->cli, &b->progress);
-    followed_init(&b->followed, b->cli, v->ids, v->wait, &b->progress);
+    file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());
     b->answered_ms = clock_ms();
     interrupt_catch(size ? -1 : fd);
@@ -438,7 +438,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     if (interrupt_caught())
         (void)muster_client_flush(cli->client, LAST_ANSWERS_MS, NULL);
     else if (!status && v->wait)
-        status = followed_await(&b->followed);
+        status = file_results_await(&b->results);
     muster_client_destroy(&cli->client); /* no callback runs after this, so the counts are final */
     if (cli->json && v->ids)
         fputs("],", stdout);
@@ -448,7 +448,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     lines_fini(&b->lines);
     ndjson_fini(&b->line);
     line_keys_fini(&b->keys);
-    followed_fini(&b->followed);
+    file_results_fini(&b->results);
     interrupt_resume();
     return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;
 }

@@ -111,11 +111,11 @@ static void on_fired(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     if (error) {
-        asked_problem(r, error, reply, r->name);
+        pending_problem(r, error, reply, r->name);
         return;
     }
     if (fire_answer_read(reply_body(reply), f->work.count, &answer)) {
-        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        pending_problem(r, MUSTER_EPROTO, NULL, "");
         return;
     }
     struct backfill_step done = backfill_take(&f->work, answer.verdicts);
@@ -184,7 +184,7 @@ static void step(struct request *r)
     struct backfill_columns columns;
     struct msg m = backfill_fire(&f->work, f->revision, f->epoch, f->overlap, &columns);
     struct ask a = ask_first(&m);
-    asking(r, &a, on_fired);
+    pending_ask(r, &a, on_fired);
 }
 
 /* Applies the limit; the next call starts with the first time after it. */
@@ -205,7 +205,7 @@ static void cut(struct filling *f)
 static void begin(struct request *r, int error, muster_reply_t *reply)
 {
     struct filling *f = r->state;
-    struct schedule_seen seen;
+    struct schedule_status seen;
     if (!schedule_read(r, error, reply, &seen))
         return;
     if (!seen.planned) {

@@ -51,7 +51,7 @@ struct bulk {
     struct web *web;
     struct request *request; /* NULL: the request has ended */
     struct pending pending;  /* detects silent brokers */
-    struct roomless roomless;
+    struct queued_submit queued;
     struct chunk *first, *last, *told; /* told: where the answer continues */
     uint32_t count, cap, told_count;   /* entries */
     uint32_t number;                   /* of the current line */
@@ -214,7 +214,7 @@ static int take_job(struct bulk *b, struct slice text)
     struct entry *e = entry_new(b);
     if (!e)
         return MUSTER_ENOMEM;
-    if (!error && !reach_submit(b->request, &line->job, why, sizeof why))
+    if (!error && !scope_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error) {
         add_key(b, &line->job, key);
@@ -272,7 +272,7 @@ static bool take_line(struct bulk *b, struct slice text)
 static bool take_kept(struct bulk *b)
 {
     if (!take_line(b, buf_slice(&b->line))) {
-        room_wait(b->web, &b->roomless);
+        submit_queue_wait(b->web, &b->queued);
         return false;
     }
     buf_reset(&b->line);
@@ -290,7 +290,7 @@ static void keep(struct bulk *b, struct slice part)
 
 static bool waits_for_room(const struct bulk *b)
 {
-    return !list_empty(&b->roomless.link);
+    return !list_empty(&b->queued.link);
 }
 
 /* Takes complete lines directly from `part`, until one finds no room, which is then kept. Returns
@@ -325,7 +325,7 @@ static void finish(struct bulk *b)
 static size_t on_body(struct request *r, struct slice part)
 {
     struct bulk *b = r->state;
-    char why[NOT_LINES_BYTES];
+    char why[FORMAT_HINT_BYTES];
     b->complete = part.len == 0;
     if (waits_for_room(b))
         return 0;
@@ -334,7 +334,7 @@ static size_t on_body(struct request *r, struct slice part)
         finish(b);
         return 0;
     }
-    if (!b->number && !b->line.len && !b->long_line && not_lines_body(part, why)) {
+    if (!b->number && !b->line.len && !b->long_line && format_hint_of_body(part, why)) {
         problem(r, MUSTER_EINVAL, "%s", why);
         return part.len;
     }
@@ -349,12 +349,12 @@ static void go_on(struct bulk *b)
         http_wake(b->request);
 }
 
-static bool again(struct roomless *waiting)
+static bool again(struct queued_submit *waiting)
 {
-    struct bulk *b = CONTAINER_OF(waiting, struct bulk, roomless);
+    struct bulk *b = CONTAINER_OF(waiting, struct bulk, queued);
     if (!take_kept(b))
         return false;
-    list_remove(&b->roomless.link);
+    list_remove(&b->queued.link);
     b->moved_ms = clock_ms();
     go_on(b);
     return true;
@@ -381,7 +381,7 @@ static void late(struct pending *p, int error)
     }
     (void)snprintf(why, sizeof why, "%s; " SUBMIT_UNSURE, problem_text(error));
     answer(b, &b->lost, MUSTER_ETIMEOUT, why);
-    list_remove(&b->roomless.link);
+    list_remove(&b->queued.link);
     buf_reset(&b->line);
     b->long_line = false;
     go_on(b);
@@ -391,7 +391,7 @@ static void on_end(struct request *r)
 {
     struct bulk *b = r->state;
     pending_remove(&b->pending);
-    list_remove(&b->roomless.link);
+    list_remove(&b->queued.link);
     b->request = NULL;
     if (b->open == 0)
         bulk_free(b);
@@ -415,8 +415,8 @@ void web_bulk(struct request *r)
     b->web = r->web;
     b->request = r;
     b->pending.late = late;
-    b->roomless.again = again;
-    list_init(&b->roomless.link);
+    b->queued.again = again;
+    list_init(&b->queued.link);
     buf_init(&b->line, r->web->options.max_body);
     buf_init(&b->texts, TEXTS_BYTES);
     (void)buf_append(&b->texts, "", 1);

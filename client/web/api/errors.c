@@ -69,7 +69,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     if (error) {
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
         return;
     }
     l->begun = true;
@@ -97,7 +97,7 @@ static void ask_page(struct request *r)
     l->pages--;
     l->filter.limit = l->left < PAGE_JOBS ? (uint32_t)l->left : PAGE_JOBS;
     struct ask a = ask_list(&l->filter, &l->search, l->before);
-    asking(r, &a, looked);
+    pending_ask(r, &a, looked);
 }
 
 /* 16 hexadecimal digits, as in the answer. */

@@ -18,7 +18,7 @@ static void tell_watched(struct request *r, struct slice job)
 {
     struct buf map;
     buf_init(&map, job.len + 256);
-    reach_watched(job, &map);
+    scope_watched(job, &map);
     answer_value(r, 200, buf_slice(&map));
     buf_fini(&map);
 }
@@ -27,7 +27,7 @@ static void tell_job(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = packed_first(reply);
     if (!job.len) {
-        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     if (!packed_job_check(job, reply, &error))
@@ -47,7 +47,7 @@ static void tell_waited(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     struct ask a = ask_get(&id, 1);
-    asking(r, &a, tell_job);
+    pending_ask(r, &a, tell_job);
 }
 
 /* With `wait`, answers when the job has ended or is parked, or when that time is over; otherwise at
@@ -58,7 +58,7 @@ void web_job(struct request *r)
     if (!arg_path_id(r, &id) || !arg_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
-    asking(r, &a, wait_ms ? tell_waited : tell_job);
+    pending_ask(r, &a, wait_ms ? tell_waited : tell_job);
 }
 
 /* ---- many ---- */
@@ -73,7 +73,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     const void *body = muster_reply_body(reply, &bytes);
     struct buf map;
     if (error) {
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
         return;
     }
     if (muster_reply_more(reply, &after))
@@ -82,7 +82,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     buf_init(&map, bytes + 128);
     wire_map(&map, 3);
     wire_cstr(&map, "jobs");
-    reach_list(r, slice_of(body, bytes), &map);
+    scope_list(r, slice_of(body, bytes), &map);
     wire_cstr(&map, "next");
     wire_cstr(&map, *next ? next : NULL);
     wire_cstr(&map, "looked_to");
@@ -95,8 +95,8 @@ static bool arg_search(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
-        problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", SOUGHT_WORDS,
-                SOUGHT_BYTES - 1);
+        problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", TEXT_SEARCH_WORDS,
+                TEXT_SEARCH_BYTES - 1);
         return false;
     }
     /* Otherwise, others' jobs could fill the answer, and the progress of a search would reveal
@@ -125,5 +125,5 @@ void web_jobs(struct request *r)
     }
     filter.limit = (uint32_t)limit;
     struct ask a = ask_list(&filter, &search, after ? 0 : before);
-    asking(r, &a, tell_jobs);
+    pending_ask(r, &a, tell_jobs);
 }

@@ -28,9 +28,9 @@ static void on_page(struct request *r, int error, muster_reply_t *reply)
     if (error == MUSTER_ENOTFOUND)
         problem(r, error, "no such schedule: %s", r->name);
     else if (error)
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
     else if (take(r, reply))
-        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        pending_problem(r, MUSTER_EPROTO, NULL, "");
     else if (w->more && w->pages)
         ledger_walk(r);
     else
@@ -43,5 +43,5 @@ void ledger_walk(struct request *r)
     struct msg m = ledger_request(r->name, w->from_ms, w->before_ms, LEDGER_PAGE);
     w->pages--;
     struct ask a = ask_first(&m);
-    asking(r, &a, on_page);
+    pending_ask(r, &a, on_page);
 }

@@ -35,7 +35,7 @@ static int write_page(const struct scrape *s, struct buf *page)
 {
     struct web *w = s->pending.request->web;
     const muster_reply_t *schedules = s->brokers ? s->parts[METRICS_SCHEDULES].reply : NULL;
-    struct buf owed;
+    struct buf overdue;
     struct metrics_broker *told = calloc(s->brokers + 1, sizeof *told);
     if (!told)
         return MUSTER_ENOMEM;
@@ -44,12 +44,12 @@ static int write_page(const struct scrape *s, struct buf *page)
     }
     for (size_t i = 0; i < s->brokers; i++)
         told[i].name = brokers_at(w->client, i);
-    buf_init(&owed, 64);
+    buf_init(&overdue, 64);
     if (schedules)
-        owed_read(&w->owed, w->zones, schedules, &owed);
-    told[0].bodies[METRICS_SCHEDULES] = buf_slice(&owed);
+        overdue_read(&w->overdue, w->zones, schedules, &overdue);
+    told[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
     int error = metrics_write(page, told, s->brokers);
-    buf_fini(&owed);
+    buf_fini(&overdue);
     free(told);
     return error;
 }
@@ -106,7 +106,7 @@ static size_t answerable(muster_client_t *client, size_t broker)
 static void ask_broker(struct scrape *s, size_t broker)
 {
     const struct web *w = s->pending.request->web;
-    struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->owed.cursor.at};
+    struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->overdue.cursor.at};
     struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(),
                                      ask_first(&schedules)};
     size_t count = answerable(w->client, broker);
@@ -137,7 +137,7 @@ static void be_in_time(struct scrape *s)
 void web_metrics(struct request *r)
 {
     struct muster_client_status status;
-    if (!reach_all(r, "these figures are"))
+    if (!scope_all(r, "these figures are"))
         return;
     int error = muster_client_status(r->web->client, &status);
     struct scrape *s = calloc(1, sizeof *s + status.brokers * METRICS_ASKS * sizeof *s->parts);

@@ -5,18 +5,19 @@
 #include "client/schedules/status.h"
 
 /* Returns false if the page cannot be decoded. */
-static bool read_page(struct owed *o, struct zones *zones, struct schedules_answer *page)
+static bool read_page(struct overdue *o, struct zones *zones, struct schedules_answer *page)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     int more;
-    while ((more = schedule_seen_next(page, zones, &seen)) == 1) {
-        uint64_t since_ms = schedule_owed(&seen), ms = since_ms ? seen.now_ms - since_ms : 0;
+    while ((more = schedule_status_next(page, zones, &seen)) == 1) {
+        uint64_t since_ms = schedule_first_due(&seen), ms = since_ms ? seen.now_ms - since_ms : 0;
         o->ms = ms > o->ms ? ms : o->ms;
     }
     return more == 0;
 }
 
-void owed_read(struct owed *o, struct zones *zones, const muster_reply_t *reply, struct buf *out)
+void overdue_read(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
+                  struct buf *out)
 {
     struct schedules_answer page;
     if (schedules_answer_read(reply_body(reply), &page))
@@ -27,7 +28,7 @@ void owed_read(struct owed *o, struct zones *zones, const muster_reply_t *reply,
     uint64_t ms = o->ms > o->before_ms ? o->ms : o->before_ms;
     bool more = whole && muster_reply_more(reply, NULL);
     if (!more || schedules_cursor_advance(&o->cursor, &page, more)) {
-        *o = (struct owed){.before_ms = o->ms};
+        *o = (struct overdue){.before_ms = o->ms};
         ms = o->before_ms;
     }
     wire_map(out, 1);

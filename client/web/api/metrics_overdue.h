@@ -12,12 +12,13 @@
 
 struct zones;
 
-struct owed {
+struct overdue {
     struct schedules_cursor cursor;
     uint64_t ms, before_ms; /* the maximum of this round so far, and of the previous round */
 };
 
 /* Checks a page, and appends the map {"owed_s": seconds}. */
-void owed_read(struct owed *o, struct zones *zones, const muster_reply_t *reply, struct buf *out);
+void overdue_read(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
+                  struct buf *out);
 
 #endif

@@ -22,7 +22,7 @@ static void tell_ordered(struct request *r, int error, muster_reply_t *reply, un
 {
     struct slice job = packed_first(reply);
     if (!job.len) {
-        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
     } else if (!packed_job_check(job, reply, &error)) {
         tell_no_job(r, error);
     } else if (wanted & 1u << packed_job_state(job)) {
@@ -44,7 +44,7 @@ void web_cancel(struct request *r)
     if (!arg_path_id(r, &id))
         return;
     struct ask a = ask_cancel(&id, 1);
-    asking(r, &a, cancelled);
+    pending_ask(r, &a, cancelled);
 }
 
 static void retried(struct request *r, int error, muster_reply_t *reply)
@@ -72,7 +72,7 @@ void web_retry(struct request *r)
     if (!arg_path_id(r, &id) || !retry_action(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
-    asking(r, &a, retried);
+    pending_ask(r, &a, retried);
 }
 
 /* Deleted jobs are reported as no longer existing. */
@@ -81,7 +81,7 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
     int ignored;
     struct buf text;
     if (error || packed_job_check(packed_first(reply), reply, &ignored)) {
-        asked_problem(r, error ? error : MUSTER_ESTATE, reply, r->name);
+        pending_problem(r, error ? error : MUSTER_ESTATE, reply, r->name);
         return;
     }
     buf_init(&text, 128);
@@ -102,7 +102,7 @@ static void delete_found(struct request *r, int error, muster_reply_t *reply)
     if (!arg_path_id(r, &id))
         return;
     struct ask a = ask_parked(MUSTER_PARKED_DELETE, &id, 1);
-    asking(r, &a, deleted);
+    pending_ask(r, &a, deleted);
 }
 
 void web_delete(struct request *r)
@@ -111,7 +111,7 @@ void web_delete(struct request *r)
     if (!arg_path_id(r, &id))
         return;
     struct ask a = ask_get(&id, 1);
-    asking(r, &a, delete_found);
+    pending_ask(r, &a, delete_found);
 }
 
 /* ---- all that match ---- */
@@ -142,7 +142,7 @@ static bool order_new(struct request *r, struct order **ret)
         problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
         return false;
     }
-    if (!filter.queue && !reach_all(r, "without queue= this is an order for jobs"))
+    if (!filter.queue && !scope_all(r, "without queue= this is an order for jobs"))
         return false;
     struct order *o = *ret = calloc(1, sizeof *o);
     if (!o) {
@@ -174,7 +174,7 @@ static void tell_stopped(struct request *r, int error, const muster_reply_t *rep
     const struct order *o = r->state;
     (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", o->count,
                    o->done);
-    asked_problem(r, error, reply, about);
+    pending_problem(r, error, reply, about);
 }
 
 static void cancel_slice(struct request *r, const muster_reply_t *before);
@@ -199,13 +199,13 @@ static void cancel_slice(struct request *r, const muster_reply_t *before)
 {
     struct order *o = r->state;
     o->slice = ask_cancel_all(&o->filter, before);
-    asking(r, &o->slice, cancelled_slice);
+    pending_ask(r, &o->slice, cancelled_slice);
 }
 
 void web_cancel_all(struct request *r)
 {
     struct order *o;
-    if (chosen_order(r, 0) || !order_new(r, &o))
+    if (orders_by_id(r, 0) || !order_new(r, &o))
         return;
     o->done = "cancelled";
     cancel_slice(r, NULL);
@@ -234,7 +234,7 @@ static void parked_slice(struct request *r)
 {
     struct order *o = r->state;
     struct ask a = ask_parked_all(o->action, &o->filter);
-    asking(r, &a, ordered_slice);
+    pending_ask(r, &a, ordered_slice);
 }
 
 static void order_parked(struct request *r, enum muster_parked_action action, const char *done)
@@ -265,13 +265,13 @@ static bool only_parked(struct request *r, enum muster_parked_action *action)
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (retry_action(r, &action) && only_parked(r, &action) && !chosen_order(r, action))
+    if (retry_action(r, &action) && only_parked(r, &action) && !orders_by_id(r, action))
         order_parked(r, action, "retried");
 }
 
 void web_delete_all(struct request *r)
 {
-    if (!chosen_order(r, MUSTER_PARKED_DELETE))
+    if (!orders_by_id(r, MUSTER_PARKED_DELETE))
         order_parked(r, MUSTER_PARKED_DELETE, "deleted");
 }
 
@@ -281,7 +281,7 @@ static void tell_queue(struct request *r, int error, const muster_reply_t *reply
 {
     struct buf text;
     if (error) {
-        asked_problem(r, error, reply, r->name);
+        pending_problem(r, error, reply, r->name);
         return;
     }
     buf_init(&text, 256);
@@ -305,7 +305,7 @@ void web_pause(struct request *r)
     if (!arg_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, true);
-    asking(r, &a, paused);
+    pending_ask(r, &a, paused);
 }
 
 void web_resume(struct request *r)
@@ -313,5 +313,5 @@ void web_resume(struct request *r)
     if (!arg_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, false);
-    asking(r, &a, resumed);
+    pending_ask(r, &a, resumed);
 }

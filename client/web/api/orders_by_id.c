@@ -179,7 +179,7 @@ static void ordered(struct request *r, int error, muster_reply_t *reply)
     struct packed_list jobs = packed_list_of(reply);
     struct slice job;
     if (!jobs.count) {
-        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     for (uint32_t i = 0; i < c->count && packed_list_next(&jobs, &job); i++)
@@ -193,7 +193,7 @@ static void order(struct request *r)
     struct ask a =
         c->action ? ask_parked(c->action, c->ids, c->count) : ask_cancel(c->ids, c->count);
     if (c->count)
-        asking(r, &a, ordered);
+        pending_ask(r, &a, ordered);
     else
         tell(r);
 }
@@ -216,7 +216,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     struct slice job;
     uint32_t left = 0;
     if (!jobs.count) {
-        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     for (uint32_t i = 0; i < c->count && packed_list_next(&jobs, &job); i++) {
@@ -231,7 +231,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     order(r);
 }
 
-bool chosen_order(struct request *r, enum muster_parked_action action)
+bool orders_by_id(struct request *r, enum muster_parked_action action)
 {
     if (!r->body.len)
         return false;
@@ -246,7 +246,7 @@ bool chosen_order(struct request *r, enum muster_parked_action action)
     c->action = action;
     struct ask a = ask_get(c->ids, c->count);
     if (action == MUSTER_PARKED_DELETE || !grant_is_whole(&r->grant))
-        asking(r, &a, looked);
+        pending_ask(r, &a, looked);
     else
         order(r);
     return true;
@@ -302,7 +302,7 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     struct slice job;
     struct buf map, lines;
     if (!jobs.count) {
-        asked_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     buf_init(&map, TEXT_MAX);
@@ -332,5 +332,5 @@ void web_export(struct request *r)
         return;
     struct chosen *c = r->state;
     struct ask a = ask_get(c->ids, c->count);
-    asking(r, &a, tell_lines);
+    pending_ask(r, &a, tell_lines);
 }

@@ -8,6 +8,6 @@
 /* Handles the request if it has a body. The answer has the number of jobs that were retried or
  * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
  * then the parameters select the jobs. */
-bool chosen_order(struct request *r, enum muster_parked_action action);
+bool orders_by_id(struct request *r, enum muster_parked_action action);
 
 #endif

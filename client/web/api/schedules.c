@@ -25,12 +25,12 @@ static void no_schedule(struct request *r, int error, const muster_reply_t *repl
     if (error == MUSTER_ENOTFOUND)
         problem(r, error, "no such schedule: %s", r->name);
     else
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
 }
 
 /* ---- one ---- */
 
-static bool is_reached(const struct request *r, const struct schedule_seen *seen)
+static bool is_reached(const struct request *r, const struct schedule_status *seen)
 {
     return grant_is_whole(&r->grant) ||
            grant_reaches_schedule(&r->grant, seen->told.name,
@@ -38,12 +38,12 @@ static bool is_reached(const struct request *r, const struct schedule_seen *seen
 }
 
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
-                   struct schedule_seen *ret)
+                   struct schedule_status *ret)
 {
     struct schedules_answer answer;
     if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
-                   schedule_seen_next(&answer, r->web->zones, ret) != 1)) {
-        asked_problem(r, MUSTER_EPROTO, NULL, "");
+                   schedule_status_next(&answer, r->web->zones, ret) != 1)) {
+        pending_problem(r, MUSTER_EPROTO, NULL, "");
         return false;
     }
     if (!error && (ret->told.deleted || !is_reached(r, ret)))
@@ -54,7 +54,7 @@ bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
 }
 
 /* Returns a new reference, or NULL when out of memory. */
-static json_t *shown(const struct schedule_seen *seen, unsigned times)
+static json_t *shown(const struct schedule_status *seen, unsigned times)
 {
     json_t *tree = schedule_json(seen, times);
     if (!hide_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
@@ -65,27 +65,27 @@ static json_t *shown(const struct schedule_seen *seen, unsigned times)
 
 static void tell_one(struct request *r, int error, muster_reply_t *reply)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     if (schedule_read(r, error, reply, &seen))
         answer_tree(r, shown(&seen, TIMES));
 }
 
-void schedule_ask(struct request *r, asked_fn *then)
+void schedule_ask(struct request *r, pending_reply_fn *then)
 {
     struct msg m = {.type = MSG_SCHEDULES};
     m.schedules.name = slice_str(r->name);
     struct ask a = ask_first(&m);
-    asking(r, &a, then);
+    pending_ask(r, &a, then);
 }
 
 static void reached(struct request *r, int error, muster_reply_t *reply)
 {
-    struct schedule_seen seen;
+    struct schedule_status seen;
     if (schedule_read(r, error, reply, &seen))
         r->route->handle(r);
 }
 
-void schedule_reach(struct request *r)
+void schedule_scope(struct request *r)
 {
     if (arg_path_name(r, "a schedule's name"))
         schedule_ask(r, reached);
@@ -137,7 +137,7 @@ static void tell_all(struct request *r)
     answer_tree(r, list);
 }
 
-static int take(struct request *r, const struct schedule_seen *seen)
+static int take(struct request *r, const struct schedule_status *seen)
 {
     struct listing *l = r->state;
     const char *source = http_param(r, "source");
@@ -155,13 +155,13 @@ static int take_page(struct request *r, const muster_reply_t *reply)
 {
     struct listing *l = r->state;
     struct schedules_answer answer;
-    struct schedule_seen seen;
+    struct schedule_status seen;
     int more = 0, error = 0;
     if (schedules_answer_read(reply_body(reply), &answer))
         return MUSTER_EPROTO;
     if (answer.reset)
         (void)json_object_clear(l->object);
-    while (!error && (more = schedule_seen_next(&answer, r->web->zones, &seen)) == 1)
+    while (!error && (more = schedule_status_next(&answer, r->web->zones, &seen)) == 1)
         error = take(r, &seen);
     if (error || more < 0)
         return error ? error : MUSTER_EPROTO;
@@ -173,12 +173,12 @@ static void ask_page(struct request *r);
 static void on_page(struct request *r, int error, muster_reply_t *reply)
 {
     if (error) {
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
         return;
     }
     error = take_page(r, reply);
     if (error)
-        asked_problem(r, error, NULL, "");
+        pending_problem(r, error, NULL, "");
     else if (muster_reply_more(reply, NULL))
         ask_page(r);
     else
@@ -190,7 +190,7 @@ static void ask_page(struct request *r)
     const struct listing *l = r->state;
     struct msg m = {.type = MSG_SCHEDULES, .schedules = l->cursor.at};
     struct ask a = ask_first(&m);
-    asking(r, &a, on_page);
+    pending_ask(r, &a, on_page);
 }
 
 void web_schedules(struct request *r)
@@ -221,7 +221,7 @@ static void tell_runs(struct request *r, int error, muster_reply_t *reply)
     json_t *rows = msgpack_to_jansson(reply_body(reply)), *told = json_array(), *row;
     size_t index, count = json_array_size(rows);
     if (!json_is_array(rows)) {
-        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        pending_problem(r, MUSTER_EPROTO, NULL, "");
     } else {
         json_array_foreach(rows, index, row)
         {
@@ -244,7 +244,7 @@ void web_runs(struct request *r)
         return;
     struct msg m = ledger_request(r->name, from_ms, before_ms, limit);
     struct ask a = ask_first(&m);
-    asking(r, &a, tell_runs);
+    pending_ask(r, &a, tell_runs);
 }
 
 /* ---- manual runs ---- */
@@ -279,7 +279,7 @@ static void ask_ledger(struct request *r)
     uint64_t nominal_ms = t->trigger.nominal_ms;
     struct msg m = ledger_request(r->name, nominal_ms, nominal_ms + 1, 1);
     struct ask a = ask_first(&m);
-    asking(r, &a, look);
+    pending_ask(r, &a, look);
 }
 
 static void tell_fired(struct request *r, const char *job)
@@ -307,7 +307,7 @@ static void go_on(struct request *r, enum trigger_step step)
         problem(r, MUSTER_EFULL, "the broker has no room for the job");
         break;
     case TRIGGER_UNREADABLE:
-        asked_problem(r, MUSTER_EPROTO, NULL, "");
+        pending_problem(r, MUSTER_EPROTO, NULL, "");
         break;
     }
 }
@@ -321,7 +321,7 @@ static void fired(struct request *r, int error, muster_reply_t *reply)
                 "%s: %s; it may run all the same: look at its runs before you trigger it again",
                 r->name, problem_text(error));
     else if (error)
-        asked_problem(r, error, reply, r->name);
+        pending_problem(r, error, reply, r->name);
     else
         go_on(r, trigger_take(&t->trigger, reply_body(reply)));
 }
@@ -330,7 +330,7 @@ static void fired(struct request *r, int error, muster_reply_t *reply)
 static void fire(struct request *r, int error, muster_reply_t *reply)
 {
     struct triggering *t = r->state;
-    struct schedule_seen seen;
+    struct schedule_status seen;
     if (!schedule_read(r, error, reply, &seen))
         return;
     if (!t->trigger.nominal_ms && r->web->triggered_ms < seen.now_ms + TRIGGERED_AHEAD_MS)
@@ -338,7 +338,7 @@ static void fire(struct request *r, int error, muster_reply_t *reply)
     struct msg m = trigger_message(&t->trigger, &seen);
     r->web->triggered_ms = t->trigger.nominal_ms;
     struct ask a = ask_first(&m);
-    asking(r, &a, fired);
+    pending_ask(r, &a, fired);
 }
 
 static void trigger(struct request *r)
@@ -403,7 +403,7 @@ static void resumed(struct request *r, int error, muster_reply_t *reply)
     acted(r, error, reply, false);
 }
 
-static void act(struct request *r, enum schedule_action action, asked_fn *then)
+static void act(struct request *r, enum schedule_action action, pending_reply_fn *then)
 {
     struct slice name = slice_str(r->name);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
@@ -412,7 +412,7 @@ static void act(struct request *r, enum schedule_action action, asked_fn *then)
     m.schedule_act.action = action;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};
     struct ask a = ask_first(&m);
-    asking(r, &a, then);
+    pending_ask(r, &a, then);
 }
 
 void web_schedule_pause(struct request *r)

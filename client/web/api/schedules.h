@@ -6,9 +6,9 @@
 #include "client/web/request/pending.h"
 
 /* Requests it; `then` decodes it. */
-void schedule_ask(struct request *r, asked_fn *then);
+void schedule_ask(struct request *r, pending_reply_fn *then);
 /* Returns false after answering with an error. *ret borrows from the reply. */
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
-                   struct schedule_seen *ret);
+                   struct schedule_status *ret);
 
 #endif

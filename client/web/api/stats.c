@@ -17,15 +17,15 @@ void web_readyz(struct request *r)
     if (!error && status.connected)
         http_answer_text(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
     else
-        asked_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "");
+        pending_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "");
 }
 
 void web_stats(struct request *r)
 {
-    if (!reach_all(r, "these figures are"))
+    if (!scope_all(r, "these figures are"))
         return;
     struct ask a = ask_stats();
-    asking(r, &a, answer_body);
+    pending_ask(r, &a, answer_body);
 }
 
 static void tell_queues(struct request *r, int error, muster_reply_t *reply)
@@ -37,7 +37,7 @@ static void tell_queues(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     buf_init(&list, all.len + 8);
-    reach_list(r, all, &list);
+    scope_list(r, all, &list);
     answer_value(r, 200, buf_slice(&list));
     buf_fini(&list);
 }
@@ -45,24 +45,24 @@ static void tell_queues(struct request *r, int error, muster_reply_t *reply)
 void web_queues(struct request *r)
 {
     struct ask a = ask_queues();
-    asking(r, &a, tell_queues);
+    pending_ask(r, &a, tell_queues);
 }
 
 void web_workers(struct request *r)
 {
-    if (!reach_all(r, "workers are"))
+    if (!scope_all(r, "workers are"))
         return;
     struct ask a = ask_workers();
-    asking(r, &a, answer_body);
+    pending_ask(r, &a, answer_body);
 }
 
 /* Answers with the affected workers, since several may have the same name. */
 static void drain(struct request *r, bool drained)
 {
-    if (!reach_all(r, "workers are"))
+    if (!scope_all(r, "workers are"))
         return;
     struct ask a = ask_drain(r->name, drained);
-    asking(r, &a, answer_body);
+    pending_ask(r, &a, answer_body);
 }
 
 void web_drain(struct request *r)

@@ -16,7 +16,7 @@
 /* A job being submitted. It outlives its request if that is answered because of a timeout. */
 struct submit {
     struct pending pending;
-    struct roomless roomless;
+    struct queued_submit queued;
     bool handed_over; /* to the client's handle */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
 };
@@ -45,7 +45,7 @@ static void tell_refused(struct request *r, const struct muster_ack *ack)
 /* Names contain no characters that need escaping in JSON. */
 static void tell_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
 {
-    char id[MUSTER_ID_TEXT_BYTES], watch[PASS_TEXT_BYTES];
+    char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
     struct buf text;
     muster_id_format(ack->id, id);
     grant_watch(&r->grant, ack->id, (clock_wall_ms() + r->web->options.watch_ms) / 1000, watch);
@@ -84,7 +84,7 @@ static void late(struct pending *p, int error)
     /* 504 would mean that it may have been stored */
     problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
             problem_text(error));
-    list_remove(&s->roomless.link);
+    list_remove(&s->queued.link);
     free(s);
 }
 
@@ -178,10 +178,10 @@ static bool send_job(struct submit *s, struct new_job *job)
     job->user = s;
     int error = submit_send(r->web, job);
     if (error == MUSTER_EFULL) {
-        room_wait(r->web, &s->roomless);
+        submit_queue_wait(r->web, &s->queued);
         return false;
     }
-    list_remove(&s->roomless.link);
+    list_remove(&s->queued.link);
     s->handed_over = !error;
     if (error)
         on_ack(s, &(struct muster_ack){.error = error, .text = err_text(error)});
@@ -201,7 +201,7 @@ static bool read_job(struct request *r)
     else if (ndjson_parse(line, (const char *)r->body.data, r->body.len, &template, why,
                           sizeof why))
         problem(r, MUSTER_EINVAL, "%s", why);
-    else if (!reach_submit(r, &line->job, why, sizeof why))
+    else if (!scope_submit(r, &line->job, why, sizeof why))
         problem(r, MUSTER_EDENIED, "%s", why);
     else
         return take_key(r, line) && arg_flag(r, "temporary_key", &line->job.temporary_key);
@@ -209,14 +209,14 @@ static bool read_job(struct request *r)
 }
 
 /* The body was already parsed successfully. */
-static bool again(struct roomless *waiting)
+static bool again(struct queued_submit *waiting)
 {
-    struct submit *s = CONTAINER_OF(waiting, struct submit, roomless);
+    struct submit *s = CONTAINER_OF(waiting, struct submit, queued);
     struct request *r = s->pending.request;
     if (read_job(r))
         return send_job(s, &r->web->line.job);
     pending_remove(&s->pending);
-    list_remove(&s->roomless.link);
+    list_remove(&s->queued.link);
     free(s);
     return true;
 }
@@ -229,7 +229,7 @@ void web_submit(struct request *r)
     /* Accepts nothing while no broker is available, so that the job is certainly not stored. */
     int error = muster_client_status(r->web->client, &status);
     if (error || !status.connected) {
-        asked_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "the job was not stored");
+        pending_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "the job was not stored");
         return;
     }
     struct submit *s = calloc(1, sizeof *s);
@@ -238,8 +238,8 @@ void web_submit(struct request *r)
         return;
     }
     s->pending.late = late;
-    s->roomless.again = again;
-    list_init(&s->roomless.link);
+    s->queued.again = again;
+    list_init(&s->queued.link);
     pending_add(&s->pending, r, 0);
     (void)send_job(s, &r->web->line.job);
 }

@@ -96,20 +96,20 @@ static bool take_bearer(struct slice *header)
     return true;
 }
 
-static bool take_pass(const struct access_rules *rules, enum pass_kind kind, struct slice text,
-                      uint64_t now_unix, struct access_verdict *v)
+static bool take_pass(const struct access_rules *rules, enum signed_token_kind kind,
+                      struct slice text, uint64_t now_unix, struct access_verdict *v)
 {
-    struct pass pass;
-    struct token *by = pass_read(rules->tokens, kind, text, &pass);
-    const char *what = kind == PASS_WATCH ? "token" : "session";
-    v->any_origin = kind == PASS_WATCH; /* also lets the page read why it is refused */
+    struct signed_token pass;
+    struct token *by = signed_token_read(rules->tokens, kind, text, &pass);
+    const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
+    v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!by && rules->open)
         return refuse(
             v, 401,
             "this %s is not known: it was damaged, or muster web was started again since; "
             "with --tokens it would last",
             what);
-    if (!by || (kind == PASS_WATCH) != (pass.job != 0))
+    if (!by || (kind == SIGNED_TOKEN_WATCH) != (pass.job != 0))
         return refuse(v, 401, "this %s is not known: it was damaged, or revoked", what);
     if (pass.until_unix <= now_unix)
         return refuse(v, 401, "this %s has expired; get a new one", what);
@@ -123,8 +123,8 @@ static bool take_header(const struct access_rules *rules, struct slice text, uin
     if (!take_bearer(&text))
         return refuse(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
-    if (!token && text.len == PASS_TEXT_BYTES - 1)
-        return take_pass(rules, PASS_WATCH, text, now_unix, v);
+    if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
+        return take_pass(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
         return refuse(v, 401,
                       "this token is not known: it begins with " TOKEN_BEGIN
@@ -151,9 +151,9 @@ static bool find_who(const struct access_rules *rules, const struct access_reque
             return refuse(v, 401,
                           "addresses are written into logs: only a job's watch token may stand "
                           "there, others in \"Authorization: Bearer TOKEN\"");
-        return take_pass(rules, PASS_WATCH, r->token, now_unix, v);
+        return take_pass(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case SHOWN_COOKIE:
-        return take_pass(rules, PASS_SESSION, session, now_unix, v);
+        return take_pass(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
     case SHOWN_NOTHING:
         break;
     }
@@ -266,13 +266,14 @@ void access_judge(const struct access_rules *rules, const struct access_request 
 void access_cookie(const struct access_rules *rules, struct slice host, const struct grant *g,
                    uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES])
 {
-    char value[PASS_TEXT_BYTES] = "", name[ACCESS_NAME_BYTES];
+    char value[SIGNED_TOKEN_TEXT_BYTES] = "", name[ACCESS_NAME_BYTES];
     uint64_t until_unix = !g              ? now_unix
                           : g->until_unix ? g->until_unix
                                           : now_unix + SESSION_SECONDS;
     unsigned long long left = until_unix > now_unix ? until_unix - now_unix : 0;
     if (g)
-        pass_write(g->token, PASS_SESSION, &(struct pass){0, until_unix}, value);
+        signed_token_write(g->token, SIGNED_TOKEN_SESSION, &(struct signed_token){0, until_unix},
+                           value);
     access_cookie_name(rules, host, name);
     (void)snprintf(ret, ACCESS_COOKIE_BYTES,
                    "%s=%s; Path=/; Max-Age=%llu; HttpOnly; SameSite=Strict%s", name, value, left,

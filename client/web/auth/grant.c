@@ -38,8 +38,8 @@ const char *grant_name(const struct grant *g)
 }
 
 void grant_watch(const struct grant *g, uint64_t job, uint64_t until_unix,
-                 char ret[PASS_TEXT_BYTES])
+                 char ret[SIGNED_TOKEN_TEXT_BYTES])
 {
     assert(g->token && job);
-    pass_write(g->token, PASS_WATCH, &(struct pass){job, until_unix}, ret);
+    signed_token_write(g->token, SIGNED_TOKEN_WATCH, &(struct signed_token){job, until_unix}, ret);
 }

@@ -26,6 +26,6 @@ const char *grant_name(const struct grant *g);
 /* Creates a watch token for the job's owner. The grant must have a token, and `job` must not be
  * 0. */
 void grant_watch(const struct grant *g, uint64_t job, uint64_t until_unix,
-                 char ret[PASS_TEXT_BYTES]);
+                 char ret[SIGNED_TOKEN_TEXT_BYTES]);
 
 #endif

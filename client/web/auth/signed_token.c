@@ -11,9 +11,10 @@
 #define ALL_BYTES 48
 #define VARIANT   sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
-_Static_assert(PASS_TEXT_BYTES == sodium_base64_ENCODED_LEN(ALL_BYTES, VARIANT), "no padding");
+_Static_assert(SIGNED_TOKEN_TEXT_BYTES == sodium_base64_ENCODED_LEN(ALL_BYTES, VARIANT),
+               "no padding");
 
-static void seal(const struct token *by, enum pass_kind kind, const uint8_t *bytes,
+static void seal(const struct token *by, enum signed_token_kind kind, const uint8_t *bytes,
                  uint8_t ret[ALL_BYTES - SEAL_AT])
 {
     uint8_t said[1 + SEAL_AT] = {(uint8_t)kind};
@@ -21,8 +22,8 @@ static void seal(const struct token *by, enum pass_kind kind, const uint8_t *byt
     (void)crypto_generichash(ret, ALL_BYTES - SEAL_AT, said, sizeof said, by->key, sizeof by->key);
 }
 
-void pass_write(const struct token *by, enum pass_kind kind, const struct pass *pass,
-                char ret[PASS_TEXT_BYTES])
+void signed_token_write(const struct token *by, enum signed_token_kind kind,
+                        const struct signed_token *pass, char ret[SIGNED_TOKEN_TEXT_BYTES])
 {
     uint8_t bytes[ALL_BYTES];
     uint64_t until = pass->until_unix < UINT32_MAX ? pass->until_unix : UINT32_MAX;
@@ -30,15 +31,15 @@ void pass_write(const struct token *by, enum pass_kind kind, const struct pass *
     column_put_u32(bytes + UNTIL_AT, 0, (uint32_t)until);
     column_put_u64(bytes + JOB_AT, 0, pass->job);
     seal(by, kind, bytes, bytes + SEAL_AT);
-    (void)sodium_bin2base64(ret, PASS_TEXT_BYTES, bytes, sizeof bytes, VARIANT);
+    (void)sodium_bin2base64(ret, SIGNED_TOKEN_TEXT_BYTES, bytes, sizeof bytes, VARIANT);
 }
 
-struct token *pass_read(const struct tokens *tokens, enum pass_kind kind, struct slice text,
-                        struct pass *ret)
+struct token *signed_token_read(const struct tokens *tokens, enum signed_token_kind kind,
+                                struct slice text, struct signed_token *ret)
 {
     uint8_t bytes[ALL_BYTES], right[ALL_BYTES - SEAL_AT];
     size_t len, cursor = 0;
-    if (text.len != PASS_TEXT_BYTES - 1 ||
+    if (text.len != SIGNED_TOKEN_TEXT_BYTES - 1 ||
         sodium_base642bin(bytes, sizeof bytes, (const char *)text.data, text.len, NULL, &len, NULL,
                           VARIANT) ||
         len != sizeof bytes)

@@ -6,21 +6,21 @@
 
 #include "client/web/auth/tokens.h"
 
-#define PASS_TEXT_BYTES 65 /* 64 of [A-Za-z0-9_-], and NUL */
+#define SIGNED_TOKEN_TEXT_BYTES 65 /* 64 of [A-Za-z0-9_-], and NUL */
 
 /* A signature is only valid for its kind. */
-enum pass_kind { PASS_WATCH = 'w', PASS_SESSION = 's' };
+enum signed_token_kind { SIGNED_TOKEN_WATCH = 'w', SIGNED_TOKEN_SESSION = 's' };
 
-struct pass {
+struct signed_token {
     uint64_t job;        /* 0 for sessions */
     uint64_t until_unix; /* in seconds */
 };
 
-void pass_write(const struct token *by, enum pass_kind kind, const struct pass *pass,
-                char ret[PASS_TEXT_BYTES]);
+void signed_token_write(const struct token *by, enum signed_token_kind kind,
+                        const struct signed_token *pass, char ret[SIGNED_TOKEN_TEXT_BYTES]);
 /* Returns the token that signed it, and its content; NULL if it was none of ours. The caller must
  * check whether it has expired. */
-struct token *pass_read(const struct tokens *tokens, enum pass_kind kind, struct slice text,
-                        struct pass *ret);
+struct token *signed_token_read(const struct tokens *tokens, enum signed_token_kind kind,
+                                struct slice text, struct signed_token *ret);
 
 #endif

@@ -311,7 +311,7 @@ void events_tick(struct web *w, uint64_t now_ms)
     struct events *e = w->events;
     feed_tick(e->feed, now_ms);
     follows_tick(e->follows, now_ms);
-    whose_tick(e, now_ms);
+    follow_pending_tick(e, now_ms);
     if (feed_refused(e->feed))
         refuse_readers(e);
     LIST_FOREACH_SAFE (it, &e->waiting) {
@@ -357,7 +357,7 @@ void events_end(struct web *w)
     w->events = NULL;
     LIST_FOREACH_SAFE (it, &e->waiting)
         list_remove(it);
-    whose_end(e);
+    follow_pending_end(e);
     LIST_FOREACH_SAFE (it, &e->streams) {
         CONTAINER_OF(it, struct stream, link)->ended = true;
         list_remove(it);

@@ -80,7 +80,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     muster_reply_destroy(&reply);
 }
 
-void whose_tick(struct events *e, uint64_t now_ms)
+void follow_pending_tick(struct events *e, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &e->unknown) {
         struct unknown *u = CONTAINER_OF(it, struct unknown, link);
@@ -94,7 +94,7 @@ void whose_tick(struct events *e, uint64_t now_ms)
     }
 }
 
-void whose_end(struct events *e)
+void follow_pending_end(struct events *e)
 {
     LIST_FOREACH_SAFE (it, &e->unknown) {
         stop_asking(CONTAINER_OF(it, struct unknown, link));
@@ -102,7 +102,7 @@ void whose_end(struct events *e)
     }
 }
 
-void whose_wait(struct request *r)
+void follow_pending_wait(struct request *r)
 {
     uint64_t id;
     bool logs;

@@ -6,10 +6,10 @@
 #include "client/web/events/events.h"
 
 /* Starts the stream as usual, or answers an invalid request. */
-void whose_wait(struct request *r);
+void follow_pending_wait(struct request *r);
 /* Asks again for waiting streams. */
-void whose_tick(struct events *e, uint64_t now_ms);
+void follow_pending_tick(struct events *e, uint64_t now_ms);
 /* Call before the client's handle is destroyed. */
-void whose_end(struct events *e);
+void follow_pending_end(struct events *e);
 
 #endif

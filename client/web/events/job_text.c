@@ -50,7 +50,7 @@ int job_text_watched(struct slice job, struct buf *out)
 {
     struct buf part;
     buf_init(&part, job.len + 256);
-    reach_watched(job, &part);
+    scope_watched(job, &part);
     int error = job_text(buf_slice(&part), out);
     buf_fini(&part);
     return error;

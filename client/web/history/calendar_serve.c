@@ -87,7 +87,7 @@ static void answer_all(struct calendar_keeper *k, int error)
         if (k->done_ms)
             tell(r);
         else
-            asked_problem(r, error, NULL, "");
+            pending_problem(r, error, NULL, "");
     }
 }
 
@@ -207,7 +207,7 @@ static uint64_t changed_since(const struct calendar_keeper *k, const struct cale
 }
 
 /* Determines where to start reading its ledger. */
-static void look_at(struct calendar_keeper *k, const struct schedule_seen *seen)
+static void look_at(struct calendar_keeper *k, const struct schedule_status *seen)
 {
     struct calendar_entry *e = calendar_entry(&k->calendar, seen->told.name, true);
     if (!e)
@@ -251,11 +251,11 @@ static void on_schedules(void *user, int error, muster_reply_t *reply)
 {
     struct calendar_keeper *k = user;
     struct schedules_answer answer;
-    struct schedule_seen seen;
+    struct schedule_status seen;
     int more = 0;
     k->question = NULL;
     error = error ? error : schedules_answer_read(reply_body(reply), &answer);
-    while (!error && (more = schedule_seen_next(&answer, k->web->zones, &seen)) == 1)
+    while (!error && (more = schedule_status_next(&answer, k->web->zones, &seen)) == 1)
         if (!seen.told.deleted)
             look_at(k, &seen);
     error = error ? error : more < 0 ? MUSTER_EPROTO : 0;

@@ -157,7 +157,7 @@ void web_workers_history(struct request *r)
 {
     const struct roster *roster = &r->web->roster->roster;
     size_t cursor = 0;
-    if (!reach_all(r, "workers are"))
+    if (!scope_all(r, "workers are"))
         return;
     json_t *workers = json_array();
     for (struct roster_worker *w; (w = strmap_next(&roster->workers, &cursor));)

@@ -114,7 +114,7 @@ void web_orders(struct request *r)
     uint64_t limit = FIRST, kept = audit.count < KEPT ? audit.count : KEPT;
     uint32_t count = 0;
     struct buf list, array;
-    if (!arg_number(r, "limit", 1, KEPT, &limit) || !reach_all(r, "orders are"))
+    if (!arg_number(r, "limit", 1, KEPT, &limit) || !scope_all(r, "orders are"))
         return;
     buf_init(&list, KEPT * (sizeof(struct order) + 128));
     buf_init(&array, KEPT * (sizeof(struct order) + 128) + 16);

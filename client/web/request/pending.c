@@ -68,7 +68,7 @@ static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 64};
 struct asked {
     struct pending pending;
     struct question *question; /* NULL: waiting for its turn */
-    asked_fn *then;
+    pending_reply_fn *then;
     struct turns *turns; /* NULL: needs no turn */
     struct list link;    /* in turns.waiting */
     struct ask ask;      /* to ask when its turn comes */
@@ -115,7 +115,7 @@ static void end(struct asked *a, int error, muster_reply_t *reply)
     struct request *r = a->pending.request;
     struct web *w = r->web;
     struct turns *t = a->turns;
-    asked_fn *then = a->then;
+    pending_reply_fn *then = a->then;
     if (a->question && t)
         t->busy--;
     list_remove(&a->link);
@@ -141,7 +141,7 @@ static void late(struct pending *p, int error)
     end(a, error ? error : why, NULL);
 }
 
-void asking(struct request *r, const struct ask *question, asked_fn *then)
+void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then)
 {
     /* an order for many jobs asks repeatedly, and its token may have been revoked in the
      * meantime */
@@ -172,7 +172,7 @@ void asking(struct request *r, const struct ask *question, asked_fn *then)
 
 /* ---- answers ---- */
 
-void asked_problem(struct request *r, int error, const muster_reply_t *reply, const char *about)
+void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about)
 {
     char why[512] = "";
     const char *text = muster_reply_text(reply);
@@ -193,7 +193,7 @@ void tell_no_job(struct request *r, int error)
     else if (error == MUSTER_ENOTFOUND)
         problem(r, error, "no such job: %s", r->name);
     else
-        asked_problem(r, error, NULL, r->name);
+        pending_problem(r, error, NULL, r->name);
 }
 
 void answer_value(struct request *r, unsigned status, struct slice value)
@@ -203,7 +203,7 @@ void answer_value(struct request *r, unsigned status, struct slice value)
     if (value.len && !hide_to_json(value, &text) && !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else
-        asked_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");
+        pending_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");
     buf_fini(&text);
 }
 
@@ -222,7 +222,7 @@ void answer_tree(struct request *r, json_t *tree)
 void answer_body(struct request *r, int error, muster_reply_t *reply)
 {
     if (error)
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
     else
         answer_value(r, 200, reply_body(reply));
 }

@@ -31,12 +31,12 @@ void pending_review(struct web *w);
 
 /* Asks, and calls `then` with the answer; that function answers the request or asks again. The
  * reply is destroyed afterwards. An error may come with or without a reply; pass both to
- * asked_problem(). A request can only ask one question at a time. What a LIST borrows must stay
+ * pending_problem(). A request can only ask one question at a time. What a LIST borrows must stay
  * valid until the answer, since the question may have to wait. */
-typedef void asked_fn(struct request *r, int error, muster_reply_t *reply);
-void asking(struct request *r, const struct ask *question, asked_fn *then);
+typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
+void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
 /* Answers with the error of a question. `about` says what it referred to, or is "". */
-void asked_problem(struct request *r, int error, const muster_reply_t *reply, const char *about);
+void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about);
 /* Answers that the job in the path does not exist, and why. */
 void tell_no_job(struct request *r, int error);
 /* Answers with one msgpack value as JSON. */

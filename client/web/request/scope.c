@@ -31,9 +31,9 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     char why[ACCESS_WHY_BYTES];
     error = error || job.len ? error : MUSTER_EPROTO;
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
-        whose_wait(r); /* browsers do not reconnect after a refusal */
+        follow_pending_wait(r); /* browsers do not reconnect after a refusal */
     else if (!job.len)
-        asked_problem(r, error, reply, "");
+        pending_problem(r, error, reply, "");
     else if (!packed_job_check(job, reply, &error))
         tell_no_job(r, error);
     else if (!check_queue(r, packed_text(job, "queue"), why, sizeof why))
@@ -42,7 +42,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         r->route->handle(r);
 }
 
-void reach_handle(struct request *r)
+void scope_handle(struct request *r)
 {
     const struct token *token = r->grant.token;
     bool named = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
@@ -51,9 +51,9 @@ void reach_handle(struct request *r)
         if (!arg_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
-        asking(r, &a, looked);
+        pending_ask(r, &a, looked);
     } else if (named && route_begins(r, "/v1/schedules/")) {
-        schedule_reach(r);
+        schedule_scope(r);
     } else {
         r->route->handle(r);
     }
@@ -61,7 +61,7 @@ void reach_handle(struct request *r)
 
 /* ---- routes without a queue ---- */
 
-bool reach_all(struct request *r, const char *what)
+bool scope_all(struct request *r, const char *what)
 {
     char why[ACCESS_WHY_BYTES];
     if (grant_is_whole(&r->grant))
@@ -73,7 +73,7 @@ bool reach_all(struct request *r, const char *what)
     return false;
 }
 
-bool reach_submit(const struct request *r, const struct new_job *job, char *why, size_t why_size)
+bool scope_submit(const struct request *r, const struct new_job *job, char *why, size_t why_size)
 {
     const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
     return check_queue(r, slice_of(queue->text, queue->number), why, why_size);
@@ -94,7 +94,7 @@ static bool next_reached(const struct request *r, struct wire_reader *from, uint
     return false;
 }
 
-void reach_list(const struct request *r, struct slice array, struct buf *to)
+void scope_list(const struct request *r, struct slice array, struct buf *to)
 {
     struct wire_reader begin = {array};
     struct wire_token token;
@@ -114,7 +114,7 @@ void reach_list(const struct request *r, struct slice array, struct buf *to)
 
 /* ---- watch tokens ---- */
 
-void reach_watched(struct slice job, struct buf *to)
+void scope_watched(struct slice job, struct buf *to)
 {
     static const char *const keys[] = {"id",         "kind",        "state",
                                        "progress",   "created_at",  "run_at",

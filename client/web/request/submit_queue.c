@@ -7,17 +7,17 @@
 /* Lets other jobs pass one whose idempotency key belongs to an unavailable broker. */
 #define FAILURES_MAX 100
 
-void room_wait(struct web *w, struct roomless *r)
+void submit_queue_wait(struct web *w, struct queued_submit *r)
 {
     if (list_empty(&r->link))
-        list_push_back(&w->roomless, &r->link);
+        list_push_back(&w->queued, &r->link);
 }
 
-void room_again(struct web *w)
+void submit_queue_retry(struct web *w)
 {
     unsigned failures = 0, most = brokers_at(w->client, 1) ? FAILURES_MAX : 1;
-    LIST_FOREACH_SAFE (it, &w->roomless) {
-        struct roomless *r = CONTAINER_OF(it, struct roomless, link);
+    LIST_FOREACH_SAFE (it, &w->queued) {
+        struct queued_submit *r = CONTAINER_OF(it, struct queued_submit, link);
         if (!r->again(r) && ++failures == most)
             return;
     }

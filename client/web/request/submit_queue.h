@@ -9,15 +9,15 @@
 
 struct web;
 
-struct roomless {
+struct queued_submit {
     struct list link; /* in web.roomless */
     /* Retries. Returns true if it no longer waits, and has left the list. */
-    bool (*again)(struct roomless *r);
+    bool (*again)(struct queued_submit *r);
 };
 
 /* Call after MUSTER_EFULL. A job that is already waiting keeps its place. */
-void room_wait(struct web *w, struct roomless *r);
+void submit_queue_wait(struct web *w, struct queued_submit *r);
 /* Call when there may be room: retries waiting jobs. */
-void room_again(struct web *w);
+void submit_queue_retry(struct web *w);
 
 #endif

@@ -17,9 +17,9 @@ static bool is_blank(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-static void add_word(struct sought *s, struct slice word)
+static void add_word(struct text_search *s, struct slice word)
 {
-    struct sought_word *w = &s->words[s->count];
+    struct text_search_word *w = &s->words[s->count];
     bool number = true;
     w->word = word;
     memset(w->steps, (int)word.len, sizeof w->steps);
@@ -30,17 +30,17 @@ static void add_word(struct sought *s, struct slice word)
     s->numbers |= (uint32_t)number << s->count++;
 }
 
-bool sought_begin(struct sought *s, struct slice text)
+bool text_search_begin(struct text_search *s, struct slice text)
 {
     s->count = s->found = s->numbers = 0;
-    if (text.len >= SOUGHT_BYTES) /* `steps` are bytes */
+    if (text.len >= TEXT_SEARCH_BYTES) /* `steps` are bytes */
         return false;
     for (size_t i = 0; i < text.len; i++)
         s->text[i] = lower(text.data[i]);
     for (size_t at = 0, end; at < text.len; at = end + 1) {
         for (end = at; end < text.len && !is_blank(s->text[end]);)
             end++;
-        if (end > at && s->count == SOUGHT_WORDS)
+        if (end > at && s->count == TEXT_SEARCH_WORDS)
             return false;
         if (end > at)
             add_word(s, slice_of(s->text + at, end - at));
@@ -48,12 +48,12 @@ bool sought_begin(struct sought *s, struct slice text)
     return true;
 }
 
-void sought_reset(struct sought *s)
+void text_search_reset(struct text_search *s)
 {
     s->found = 0;
 }
 
-static bool has(struct slice text, const struct sought_word *w)
+static bool has(struct slice text, const struct text_search_word *w)
 {
     size_t last = w->word.len - 1;
     for (size_t at = last; at < text.len;) {
@@ -68,12 +68,12 @@ static bool has(struct slice text, const struct sought_word *w)
     return false;
 }
 
-static bool all_found(const struct sought *s)
+static bool all_found(const struct text_search *s)
 {
     return s->found == (1u << s->count) - 1;
 }
 
-bool sought_in_text(struct sought *s, struct slice text)
+bool text_search_in_text(struct text_search *s, struct slice text)
 {
     for (uint32_t i = 0; i < s->count; i++)
         if (!(s->found >> i & 1) && has(text, &s->words[i]))
@@ -129,7 +129,7 @@ static double real_of(uint64_t bits, unsigned size)
     return size == 4 ? half : real;
 }
 
-static void in_number(struct sought *s, const struct head *h, uint64_t number)
+static void in_number(struct text_search *s, const struct head *h, uint64_t number)
 {
     char text[40];
     int len;
@@ -141,10 +141,10 @@ static void in_number(struct sought *s, const struct head *h, uint64_t number)
         len = snprintf(text, sizeof text, "%" PRId64, extended(number, h));
     else
         len = snprintf(text, sizeof text, "%.15g", real_of(number, h->size));
-    (void)sought_in_text(s, slice_of(text, (size_t)len));
+    (void)text_search_in_text(s, slice_of(text, (size_t)len));
 }
 
-bool sought_in_value(struct sought *s, struct slice value)
+bool text_search_in_value(struct text_search *s, struct slice value)
 {
     while (value.len && !all_found(s)) {
         struct head h = head_of(value.data[0]);
@@ -157,7 +157,7 @@ bool sought_in_value(struct sought *s, struct slice value)
         slice_skip(&value, from);
         if (h.kind == HEAD_TEXT) {
             size_t len = number < value.len ? (size_t)number : value.len;
-            (void)sought_in_text(s, slice_of(value.data, len));
+            (void)text_search_in_text(s, slice_of(value.data, len));
             slice_skip(&value, len);
         } else if (h.kind != HEAD_OTHER) {
             in_number(s, &h, number);

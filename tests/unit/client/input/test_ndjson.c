@@ -229,9 +229,9 @@ static void test_files_that_are_no_lines(void **state)
         {"", "a", false, NULL},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[NOT_LINES_BYTES] = "";
+        char text[FORMAT_HINT_BYTES] = "";
         const char *end = rows[i].why ? rows[i].why : "";
-        bool no_kind, found = not_lines(slice_str(rows[i].begin), rows[i].file, &no_kind, text);
+        bool no_kind, found = format_hint(slice_str(rows[i].begin), rows[i].file, &no_kind, text);
         assert_int_equal(found, rows[i].why != NULL);
         if (found)
             assert_int_equal(no_kind, rows[i].no_kind);

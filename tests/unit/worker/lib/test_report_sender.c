@@ -105,10 +105,10 @@ static void no_message_for_each_word(void **state)
     progress(1, 1, "one");
     rig_tick(&rig);
     progress(1, 2, "");
-    assert_true(reports_next(&rig.core.reports, rig.now + 1000, &m));
+    assert_true(report_sender_next(&rig.core.reports, rig.now + 1000, &m));
     progress(1, 3, "");
-    assert_false(reports_next(&rig.core.reports, rig.now + 1000, &m));
-    assert_true(reports_next(&rig.core.reports, rig.now + 2000, &m));
+    assert_false(report_sender_next(&rig.core.reports, rig.now + 1000, &m));
+    assert_true(report_sender_next(&rig.core.reports, rig.now + 2000, &m));
 }
 
 /* The broker answers heartbeats, and no progress: without them it would seem to be dead. */

@@ -5,7 +5,8 @@
 
 static struct defaults of(const char *name, bool kind)
 {
-    return (struct defaults){.name = slice_str(name), .of_kind = kind, .asked = asked_nothing()};
+    return (struct defaults){
+        .name = slice_str(name), .of_kind = kind, .asked = job_request_nothing()};
 }
 
 static uint64_t format_of(struct fixture *fx)
@@ -38,7 +39,7 @@ static void they_are_kept_and_replaced(void **state)
     assert_int_equal(boot.defaults_count, 2);
     for (int i = 0; i < 2; i++) {
         const struct defaults *was = boot.defaults[i].of_kind ? &kind : &queue;
-        const struct asked *is = &boot.defaults[i].asked;
+        const struct job_request *is = &boot.defaults[i].asked;
         assert_true(text_is(boot.defaults[i].name, "same"));
         assert_int_equal(is->said, was->asked.said);
         assert_int_equal(is->priority, was->asked.priority);

@@ -71,11 +71,16 @@ static int set_up(void **state)
     (void)unlink(path);
     if (error)
         return -1;
-    pass_write(token_of("shop"), PASS_WATCH, &(struct pass){7, NOW + 1}, text_of("watch", 5));
-    pass_write(token_of("shop"), PASS_WATCH, &(struct pass){7, NOW}, text_of("ended", 5));
-    pass_write(token_of("root"), PASS_SESSION, &(struct pass){0, NOW + 1}, text_of("visit", 5));
-    pass_write(token_of("looker"), PASS_SESSION, &(struct pass){0, NOW + 1}, text_of("glance", 6));
-    pass_write(token_of("root"), PASS_SESSION, &(struct pass){0, NOW}, text_of("past", 4));
+    signed_token_write(token_of("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW + 1},
+                       text_of("watch", 5));
+    signed_token_write(token_of("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW},
+                       text_of("ended", 5));
+    signed_token_write(token_of("root"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW + 1},
+                       text_of("visit", 5));
+    signed_token_write(token_of("looker"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW + 1},
+                       text_of("glance", 6));
+    signed_token_write(token_of("root"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW},
+                       text_of("past", 4));
     return 0;
 }
 

@@ -28,23 +28,24 @@ static void as_it_was_signed(void **state)
 {
     (void)state;
     struct token *by = strmap_get(&tokens->by_name, SLICE_EMPTY);
-    const struct pass pass = {.job = 0x0123456789abcdef, .until_unix = 1800000000};
-    struct pass read;
-    char text[PASS_TEXT_BYTES];
-    pass_write(by, PASS_WATCH, &pass, text);
-    assert_ptr_equal(pass_read(tokens, PASS_WATCH, slice_str(text), &read), by);
+    const struct signed_token pass = {.job = 0x0123456789abcdef, .until_unix = 1800000000};
+    struct signed_token read;
+    char text[SIGNED_TOKEN_TEXT_BYTES];
+    signed_token_write(by, SIGNED_TOKEN_WATCH, &pass, text);
+    assert_ptr_equal(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read), by);
     assert_true(read.job == pass.job);
     assert_true(read.until_unix == pass.until_unix);
-    assert_null(pass_read(tokens, PASS_SESSION, slice_str(text), &read));
-    assert_null(pass_read(tokens, PASS_WATCH, slice_of(text, 63), &read));
-    assert_null(pass_read(tokens, PASS_WATCH, SLICE_EMPTY, &read));
+    assert_null(signed_token_read(tokens, SIGNED_TOKEN_SESSION, slice_str(text), &read));
+    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_of(text, 63), &read));
+    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, SLICE_EMPTY, &read));
     for (size_t i = 0; i < sizeof text - 1; i++) {
         static const char instead[] = "AZ0_-=";
         for (size_t c = 0; c < sizeof instead; c++) {
             char was = text[i];
             text[i] = instead[c];
             if (was != instead[c])
-                assert_null(pass_read(tokens, PASS_WATCH, slice_of(text, sizeof text - 1), &read));
+                assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH,
+                                              slice_of(text, sizeof text - 1), &read));
             text[i] = was;
         }
     }
@@ -54,13 +55,13 @@ static void of_another_signer(void **state)
 {
     (void)state;
     struct tokens *others;
-    struct pass read;
-    char text[PASS_TEXT_BYTES];
+    struct signed_token read;
+    char text[SIGNED_TOKEN_TEXT_BYTES];
     assert_int_equal(tokens_of_anyone(&others), 0);
     struct token *by = strmap_get(&others->by_name, SLICE_EMPTY);
     by->number = ((struct token *)strmap_get(&tokens->by_name, SLICE_EMPTY))->number;
-    pass_write(by, PASS_WATCH, &(struct pass){1, 2}, text);
-    assert_null(pass_read(tokens, PASS_WATCH, slice_str(text), &read));
+    signed_token_write(by, SIGNED_TOKEN_WATCH, &(struct signed_token){1, 2}, text);
+    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read));
     tokens_free(&others);
 }
 

@@ -16,14 +16,14 @@
 #define COUNT 3
 
 struct job {
-    struct roomless roomless;
+    struct queued_submit queued;
     bool fits;
     unsigned tries;
 };
 
-static bool again(struct roomless *r)
+static bool again(struct queued_submit *r)
 {
-    struct job *j = CONTAINER_OF(r, struct job, roomless);
+    struct job *j = CONTAINER_OF(r, struct job, queued);
     j->tries++;
     if (j->fits)
         list_remove(&r->link);
@@ -43,11 +43,11 @@ static void begin(struct web *w, size_t brokers, struct job jobs[COUNT])
     *w = (struct web){0};
     assert_int_equal(muster_client_new(&options, &w->client, NULL, 0), 0);
     assert_int_equal(rmdir(folder), 0);
-    list_init(&w->roomless);
+    list_init(&w->queued);
     for (int i = 0; i < COUNT; i++) {
-        jobs[i] = (struct job){.roomless.again = again, .fits = i > 0};
-        list_init(&jobs[i].roomless.link);
-        room_wait(w, &jobs[i].roomless);
+        jobs[i] = (struct job){.queued.again = again, .fits = i > 0};
+        list_init(&jobs[i].queued.link);
+        submit_queue_wait(w, &jobs[i].queued);
     }
 }
 
@@ -58,12 +58,12 @@ static void test_several_brokers(void **state)
     struct job jobs[COUNT];
     (void)state;
     begin(&w, 2, jobs);
-    room_again(&w);
-    room_again(&w);
+    submit_queue_retry(&w);
+    submit_queue_retry(&w);
     assert_int_equal(jobs[0].tries, 2);
     assert_int_equal(jobs[1].tries, 1);
     assert_int_equal(jobs[2].tries, 1);
-    assert_ptr_equal(w.roomless.next, &jobs[0].roomless.link);
+    assert_ptr_equal(w.queued.next, &jobs[0].queued.link);
     muster_client_destroy(&w.client);
 }
 
@@ -73,13 +73,13 @@ static void test_one_broker(void **state)
     struct job jobs[COUNT];
     (void)state;
     begin(&w, 1, jobs);
-    room_again(&w);
+    submit_queue_retry(&w);
     assert_int_equal(jobs[1].tries, 0);
     jobs[0].fits = true;
-    room_again(&w);
+    submit_queue_retry(&w);
     assert_int_equal(jobs[0].tries, 2);
     assert_int_equal(jobs[2].tries, 1);
-    assert_true(list_empty(&w.roomless));
+    assert_true(list_empty(&w.queued));
     muster_client_destroy(&w.client);
 }
 

@@ -13,16 +13,16 @@
 
 static bool in_text(const char *words, const char *text)
 {
-    struct sought s;
-    assert_true(sought_begin(&s, slice_str(words)));
-    return sought_in_text(&s, slice_str(text));
+    struct text_search s;
+    assert_true(text_search_begin(&s, slice_str(words)));
+    return text_search_in_text(&s, slice_str(text));
 }
 
 static bool in_value(const char *words, struct slice value)
 {
-    struct sought s;
-    assert_true(sought_begin(&s, slice_str(words)));
-    return sought_in_value(&s, value);
+    struct text_search s;
+    assert_true(text_search_begin(&s, slice_str(words)));
+    return text_search_in_value(&s, value);
 }
 
 static void test_texts(void **state)
@@ -44,12 +44,12 @@ static void test_texts(void **state)
 static void test_several_texts(void **state)
 {
     (void)state;
-    struct sought s;
-    assert_true(sought_begin(&s, slice_str("ada refused")));
-    assert_false(sought_in_text(&s, slice_str("ada@example.org")));
-    assert_true(sought_in_text(&s, slice_str("refused")));
-    sought_reset(&s);
-    assert_false(sought_in_text(&s, slice_str("refused")));
+    struct text_search s;
+    assert_true(text_search_begin(&s, slice_str("ada refused")));
+    assert_false(text_search_in_text(&s, slice_str("ada@example.org")));
+    assert_true(text_search_in_text(&s, slice_str("refused")));
+    text_search_reset(&s);
+    assert_false(text_search_in_text(&s, slice_str("refused")));
 }
 
 static void test_values(void **state)
@@ -78,15 +78,15 @@ static void test_values(void **state)
 static void test_limits(void **state)
 {
     (void)state;
-    struct sought s;
-    char text[SOUGHT_BYTES + 1];
+    struct text_search s;
+    char text[TEXT_SEARCH_BYTES + 1];
     memset(text, 'a', sizeof text);
-    assert_false(sought_begin(&s, slice_of(text, SOUGHT_BYTES)));
-    assert_true(sought_begin(&s, slice_of(text, SOUGHT_BYTES - 1)));
-    assert_true(sought_in_text(&s, slice_of(text, SOUGHT_BYTES)));
-    assert_false(sought_in_text(&s, SLICE_EMPTY) && s.count == 0);
-    assert_true(sought_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16")));
-    assert_false(sought_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17")));
+    assert_false(text_search_begin(&s, slice_of(text, TEXT_SEARCH_BYTES)));
+    assert_true(text_search_begin(&s, slice_of(text, TEXT_SEARCH_BYTES - 1)));
+    assert_true(text_search_in_text(&s, slice_of(text, TEXT_SEARCH_BYTES)));
+    assert_false(text_search_in_text(&s, SLICE_EMPTY) && s.count == 0);
+    assert_true(text_search_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16")));
+    assert_false(text_search_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17")));
 }
 
 /* As a plain search finds it; and bytes that are no value do no harm. */
