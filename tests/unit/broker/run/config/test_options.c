@@ -140,8 +140,8 @@ static void wrong_words_are_explained(void **state)
     static const struct {
         const char *args[3], *words;
     } cases[] = {
-        {{"--leas-e=1s"}, "unknown option --leas-e=1s; did you mean --lease?"},
-        {{"--port=5000"}, "unknown option --port=5000; did you mean --frontend?"},
+        {{"--leas-e=1s"}, "unknown option --leas-e; did you mean --lease?"},
+        {{"--port=5000"}, "unknown option --port; did you mean --frontend?"},
         {{"--lease"}, "--lease needs a value"},
         {{"--data", "--lease=1s"}, "--data needs a value"},
         {{"--check-config", "--config", "/f"}, "needs a file: musterd --check-config"},
