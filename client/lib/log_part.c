@@ -6,7 +6,7 @@
 
 static struct wire_token token_of(struct slice body, const char *key)
 {
-    struct wire_reader r = {packed_value(body, key)};
+    struct wire_reader r = {field_value(body, key)};
     struct wire_token token;
     return wire_read(&r, &token) ? (struct wire_token){.kind = WIRE_NIL} : token;
 }
@@ -14,9 +14,9 @@ static struct wire_token token_of(struct slice body, const char *key)
 struct log_part log_part_of(struct slice body)
 {
     struct wire_token log = token_of(body, "log");
-    return (struct log_part){.state = packed_job_state(body),
-                             .attempt = (uint32_t)packed_number(body, "attempt"),
-                             .outcome = packed_text(body, "outcome"),
-                             .offset = packed_number(body, "offset"),
+    return (struct log_part){.state = field_job_state(body),
+                             .attempt = (uint32_t)field_number(body, "attempt"),
+                             .outcome = field_text(body, "outcome"),
+                             .offset = field_number(body, "offset"),
                              .log = log.kind == WIRE_BIN ? log.bytes : SLICE_EMPTY};
 }

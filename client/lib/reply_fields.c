@@ -6,16 +6,16 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 
-struct packed_list packed_list_of(const muster_reply_t *reply)
+struct field_list field_list_of(const muster_reply_t *reply)
 {
     struct wire_reader r = {reply_body(reply)};
     struct wire_token array;
     if (wire_read(&r, &array) || array.kind != WIRE_ARRAY)
-        return (struct packed_list){SLICE_EMPTY, 0};
-    return (struct packed_list){r.left, array.count};
+        return (struct field_list){SLICE_EMPTY, 0};
+    return (struct field_list){r.left, array.count};
 }
 
-bool packed_list_next(struct packed_list *entries, struct slice *ret_entry)
+bool field_list_next(struct field_list *entries, struct slice *ret_entry)
 {
     struct wire_reader r = {entries->left};
     if (entries->count == 0 || wire_skip(&r, ret_entry))
@@ -25,14 +25,14 @@ bool packed_list_next(struct packed_list *entries, struct slice *ret_entry)
     return true;
 }
 
-struct slice packed_first(const muster_reply_t *reply)
+struct slice field_first(const muster_reply_t *reply)
 {
-    struct packed_list entries = packed_list_of(reply);
+    struct field_list entries = field_list_of(reply);
     struct slice entry;
-    return packed_list_next(&entries, &entry) ? entry : SLICE_EMPTY;
+    return field_list_next(&entries, &entry) ? entry : SLICE_EMPTY;
 }
 
-struct slice packed_value(struct slice map, const char *name)
+struct slice field_value(struct slice map, const char *name)
 {
     struct wire_reader r = {map};
     struct wire_token token;
@@ -48,16 +48,16 @@ struct slice packed_value(struct slice map, const char *name)
     return SLICE_EMPTY;
 }
 
-struct slice packed_text(struct slice entry, const char *name)
+struct slice field_text(struct slice entry, const char *name)
 {
-    struct wire_reader r = {packed_value(entry, name)};
+    struct wire_reader r = {field_value(entry, name)};
     struct wire_token token;
     return wire_read(&r, &token) || token.kind != WIRE_STR ? SLICE_EMPTY : token.bytes;
 }
 
-uint64_t packed_id(struct slice job)
+uint64_t field_id(struct slice job)
 {
-    struct slice id = packed_text(job, "id");
+    struct slice id = field_text(job, "id");
     char text[JOB_ID_TEXT_BYTES] = "";
     uint64_t number;
     if (id.len == sizeof text - 1)
@@ -65,40 +65,40 @@ uint64_t packed_id(struct slice job)
     return job_id_parse(text, &number) ? 0 : number;
 }
 
-uint64_t packed_number(struct slice map, const char *name)
+uint64_t field_number(struct slice map, const char *name)
 {
-    struct wire_reader r = {packed_value(map, name)};
+    struct wire_reader r = {field_value(map, name)};
     struct wire_token token;
     return wire_read(&r, &token) || token.kind != WIRE_UINT ? 0 : token.uint;
 }
 
-bool packed_bool(struct slice entry, const char *name, bool absent)
+bool field_bool(struct slice entry, const char *name, bool absent)
 {
-    struct wire_reader r = {packed_value(entry, name)};
+    struct wire_reader r = {field_value(entry, name)};
     struct wire_token token;
     return wire_read(&r, &token) || token.kind != WIRE_BOOL ? absent : token.boolean;
 }
 
-bool packed_job_check(struct slice entry, const muster_reply_t *reply, int *ret_error)
+bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_error)
 {
-    if (packed_text(entry, "state").len)
+    if (field_text(entry, "state").len)
         return true;
-    struct slice code = packed_text(packed_value(entry, "error"), "code");
+    struct slice code = field_text(field_value(entry, "error"), "code");
     if (code.len == 0)
         code = slice_str(muster_reply_code(reply));
     *ret_error = code.len ? err_parse(code) : MUSTER_ENOTFOUND;
     return false;
 }
 
-bool packed_job_gone(struct slice entry, const muster_reply_t *reply)
+bool field_job_gone(struct slice entry, const muster_reply_t *reply)
 {
     int error;
-    return !packed_job_check(entry, reply, &error) &&
+    return !field_job_check(entry, reply, &error) &&
            (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND);
 }
 
-enum job_state packed_job_state(struct slice entry)
+enum job_state field_job_state(struct slice entry)
 {
     enum job_state state;
-    return job_state_parse(packed_text(entry, "state"), &state) ? JOB_STATE_COUNT : state;
+    return job_state_parse(field_text(entry, "state"), &state) ? JOB_STATE_COUNT : state;
 }

@@ -1,7 +1,5 @@
 /* requests.c: the questions and orders of the public interface: the words of each (ask_...), and
  * the function that asks and waits. */
-#include <stdlib.h>
-
 #include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
@@ -11,49 +9,6 @@
 
 #define WAIT_SLACK_MS   10000 /* beyond the hold, before an unanswered WAIT is doubted */
 #define FIRST_ANSWER_MS 1000  /* lists of a new handle wait so long for all brokers */
-
-/* ---- replies ---- */
-
-const void *muster_reply_body(const muster_reply_t *reply, size_t *ret_bytes)
-{
-    if (ret_bytes)
-        *ret_bytes = reply ? reply->body.len : 0;
-    return reply ? reply->body.data : NULL;
-}
-
-const char *muster_reply_code(const muster_reply_t *reply)
-{
-    return reply ? reply->code : "";
-}
-
-const char *muster_reply_text(const muster_reply_t *reply)
-{
-    return reply ? reply->text : "";
-}
-
-bool muster_reply_more(const muster_reply_t *reply, uint64_t *ret_after)
-{
-    if (ret_after)
-        *ret_after = reply ? reply->after : 0;
-    return reply && reply->more;
-}
-
-void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch, uint64_t *ret_turn)
-{
-    if (ret_epoch)
-        *ret_epoch = reply ? reply->epoch : 0;
-    if (ret_turn)
-        *ret_turn = reply ? reply->turn : 0;
-}
-
-void muster_reply_destroy(muster_reply_t **reply)
-{
-    if (!reply || !*reply)
-        return;
-    buf_fini(&(*reply)->body);
-    free(*reply);
-    *reply = NULL;
-}
 
 /* ---- asking ---- */
 
@@ -146,10 +101,10 @@ int muster_parked(muster_client_t *client, enum muster_parked_action action, con
 /* What does not exist has ended, too. */
 static bool all_ended(const muster_reply_t *reply)
 {
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
-    while (packed_list_next(&jobs, &job))
-        if (packed_job_state(job) < JOB_COMPLETED)
+    while (field_list_next(&jobs, &job))
+        if (field_job_state(job) < JOB_COMPLETED)
             return false;
     return true;
 }

@@ -126,20 +126,21 @@ static void put_state(struct buf *out, const struct backup_task *t, bool over)
 {
     const struct manifest *m = &t->backup.manifest;
     uint64_t passed_ms = (over ? t->ended_ms : clock_ms()) - t->begun_ms;
-    wire_map(out, over ? 11 : 6);
-    put_text(out, "state", slice_str(over ? "done" : "running"));
-    put_text(out, "directory", slice_str(t->directory));
-    put_float(out, "seconds", (double)passed_ms / 1000);
-    put_number(out, "records", atomic_load(&t->backup.records));
-    put_number(out, "records_total", atomic_load(&t->backup.records_total));
-    put_number(out, "bytes", over ? m->bytes : atomic_load(&t->backup.bytes));
-    if (!over)
-        return;
-    put_number(out, "epoch", m->epoch);
-    put_number(out, "ready", m->ready);
-    put_number(out, "scheduled", m->scheduled);
-    put_number(out, "parked", m->parked);
-    put_bool(out, "in_memory", t->backup.in_memory);
+    struct map_writer map = wire_map_begin(out);
+    put_text(&map, "state", slice_str(over ? "done" : "running"));
+    put_text(&map, "directory", slice_str(t->directory));
+    put_float(&map, "seconds", (double)passed_ms / 1000);
+    put_number(&map, "records", atomic_load(&t->backup.records));
+    put_number(&map, "records_total", atomic_load(&t->backup.records_total));
+    put_number(&map, "bytes", over ? m->bytes : atomic_load(&t->backup.bytes));
+    if (over) {
+        put_number(&map, "epoch", m->epoch);
+        put_number(&map, "ready", m->ready);
+        put_number(&map, "scheduled", m->scheduled);
+        put_number(&map, "parked", m->parked);
+        put_bool(&map, "in_memory", t->backup.in_memory);
+    }
+    wire_map_end(&map);
 }
 
 static void answer(struct broker *b, const struct backup_task *t, route_t route, uint64_t request)

@@ -65,14 +65,15 @@ static void find_warnings(struct findings *f, const struct broker *b,
             intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
-static void put_findings(struct buf *out, const char *key, const struct findings *f)
+static void put_findings(struct map_writer *map, const char *key, const struct findings *f)
 {
-    wire_cstr(out, key);
+    struct buf *out = put_key(map, key);
     wire_array(out, f->count);
     for (uint32_t i = 0; i < f->count; i++) {
-        wire_map(out, 2);
-        put_text(out, "code", slice_str(f->list[i].code));
-        put_text(out, "text", slice_str(f->list[i].text));
+        struct map_writer inner = wire_map_begin(out);
+        put_text(&inner, "code", slice_str(f->list[i].code));
+        put_text(&inner, "text", slice_str(f->list[i].text));
+        wire_map_end(&inner);
     }
 }
 
@@ -95,9 +96,10 @@ void health_report(struct buf *out, const struct broker *b, const struct intake_
     struct findings reasons = {0}, warnings = {0};
     find_reasons(&reasons, b, intake);
     find_warnings(&warnings, b, intake);
-    wire_map(out, 2 + (warnings.count > 0));
-    put_bool(out, "healthy", reasons.count == 0);
-    put_findings(out, "reasons", &reasons);
+    struct map_writer map = wire_map_begin(out);
+    put_bool(&map, "healthy", reasons.count == 0);
+    put_findings(&map, "reasons", &reasons);
     if (warnings.count)
-        put_findings(out, "warnings", &warnings);
+        put_findings(&map, "warnings", &warnings);
+    wire_map_end(&map);
 }

@@ -4,6 +4,7 @@
 #define BROKER_RUN_OUT_REPLY_H
 
 #include "broker/run/broker.h"
+#include "proto/wire/map_writer.h"
 
 /* nil for a job that was not found; {id, error} if only an error is known. */
 void reply_job(struct buf *out, const struct job_view *view);
@@ -20,8 +21,7 @@ void reply_workers(struct buf *out, const struct core *core, struct slice who);
 void reply_stats(struct buf *out, struct broker *b, const struct queue_view *queues,
                  uint32_t count);
 /* Pairs of a map: rates and latencies. */
-#define REPLY_FIGURES 9
-void reply_figures(struct buf *out, const struct figures *figures);
+void reply_figures(struct map_writer *map, const struct figures *figures);
 /* {queues, workers} */
 void reply_snapshot(struct buf *out, const struct core *core, const struct queue_view *queues,
                     uint32_t count);

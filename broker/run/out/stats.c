@@ -86,12 +86,12 @@ static const struct figure total_figures[] = {
 #define TOTAL_FIGURES (sizeof total_figures / sizeof total_figures[0])
 
 /* From NULL: nil for each. */
-static void put_figures(struct buf *out, const struct figure *figures, size_t count,
+static void put_figures(struct map_writer *map, const struct figure *figures, size_t count,
                         const void *from)
 {
     for (size_t i = 0; i < count; i++) {
         uint64_t value;
-        wire_cstr(out, figures[i].name);
+        struct buf *out = put_key(map, figures[i].name);
         if (from) {
             memcpy(&value, (const char *)from + figures[i].offset, sizeof value);
             wire_uint(out, value);
@@ -102,24 +102,22 @@ static void put_figures(struct buf *out, const struct figure *figures, size_t co
 }
 
 /* nil if it is unknown. */
-static void put_seconds(struct buf *out, const char *key, bool known, uint64_t ms)
+static void put_seconds(struct map_writer *map, const char *key, bool known, uint64_t ms)
 {
-    wire_cstr(out, key);
+    struct buf *out = put_key(map, key);
     if (known)
         wire_float(out, (double)ms / 1000);
     else
         wire_nil(out);
 }
 
-#define TOTALS (TOTAL_FIGURES + 2)
-
 /* NULL while the store hangs, since only it knows them. */
-static void put_totals(struct buf *out, const struct totals *t)
+static void put_totals(struct map_writer *map, const struct totals *t)
 {
     const struct queue_view *oldest = t ? t->oldest : NULL;
-    put_figures(out, total_figures, TOTAL_FIGURES, t);
-    put_seconds(out, "oldest_ready_s", t != NULL, oldest ? oldest->oldest_ready_ms : 0);
-    put_text(out, "oldest_ready_queue", oldest ? oldest->info.name : SLICE_EMPTY);
+    put_figures(map, total_figures, TOTAL_FIGURES, t);
+    put_seconds(map, "oldest_ready_s", t != NULL, oldest ? oldest->oldest_ready_ms : 0);
+    put_text(map, "oldest_ready_queue", oldest ? oldest->info.name : SLICE_EMPTY);
 }
 
 /* Received messages. What could not be sent says nothing about a peer: it may just have left. */
@@ -146,14 +144,14 @@ static uint64_t refused(const struct broker *b)
 }
 
 /* nil: without PostgreSQL there are no standbys. */
-static void put_standbys(struct buf *out, struct broker *b)
+static void put_standbys(struct map_writer *map, struct broker *b)
 {
     struct standbys all = serving_standbys(&b->serving);
     uint64_t lag_ms = 0;
     for (uint32_t i = 0; i < all.count; i++)
         lag_ms = all.list[i].lag_ms > lag_ms ? all.list[i].lag_ms : lag_ms;
-    put_seconds(out, "standby_lag_s", all.count > 0, lag_ms);
-    wire_cstr(out, "standbys");
+    put_seconds(map, "standby_lag_s", all.count > 0, lag_ms);
+    struct buf *out = put_key(map, "standbys");
     if (b->config->store)
         wire_array(out, standbys_ready(&all));
     else
@@ -161,7 +159,7 @@ static void put_standbys(struct buf *out, struct broker *b)
     for (uint32_t i = 0; i < all.count; i++)
         if (standby_is_ready(&all.list[i]))
             wire_cstr(out, all.list[i].name);
-    wire_cstr(out, "took_over");
+    put_key(map, "took_over");
     if (b->config->store)
         wire_bool(out, b->serving.stood_by);
     else
@@ -169,46 +167,45 @@ static void put_standbys(struct buf *out, struct broker *b)
 }
 
 /* While no jobs are taken, the inbox may not be readable: then a count of 0 says nothing. */
-static void put_sql_jobs(struct buf *out, const struct broker *b, const struct intake_status *s)
+static void put_sql_jobs(struct map_writer *map, const struct broker *b,
+                         const struct intake_status *s)
 {
-    wire_cstr(out, "sql_jobs");
+    struct buf *out = put_key(map, "sql_jobs");
     if (!b->intake) {
         wire_nil(out);
         return;
     }
-    wire_map(out, 4);
-    put_seconds(out, "stopped_s", true, s->stopped_ms);
-    put_known(out, "waiting", s->waiting || !s->stopped_ms, s->waiting);
-    put_seconds(out, "oldest_s", s->waiting || !s->stopped_ms, s->oldest_ms);
-    put_known(out, "refused", s->refused || !s->stopped_ms, s->refused);
+    struct map_writer inner = wire_map_begin(out);
+    put_seconds(&inner, "stopped_s", true, s->stopped_ms);
+    put_known(&inner, "waiting", s->waiting || !s->stopped_ms, s->waiting);
+    put_seconds(&inner, "oldest_s", s->waiting || !s->stopped_ms, s->oldest_ms);
+    put_known(&inner, "refused", s->refused || !s->stopped_ms, s->refused);
+    wire_map_end(&inner);
 }
 
-#define PROCESS_FIGURES 16
-
-static void put_process(struct buf *out, struct broker *b, const struct core_stats *stats)
+static void put_process(struct map_writer *map, struct broker *b, const struct core_stats *stats)
 {
     char time[TIME_TEXT_BYTES], host[HOST_NAME_MAX + 1] = "";
     struct intake_status intake = intake_status(b->intake);
     time_format(b->wall_ms, time);
     (void)gethostname(host, sizeof host - 1);
-    put_text(out, "topic", slice_str("broker.stats"));
-    put_text(out, "time", slice_str(time));
-    put_text(out, "version", slice_str(MUSTER_VERSION));
-    put_number(out, "shard", b->config->shard);
-    put_number(out, "epoch", b->epoch);
-    put_text(out, "host", slice_str(host));
-    put_standbys(out, b);
-    put_float(out, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    wire_cstr(out, "health");
-    health_report(out, b, &intake);
-    put_sql_jobs(out, b, &intake);
-    put_number(out, "rss_anon_bytes", resources_memory());
-    put_number(out, "frames_dropped", dropped(b));
-    put_number(out, "frames_refused", refused(b));
-    wire_cstr(out, "commit_ms");
-    wire_map(out, 2);
-    put_float(out, "p50", (double)stats->commit_us_p50 / 1000);
-    put_float(out, "p99", (double)stats->commit_us_p99 / 1000);
+    put_text(map, "topic", slice_str("broker.stats"));
+    put_text(map, "time", slice_str(time));
+    put_text(map, "version", slice_str(MUSTER_VERSION));
+    put_number(map, "shard", b->config->shard);
+    put_number(map, "epoch", b->epoch);
+    put_text(map, "host", slice_str(host));
+    put_standbys(map, b);
+    put_float(map, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
+    health_report(put_key(map, "health"), b, &intake);
+    put_sql_jobs(map, b, &intake);
+    put_number(map, "rss_anon_bytes", resources_memory());
+    put_number(map, "frames_dropped", dropped(b));
+    put_number(map, "frames_refused", refused(b));
+    struct map_writer inner = wire_map_begin(put_key(map, "commit_ms"));
+    put_float(&inner, "p50", (double)stats->commit_us_p50 / 1000);
+    put_float(&inner, "p99", (double)stats->commit_us_p99 / 1000);
+    wire_map_end(&inner);
 }
 
 void reply_stats(struct buf *out, struct broker *b, const struct queue_view *queues, uint32_t count)
@@ -218,10 +215,11 @@ void reply_stats(struct buf *out, struct broker *b, const struct queue_view *que
     struct figures figures;
     core_get_stats(b->core, &stats);
     core_get_figures(b->core, &figures);
-    wire_map(out, PROCESS_FIGURES + TOTALS + REPLY_FIGURES + CORE_FIGURES);
-    put_process(out, b, &stats);
-    put_totals(out, queues ? &totals : NULL);
-    reply_figures(out, &figures);
+    struct map_writer map = wire_map_begin(out);
+    put_process(&map, b, &stats);
+    put_totals(&map, queues ? &totals : NULL);
+    reply_figures(&map, &figures);
     /* Another broker may know better by now. */
-    put_figures(out, core_figures, CORE_FIGURES, serving_now(&b->serving) ? &stats : NULL);
+    put_figures(&map, core_figures, CORE_FIGURES, serving_now(&b->serving) ? &stats : NULL);
+    wire_map_end(&map);
 }

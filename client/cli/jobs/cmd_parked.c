@@ -129,17 +129,17 @@ static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
                         const muster_reply_t *after, bool named)
 {
     int ignored;
-    struct packed_list old = packed_list_of(before), new = packed_list_of(after);
+    struct field_list old = field_list_of(before), new = field_list_of(after);
     struct slice was, is;
-    while (packed_list_next(&old, &was)) {
-        if (packed_job_state(was) != JOB_PARKED || !packed_list_next(&new, &is))
+    while (field_list_next(&old, &was)) {
+        if (field_job_state(was) != JOB_PARKED || !field_list_next(&new, &is))
             continue;
-        if (packed_job_check(is, after, &ignored))
+        if (field_job_check(is, after, &ignored))
             continue;
-        if (packed_bool(is, "changed", true)) /* older brokers do not say it */
+        if (field_bool(is, "changed", true)) /* older brokers do not say it */
             jobs_take(out, was);
         else if (named)
-            jobs_miss(out, packed_id(was), MUSTER_EGONE);
+            jobs_miss(out, field_id(was), MUSTER_EGONE);
     }
     jobs_flush(out);
     return 0;
@@ -151,15 +151,15 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
 {
     uint64_t parked[IDS_PER_REQUEST];
     uint32_t parked_count = 0;
-    struct packed_list entries = packed_list_of(list);
+    struct field_list entries = field_list_of(list);
     struct slice entry;
-    for (uint32_t i = 0; i < IDS_PER_REQUEST && packed_list_next(&entries, &entry); i++) {
+    for (uint32_t i = 0; i < IDS_PER_REQUEST && field_list_next(&entries, &entry); i++) {
         int error = MUSTER_EPROTO;
-        uint64_t id = packed_id(entry);
-        if (!packed_job_check(entry, list, &error) || !id) {
+        uint64_t id = field_id(entry);
+        if (!field_job_check(entry, list, &error) || !id) {
             if (ids)
                 jobs_miss(out, ids[i], error);
-        } else if (packed_job_state(entry) != JOB_PARKED) {
+        } else if (field_job_state(entry) != JOB_PARKED) {
             jobs_refuse(out, entry);
         } else {
             parked[parked_count++] = id;

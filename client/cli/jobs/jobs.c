@@ -99,13 +99,13 @@ static void print_set_by(const struct cli *cli, json_t *set_by)
 /* Prints a value of the submitter or the handler, as it was stored. */
 static void print_value(const struct cli *cli, struct slice entry, const char *key)
 {
-    struct wire_reader r = {packed_value(entry, key)};
+    struct wire_reader r = {field_value(entry, key)};
     struct wire_token token;
     struct buf text;
     if (wire_read(&r, &token) || token.kind == WIRE_NIL)
         return;
     buf_init(&text, SIZE_MAX / 2);
-    if (!msgpack_to_json(packed_value(entry, key), &text) && !buf_append(&text, "", 1)) {
+    if (!msgpack_to_json(field_value(entry, key), &text) && !buf_append(&text, "", 1)) {
         printf("%s%-*s%s ", cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, key,
                cli_colour(cli, "reset"));
         cli_put(stdout, (const char *)text.data, "");
@@ -195,19 +195,19 @@ static const char *why_idle(const struct jobs_out *out, enum job_state state)
 
 void jobs_refuse(struct jobs_out *out, struct slice entry)
 {
-    const char *idle = why_idle(out, packed_job_state(entry));
+    const char *idle = why_idle(out, field_job_state(entry));
     jobs_flush(out);
     int status = cli_error(
-        out->cli, MUSTER_ESTATE, "job %.*s is %.*s%s%s", SLICE_FMT(packed_text(entry, "id")),
-        SLICE_FMT(packed_text(entry, "state")), idle ? ": " : "", idle ? idle : "");
+        out->cli, MUSTER_ESTATE, "job %.*s is %.*s%s%s", SLICE_FMT(field_text(entry, "id")),
+        SLICE_FMT(field_text(entry, "state")), idle ? ": " : "", idle ? idle : "");
     out->status = out->status ? out->status : status;
 }
 
 void jobs_take(struct jobs_out *out, struct slice entry)
 {
-    enum job_state state = packed_job_state(entry);
+    enum job_state state = field_job_state(entry);
     bool refused =
-        !(out->wanted & 1u << state) || (out->strict && !packed_bool(entry, "changed", true));
+        !(out->wanted & 1u << state) || (out->strict && !field_bool(entry, "changed", true));
     out->unhappy =
         out->unhappy || state == JOB_PARKED || state == JOB_CANCELLED || state == JOB_EXPIRED;
     if (out->cli->json && out->count)
@@ -270,9 +270,9 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
         int error;
         if (wire_skip(&r, &entry))
             return cli_unreadable(out->cli);
-        if (!ids && !packed_bool(entry, "changed", true))
+        if (!ids && !field_bool(entry, "changed", true))
             continue; /* an order for all matching jobs, which had nothing to do for this one */
-        if (packed_job_check(entry, reply, &error))
+        if (field_job_check(entry, reply, &error))
             jobs_take(out, entry);
         else if (ids)
             jobs_miss(out, ids[i], error);

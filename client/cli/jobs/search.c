@@ -42,10 +42,10 @@ int search_whole(const struct cli *cli)
 
 static void add_ids(const muster_reply_t *list, struct buf *ids)
 {
-    struct packed_list entries = packed_list_of(list);
+    struct field_list entries = field_list_of(list);
     struct slice entry;
-    while (packed_list_next(&entries, &entry)) {
-        uint64_t id = packed_id(entry);
+    while (field_list_next(&entries, &entry)) {
+        uint64_t id = field_id(entry);
         if (id)
             (void)buf_append(ids, &id, sizeof id);
     }

@@ -48,18 +48,18 @@ static void put_reason(struct slice job, char *text, size_t size)
         {"no_credit", "the workers that handle ", "kind", " are busy", ""},
         {"behind", "the workers that handle ", "kind", " are busy", ""},
     };
-    struct slice waits = packed_value(job, "waits"), reason = packed_text(waits, "reason");
-    (void)snprintf(text, size, "%.*s", SLICE_FMT(packed_text(waits, "text")));
+    struct slice waits = field_value(job, "waits"), reason = field_text(waits, "reason");
+    (void)snprintf(text, size, "%.*s", SLICE_FMT(field_text(waits, "text")));
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (slice_is(reason, rows[i].reason))
             (void)snprintf(text, size, "%s%.*s%s%.*s", rows[i].words,
-                           SLICE_FMT(packed_text(job, rows[i].key)), rows[i].then,
-                           SLICE_FMT(packed_text(job, rows[i].other_key)));
+                           SLICE_FMT(field_text(job, rows[i].key)), rows[i].then,
+                           SLICE_FMT(field_text(job, rows[i].other_key)));
 }
 
 static bool waits_for_retry(struct slice job)
 {
-    return slice_is(packed_text(packed_value(job, "waits"), "reason"), "retry");
+    return slice_is(field_text(field_value(job, "waits"), "reason"), "retry");
 }
 
 /* ---- one job ---- */
@@ -67,7 +67,7 @@ static bool waits_for_retry(struct slice job)
 static void say(struct slice job, const char *text)
 {
     char line[1600];
-    (void)snprintf(line, sizeof line, "%.*s %s", SLICE_FMT(packed_text(job, "id")), text);
+    (void)snprintf(line, sizeof line, "%.*s %s", SLICE_FMT(field_text(job, "id")), text);
     cli_put(stderr, line, "");
     (void)fputc('\n', stderr);
 }
@@ -77,7 +77,7 @@ static void put_next(struct slice job, char *text, size_t size)
 {
     char at[40], left[32];
     uint64_t at_ms, now_ms = clock_wall_ms();
-    (void)snprintf(at, sizeof at, "%.*s", SLICE_FMT(packed_text(job, "run_at")));
+    (void)snprintf(at, sizeof at, "%.*s", SLICE_FMT(field_text(job, "run_at")));
     if (time_parse(at, &at_ms) || at_ms <= now_ms) {
         (void)snprintf(text, size, "; next attempt now");
         return;
@@ -105,7 +105,7 @@ static void say_attempt(struct slice job, const json_t *attempt, bool last)
  * enough. */
 static void say_attempts(struct waiting *w, struct slice job)
 {
-    json_t *attempts = msgpack_to_jansson(packed_value(job, "attempts"));
+    json_t *attempts = msgpack_to_jansson(field_value(job, "attempts"));
     size_t count = json_array_size(attempts);
     for (size_t i = 0; i < count; i++) {
         const json_t *attempt = json_array_get(attempts, i);
@@ -128,19 +128,19 @@ static void draw_progress(struct waiting *w, struct slice job)
     json_t *tree = msgpack_to_jansson(job);
     job_progress_text(tree, clock_wall_ms(), text);
     json_decref(tree);
-    if (*text && packed_job_state(job) == JOB_RUNNING)
+    if (*text && field_job_state(job) == JOB_RUNNING)
         progress_line(&w->line, text, clock_ms());
 }
 
 static void look_at_one(struct waiting *w, struct slice job)
 {
     char text[160] = "", reason[140];
-    enum job_state state = packed_job_state(job);
+    enum job_state state = field_job_state(job);
     progress_clear(&w->line);
     say_attempts(w, job);
     put_reason(job, reason, sizeof reason);
     if (state == JOB_RUNNING)
-        (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(packed_text(job, "worker")));
+        (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(field_text(job, "worker")));
     else if (*reason && !waits_for_retry(job)) /* that was reported with the attempt */
         (void)snprintf(text, sizeof text, "waits: %s", reason);
     if (*text && strcmp(text, w->said) != 0)
@@ -154,13 +154,13 @@ static void look_at_one(struct waiting *w, struct slice job)
 /* Its broker does not answer. */
 static bool is_away(struct slice job)
 {
-    return slice_is(packed_text(packed_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
+    return slice_is(field_text(field_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
 }
 
 /* It will not run unless somebody does something. */
 static bool is_stuck(struct slice job)
 {
-    struct slice reason = packed_text(packed_value(job, "waits"), "reason");
+    struct slice reason = field_text(field_value(job, "waits"), "reason");
     return slice_is(reason, "no_worker") || slice_is(reason, "paused");
 }
 
@@ -172,17 +172,17 @@ void waiting_put_obstacle(struct slice job, char *text, size_t size)
         put_reason(job, text, size);
     } else if (waits_for_retry(job)) {
         put_next(job, next, sizeof next);
-        (void)snprintf(text, size, "%.*s failed%s", SLICE_FMT(packed_text(job, "id")), next);
+        (void)snprintf(text, size, "%.*s failed%s", SLICE_FMT(field_text(job, "id")), next);
     }
 }
 
-static void look_at_all(struct waiting *w, struct packed_list jobs)
+static void look_at_all(struct waiting *w, struct field_list jobs)
 {
     uint64_t ended = w->ended, running = 0, failed = 0, waiting = 0;
     char line[400], why[160] = "";
     struct slice job;
-    while (packed_list_next(&jobs, &job)) {
-        enum job_state state = packed_job_state(job);
+    while (field_list_next(&jobs, &job)) {
+        enum job_state state = field_job_state(job);
         bool retried = waits_for_retry(job);
         ended += state >= JOB_COMPLETED && !is_away(job);
         running += state == JOB_RUNNING;
@@ -217,12 +217,12 @@ static void tell_progress(const json_t *job, const char *since, char newest[40])
 }
 
 /* For jobs that have reported something since the last look. */
-static void tell_events(struct waiting *w, struct packed_list jobs)
+static void tell_events(struct waiting *w, struct field_list jobs)
 {
     char since[sizeof w->newest];
     struct slice job;
     memcpy(since, w->newest, sizeof since);
-    while (packed_list_next(&jobs, &job)) {
+    while (field_list_next(&jobs, &job)) {
         json_t *tree = msgpack_to_jansson(job);
         tell_progress(tree, since, w->newest);
         json_decref(tree);
@@ -249,7 +249,7 @@ void waiting_look(struct waiting *w, const muster_reply_t *reply)
 {
     if (!waiting_looks(w))
         return;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     w->pause_ms = WAITING_LOOK_MS + jobs.left.len / BYTES_PER_MS;
     if (!waiting_shown(w))
         tell_events(w, jobs);
@@ -258,7 +258,7 @@ void waiting_look(struct waiting *w, const muster_reply_t *reply)
     else if (w->total > 1)
         look_at_all(w, jobs);
     else if (jobs.count)
-        look_at_one(w, packed_first(reply));
+        look_at_one(w, field_first(reply));
 }
 
 int waiting_for(struct waiting *w, const uint64_t *ids, size_t count, uint64_t timeout_ms,

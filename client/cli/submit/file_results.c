@@ -210,7 +210,7 @@ static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        waiting_put_obstacle(packed_first(reply), f->obstacle, sizeof f->obstacle);
+        waiting_put_obstacle(field_first(reply), f->obstacle, sizeof f->obstacle);
     else if (error == MUSTER_ENOBROKER)
         cli_put_absence(f->cli, f->cli->broker, f->obstacle);
     muster_reply_destroy(&reply);
@@ -235,21 +235,20 @@ static void judge(struct file_results *f, struct file_results_state *state, bool
 static void take_look(struct file_results *f, const uint64_t *ids, uint64_t look_ms,
                       const muster_reply_t *reply)
 {
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     LIST_FOREACH_SAFE (it, &f->open) {
         struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, open);
         if (state->look_ms != look_ms)
             continue;
-        bool there = packed_list_next(&jobs, &job);
+        bool there = field_list_next(&jobs, &job);
         for (; there && *ids != state->id; ids++)
-            there = packed_list_next(&jobs, &job);
+            there = field_list_next(&jobs, &job);
         if (!there)
             return;
         ids++;
-        bool missing = packed_job_gone(job, reply);
-        if (!missing && !packed_text(job, "expires_at").len &&
-            !packed_text(job, "total_timeout").len)
+        bool missing = field_job_gone(job, reply);
+        if (!missing && !field_text(job, "expires_at").len && !field_text(job, "total_timeout").len)
             state->look_ms += RARE_MS;
         judge(f, state, missing);
     }
@@ -317,19 +316,19 @@ static int await_open(struct file_results *f, uint64_t begun_ms)
 /* Counts ends in a reply of WAIT. */
 static void count_ends(struct file_results *f, const muster_reply_t *reply)
 {
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
-    while (packed_list_next(&jobs, &job)) {
+    while (field_list_next(&jobs, &job)) {
         int error;
         char id[MUSTER_ID_TEXT_BYTES];
-        struct slice why = packed_value(job, "error");
-        bool there = packed_job_check(job, reply, &error);
+        struct slice why = field_value(job, "error");
+        bool there = field_job_check(job, reply, &error);
         f->gone += !there;
         f->ended += !there;
-        (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(packed_text(job, "id")));
+        (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(field_text(job, "id")));
         if (there)
-            count_end(f, id, packed_text(job, "state"), packed_text(why, "code"),
-                      packed_text(why, "message"));
+            count_end(f, id, field_text(job, "state"), field_text(why, "code"),
+                      field_text(why, "message"));
     }
 }
 

@@ -19,10 +19,10 @@ static struct holder ask(const struct cli *cli, uint64_t id)
     (void)fflush(stdout); /* print what is known, whatever happens next */
     muster_id_format(id, h.id);
     h.error = muster_get(cli->client, &id, 1, cli_timeout_ms(cli), &reply);
-    struct slice job = packed_first(reply);
-    if (!h.error && packed_job_check(job, reply, &h.error)) {
-        (void)snprintf(h.state, sizeof h.state, "%.*s", SLICE_FMT(packed_text(job, "state")));
-        h.stopping = packed_bool(job, "stopping", false);
+    struct slice job = field_first(reply);
+    if (!h.error && field_job_check(job, reply, &h.error)) {
+        (void)snprintf(h.state, sizeof h.state, "%.*s", SLICE_FMT(field_text(job, "state")));
+        h.stopping = field_bool(job, "stopping", false);
     }
     muster_reply_destroy(&reply);
     return h;

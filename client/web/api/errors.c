@@ -62,7 +62,7 @@ static void ask_page(struct request *r);
 static void looked(struct request *r, int error, muster_reply_t *reply)
 {
     struct look *l = r->state;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (error && error != MUSTER_EDENIED && l->begun) { /* a partial result is better than none */
         tell(r, true);
@@ -73,9 +73,9 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     l->begun = true;
-    while (!error && packed_list_next(&jobs, &job)) {
+    while (!error && field_list_next(&jobs, &job)) {
         l->left--;
-        if (!grant_reaches(&r->grant, packed_text(job, "queue")))
+        if (!grant_reaches(&r->grant, field_text(job, "queue")))
             continue;
         l->looked++;
         error = error_groups_add(l->groups, job);

@@ -99,21 +99,21 @@ static uint64_t time_in(struct slice job, const char *name)
 {
     char text[TIME_TEXT_BYTES];
     uint64_t ms;
-    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(packed_text(job, name)));
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(job, name)));
     return time_parse(text, &ms) ? 0 : ms;
 }
 
 static struct said said_by(struct slice job)
 {
-    struct slice error = packed_value(job, "error");
+    struct slice error = field_value(job, "error");
     uint64_t finished_ms = time_in(job, "finished_at");
     return (struct said){
-        .kind = packed_text(job, "kind"),
-        .queue = packed_text(job, "queue"),
-        .worker = packed_text(job, "worker"),
-        .code = packed_text(error, "code"),
-        .message = packed_text(error, "message"),
-        .id = packed_id(job),
+        .kind = field_text(job, "kind"),
+        .queue = field_text(job, "queue"),
+        .worker = field_text(job, "worker"),
+        .code = field_text(error, "code"),
+        .message = field_text(error, "message"),
+        .id = field_id(job),
         .at_ms = finished_ms ? finished_ms : time_in(job, "created_at"),
     };
 }

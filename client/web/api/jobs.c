@@ -25,12 +25,12 @@ static void tell_watched(struct request *r, struct slice job)
 
 static void tell_job(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = packed_first(reply);
+    struct slice job = field_first(reply);
     if (!job.len) {
         pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
-    if (!packed_job_check(job, reply, &error))
+    if (!field_job_check(job, reply, &error))
         tell_no_job(r, error);
     else if (r->grant.job)
         tell_watched(r, job);

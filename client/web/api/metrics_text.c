@@ -117,7 +117,7 @@ static struct slice find(struct slice map, const char *where)
             return SLICE_EMPTY;
         memcpy(key, where, len);
         key[len] = '\0';
-        map = packed_value(map, key);
+        map = field_value(map, key);
         where += len + (where[len] == '.');
     }
     return map;
@@ -187,7 +187,7 @@ static void write_millis(struct page *p, const struct metric *m, const struct gr
 
 static void write_info(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct slice text = packed_text(g->list->map, m->where);
+    struct slice text = field_text(g->list->map, m->where);
     if (!text.len)
         return;
     begin_line(p, m, "", g);
@@ -220,7 +220,7 @@ static void write_reasons(struct page *p, const struct metric *m, const struct g
          left > 0 && !wire_skip(&r, &reason); left--) {
         begin_line(p, m, "", g);
         put(p->out, ",");
-        put_label(p->out, m->labels, packed_text(reason, "code"));
+        put_label(p->out, m->labels, field_text(reason, "code"));
         end_line(p, 1);
     }
 }
@@ -261,7 +261,7 @@ static void write_tally(struct page *p, const struct metric *m, const struct gro
     if (!g->list->map.len)
         return;
     for (uint32_t left = open_array(g->list->map, &r); left > 0 && !wire_skip(&r, &each); left--)
-        count += slice_is(packed_text(each, m->where), m->labels);
+        count += slice_is(field_text(each, m->where), m->labels);
     begin_line(p, m, "", g);
     put(p->out, ",");
     put_label(p->out, m->where, slice_str(m->labels));
@@ -286,7 +286,7 @@ static void write_failing(struct page *p, const struct metric *m, const struct g
         struct slice kind;
         for (uint32_t left = open_array(find(g->list[i].map, m->where), &r);
              left > 0 && !wire_skip(&r, &kind); left--)
-            count += packed_text(kind, "retry_at").len > 0;
+            count += field_text(kind, "retry_at").len > 0;
     }
     put_line(p, m, g, count);
 }
@@ -339,7 +339,7 @@ static int take_entries(struct page *p, const struct metrics_broker *b, enum of 
         ret->list[ret->count++].map = body; /* also for unavailable brokers */
     while (ofs[of].key && ret->count < count && !wire_skip(&r, &ret->list[ret->count].map)) {
         struct entry *e = &ret->list[ret->count++];
-        e->name = packed_text(e->map, ofs[of].key);
+        e->name = field_text(e->map, ofs[of].key);
     }
     qsort(ret->list, ret->count, sizeof *ret->list, by_name);
     put_labels(p, b, of, ret);

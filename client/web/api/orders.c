@@ -20,16 +20,16 @@
 static void tell_ordered(struct request *r, int error, muster_reply_t *reply, unsigned wanted,
                          const char *idle)
 {
-    struct slice job = packed_first(reply);
+    struct slice job = field_first(reply);
     if (!job.len) {
         pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
-    } else if (!packed_job_check(job, reply, &error)) {
+    } else if (!field_job_check(job, reply, &error)) {
         tell_no_job(r, error);
-    } else if (wanted & 1u << packed_job_state(job)) {
+    } else if (wanted & 1u << field_job_state(job)) {
         answer_value(r, 200, job);
     } else {
         problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
-                SLICE_FMT(packed_text(job, "state")), idle);
+                SLICE_FMT(field_text(job, "state")), idle);
     }
 }
 
@@ -49,7 +49,7 @@ void web_cancel(struct request *r)
 
 static void retried(struct request *r, int error, muster_reply_t *reply)
 {
-    bool changed = packed_bool(packed_first(reply), "changed", true);
+    bool changed = field_bool(field_first(reply), "changed", true);
     tell_ordered(r, error, reply,
                  changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0,
                  "it has not failed, or it has expired");
@@ -80,7 +80,7 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
 {
     int ignored;
     struct buf text;
-    if (error || packed_job_check(packed_first(reply), reply, &ignored)) {
+    if (error || field_job_check(field_first(reply), reply, &ignored)) {
         pending_problem(r, error ? error : MUSTER_ESTATE, reply, r->name);
         return;
     }
@@ -93,9 +93,9 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
  * state. */
 static void delete_found(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = packed_first(reply);
+    struct slice job = field_first(reply);
     uint64_t id;
-    if (!job.len || !packed_job_check(job, reply, &error) || packed_job_state(job) != JOB_PARKED) {
+    if (!job.len || !field_job_check(job, reply, &error) || field_job_state(job) != JOB_PARKED) {
         tell_ordered(r, error, reply, 0, "only parked jobs can be deleted");
         return;
     }
@@ -187,8 +187,8 @@ static void cancelled_slice(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     ask_cancelled(r->web->client, &o->slice, reply);
-    o->count += packed_number(reply_body(reply), "cancelled");
-    o->running += packed_number(reply_body(reply), "running");
+    o->count += field_number(reply_body(reply), "cancelled");
+    o->running += field_number(reply_body(reply), "running");
     if (muster_reply_more(reply, NULL))
         cancel_slice(r, reply);
     else
@@ -216,14 +216,14 @@ static void parked_slice(struct request *r);
 static void ordered_slice(struct request *r, int error, muster_reply_t *reply)
 {
     struct order *o = r->state;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (error) {
         tell_stopped(r, error, reply);
         return;
     }
-    while (packed_list_next(&jobs, &job))
-        o->count += packed_bool(job, "changed", true);
+    while (field_list_next(&jobs, &job))
+        o->count += field_bool(job, "changed", true);
     if (muster_reply_more(reply, &o->filter.after))
         parked_slice(r);
     else

@@ -124,7 +124,7 @@ static void refuse(struct chosen *c, uint64_t id, int error, const char *text)
 static void refuse_state(struct chosen *c, uint64_t id, struct slice job)
 {
     char text[128];
-    (void)snprintf(text, sizeof text, "it is %.*s", SLICE_FMT(packed_text(job, "state")));
+    (void)snprintf(text, sizeof text, "it is %.*s", SLICE_FMT(field_text(job, "state")));
     refuse(c, id, MUSTER_ESTATE, text);
 }
 
@@ -158,31 +158,31 @@ static void tell(struct request *r)
 static void count(struct chosen *c, uint64_t id, struct slice job, const muster_reply_t *reply)
 {
     int error;
-    bool there = packed_job_check(job, reply, &error);
+    bool there = field_job_check(job, reply, &error);
     bool deletes = c->action == MUSTER_PARKED_DELETE;
     if (!there && deletes && (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)) {
         c->done++;
     } else if (!there) {
         refuse(c, id, error, problem_text(error));
-    } else if (deletes || (c->action && !packed_bool(job, "changed", true)) ||
-               (!c->action && packed_job_state(job) != JOB_CANCELLED)) {
+    } else if (deletes || (c->action && !field_bool(job, "changed", true)) ||
+               (!c->action && field_job_state(job) != JOB_CANCELLED)) {
         refuse_state(c, id, job);
     } else {
         c->done++;
-        c->running += packed_bool(job, "stopping", false);
+        c->running += field_bool(job, "stopping", false);
     }
 }
 
 static void ordered(struct request *r, int error, muster_reply_t *reply)
 {
     struct chosen *c = r->state;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (!jobs.count) {
         pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
-    for (uint32_t i = 0; i < c->count && packed_list_next(&jobs, &job); i++)
+    for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++)
         count(c, c->ids[i], job, reply);
     tell(r);
 }
@@ -202,27 +202,27 @@ static void order(struct request *r)
 static bool is_there(const struct request *r, struct slice job, const muster_reply_t *reply,
                      int *ret_error)
 {
-    if (!packed_job_check(job, reply, ret_error))
+    if (!field_job_check(job, reply, ret_error))
         return false;
     *ret_error = MUSTER_EGONE;
-    return grant_reaches(&r->grant, packed_text(job, "queue"));
+    return grant_reaches(&r->grant, field_text(job, "queue"));
 }
 
 /* Selects the jobs to which the order can apply. */
 static void looked(struct request *r, int error, muster_reply_t *reply)
 {
     struct chosen *c = r->state;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     uint32_t left = 0;
     if (!jobs.count) {
         pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
-    for (uint32_t i = 0; i < c->count && packed_list_next(&jobs, &job); i++) {
+    for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++) {
         if (!is_there(r, job, reply, &error))
             refuse(c, c->ids[i], error, problem_text(error));
-        else if (c->action == MUSTER_PARKED_DELETE && packed_job_state(job) != JOB_PARKED)
+        else if (c->action == MUSTER_PARKED_DELETE && field_job_state(job) != JOB_PARKED)
             refuse_state(c, c->ids[i], job);
         else
             c->ids[left++] = c->ids[i];
@@ -260,21 +260,21 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
     static const char *const keys[] = {"priority",      "max_attempts", "backoff", "run_timeout",
                                        "total_timeout", "stall",        "meta"};
     const size_t count = sizeof keys / sizeof *keys;
-    struct slice set_by = packed_value(job, "set_by"), values[sizeof keys / sizeof *keys];
+    struct slice set_by = field_value(job, "set_by"), values[sizeof keys / sizeof *keys];
     uint32_t pairs = 3;
     for (size_t i = 0; i < count; i++) {
-        bool chosen = !set_by.len || slice_is(packed_text(set_by, keys[i]), "submit");
-        values[i] = chosen ? packed_value(job, keys[i]) : SLICE_EMPTY;
+        bool chosen = !set_by.len || slice_is(field_text(set_by, keys[i]), "submit");
+        values[i] = chosen ? field_value(job, keys[i]) : SLICE_EMPTY;
         pairs += values[i].len > 0;
     }
     buf_reset(map);
     wire_map(map, pairs);
     wire_cstr(map, "kind");
-    wire_raw(map, packed_value(job, "kind"));
+    wire_raw(map, field_value(job, "kind"));
     wire_cstr(map, "queue");
-    wire_raw(map, packed_value(job, "queue"));
+    wire_raw(map, field_value(job, "queue"));
     wire_cstr(map, "args");
-    wire_raw(map, packed_value(job, "args"));
+    wire_raw(map, field_value(job, "args"));
     for (size_t i = 0; i < count; i++) {
         if (values[i].len) {
             wire_cstr(map, keys[i]);
@@ -288,8 +288,8 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
 /* Whether the broker may have dropped the job's args when it ended. */
 static bool lacks_args(struct slice job)
 {
-    enum job_state state = packed_job_state(job);
-    struct wire_reader args = {packed_value(job, "args")};
+    enum job_state state = field_job_state(job);
+    struct wire_reader args = {field_value(job, "args")};
     struct wire_token token;
     return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
            (wire_read(&args, &token) || token.kind == WIRE_NIL);
@@ -297,7 +297,7 @@ static bool lacks_args(struct slice job)
 
 static void tell_lines(struct request *r, int error, muster_reply_t *reply)
 {
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice lacking = SLICE_EMPTY;
     struct slice job;
     struct buf map, lines;
@@ -307,11 +307,11 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     }
     buf_init(&map, TEXT_MAX);
     buf_init(&lines, TEXT_MAX);
-    while (packed_list_next(&jobs, &job)) {
+    while (field_list_next(&jobs, &job)) {
         if (!is_there(r, job, reply, &error))
             continue;
         if (lacks_args(job))
-            lacking = packed_text(job, "id");
+            lacking = field_text(job, "id");
         write_line(job, &map, &lines);
     }
     if (lacking.len)

@@ -130,7 +130,7 @@ static void tell_item(struct events *e, struct slice topic, struct slice item, s
     buf_reset(text);
     (void)buf_append(text, "data: ", 6);
     if (!hide_to_json(item, text) && !buf_append(text, "\n\n", 2))
-        tell(e, topic, packed_text(item, "queue"), text);
+        tell(e, topic, field_text(item, "queue"), text);
 }
 
 static void on_events(void *user, struct slice topic, const struct msg_events *events)

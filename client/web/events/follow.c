@@ -225,7 +225,7 @@ static void refuse_all(struct follow *f, int error)
 static void take_job(struct follow *f, struct slice job)
 {
     struct buf text, watched;
-    enum job_state state = packed_job_state(job);
+    enum job_state state = field_job_state(job);
     f->unsure = false;
     f->waits = state == JOB_SCHEDULED || state == JOB_READY;
     buf_init(&text, JOB_TEXT_MAX);
@@ -237,7 +237,7 @@ static void take_job(struct follow *f, struct slice job)
         return;
     }
     set_state(f, &text, &watched, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
-    listen_to(f, packed_text(job, "queue"));
+    listen_to(f, field_text(job, "queue"));
     begin_all(f);
     wake_all(f);
 }
@@ -263,17 +263,17 @@ static void look(struct follows *all);
 static void end_look(struct look *l, int error, const muster_reply_t *reply)
 {
     struct follows *all = l->all;
-    struct packed_list jobs = packed_list_of(reply);
+    struct field_list jobs = field_list_of(reply);
     struct slice job;
     all->asked[l->ids[0] & 0xff] = false;
     list_remove(&l->link);
     for (size_t i = 0; i < l->count; i++) {
         struct follow *f = idmap_get(&all->jobs, l->ids[i]);
         int why = error ? error : MUSTER_EPROTO;
-        bool there = packed_list_next(&jobs, &job);
+        bool there = field_list_next(&jobs, &job);
         if (!f)
             continue;
-        if (there && packed_job_check(job, reply, &why))
+        if (there && field_job_check(job, reply, &why))
             take_job(f, job);
         else
             take_absence(f, why);
@@ -340,7 +340,7 @@ static void on_live(struct feed_listener *l)
 static void take_progress(struct follow *f, struct slice item)
 {
     buf_reset(&f->progress);
-    if (msgpack_to_json(packed_value(item, "progress"), &f->progress))
+    if (msgpack_to_json(field_value(item, "progress"), &f->progress))
         return;
     f->progresses++;
     wake_all(f);
@@ -348,7 +348,7 @@ static void take_progress(struct follow *f, struct slice item)
 
 void follows_told(struct follows *all, struct slice topic, struct slice item)
 {
-    uint64_t id = all->jobs.count ? packed_id(item) : 0;
+    uint64_t id = all->jobs.count ? field_id(item) : 0;
     struct follow *f = id ? idmap_get(&all->jobs, id) : NULL;
     if (!f)
         return;

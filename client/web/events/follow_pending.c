@@ -65,12 +65,12 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 {
     struct unknown *u = user;
     const struct grant *g = &u->stream.request->grant;
-    struct slice job = packed_first(reply);
-    bool there = job.len && packed_job_check(job, reply, &error);
+    struct slice job = field_first(reply);
+    bool there = job.len && field_job_check(job, reply, &error);
     bool known = there || (job.len && problem_status(error) < 503);
     u->question = NULL;
     u->ask_ms = clock_ms() + AGAIN_MS;
-    if (known && !(there && grant_reaches(g, packed_text(job, "queue")))) {
+    if (known && !(there && grant_reaches(g, field_text(job, "queue")))) {
         u->absent = true;
         list_remove(&u->link);
         stream_wake(&u->stream);

@@ -37,8 +37,8 @@ static const struct {
 
 static float read_figure(struct slice queue, enum history_figure figure)
 {
-    struct slice value = packed_value(queue, kept[figure].key);
-    struct wire_reader r = {*kept[figure].part ? packed_value(value, kept[figure].part) : value};
+    struct slice value = field_value(queue, kept[figure].key);
+    struct wire_reader r = {*kept[figure].part ? field_value(value, kept[figure].part) : value};
     struct wire_token token;
     if (wire_read(&r, &token))
         return NAN;
@@ -50,12 +50,12 @@ static float read_figure(struct slice queue, enum history_figure figure)
 static void take(struct history_keeper *k, const muster_reply_t *reply)
 {
     uint64_t now_s = clock_wall_ms() / 1000;
-    struct packed_list queues = packed_list_of(reply);
+    struct field_list queues = field_list_of(reply);
     struct slice queue;
     k->step = now_s / history_spans[0].step_s;
     history_sample(&k->history, now_s);
-    while (packed_list_next(&queues, &queue)) {
-        struct slice name = packed_text(queue, "queue");
+    while (field_list_next(&queues, &queue)) {
+        struct slice name = field_text(queue, "queue");
         struct history_cell cell;
         for (int i = 0; i < HISTORY_FIGURES; i++)
             cell.figures[i] = read_figure(queue, (enum history_figure)i);

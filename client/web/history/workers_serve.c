@@ -29,7 +29,7 @@ struct roster_keeper {
 
 static uint32_t number_in(struct slice map, const char *key)
 {
-    struct wire_reader r = {packed_value(map, key)};
+    struct wire_reader r = {field_value(map, key)};
     struct wire_token token;
     bool number = !wire_read(&r, &token) && token.kind == WIRE_UINT && token.uint < ROSTER_ABSENT;
     return number ? (uint32_t)token.uint : 0;
@@ -38,14 +38,14 @@ static uint32_t number_in(struct slice map, const char *key)
 static void on_answer(void *user, int error, muster_reply_t *reply)
 {
     struct roster_keeper *k = user;
-    struct packed_list workers = packed_list_of(reply);
+    struct field_list workers = field_list_of(reply);
     struct slice worker;
     k->question = NULL;
     if (!error) {
         roster_sample(&k->roster, k->step);
-        while (packed_list_next(&workers, &worker))
-            roster_add(&k->roster, packed_text(worker, "session"), packed_text(worker, "name"),
-                       packed_text(worker, "host"), number_in(worker, "slots"),
+        while (field_list_next(&workers, &worker))
+            roster_add(&k->roster, field_text(worker, "session"), field_text(worker, "name"),
+                       field_text(worker, "host"), number_in(worker, "slots"),
                        number_in(worker, "running"));
     }
     muster_reply_destroy(&reply);

@@ -27,16 +27,16 @@ static bool check_queue(const struct request *r, struct slice queue, char *why, 
 /* The handler can ask for the job again, since its queue never changes. */
 static void looked(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = packed_first(reply);
+    struct slice job = field_first(reply);
     char why[ACCESS_WHY_BYTES];
     error = error || job.len ? error : MUSTER_EPROTO;
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
         follow_pending_wait(r); /* browsers do not reconnect after a refusal */
     else if (!job.len)
         pending_problem(r, error, reply, "");
-    else if (!packed_job_check(job, reply, &error))
+    else if (!field_job_check(job, reply, &error))
         tell_no_job(r, error);
-    else if (!check_queue(r, packed_text(job, "queue"), why, sizeof why))
+    else if (!check_queue(r, field_text(job, "queue"), why, sizeof why))
         tell_no_job(r, MUSTER_EGONE); /* as the broker answers for keys of other queues */
     else
         r->route->handle(r);
@@ -88,7 +88,7 @@ static bool next_reached(const struct request *r, struct wire_reader *from, uint
         --*left;
         if (wire_skip(from, ret))
             return false;
-        if (grant_reaches(&r->grant, packed_text(*ret, "queue")))
+        if (grant_reaches(&r->grant, field_text(*ret, "queue")))
             return true;
     }
     return false;
@@ -122,7 +122,7 @@ void scope_watched(struct slice job, struct buf *to)
     const uint32_t count = sizeof keys / sizeof *keys;
     wire_map(to, count);
     for (uint32_t i = 0; i < count; i++) {
-        struct slice value = packed_value(job, keys[i]);
+        struct slice value = field_value(job, keys[i]);
         wire_cstr(to, keys[i]);
         if (value.len)
             wire_raw(to, value);

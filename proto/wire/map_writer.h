@@ -1,0 +1,67 @@
+/* map_writer.h: writes a msgpack map and counts its pairs. The buffer keeps the first error. */
+#ifndef PROTO_WIRE_MAP_WRITER_H
+#define PROTO_WIRE_MAP_WRITER_H
+
+#include "proto/wire/wire.h"
+
+struct map_writer {
+    struct buf *out;
+    size_t start; /* offset of the header */
+    uint32_t pairs;
+};
+
+/* Starts a map at the end of `out`. Maps may nest; the inner one ends first. */
+struct map_writer wire_map_begin(struct buf *out);
+/* Writes the shortest header. This may move the pairs, so offsets into them become invalid. */
+void wire_map_end(const struct map_writer *map);
+
+/* Starts a pair. The caller appends exactly one value to the returned buffer. */
+static inline struct buf *put_key(struct map_writer *map, const char *key)
+{
+    map->pairs++;
+    wire_str(map->out, slice_str(key));
+    return map->out;
+}
+
+static inline void put_number(struct map_writer *map, const char *key, uint64_t value)
+{
+    wire_uint(put_key(map, key), value);
+}
+
+/* nil if it is unknown. */
+static inline void put_known(struct map_writer *map, const char *key, bool known, uint64_t value)
+{
+    struct buf *out = put_key(map, key);
+    if (known)
+        wire_uint(out, value);
+    else
+        wire_nil(out);
+}
+
+/* nil for 0. */
+static inline void put_some(struct map_writer *map, const char *key, uint64_t value)
+{
+    put_known(map, key, value != 0, value);
+}
+
+static inline void put_bool(struct map_writer *map, const char *key, bool value)
+{
+    wire_bool(put_key(map, key), value);
+}
+
+static inline void put_float(struct map_writer *map, const char *key, double value)
+{
+    wire_float(put_key(map, key), value);
+}
+
+/* nil for an empty text. */
+static inline void put_text(struct map_writer *map, const char *key, struct slice text)
+{
+    struct buf *out = put_key(map, key);
+    if (text.len)
+        wire_str(out, text);
+    else
+        wire_nil(out);
+}
+
+#endif
