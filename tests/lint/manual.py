@@ -121,64 +121,58 @@ def commands(tree, page, program):
     yield from exit_statuses(page, "muster", top)
 
 
-def one_program(page, program, table):
+def one_program(page, program, table, elsewhere=()):
+    """`elsewhere`: settings whose options muster.yaml(5) describes instead of this page."""
     text = say(program)
-    yield from compare(page, 1, program.name, options_of(text), page.options())
+    own = {name: value for name, value in options_of(text).items() if name[2:] not in elsewhere}
+    yield from compare(page, 1, program.name, own, page.options())
     yield from wide_lines(table, program.name, text)
     yield from exit_statuses(page, program.name, text)
 
 
 # ---- settings and errors ----
 
-def broker_settings(tree, files, broker):
-    """muster.yaml(5) has key, type, default and meaning of each; musterd(8) flag and default."""
-    flags = {cells[0].split()[0]: (line, cells[1]) for line, _, cells in broker.rows
-             if cells[0].startswith("--") and len(cells) == 3}
-    section = "The broker's file"
-    keys = {cells[0]: (line, cells[2], cells[1]) for line, heading, cells in files.rows
-            if heading == section}
-    meanings = first_table(files, "Meaning", section)
-    settings = {}
-    for line, _, args in docs.rows(tree, SETTINGS, "SETTING"):
-        key, kind, default = args[1], args[2], docs.plain(args[3] or args[6])
-        settings[key] = default
-        for page, found in ((files, keys.get(key)), (broker, flags.get(f"--{key}"))):
-            if not found:
-                yield Finding(SETTINGS, line, f"{page.path} lacks {key} in its table of settings")
-            elif found[1] != default:
-                yield Finding(page.path, found[0],
-                              f"the default of {key} is {default}, not {found[1]}")
-        if key in keys and keys[key][2] != kind:
-            yield Finding(files.path, keys[key][0], f"{key} is of type {kind}")
-        if key not in meanings:
-            yield Finding(SETTINGS, line, f"{files.path} does not say what {key} means")
-    for key in (keys.keys() | meanings) - settings.keys():
-        yield Finding(files.path, keys.get(key, (1,))[0], f"musterd has no key {key} ({SETTINGS})")
-
-
-def first_table(page, heading, after):
-    """First cells of the tables below the first such heading after another one."""
-    start = next((number for number, text in page.headings if text == after), 0)
-    begin = next((number for number, text in page.headings
-                  if text == heading and number > start), 0)
-    end = next((number for number, _ in page.headings if number > begin), len(page.lines) + 1)
-    return {cells[0] for line, _, cells in page.rows if begin < line < end}
+def broker_keys(tree):
+    return {args[1] for _, _, args in docs.rows(tree, SETTINGS, "SETTING")}
 
 
 def worker_keys(tree):
     return {args[1] for _, _, args in docs.rows(tree, WORKER_SETTINGS, "SETTING")}
 
 
+def described(files, section, known, table, program):
+    """A section of muster.yaml(5) has a row with a meaning for each setting, and no others."""
+    rows = {cells[0]: (line, cells) for line, heading, cells in files.rows if heading == section}
+    for key in known - rows.keys():
+        yield Finding(files.path, 1, f"lacks the key {key} of {program} ({table})")
+    for key, (line, cells) in rows.items():
+        if key not in known:
+            yield Finding(files.path, line, f"{program} has no key {key} ({table})")
+        elif len(cells) < 4 or not cells[3]:
+            yield Finding(files.path, line, f"does not say what {key} means")
+
+
+def broker_settings(tree, files):
+    """muster.yaml(5) has key, type, default and meaning of each."""
+    section = "The broker's file"
+    yield from described(files, section, broker_keys(tree), SETTINGS, "musterd")
+    rows = {cells[0]: (line, cells) for line, at, cells in files.rows if at == section}
+    for _, _, args in docs.rows(tree, SETTINGS, "SETTING"):
+        key, kind, default = args[1], args[2], docs.plain(args[3] or args[6])
+        if key not in rows:
+            continue
+        line, cells = rows[key]
+        if cells[1] != kind:
+            yield Finding(files.path, line, f"{key} is of type {kind}")
+        if cells[2] != default:
+            yield Finding(files.path, line, f"the default of {key} is {default}, not {cells[2]}")
+        if kind not in files.terms("Values"):
+            yield Finding(files.path, line, f"the type {kind} is not explained below Values")
+
+
 def worker_settings(tree, files):
-    known = worker_keys(tree)
     section = "The worker's file"
-    keys = {cells[0] for _, heading, cells in files.rows if heading == section}
-    meanings = first_table(files, "Meaning", section)
-    for key in known - (keys & meanings):
-        yield Finding(files.path, 1, f"lacks the worker's key {key} ({WORKER_SETTINGS}): "
-                                     "its type and default, and its meaning")
-    for key in (keys | meanings) - known:
-        yield Finding(files.path, 1, f"muster-worker has no key {key} ({WORKER_SETTINGS})")
+    yield from described(files, section, worker_keys(tree), WORKER_SETTINGS, "muster-worker")
 
 
 def errors(tree, page):
@@ -220,8 +214,8 @@ def contents(tree):
     cli, worker, broker, files = (Page(tree, path) for path in (CLI, WORKER, BROKER, FILES))
     yield from commands(tree, cli, programs[0])
     yield from one_program(worker, programs[1], "worker/options.c")
-    yield from one_program(broker, programs[2], SETTINGS)
-    yield from broker_settings(tree, files, broker)
+    yield from one_program(broker, programs[2], SETTINGS, broker_keys(tree))
+    yield from broker_settings(tree, files)
     yield from worker_settings(tree, files)
     yield from errors(tree, cli)
     yield from references(tree)

@@ -57,20 +57,17 @@ CLEAN = {
                                    "| `-s`, `--slots=N` | n |\n\n## Exit status\n\n"
                                    "| status | |\n|---|---|\n| `0` | done |\n\n"
                                    "## See also\n\nmuster(1)\n",
-    "docs/man/musterd.8.md": "# musterd(8)\n\n| flag | default | meaning |\n|---|---|---|\n"
-                             "| `--lease TIME` | `10s` | how long |\n"
-                             "| `--data` | `$HOME`, else `/` | where |\n\n## Exit status\n\n"
+    "docs/man/musterd.8.md": "# musterd(8)\n\n## Exit status\n\n"
                              "| status | |\n|---|---|\n| `0` | done |\n\n"
                              "## See also\n\nmuster(1)\n",
     "docs/man/muster.yaml.5.md": "# muster.yaml(5)\n\n## The broker's file\n\n"
-                                 "| key | type | default |\n|---|---|---|\n"
-                                 "| `lease` | DURATION | `10s` |\n"
-                                 "| `data` | PATH | `$HOME`, else `/` |\n\n"
-                                 "### Meaning\n\n| key | |\n|---|---|\n"
-                                 "| `lease` | how long |\n| `data` | where |\n\n"
-                                 "## The worker's file\n\n| key | type | default |\n"
-                                 "|---|---|---|\n| `slots` | NUMBER | 1 |\n\n"
-                                 "### Meaning\n\n| key | |\n|---|---|\n| `slots` | n |\n\n"
+                                 "| key | type | default | meaning |\n|---|---|---|---|\n"
+                                 "| `lease` | DURATION | `10s` | how long |\n"
+                                 "| `data` | PATH | `$HOME`, else `/` | where |\n\n"
+                                 "## The worker's file\n\n| key | type | default | meaning |\n"
+                                 "|---|---|---|---|\n| `slots` | NUMBER | 1 | n |\n\n"
+                                 "## Values\n\n| type | |\n|---|---|\n"
+                                 "| `DURATION` | 1s |\n| `PATH` | / |\n\n"
                                  "## See also\n\nmuster(1)\n",
     "broker/run/in/received.def": "RECEIVED(WORKER, HELLO, f, E, 1, 0, 0, 0, ANY, QUIET)\n"
                                "RECEIVED(CLIENT, HELLO, g, F, 0, 1, 0, 1, WHOLE, QUIET)\n",
@@ -358,25 +355,20 @@ class Lint(unittest.TestCase):
         self.assertFault("man", "client/cli/commands.def:1", "more than 100 columns")
 
     def test_man_of_settings(self):
-        broker, files = "docs/man/musterd.8.md", "docs/man/muster.yaml.5.md"
-        table = "broker/run/config/config.def"
-        for path, old, new, where, words in (
-                (broker, "`10s`", "`9s`", f"{broker}:5", "default of lease is 10s, not 9s"),
-                (broker, "| `--data` | `$HOME`, else `/` | where |\n", "", f"{table}:2",
-                 "lacks data"),
-                (files, "`10s`", "`9s`", f"{files}:7", "default of lease is 10s, not 9s"),
-                (files, "| PATH |", "| SIZE |", f"{files}:8", "data is of type PATH"),
-                (files, "| `data` | where |\n", "", f"{table}:2", "does not say what data means"),
-                (files, "| `data` | where |", "| `date` | when |", f"{files}:1", "no key date"),
-                (files, "| `slots` | n |\n", "", f"{files}:1", "the worker's key slots"),
-                (files, "| `slots` | n |\n", 2 * "| `slots` | n |\n", f"{files}:28",
-                 "slots stands twice"),
-                (files, "| `slots` | NUMBER | 1 |", "| `slot` | NUMBER | 1 |", f"{files}:1",
-                 "muster-worker has no key slot ")):
-            with self.subTest(new):
-                self.change(path, old, new)
-                self.assertFault("man", where, words)
-                self.put(path, CLEAN[path])
+        files, slots = "docs/man/muster.yaml.5.md", "| `slots` | NUMBER | 1 | n |\n"
+        for old, new, line, words in (
+                ("`10s`", "`9s`", 7, "default of lease is 10s, not 9s"),
+                ("| PATH |", "| SIZE |", 8, "data is of type PATH"),
+                ("| `PATH` | / |\n", "", 8, "PATH is not explained"),
+                ("| where |", "| |", 8, "does not say what data means"),
+                ("| `data` |", "| `date` |", 8, "no key date"),
+                (slots, "", 1, "lacks the key slots of muster-worker"),
+                (slots, 2 * slots, 15, "slots stands twice"),
+                ("| `slots` |", "| `slot` |", 14, "muster-worker has no key slot ")):
+            with self.subTest(words):
+                self.change(files, old, new)
+                self.assertFault("man", f"{files}:{line}", words)
+                self.put(files, CLEAN[files])
         (self.top / files).unlink()
         self.assertFault("man", f"{files}:1", "is missing")
 
