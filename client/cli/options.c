@@ -14,6 +14,7 @@
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/timestamp.h"
+#include "proto/settings/option_names.h"
 
 #define HELP_COLUMN 34
 
@@ -41,26 +42,9 @@ static const struct option_row *find(const struct option_set *sets, size_t set_c
 /* Also considers what is often written instead of an option. */
 static void offer(struct nearest *best, const char *name)
 {
-    static const char *const others[][2] = {
-        {"tz", "timezone"},
-        {"time-zone", "timezone"},
-        {"interval", "every"},
-        {"since", "from"},
-        {"until", "to"},
-        {"retries", "max-attempts"},
-        {"retry", "max-attempts"},
-        {"attempts", "max-attempts"},
-        {"tries", "max-attempts"},
-        {"max-retries", "max-attempts"},
-        {"eta", "at"},
-        {"countdown", "delay"},
-        {"in", "delay"},
-        {"unique", "idempotency-key"},
-    };
     nearest_offer(best, name);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (strcmp(others[i][1], name) == 0 && slice_is(best->word, others[i][0]))
-            *best = (struct nearest){.word = slice_str(others[i][0]), .best = name};
+    if (option_names_means(best->word, name))
+        *best = (struct nearest){.word = best->word, .best = name};
 }
 
 static int unknown(const struct option_set *sets, size_t set_count, const char *word, size_t len,

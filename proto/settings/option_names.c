@@ -29,17 +29,46 @@ static const struct argp_option *find(const struct argp_option *options, const c
     return options == added ? NULL : find(added, word);
 }
 
-/* What other programs call these options. */
+/* Our options, and what other programs call them. */
+static const struct {
+    const char *name, *others[6]; /* NULL ends them */
+} synonyms[] = {
+    {"frontend", {"port", "listen", "bind", "address", "host"}},
+    {"listen", {"port", "bind", "address", "host"}},
+    {"slots", {"concurrency", "threads"}},
+    {"exec", {"command", "run"}},
+    {"timezone", {"tz", "time-zone"}},
+    {"every", {"interval"}},
+    {"from", {"since"}},
+    {"to", {"until"}},
+    {"max-attempts", {"retries", "retry", "attempts", "tries", "max-retries"}},
+    {"at", {"eta"}},
+    {"delay", {"countdown", "in"}},
+    {"idempotency-key", {"unique"}},
+};
+
+static const char *const *synonyms_of(const char *name)
+{
+    static const char *const none[] = {NULL};
+    for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++)
+        if (strcmp(synonyms[i].name, name) == 0)
+            return synonyms[i].others;
+    return none;
+}
+
+bool option_names_means(struct slice word, const char *name)
+{
+    const char *const *other = synonyms_of(name);
+    while (*other && !slice_is(word, *other))
+        other++;
+    return *other != NULL;
+}
+
 static void offer(struct nearest *n, const char *name)
 {
-    static const char *const others[][2] = {
-        {"port", "listen"},       {"bind", "listen"},   {"address", "listen"}, {"host", "listen"},
-        {"concurrency", "slots"}, {"threads", "slots"}, {"command", "exec"},   {"run", "exec"},
-    };
     nearest_offer(n, name);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (strcmp(others[i][1], name) == 0)
-            nearest_offer_as(n, others[i][0], name);
+    for (const char *const *other = synonyms_of(name); *other; other++)
+        nearest_offer_as(n, *other, name);
 }
 
 static void tell(const struct argp_option *options, const char *word, char *why, size_t why_size)

@@ -10,6 +10,7 @@
 #include "broker/store/pg/pg.h"
 #include "proto/base/text/help.h"
 #include "proto/conn/curve.h"
+#include "proto/settings/option_names.h"
 
 #define WHY_BYTES    640
 #define SETTINGS_MAX 64
@@ -30,9 +31,7 @@ enum {
 
 /* The options on the command line. */
 struct flags {
-    const char *file, *check, *restore;
-    const char *values[SETTINGS_MAX]; /* by setting; NULL: not given */
-    bool verify, compact, migrate, probe, version, help;
+    const char *values[FIRST_CODE + SETTINGS_MAX]; /* by code; NULL: not given */
 };
 
 static int complain(const char *what)
@@ -67,13 +66,11 @@ static void fill_table(struct option *table)
  * one. */
 static const char *nearest_setting(struct slice name)
 {
-    static const char *const others[][2] = {
-        {"port", "frontend"}, {"listen", "frontend"}, {"bind", "frontend"}, {"address", "frontend"},
-        {"host", "frontend"}, {"data-dir", "data"},   {"datadir", "data"},  {"dir", "data"},
-    };
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (slice_is(name, others[i][0]))
-            return others[i][1];
+    if (slice_is(name, "data-dir") || slice_is(name, "datadir") || slice_is(name, "dir"))
+        return "data";
+    for (size_t i = 0; i < config_settings.count; i++)
+        if (option_names_means(name, config_settings.rows[i].key))
+            return config_settings.rows[i].key;
     return settings_nearest(&config_settings, name);
 }
 
@@ -100,42 +97,6 @@ static int refuse_flag_as_value(int code, const char *flag)
     return explain_wrong(flag, true);
 }
 
-static int take_flag(struct flags *flags, int code)
-{
-    switch (code) {
-    case CODE_CONFIG:
-        flags->file = optarg;
-        return 0;
-    case CODE_CHECK:
-        flags->check = optarg;
-        return 0;
-    case CODE_VERIFY:
-        flags->verify = true;
-        return 0;
-    case CODE_COMPACT:
-        flags->compact = true;
-        return 0;
-    case CODE_RESTORE:
-        flags->restore = optarg;
-        return 0;
-    case CODE_MIGRATE:
-        flags->migrate = true;
-        return 0;
-    case CODE_PROBE:
-        flags->probe = true;
-        return 0;
-    case CODE_VERSION:
-        flags->version = true;
-        return 0;
-    case CODE_HELP:
-        flags->help = true;
-        return 0;
-    default:
-        flags->values[code - FIRST_CODE] = optarg ? optarg : "true";
-        return 0;
-    }
-}
-
 static int read_flags(struct flags *flags, int argc, char **argv)
 {
     struct option table[SETTINGS_MAX + 10];
@@ -148,7 +109,7 @@ static int read_flags(struct flags *flags, int argc, char **argv)
             return explain_wrong(argv[optind - 1], code == ':');
         if (optarg && optarg == argv[optind - 1] && strncmp(optarg, "--", 2) == 0)
             return refuse_flag_as_value(code, argv[optind - 2]);
-        take_flag(flags, code);
+        flags->values[code] = optarg ? optarg : "true";
     }
     if (optind == argc)
         return 0;
@@ -222,11 +183,11 @@ static int gather(struct config *c, const struct flags *flags, const char *file)
         return complain("out of memory");
     if (file && config_from_file(c, file, why, sizeof why))
         return complain(why);
-    if (!flags->check && config_from_environment(c, why, sizeof why))
+    if (!flags->values[CODE_CHECK] && config_from_environment(c, why, sizeof why))
         return complain(why);
     for (size_t i = 0; i < config_settings.count; i++) {
         const struct setting *row = &config_settings.rows[i];
-        const char *value = flags->check ? NULL : flags->values[i];
+        const char *value = flags->values[CODE_CHECK] ? NULL : flags->values[FIRST_CODE + i];
         if (check_password(row, value))
             return MUSTER_EINVAL;
         if (!value || config_take(c, row, value, why, sizeof why) == 0)
@@ -257,10 +218,11 @@ static int check_keys(const struct config *c)
 
 static int check_task(const struct config *c, const struct flags *flags)
 {
-    int offline = flags->verify + flags->compact;
-    if (offline + flags->migrate + flags->probe + (flags->restore != NULL) > 1)
+    const char *const *given = flags->values;
+    int offline = !!given[CODE_VERIFY] + !!given[CODE_COMPACT];
+    if (offline + !!given[CODE_MIGRATE] + !!given[CODE_PROBE] + !!given[CODE_RESTORE] > 1)
         return complain("use only one of --verify, --compact, --restore, --migrate and --probe");
-    if (flags->migrate && !c->store)
+    if (given[CODE_MIGRATE] && !c->store)
         return complain("--migrate prepares a database: say which with --store");
     if (config_restores_database(c) && pg_has_password(c->restore))
         return complain("--restore: " PASSWORD_ADVICE);
@@ -277,39 +239,40 @@ static int check_task(const struct config *c, const struct flags *flags)
 enum options_verdict options_read(struct config *c, int argc, char **argv)
 {
     struct flags flags = {0};
+    const char *const *given = flags.values;
     char why[WHY_BYTES];
     memset(c, 0, sizeof *c);
     if (read_flags(&flags, argc, argv))
         return OPTIONS_WRONG;
-    if (flags.help || flags.version) {
-        if (flags.help)
+    if (given[CODE_HELP] || given[CODE_VERSION]) {
+        if (given[CODE_HELP])
             print_help();
         else
             printf("musterd " MUSTER_VERSION "\n");
         return OPTIONS_DONE;
     }
-    if (gather(c, &flags, flags.check ? flags.check : flags.file))
+    if (gather(c, &flags, given[CODE_CHECK] ? given[CODE_CHECK] : given[CODE_CONFIG]))
         return OPTIONS_WRONG;
-    if (flags.check) {
+    if (given[CODE_CHECK]) {
         if (check_keys(c))
             return OPTIONS_WRONG;
-        printf("%s: ok\n", flags.check);
+        printf("%s: ok\n", given[CODE_CHECK]);
         return OPTIONS_DONE;
     }
     if (config_default_data(c, why, sizeof why)) {
         complain(why);
         return OPTIONS_WRONG;
     }
-    c->restore = flags.restore;
+    c->restore = given[CODE_RESTORE];
     if (check_task(c, &flags))
         return OPTIONS_WRONG;
-    if (flags.probe)
+    if (given[CODE_PROBE])
         return OPTIONS_PROBE;
-    if (flags.migrate)
+    if (given[CODE_MIGRATE])
         return OPTIONS_MIGRATE;
-    if (flags.verify || flags.compact)
-        return flags.verify ? OPTIONS_VERIFY : OPTIONS_COMPACT;
-    if (flags.restore)
+    if (given[CODE_VERIFY] || given[CODE_COMPACT])
+        return given[CODE_VERIFY] ? OPTIONS_VERIFY : OPTIONS_COMPACT;
+    if (given[CODE_RESTORE])
         return OPTIONS_RESTORE;
     /* A standby uses them only when it takes over: too late to find that they are wrong. */
     return c->store && check_keys(c) ? OPTIONS_WRONG : OPTIONS_RUN;
