@@ -109,24 +109,58 @@ int backfill_overlap(const char *name, enum overlap *ret)
     return overlap_parse(slice_str(name), ret) || *ret == OVERLAP_CANCEL_OLD ? MUSTER_EINVAL : 0;
 }
 
-struct msg backfill_fire(const struct backfill *b, uint64_t revision, uint64_t epoch,
-                         enum overlap overlap, struct backfill_columns *columns)
+void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
+                    uint64_t to_ms)
 {
+    run->revision = seen->told.revision;
+    run->epoch = seen->epoch;
+    run->begun_ms = seen->now_ms;
+    run->remembered_ms = backfill_remembered(seen);
+    backfill_init(&run->work, &seen->plan, from_ms, to_ms < seen->now_ms ? to_ms : seen->now_ms);
+}
+
+static struct msg fire_request(struct backfill_run *run)
+{
+    const struct backfill *b = &run->work;
     struct msg m = {.type = MSG_FIRE};
     for (uint32_t i = 0; i < b->count; i++)
-        column_put_u64(columns->revisions, i, revision);
-    backfill_column(b, columns->nominals_ms);
-    m.fire.epoch = epoch;
+        column_put_u64(run->revisions, i, run->revision);
+    backfill_column(b, run->nominals_ms);
+    m.fire.epoch = run->epoch;
     m.fire.count = b->count;
-    m.fire.revisions = slice_of(columns->revisions, (size_t)8 * b->count);
-    m.fire.nominals_ms = slice_of(columns->nominals_ms, (size_t)8 * b->count);
+    m.fire.revisions = slice_of(run->revisions, (size_t)8 * b->count);
+    m.fire.nominals_ms = slice_of(run->nominals_ms, (size_t)8 * b->count);
     m.fire.mode = FIRE_BACKFILL;
-    m.fire.overlap = overlap;
+    m.fire.overlap = run->overlap;
     m.fire.has = MSG_BIT(fire, overlap); /* 0 is not the default */
     return m;
 }
 
-void backfill_settle_row(struct backfill *b, const json_t *row, uint64_t begun_ms)
+static void begin_paging(struct backfill_run *run, uint64_t first_ms, uint64_t last_ms)
+{
+    run->paging = true;
+    run->pages = 0;
+    run->from_ms = first_ms;
+    run->before_ms = last_ms + 1;
+}
+
+bool backfill_request(struct backfill_run *run, struct msg *ret)
+{
+    struct backfill *b = &run->work;
+    if (!run->paging && !backfill_fill(b))
+        return false;
+    if (!run->paging && run->dry_run) {
+        memset(run->was, 0, sizeof run->was);
+        begin_paging(run, (uint64_t)b->open[0].utc * SECOND_MS,
+                     (uint64_t)b->open[b->count - 1].utc * SECOND_MS);
+    }
+    *ret = run->paging ? ledger_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE)
+                       : fire_request(run);
+    return true;
+}
+
+/* Verdicts on times requested since `begun_ms` may be from answers that were lost. */
+static void settle_row(struct backfill *b, const json_t *row, uint64_t begun_ms)
 {
     const char *verdict = json_string_value(json_object_get(row, "verdict"));
     const char *reason = json_string_value(json_object_get(row, "reason"));
@@ -139,17 +173,62 @@ void backfill_settle_row(struct backfill *b, const json_t *row, uint64_t begun_m
         backfill_settle(b, ledger_number(row, "nominal"), VERDICT_WAITING);
 }
 
-void backfill_past_row(const struct backfill *b, const json_t *row, struct backfill_past *past)
+static void note_row(struct backfill_run *run, const json_t *row)
 {
-    uint32_t at = backfill_find(b, ledger_number(row, "nominal"));
+    uint32_t at = backfill_find(&run->work, ledger_number(row, "nominal"));
     const char *verdict = json_string_value(json_object_get(row, "verdict"));
     if (at < FIRE_MAX && verdict)
-        (void)snprintf(past->was[at], sizeof past->was[at], "%s", verdict);
+        (void)snprintf(run->was[at], sizeof run->was[at], "%s", verdict);
 }
 
-bool backfill_would_fire(const char *was)
+static void report_times(struct backfill_run *run)
 {
-    return !*was || strcmp(was, fire_verdict_name(VERDICT_MISSED)) == 0;
+    for (uint32_t i = 0; i < run->work.count; i++) {
+        const char *was = run->was[i];
+        if (*was && strcmp(was, fire_verdict_name(VERDICT_MISSED)) != 0) {
+            run->judged++;
+        } else {
+            run->on_time(run->user, &run->work.open[i], was);
+            run->would_fire++;
+        }
+    }
+    run->work.count = 0;
+}
+
+static int take_page(struct backfill_run *run, struct slice body, bool more)
+{
+    json_t *rows = ledger_page(body, &run->before_ms), *row;
+    size_t index;
+    if (!rows)
+        return MUSTER_EPROTO;
+    json_array_foreach(rows, index, row)
+    {
+        if (run->dry_run)
+            note_row(run, row);
+        else
+            settle_row(&run->work, row, run->begun_ms);
+    }
+    run->paging = more && json_array_size(rows) && ++run->pages != run->pages_max;
+    json_decref(rows);
+    if (!run->paging && run->dry_run)
+        report_times(run);
+    else if (!run->paging)
+        backfill_settle_rest(&run->work);
+    return 0;
+}
+
+int backfill_reply(struct backfill_run *run, struct slice body, bool more)
+{
+    struct backfill *b = &run->work;
+    struct fire_answer answer;
+    if (run->paging)
+        return take_page(run, body, more);
+    if (fire_answer_read(body, b->count, &answer))
+        return MUSTER_EPROTO;
+    run->step = backfill_take(b, answer.verdicts);
+    if (b->unsure_count)
+        begin_paging(run, b->unsure_ms[0], b->unsure_ms[b->unsure_count - 1]);
+    return 0;
 }
 
 json_t *backfill_time_json(const struct occurrence *o, const char *was)

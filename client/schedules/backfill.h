@@ -56,24 +56,42 @@ uint64_t backfill_remembered(const struct schedule_status *seen);
 int backfill_overlap(const char *name, enum overlap *ret);
 #define BACKFILL_OVERLAPS "skip, queue_one or allow"
 
-/* Creates a FIRE for all open times of the schedule; borrows `columns`. */
-struct backfill_columns {
-    uint8_t revisions[8 * FIRE_MAX], nominals_ms[8 * FIRE_MAX];
-};
-struct msg backfill_fire(const struct backfill *b, uint64_t revision, uint64_t epoch,
-                         enum overlap overlap, struct backfill_columns *columns);
+/* A whole backfill. The caller sends what backfill_request() returns and passes each reply to
+ * backfill_reply(). Unless `paging` is set then, `step` says whether to wait or to read the
+ * schedule again. */
+struct backfill_run {
+    /* Set by the caller. */
+    const char *name; /* of the schedule; borrowed */
+    enum overlap overlap;
+    bool dry_run;
+    /* In a dry run, gets each time that would run, and its verdict in the ledger: "" for none. */
+    void (*on_time)(void *user, const struct occurrence *o, const char *was);
+    void *user;
+    unsigned pages_max; /* of the ledger, for each set of open times; 0: no limit */
 
-/* Uses a row of the ledger to settle an unsure time: verdicts on times requested since `begun_ms`
- * may be from answers that were lost. */
-void backfill_settle_row(struct backfill *b, const json_t *row, uint64_t begun_ms);
+    struct backfill work;
+    uint64_t revision, epoch;    /* of the schedule when it was last read */
+    uint64_t begun_ms;           /* on the broker's clock */
+    uint64_t remembered_ms;      /* the ledger may lack verdicts on earlier times */
+    struct backfill_step step;   /* of the last FIRE */
+    uint64_t would_fire, judged; /* counts of a dry run */
 
-/* What the ledger says about the open times: "" for nothing. */
-struct backfill_past {
-    char was[FIRE_MAX][16];
+    bool paging; /* it reads the ledger's rows in [from, before) */
+    uint64_t from_ms, before_ms;
+    unsigned pages;
+    char was[FIRE_MAX][16]; /* dry run: the ledger's verdict on each open time */
+    uint8_t revisions[8 * FIRE_MAX], nominals_ms[8 * FIRE_MAX]; /* the columns of a FIRE */
 };
-void backfill_past_row(const struct backfill *b, const json_t *row, struct backfill_past *past);
-/* Whether a time with this entry in the ledger would run. */
-bool backfill_would_fire(const char *was);
+
+/* For the times in [from, to], Unix ms, but not after the broker's current time. */
+void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
+                    uint64_t to_ms);
+/* Returns the next FIRE or LEDGER, which borrows from `run`; false: the backfill is complete. */
+bool backfill_request(struct backfill_run *run, struct msg *ret);
+/* Takes the reply to it; `more`: it says that there are further rows. Returns 0 or MUSTER_EPROTO.
+ */
+int backfill_reply(struct backfill_run *run, struct slice body, bool more);
+
 /* {"utc", "local", "dst", "was"}; NULL: out of memory. */
 json_t *backfill_time_json(const struct occurrence *o, const char *was);
 

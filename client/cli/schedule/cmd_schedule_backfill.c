@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/schedule/ledger_page.h"
 #include "client/cli/schedule/schedule_view.h"
 #include "client/cli/term/progress.h"
 #include "client/cron/occurrence.h"
@@ -35,17 +34,11 @@ static const struct option_row rows[] = {
 struct filling {
     struct cli *cli;
     struct zones *zones;
-    const char *name;
     uint64_t from_ms, to_ms; /* to_ms: not later than the broker's current time */
-    uint64_t begun_ms;       /* according to the broker's clock */
-    uint64_t remembered_ms;  /* the ledger may lack decisions about earlier times */
-    enum overlap overlap;
-    uint64_t revision, epoch; /* of the schedule when it was last read */
     struct buf definition;
-    struct backfill work;
+    struct backfill_run run;
     struct progress progress;
-    uint64_t would_fire, judged; /* dry run */
-    uint64_t stuck_ms;           /* since when there is no progress (monotonic); 0: there is */
+    uint64_t stuck_ms; /* since when there is no progress (monotonic); 0: there is */
     uint64_t pause_ms;
 };
 
@@ -53,21 +46,19 @@ struct filling {
 
 static int too_new(const struct filling *f, const struct schedule_status *seen)
 {
-    return cli_error(f->cli, MUSTER_EINVAL, "%s: %s", f->name, seen->why);
+    return cli_error(f->cli, MUSTER_EINVAL, "%s: %s", f->run.name, seen->why);
 }
 
 /* Saves its definition the first time. Later, only its revision may have changed. */
 static int keep(struct filling *f, const struct schedule_status *seen)
 {
     struct slice definition = seen->told.definition;
-    f->revision = seen->told.revision;
-    f->epoch = seen->epoch;
+    f->run.revision = seen->told.revision;
+    f->run.epoch = seen->epoch;
     if (f->definition.len == 0) {
-        f->begun_ms = seen->now_ms;
-        f->remembered_ms = backfill_remembered(seen);
         if (f->to_ms > seen->now_ms)
             f->to_ms = seen->now_ms;
-        backfill_init(&f->work, &seen->plan, f->from_ms, f->to_ms);
+        backfill_begin(&f->run, seen, f->from_ms, f->to_ms);
         return buf_append(&f->definition, definition.data, definition.len)
                    ? cli_error(f->cli, MUSTER_ENOMEM, "out of memory")
                    : 0;
@@ -77,80 +68,45 @@ static int keep(struct filling *f, const struct schedule_status *seen)
     return cli_error(
         f->cli, MUSTER_ESTATE,
         "%s was changed in the meantime; repeat the command to continue with the new version",
-        f->name);
+        f->run.name);
 }
 
 static int read_schedule(struct filling *f)
 {
     struct schedule_status seen;
     muster_reply_t *reply;
-    int status = schedules_find(f->cli, f->zones, f->name, &seen, &reply);
+    int status = schedules_find(f->cli, f->zones, f->run.name, &seen, &reply);
     if (!status)
         status = seen.planned ? keep(f, &seen) : too_new(f, &seen);
     muster_reply_destroy(&reply);
     return status;
 }
 
-/* ---- the ledger ---- */
-
-static int read_past(struct filling *f, struct backfill_past *past)
+/* Sends a request of the backfill, and passes on the reply. */
+static int exchange(struct filling *f, struct msg *m)
 {
-    struct ledger_question q = {.name = f->name, .limit = LEDGER_PAGE_ROWS};
-    q.from_ms = (uint64_t)f->work.open[0].utc * 1000;
-    q.before_ms = (uint64_t)f->work.open[f->work.count - 1].utc * 1000 + 1;
-    bool more = true;
-    int status = 0;
-    while (more && !status) {
-        json_t *page, *row;
-        size_t index;
-        status = ledger_page_read(f->cli, &q, &page, &more);
-        json_array_foreach(page, index, row)
-        {
-            backfill_past_row(&f->work, row, past);
-        }
-        json_decref(page);
+    muster_reply_t *reply;
+    int status = 0, error = schedules_ask(f->cli, m, &reply);
+    if (error && m->type == MSG_FIRE) {
+        progress_clear(&f->progress);
+        status = cli_reply_error(f->cli, error, reply, f->run.name);
+    } else if (error) {
+        status = error == MUSTER_ENOTFOUND ? schedules_not_found(f->cli, f->run.name)
+                                           : cli_reply_error(f->cli, error, reply, "");
+    } else if (backfill_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
+        status = cli_unreadable(f->cli);
     }
-    return status;
-}
-
-static int settle_all(struct filling *f)
-{
-    struct backfill *b = &f->work;
-    struct ledger_question q = {.name = f->name, .limit = LEDGER_PAGE_ROWS};
-    bool more = b->unsure_count > 0;
-    int status = 0;
-    if (more) {
-        q.from_ms = b->unsure_ms[0];
-        q.before_ms = b->unsure_ms[b->unsure_count - 1] + 1;
-    }
-    while (more && !status) {
-        json_t *page, *row;
-        size_t index;
-        status = ledger_page_read(f->cli, &q, &page, &more);
-        json_array_foreach(page, index, row)
-        {
-            backfill_settle_row(b, row, f->begun_ms);
-        }
-        json_decref(page);
-    }
-    backfill_settle_rest(b);
+    muster_reply_destroy(&reply);
     return status;
 }
 
 /* ---- firing ---- */
 
-static int ask_fire(struct filling *f, muster_reply_t **ret_reply)
-{
-    struct backfill_columns columns;
-    struct msg m = backfill_fire(&f->work, f->revision, f->epoch, f->overlap, &columns);
-    return schedules_ask(f->cli, &m, ret_reply);
-}
-
 static void show_progress(struct filling *f, const char *what)
 {
-    uint64_t first = f->from_ms / 1000, at = (uint64_t)(f->work.at > 0 ? f->work.at : 0);
-    progress_show(&f->progress, at > first ? at - first : 0, f->work.verdicts[VERDICT_FIRED], what,
-                  clock_ms());
+    uint64_t first = f->from_ms / 1000, at = (uint64_t)(f->run.work.at > 0 ? f->run.work.at : 0);
+    progress_show(&f->progress, at > first ? at - first : 0, f->run.work.verdicts[VERDICT_FIRED],
+                  what, clock_ms());
 }
 
 /* There was no progress: waits a little, longer each time. */
@@ -163,7 +119,7 @@ static int wait_for_room(struct filling *f, bool full)
     f->stuck_ms = f->stuck_ms ? f->stuck_ms : now_ms;
     if (f->cli->timeout.given && now_ms - f->stuck_ms >= f->cli->timeout.value) {
         progress_clear(&f->progress);
-        return cli_error(f->cli, MUSTER_ETIMEOUT, "%s: %s", f->name,
+        return cli_error(f->cli, MUSTER_ETIMEOUT, "%s: %s", f->run.name,
                          full ? "the broker has no room" : "the broker keeps postponing it");
     }
     show_progress(f, full ? "fired; the broker has no room, waiting" : "fired; waiting");
@@ -171,15 +127,10 @@ static int wait_for_room(struct filling *f, bool full)
     return 0;
 }
 
-static int take_answer(struct filling *f, const muster_reply_t *reply)
+static int take_answer(struct filling *f)
 {
-    struct fire_answer answer;
-    if (fire_answer_read(reply_body(reply), f->work.count, &answer))
-        return cli_unreadable(f->cli);
-    struct backfill_step step = backfill_take(&f->work, answer.verdicts);
-    int status = settle_all(f);
-    if (!status && step.stale)
-        status = read_schedule(f);
+    struct backfill_step step = f->run.step;
+    int status = step.stale ? read_schedule(f) : 0;
     if (status || step.judged) {
         f->stuck_ms = 0;
         show_progress(f, "fired");
@@ -190,24 +141,23 @@ static int take_answer(struct filling *f, const muster_reply_t *reply)
 
 static int fire_all(struct filling *f)
 {
+    struct msg m;
     int status = 0;
     progress_begin(&f->progress, !f->cli->json,
                    f->to_ms > f->from_ms ? (f->to_ms - f->from_ms) / 1000 : 0, clock_ms());
-    while (!status && backfill_fill(&f->work) > 0) {
-        muster_reply_t *reply;
-        int error = ask_fire(f, &reply);
-        if (error)
-            progress_clear(&f->progress);
-        status = error ? cli_reply_error(f->cli, error, reply, f->name) : take_answer(f, reply);
-        muster_reply_destroy(&reply);
+    while (!status && backfill_request(&f->run, &m)) {
+        status = exchange(f, &m);
+        if (!status && !f->run.paging)
+            status = take_answer(f);
     }
+    backfill_settle_rest(&f->run.work);
     progress_clear(&f->progress);
     return status;
 }
 
 static void tell_fired(const struct filling *f)
 {
-    const uint64_t *n = f->work.verdicts;
+    const uint64_t *n = f->run.work.verdicts;
     char from[TIME_TEXT_BYTES], to[TIME_TEXT_BYTES];
     time_format(f->from_ms, from);
     time_format(f->to_ms, to);
@@ -215,11 +165,11 @@ static void tell_fired(const struct filling *f)
         printf("{\"name\":\"%s\",\"from\":\"%s\",\"to\":\"%s\",\"fired\":%" PRIu64
                ",\"known\":%" PRIu64 ",\"skipped\":%" PRIu64 ",\"waiting\":%" PRIu64
                ",\"early\":%" PRIu64 "}\n",
-               f->name, from, to, n[VERDICT_FIRED], n[VERDICT_KNOWN], n[VERDICT_SKIPPED],
+               f->run.name, from, to, n[VERDICT_FIRED], n[VERDICT_KNOWN], n[VERDICT_SKIPPED],
                n[VERDICT_WAITING], n[VERDICT_EARLY]);
         return;
     }
-    printf("%s: %" PRIu64 " fired, %" PRIu64 " already decided, %" PRIu64 " skipped", f->name,
+    printf("%s: %" PRIu64 " fired, %" PRIu64 " already decided, %" PRIu64 " skipped", f->run.name,
            n[VERDICT_FIRED], n[VERDICT_KNOWN], n[VERDICT_SKIPPED]);
     if (n[VERDICT_WAITING])
         printf(", %" PRIu64 " waiting", n[VERDICT_WAITING]);
@@ -230,11 +180,12 @@ static void tell_fired(const struct filling *f)
 
 /* ---- dry run ---- */
 
-static void tell_time(struct filling *f, const struct occurrence *o, const char *was)
+static void tell_time(void *filling, const struct occurrence *o, const char *was)
 {
+    const struct filling *f = filling;
     if (f->cli->json) {
         json_t *one = backfill_time_json(o, was);
-        (void)putchar(f->would_fire ? ',' : '[');
+        (void)putchar(f->run.would_fire ? ',' : '[');
         (void)json_dumpf(one, stdout, JSON_COMPACT);
         json_decref(one);
         return;
@@ -242,7 +193,7 @@ static void tell_time(struct filling *f, const struct occurrence *o, const char 
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];
     occurrence_utc(o, utc);
     occurrence_local(o, local);
-    if (!f->would_fire)
+    if (!f->run.would_fire)
         printf("%s%-25s  %-20s  %s%s\n", cli_colour(f->cli, "bold"), "LOCAL", "UTC", "WAS",
                cli_colour(f->cli, "reset"));
     printf("%-25s  %-20s  %s\n", local, utc, *was ? was : "-");
@@ -250,29 +201,18 @@ static void tell_time(struct filling *f, const struct occurrence *o, const char 
 
 static int dry_run(struct filling *f)
 {
-    struct backfill_past past;
+    struct msg m;
     int status = 0;
     if (f->cli->json)
-        printf("{\"name\":\"%s\",\"times\":", f->name);
-    while (!status && backfill_fill(&f->work) > 0) {
-        memset(&past, 0, sizeof past);
-        status = read_past(f, &past);
-        for (uint32_t i = 0; i < f->work.count && !status; i++) {
-            if (!backfill_would_fire(past.was[i])) {
-                f->judged++;
-                continue;
-            }
-            tell_time(f, &f->work.open[i], past.was[i]);
-            f->would_fire++;
-        }
-        f->work.count = 0;
-    }
+        printf("{\"name\":\"%s\",\"times\":", f->run.name);
+    while (!status && backfill_request(&f->run, &m))
+        status = exchange(f, &m);
     if (f->cli->json)
-        printf("%s],\"would_fire\":%" PRIu64 ",\"judged\":%" PRIu64 "}\n", f->would_fire ? "" : "[",
-               f->would_fire, f->judged);
+        printf("%s],\"would_fire\":%" PRIu64 ",\"judged\":%" PRIu64 "}\n",
+               f->run.would_fire ? "" : "[", f->run.would_fire, f->run.judged);
     else if (!status)
-        printf("%s: %" PRIu64 " would be fired, %" PRIu64 " already decided\n", f->name,
-               f->would_fire, f->judged);
+        printf("%s: %" PRIu64 " would be fired, %" PRIu64 " already decided\n", f->run.name,
+               f->run.would_fire, f->run.judged);
     return status;
 }
 
@@ -282,13 +222,13 @@ static void tell_bounds(const struct filling *f, uint64_t to_ms)
 {
     char text[TIME_TEXT_BYTES];
     time_format(f->to_ms, text);
-    if (f->from_ms > f->begun_ms && !f->cli->json)
+    if (f->from_ms > f->run.begun_ms && !f->cli->json)
         (void)fprintf(stderr, "muster: --from is in the future; the broker's time is %.19sZ\n",
                       text);
     else if (to_ms > f->to_ms && to_ms != UINT64_MAX)
         cli_note(f->cli, "only up to the broker's current time, %s", text);
-    time_format(f->remembered_ms, text);
-    if (f->from_ms < f->remembered_ms && !f->cli->json)
+    time_format(f->run.remembered_ms, text);
+    if (f->from_ms < f->run.remembered_ms && !f->cli->json)
         (void)fprintf(
             stderr, "muster: the history begins at %.19sZ; runs from before that may be repeated\n",
             text);
@@ -314,10 +254,13 @@ static int run(struct cli *cli, const void *values, char **args, int count)
 {
     const struct backfill_values *v = values;
     struct filling f = {.cli = cli,
-                        .name = args[0],
                         .from_ms = v->from.value,
                         .to_ms = v->to.given ? v->to.value : UINT64_MAX,
-                        .overlap = OVERLAP_ALLOW};
+                        .run = {.name = args[0],
+                                .overlap = OVERLAP_ALLOW,
+                                .dry_run = v->dry_run,
+                                .on_time = tell_time,
+                                .user = &f}};
     int status = schedules_check_names(cli, COMMAND, args, count);
     if (status)
         return status;
@@ -325,7 +268,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         return cli_usage(cli, COMMAND, "%s needs --from: the first time to be fired", COMMAND);
     if (f.from_ms > f.to_ms)
         return cli_usage(cli, COMMAND, "--from is after --to");
-    if (v->overlap && backfill_overlap(v->overlap, &f.overlap))
+    if (v->overlap && backfill_overlap(v->overlap, &f.run.overlap))
         return cli_usage(cli, COMMAND, "--overlap is " BACKFILL_OVERLAPS " here, not \"%s\"",
                          v->overlap);
     status = schedules_zones(cli, &f.zones);
