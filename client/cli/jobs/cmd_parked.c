@@ -66,21 +66,18 @@ static int retry_all(struct cli *cli, const struct order *order, struct jobs_out
     }
 }
 
-static int retry_some(struct cli *cli, const struct order *order, struct jobs_out *out,
-                      const uint64_t *ids, size_t count)
+/* `named`: the user gave the IDs, so that a missing job is an error. */
+static int retry_ids(struct jobs_out *out, enum muster_parked_action action, const uint64_t *ids,
+                     size_t count, bool named)
 {
-    int status = 0;
-    for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST) {
-        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
-        muster_reply_t *reply;
-        int error =
-            muster_parked(cli->client, order->action, ids + at, some, cli_timeout_ms(cli), &reply);
-        if (reply_body(reply).len)
-            status = jobs_add(out, reply, ids + at, some);
-        if (!status && error)
-            status = cli_reply_error(cli, error, reply, "");
-        muster_reply_destroy(&reply);
-    }
+    muster_reply_t *reply;
+    int error =
+        muster_parked(out->cli->client, action, ids, count, cli_timeout_ms(out->cli), &reply);
+    int status =
+        reply_body(reply).len ? jobs_add(out, reply, named ? ids : NULL, named ? count : 0) : 0;
+    if (!status && error)
+        status = cli_reply_error(out->cli, error, reply, "");
+    muster_reply_destroy(&reply);
     return status;
 }
 
@@ -92,16 +89,8 @@ struct retrying {
 /* Others that wait have not failed, and stay as they are. */
 static int retry_listed(void *retrying, const uint64_t *ids, size_t count)
 {
-    struct jobs_out *out = ((struct retrying *)retrying)->out;
-    enum muster_parked_action action = ((struct retrying *)retrying)->order->action;
-    muster_reply_t *reply;
-    int error =
-        muster_parked(out->cli->client, action, ids, count, cli_timeout_ms(out->cli), &reply);
-    int status = reply_body(reply).len ? jobs_add(out, reply, NULL, 0) : 0;
-    if (!status && error)
-        status = cli_reply_error(out->cli, error, reply, "");
-    muster_reply_destroy(&reply);
-    return status;
+    const struct retrying *r = retrying;
+    return retry_ids(r->out, r->order->action, ids, count, false);
 }
 
 static int retry_found(struct cli *cli, const struct order *order, struct jobs_out *out,
@@ -178,18 +167,12 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
 
 static int delete_some(struct cli *cli, struct jobs_out *out, const uint64_t *ids, size_t count)
 {
-    for (size_t at = 0; at < count; at += IDS_PER_REQUEST) {
-        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
-        muster_reply_t *list;
-        int error = muster_get(cli->client, ids + at, some, cli_timeout_ms(cli), &list);
-        int status = error && !(list && reply_body(list).len)
-                         ? cli_reply_error(cli, error, list, "")
-                         : delete_listed(out, list, ids + at);
-        muster_reply_destroy(&list);
-        if (status)
-            return status;
-    }
-    return 0;
+    muster_reply_t *list;
+    int error = muster_get(cli->client, ids, count, cli_timeout_ms(cli), &list);
+    int status = error && !reply_body(list).len ? cli_reply_error(cli, error, list, "")
+                                                : delete_listed(out, list, ids);
+    muster_reply_destroy(&list);
+    return status;
 }
 
 static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked_values *v)
@@ -225,18 +208,21 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
 {
     bool remove = order->action == MUSTER_PARKED_DELETE;
     struct jobs_out out;
-    int status;
+    int status = 0;
     jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : RETRIED);
     out.says = remove ? "deleted" : NULL;
     out.retried = out.strict = !remove;
     out.idle = order->idle;
     out.sum = v->all && cli->terminal && !cli->json;
-    if (remove)
-        status = v->all ? delete_all(cli, &out, v) : delete_some(cli, &out, ids, count);
-    else
-        status = !v->all                   ? retry_some(cli, order, &out, ids, count)
+    if (v->all)
+        status = remove                    ? delete_all(cli, &out, v)
                  : search_given(&v->found) ? retry_found(cli, order, &out, v)
                                            : retry_all(cli, order, &out, v);
+    for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST) {
+        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+        status = remove ? delete_some(cli, &out, ids + at, some)
+                        : retry_ids(&out, order->action, ids + at, some, true);
+    }
     int missing = jobs_end(&out);
     if (out.summed)
         printf("%s %zu job%s\n", remove ? "deleted" : "retried", out.summed,

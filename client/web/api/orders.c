@@ -118,11 +118,10 @@ void web_delete(struct request *r)
 
 /* An order is carried out in slices, so that the brokers can serve others in between. */
 struct order {
-    struct muster_filter filter; /* borrows from the request */
-    enum muster_parked_action action;
-    const char *done; /* name of the count in the answer */
+    struct muster_filter filter;      /* borrows from the request */
+    enum muster_parked_action action; /* 0: cancel */
     uint64_t count, running;
-    struct ask slice; /* the current slice of a cancel */
+    struct ask slice; /* the current one */
 };
 
 static void order_free(struct request *r)
@@ -131,36 +130,12 @@ static void order_free(struct request *r)
     r->state = NULL;
 }
 
-/* Returns false after answering. Orders for all jobs need an explicit parameter. */
-static bool order_new(struct request *r, struct order **ret)
-{
-    struct muster_filter filter = {0};
-    bool all = false;
-    if (!arg_filter(r, &filter) || !arg_flag(r, "all", &all))
-        return false;
-    if (!filter.queue && !filter.kind && !all) {
-        problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
-        return false;
-    }
-    if (!filter.queue && !scope_all(r, "without queue= this is an order for jobs"))
-        return false;
-    struct order *o = *ret = calloc(1, sizeof *o);
-    if (!o) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
-        return false;
-    }
-    o->filter = filter;
-    r->state = o;
-    r->on_end = order_free;
-    return true;
-}
-
 static void tell_count(struct request *r)
 {
     const struct order *o = r->state;
     struct buf text;
     buf_init(&text, 128);
-    (void)buf_printf(&text, "{\"%s\":%" PRIu64, o->done, o->count);
+    (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_count_name(o->action), o->count);
     if (!o->action)
         (void)buf_printf(&text, ",\"running\":%" PRIu64, o->running);
     (void)buf_printf(&text, "}\n");
@@ -173,78 +148,70 @@ static void tell_stopped(struct request *r, int error, const muster_reply_t *rep
     char about[128];
     const struct order *o = r->state;
     (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", o->count,
-                   o->done);
+                   order_count_name(o->action));
     pending_problem(r, error, reply, about);
 }
 
-static void cancel_slice(struct request *r, const muster_reply_t *before);
+static void ask_slice(struct request *r, const muster_reply_t *before);
 
-static void cancelled_slice(struct request *r, int error, muster_reply_t *reply)
+static void on_slice(struct request *r, int error, muster_reply_t *reply)
 {
     struct order *o = r->state;
     if (error) {
         tell_stopped(r, error, reply);
         return;
     }
-    ask_cancelled(r->web->client, &o->slice, reply);
-    o->count += field_number(reply_body(reply), "cancelled");
-    o->running += field_number(reply_body(reply), "running");
-    if (muster_reply_more(reply, NULL))
-        cancel_slice(r, reply);
+    if (o->action) {
+        struct field_list jobs = field_list_of(reply);
+        struct slice job;
+        while (field_list_next(&jobs, &job))
+            o->count += field_bool(job, "changed", true);
+    } else {
+        ask_cancelled(r->web->client, &o->slice, reply);
+        o->count += field_number(reply_body(reply), "cancelled");
+        o->running += field_number(reply_body(reply), "running");
+    }
+    if (muster_reply_more(reply, o->action ? &o->filter.after : NULL))
+        ask_slice(r, reply);
     else
         tell_count(r);
 }
 
-static void cancel_slice(struct request *r, const muster_reply_t *before)
+static void ask_slice(struct request *r, const muster_reply_t *before)
 {
     struct order *o = r->state;
-    o->slice = ask_cancel_all(&o->filter, before);
-    pending_ask(r, &o->slice, cancelled_slice);
+    o->slice =
+        o->action ? ask_parked_all(o->action, &o->filter) : ask_cancel_all(&o->filter, before);
+    pending_ask(r, &o->slice, on_slice);
+}
+
+/* Orders for all jobs need an explicit parameter. */
+static void order_all(struct request *r, enum muster_parked_action action)
+{
+    struct muster_filter filter = {0};
+    bool all = false;
+    if (orders_by_id(r, action) || !arg_filter(r, &filter) || !arg_flag(r, "all", &all))
+        return;
+    if (!filter.queue && !filter.kind && !all) {
+        problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
+        return;
+    }
+    if (!filter.queue && !scope_all(r, "without queue= this is an order for jobs"))
+        return;
+    struct order *o = malloc(sizeof *o);
+    if (!o) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    *o = (struct order){.filter = filter, .action = action};
+    r->state = o;
+    r->on_end = order_free;
+    ask_slice(r, NULL);
 }
 
 void web_cancel_all(struct request *r)
 {
-    struct order *o;
-    if (orders_by_id(r, 0) || !order_new(r, &o))
-        return;
-    o->done = "cancelled";
-    cancel_slice(r, NULL);
-}
-
-static void parked_slice(struct request *r);
-
-static void ordered_slice(struct request *r, int error, muster_reply_t *reply)
-{
-    struct order *o = r->state;
-    struct field_list jobs = field_list_of(reply);
-    struct slice job;
-    if (error) {
-        tell_stopped(r, error, reply);
-        return;
-    }
-    while (field_list_next(&jobs, &job))
-        o->count += field_bool(job, "changed", true);
-    if (muster_reply_more(reply, &o->filter.after))
-        parked_slice(r);
-    else
-        tell_count(r);
-}
-
-static void parked_slice(struct request *r)
-{
-    struct order *o = r->state;
-    struct ask a = ask_parked_all(o->action, &o->filter);
-    pending_ask(r, &a, ordered_slice);
-}
-
-static void order_parked(struct request *r, enum muster_parked_action action, const char *done)
-{
-    struct order *o;
-    if (!order_new(r, &o))
-        return;
-    o->action = action;
-    o->done = done;
-    parked_slice(r);
+    order_all(r, 0);
 }
 
 /* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
@@ -265,14 +232,13 @@ static bool only_parked(struct request *r, enum muster_parked_action *action)
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (retry_action(r, &action) && only_parked(r, &action) && !orders_by_id(r, action))
-        order_parked(r, action, "retried");
+    if (retry_action(r, &action) && only_parked(r, &action))
+        order_all(r, action);
 }
 
 void web_delete_all(struct request *r)
 {
-    if (!orders_by_id(r, MUSTER_PARKED_DELETE))
-        order_parked(r, MUSTER_PARKED_DELETE, "deleted");
+    order_all(r, MUSTER_PARKED_DELETE);
 }
 
 /* ---- queues ---- */

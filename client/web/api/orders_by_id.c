@@ -128,17 +128,19 @@ static void refuse_state(struct chosen *c, uint64_t id, struct slice job)
     refuse(c, id, MUSTER_ESTATE, text);
 }
 
+const char *order_count_name(enum muster_parked_action action)
+{
+    return !action ? "cancelled" : action == MUSTER_PARKED_DELETE ? "deleted" : "retried";
+}
+
 /* {"retried": 2, "refused": [{"id": ID, "error": {"code": "gone", "message": "..."}}]} */
 static void tell(struct request *r)
 {
     struct chosen *c = r->state;
-    const char *done = !c->action                          ? "cancelled"
-                       : c->action == MUSTER_PARKED_DELETE ? "deleted"
-                                                           : "retried";
     struct buf map;
     buf_init(&map, TEXT_MAX);
     wire_map(&map, c->action ? 2 : 3);
-    wire_cstr(&map, done);
+    wire_cstr(&map, order_count_name(c->action));
     wire_uint(&map, c->done);
     if (!c->action) {
         wire_cstr(&map, "running");

@@ -9,5 +9,7 @@
  * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
  * then the parameters select the jobs. */
 bool orders_by_id(struct request *r, enum muster_parked_action action);
+/* The name of the count in the answer to an order; action 0: cancel. */
+const char *order_count_name(enum muster_parked_action action);
 
 #endif
