@@ -15,7 +15,7 @@
 #include "client/web/web.h"
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define BODY     "{\"ids\": [\"6h8jeybb000r0\"]}, with 1 to 1000 ids"
 #define TEXT_MAX ((size_t)1 << 30) /* the reply is already in memory */
@@ -109,15 +109,13 @@ static void refuse(struct chosen *c, uint64_t id, int error, const char *text)
 {
     char name[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, name);
-    wire_map(&c->refused, 2);
-    wire_cstr(&c->refused, "id");
-    wire_cstr(&c->refused, name);
-    wire_cstr(&c->refused, "error");
-    wire_map(&c->refused, 2);
-    wire_cstr(&c->refused, "code");
-    wire_cstr(&c->refused, err_code(error));
-    wire_cstr(&c->refused, "message");
-    wire_cstr(&c->refused, text);
+    struct map_writer job = wire_map_begin(&c->refused);
+    wire_cstr(put_key(&job, "id"), name);
+    struct map_writer why = wire_map_begin(put_key(&job, "error"));
+    wire_cstr(put_key(&why, "code"), err_code(error));
+    wire_cstr(put_key(&why, "message"), text);
+    wire_map_end(&why);
+    wire_map_end(&job);
     c->refused_count++;
 }
 
@@ -139,16 +137,13 @@ static void tell(struct request *r)
     struct chosen *c = r->state;
     struct buf map;
     buf_init(&map, TEXT_MAX);
-    wire_map(&map, c->action ? 2 : 3);
-    wire_cstr(&map, order_count_name(c->action));
-    wire_uint(&map, c->done);
-    if (!c->action) {
-        wire_cstr(&map, "running");
-        wire_uint(&map, c->running);
-    }
-    wire_cstr(&map, "refused");
-    wire_array(&map, c->refused_count);
+    struct map_writer answer = wire_map_begin(&map);
+    put_number(&answer, order_count_name(c->action), c->done);
+    if (!c->action)
+        put_number(&answer, "running", c->running);
+    wire_array(put_key(&answer, "refused"), c->refused_count);
     wire_raw(&map, buf_slice(&c->refused));
+    wire_map_end(&answer);
     if (map.error || c->refused.error)
         problem(r, MUSTER_ENOMEM, "%s", "");
     else
@@ -261,28 +256,18 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
 {
     static const char *const keys[] = {"priority",      "max_attempts", "backoff", "run_timeout",
                                        "total_timeout", "stall",        "meta"};
-    const size_t count = sizeof keys / sizeof *keys;
-    struct slice set_by = field_value(job, "set_by"), values[sizeof keys / sizeof *keys];
-    uint32_t pairs = 3;
-    for (size_t i = 0; i < count; i++) {
-        bool chosen = !set_by.len || slice_is(field_text(set_by, keys[i]), "submit");
-        values[i] = chosen ? field_value(job, keys[i]) : SLICE_EMPTY;
-        pairs += values[i].len > 0;
-    }
+    struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
-    wire_map(map, pairs);
-    wire_cstr(map, "kind");
-    wire_raw(map, field_value(job, "kind"));
-    wire_cstr(map, "queue");
-    wire_raw(map, field_value(job, "queue"));
-    wire_cstr(map, "args");
-    wire_raw(map, field_value(job, "args"));
-    for (size_t i = 0; i < count; i++) {
-        if (values[i].len) {
-            wire_cstr(map, keys[i]);
-            wire_raw(map, values[i]);
-        }
+    struct map_writer line = wire_map_begin(map);
+    wire_raw(put_key(&line, "kind"), field_value(job, "kind"));
+    wire_raw(put_key(&line, "queue"), field_value(job, "queue"));
+    wire_raw(put_key(&line, "args"), field_value(job, "args"));
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        struct slice value = field_value(job, keys[i]);
+        if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
+            wire_raw(put_key(&line, keys[i]), value);
     }
+    wire_map_end(&line);
     if (hide_to_json(buf_slice(map), out) || buf_append(out, "\n", 1))
         out->error = out->error ? out->error : MUSTER_EPROTO;
 }
