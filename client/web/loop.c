@@ -89,14 +89,12 @@ static int on_feed(zloop_t *loop, zmq_pollitem_t *item, void *user)
     return web_turn(w);
 }
 
-void web_watch_feed(struct web *w, zmq_pollitem_t *item)
+static void watch_feed(struct web *w, zmq_pollitem_t *item, bool on)
 {
-    (void)zloop_poller(w->loop, item, on_feed, w);
-}
-
-void web_unwatch_feed(struct web *w, zmq_pollitem_t *item)
-{
-    zloop_poller_end(w->loop, item);
+    if (on)
+        (void)zloop_poller(w->loop, item, on_feed, w);
+    else
+        zloop_poller_end(w->loop, item);
 }
 
 static int on_hurry(zloop_t *loop, int timer, void *user)
@@ -107,12 +105,12 @@ static int on_hurry(zloop_t *loop, int timer, void *user)
     (void)timer;
     w->hurry_ms = 0;
     if (now_ms < until_ms)
-        web_hurry(w, until_ms);
+        w->hurry(w, until_ms);
     pending_tick(w, now_ms);
     return web_turn(w);
 }
 
-void web_hurry(struct web *w, uint64_t until_ms)
+static void hurry(struct web *w, uint64_t until_ms)
 {
     bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_hurry, w) >= 0;
     if (set && until_ms > w->hurry_ms)
@@ -161,6 +159,8 @@ static int begin(struct web *w, int signal_fd)
 {
     w->loop = zloop_new();
     w->turn_timer = -1;
+    w->hurry = hurry;
+    w->watch_feed = watch_feed;
     if (!w->loop)
         return MUSTER_ENOMEM;
     zloop_set_nonstop(w->loop, true); /* we handle signals ourselves */

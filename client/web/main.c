@@ -8,7 +8,6 @@
 #include "client/cron/zone/zones.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/hide.h"
-#include "client/web/request/scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/log_line.h"
@@ -58,7 +57,7 @@ static int open_http(struct web *w, char *why, size_t why_size)
         .max_connections = w->options.max_connections,
         .idle_ms = w->options.idle_ms,
         .begin = routes_begin,
-        .handle = scope_handle,
+        .handle = routes_handle,
         .refuse = routes_refuse,
         .end = routes_end,
         .may_listen = admission_may_listen,

@@ -2,6 +2,7 @@
  *
  * All views use the same document, which finds out from its URL what to show. */
 #include "client/web/page.h"
+#include "client/web/request/pending.h"
 
 #include <strings.h>
 
@@ -125,7 +126,7 @@ static void serve_view(struct request *r)
 static void serve_slash(struct request *r)
 {
     http_answer(r, 308, NULL, NULL);
-    route_lead(r, "/");
+    answer_location(r, "/");
 }
 
 const struct api_route *page_route(const char *path)

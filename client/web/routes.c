@@ -1,10 +1,14 @@
 /* routes.c: finds the handler of a request, and answers invalid requests. */
 #include "client/web/routes.h"
+#include "client/lib/reply_fields.h"
+#include "client/web/api/schedules.h"
+#include "client/web/events/follow_pending.h"
+#include "client/web/http/args.h"
+#include "client/web/request/scope.h"
 
 #include <stdio.h>
 #include <strings.h>
 
-#include "client/web/auth/origin.h"
 #include "client/web/http/problem.h"
 #include "client/web/http/query.h"
 #include "client/web/page.h"
@@ -26,11 +30,6 @@ const size_t route_count = sizeof routes / sizeof routes[0];
 
 /* ---- paths ---- */
 
-bool route_begins(const struct request *r, const char *path)
-{
-    return strncmp(r->route->path, path, strlen(path)) == 0;
-}
-
 /* The base path may be missing: proxies may remove it, and local health checks do not know it. */
 static void cut_base(struct request *r)
 {
@@ -38,15 +37,6 @@ static void cut_base(struct request *r)
     size_t len = base ? strlen(base) : 0;
     if (len && strncmp(r->path, base, len) == 0 && (r->path[len] == '/' || !r->path[len]))
         r->path += len;
-}
-
-void route_lead(struct request *r, const char *path)
-{
-    const struct options *o = &r->web->options;
-    struct slice base = o->base_path ? slice_str(o->base_path) : url_path(o->public_url);
-    char place[BASE_PATH_BYTES + 40];
-    (void)snprintf(place, sizeof place, "%.*s%s", SLICE_FMT(base), path);
-    http_add_header(r, "Location", place);
 }
 
 /* Whether the path has this form; if so, *ret is its {ID} or {NAME}. */
@@ -210,6 +200,28 @@ static bool check_coding(struct request *r)
     return true;
 }
 
+/* ---- the job or schedule in the path, for tokens that are limited to some queues ---- */
+
+/* The handler can ask for the job again, since its queue never changes. */
+static void on_job(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice job = field_first(reply);
+    error = error || job.len ? error : MUSTER_EPROTO;
+    if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
+        follow_pending_wait(r); /* browsers do not reconnect after a refusal */
+    else if (!job.len)
+        pending_problem(r, error, reply, "");
+    else if (scope_job(r, job, reply))
+        r->route->handle(r);
+}
+
+static void on_schedule(struct request *r, int error, muster_reply_t *reply)
+{
+    struct schedule_status status;
+    if (schedule_read(r, error, reply, &status))
+        r->route->handle(r);
+}
+
 /* ---- for http.c ---- */
 
 void routes_begin(struct request *r)
@@ -219,6 +231,24 @@ void routes_begin(struct request *r)
     else if (find(r) && admission_judge(r) && check_params(r) && check_coding(r) &&
              r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
+}
+
+void routes_handle(struct request *r)
+{
+    const struct token *token = r->grant.token;
+    bool limited = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
+    uint64_t id;
+    if (limited && route_begins(r, "/v1/jobs/")) {
+        if (!arg_path_id(r, &id))
+            return;
+        struct ask a = ask_get(&id, 1);
+        pending_ask(r, &a, on_job);
+    } else if (limited && route_begins(r, "/v1/schedules/")) {
+        if (arg_path_name(r, "a schedule's name"))
+            schedule_ask(r, on_schedule);
+    } else {
+        r->route->handle(r);
+    }
 }
 
 void routes_end(struct request *r)

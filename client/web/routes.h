@@ -2,6 +2,8 @@
 #ifndef CLIENT_WEB_ROUTES_H
 #define CLIENT_WEB_ROUTES_H
 
+#include <string.h>
+
 #include "client/web/auth/access.h"
 #include "client/web/http/http.h"
 
@@ -17,13 +19,18 @@ struct api_route {
 
 extern const struct api_route routes[];
 extern const size_t route_count;
+
 /* Whether the request's route is below this path. */
-bool route_begins(const struct request *r, const char *path);
-/* Adds a Location header to the answer; `path` is relative to the base path. */
-void route_lead(struct request *r, const char *path);
+static inline bool route_begins(const struct request *r, const char *path)
+{
+    return strncmp(r->route->path, path, strlen(path)) == 0;
+}
 
 /* For struct http_options: finds the route and checks access, or answers. */
 void routes_begin(struct request *r);
+/* Calls the route's handler. If the token is limited to some queues, first checks that the path's
+ * job or schedule belongs to one of them; if not, answers that it does not exist. */
+void routes_handle(struct request *r);
 void routes_refuse(struct request *r, int error);
 void routes_end(struct request *r);
 

@@ -39,20 +39,20 @@ struct web {
     struct events *events;   /* events.h */
     struct history_keeper *history; /* queues_serve.h */
     int turn_timer;                 /* runs the server again immediately; -1: not set */
-    uint64_t hurry_ms;              /* see web_hurry(); 0: its timer is not set */
+    uint64_t hurry_ms;              /* see hurry(); 0: its timer is not set */
     uint64_t ticks;                 /* since the start */
     bool ending;                    /* SIGTERM was received */
     uint64_t end_ms;                /* then, open requests are dropped */
     struct overdue overdue;         /* for /metrics */
+
+    /* Set by loop.c, so that the parts that it calls need not call it by name. */
+    /* Until this time, deadlines of pending requests are checked every 10 ms, not every 200. */
+    void (*hurry)(struct web *w, uint64_t until_ms);
+    /* Starts or stops calling feed_read() when this item is readable. */
+    void (*watch_feed)(struct web *w, struct zmq_pollitem_t *item, bool on);
 };
 
 /* Serves until SIGTERM or SIGINT. Returns 0, or the error that prevented the start, with `why`. */
 int web_run(struct web *w, int signal_fd, char *why, size_t why_size) MUSTER_MUSTCHECK;
-
-/* Until this time, deadlines of pending requests are checked every 10 ms instead of every 200. */
-void web_hurry(struct web *w, uint64_t until_ms);
-/* Starts and stops calling feed_read() when this item is readable. */
-void web_watch_feed(struct web *w, struct zmq_pollitem_t *item);
-void web_unwatch_feed(struct web *w, struct zmq_pollitem_t *item);
 
 #endif

@@ -78,19 +78,6 @@ void schedule_ask(struct request *r, pending_reply_fn *then)
     pending_ask(r, &a, then);
 }
 
-static void reached(struct request *r, int error, muster_reply_t *reply)
-{
-    struct schedule_status seen;
-    if (schedule_read(r, error, reply, &seen))
-        r->route->handle(r);
-}
-
-void schedule_scope(struct request *r)
-{
-    if (arg_path_name(r, "a schedule's name"))
-        schedule_ask(r, reached);
-}
-
 void web_schedule(struct request *r)
 {
     if (arg_path_name(r, "a schedule's name"))

@@ -26,7 +26,7 @@ static void add_location(struct request *r, uint64_t job)
     char id[MUSTER_ID_TEXT_BYTES], path[MUSTER_ID_TEXT_BYTES + 16];
     muster_id_format(job, id);
     (void)snprintf(path, sizeof path, "/v1/jobs/%s", id);
-    route_lead(r, path);
+    answer_location(r, path);
 }
 
 static void tell_refused(struct request *r, const struct muster_ack *ack)

@@ -280,11 +280,11 @@ static void poll_items(struct line *l)
     if (count == l->item_count && memcmp(items, l->items, sizeof items) == 0)
         return;
     for (int i = 0; i < l->item_count; i++)
-        web_unwatch_feed(w, &l->items[i]);
+        w->watch_feed(w, &l->items[i], false);
     memcpy(l->items, items, sizeof items);
     l->item_count = count;
     for (int i = 0; i < count; i++)
-        web_watch_feed(w, &l->items[i]);
+        w->watch_feed(w, &l->items[i], true);
 }
 
 static void hang_up(struct line *l, uint64_t now_ms)

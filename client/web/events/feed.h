@@ -48,7 +48,7 @@ struct feed_options {
 int feed_new(const struct feed_options *options, struct feed **ret) MUSTER_MUSTCHECK;
 /* There must be no listeners left. */
 void feed_free(struct feed **f);
-/* Call when an item of web_watch_feed() is readable. */
+/* Call when an item of web.watch_feed() is readable. */
 void feed_read(struct feed *f, const struct zmq_pollitem_t *item);
 /* Call several times per second. */
 void feed_tick(struct feed *f, uint64_t now_ms);

@@ -36,5 +36,5 @@ void pause_wait(struct pause *p, struct request *r)
     p->pending.late = late;
     pending_add(&p->pending, r, 0);
     p->pending.until_ms = now_ms + p->ms;
-    web_hurry(r->web, p->pending.until_ms);
+    r->web->hurry(r->web, p->pending.until_ms);
 }

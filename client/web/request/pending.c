@@ -1,5 +1,6 @@
 /* pending.c: questions to brokers that are in progress, by request. */
 #include "client/web/request/pending.h"
+#include "client/web/auth/origin.h"
 
 #include <stdlib.h>
 
@@ -225,4 +226,13 @@ void answer_body(struct request *r, int error, muster_reply_t *reply)
         pending_problem(r, error, reply, "");
     else
         answer_value(r, 200, reply_body(reply));
+}
+
+void answer_location(struct request *r, const char *path)
+{
+    const struct options *o = &r->web->options;
+    struct slice base = o->base_path ? slice_str(o->base_path) : url_path(o->public_url);
+    char place[BASE_PATH_BYTES + 40];
+    (void)snprintf(place, sizeof place, "%.*s%s", SLICE_FMT(base), path);
+    http_add_header(r, "Location", place);
 }

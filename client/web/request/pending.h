@@ -45,5 +45,7 @@ void answer_value(struct request *r, unsigned status, struct slice value);
 void answer_tree(struct request *r, json_t *tree);
 /* For `then`: answers with the unchanged body, or the error. */
 void answer_body(struct request *r, int error, muster_reply_t *reply);
+/* Adds a Location header to the answer; `path` is relative to the base path. */
+void answer_location(struct request *r, const char *path);
 
 #endif

@@ -4,11 +4,8 @@
 #include <stdio.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/events/follow_pending.h"
-#include "client/web/http/args.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
-#include "client/web/routes.h"
 #include "proto/wire/wire.h"
 
 /* If not, logs it with `why`. */
@@ -22,41 +19,17 @@ static bool check_queue(const struct request *r, struct slice queue, char *why, 
     return false;
 }
 
-/* ---- the job or schedule in the path ---- */
-
-/* The handler can ask for the job again, since its queue never changes. */
-static void looked(struct request *r, int error, muster_reply_t *reply)
+bool scope_job(struct request *r, struct slice job, const muster_reply_t *reply)
 {
-    struct slice job = field_first(reply);
     char why[ACCESS_WHY_BYTES];
-    error = error || job.len ? error : MUSTER_EPROTO;
-    if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
-        follow_pending_wait(r); /* browsers do not reconnect after a refusal */
-    else if (!job.len)
-        pending_problem(r, error, reply, "");
-    else if (!field_job_check(job, reply, &error))
-        tell_no_job(r, error);
-    else if (!check_queue(r, field_text(job, "queue"), why, sizeof why))
-        tell_no_job(r, MUSTER_EGONE); /* as the broker answers for keys of other queues */
-    else
-        r->route->handle(r);
-}
-
-void scope_handle(struct request *r)
-{
-    const struct token *token = r->grant.token;
-    bool named = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
-    uint64_t id;
-    if (named && route_begins(r, "/v1/jobs/")) {
-        if (!arg_path_id(r, &id))
-            return;
-        struct ask a = ask_get(&id, 1);
-        pending_ask(r, &a, looked);
-    } else if (named && route_begins(r, "/v1/schedules/")) {
-        schedule_scope(r);
-    } else {
-        r->route->handle(r);
+    int error = 0;
+    if (field_job_check(job, reply, &error)) {
+        if (check_queue(r, field_text(job, "queue"), why, sizeof why))
+            return true;
+        error = MUSTER_EGONE; /* as the broker answers for keys of other queues */
     }
+    tell_no_job(r, error);
+    return false;
 }
 
 /* ---- routes without a queue ---- */
@@ -81,8 +54,8 @@ bool scope_submit(const struct request *r, const struct new_job *job, char *why,
 
 /* ---- lists ---- */
 
-static bool next_reached(const struct request *r, struct wire_reader *from, uint32_t *left,
-                         struct slice *ret)
+static bool next_in_scope(const struct request *r, struct wire_reader *from, uint32_t *left,
+                          struct slice *ret)
 {
     while (*left) {
         --*left;
@@ -105,10 +78,10 @@ void scope_list(const struct request *r, struct slice array, struct buf *to)
     }
     struct wire_reader at = begin;
     uint32_t count = 0, left = token.count;
-    while (next_reached(r, &at, &left, &entry))
+    while (next_in_scope(r, &at, &left, &entry))
         count++;
     wire_array(to, count);
-    for (left = token.count; next_reached(r, &begin, &left, &entry);)
+    for (left = token.count; next_in_scope(r, &begin, &left, &entry);)
         wire_raw(to, entry);
 }
 

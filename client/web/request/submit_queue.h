@@ -10,7 +10,7 @@
 struct web;
 
 struct queued_submit {
-    struct list link; /* in web.roomless */
+    struct list link; /* in web.queued */
     /* Retries. Returns true if it no longer waits, and has left the list. */
     bool (*again)(struct queued_submit *r);
 };
