@@ -130,8 +130,8 @@ static const struct {
     void (*tick)(struct web *w, uint64_t now_ms);
     unsigned every_ms; /* a multiple of TICK_MS */
 } periodic[] = {
-    {roster_tick, 1000}, {calendar_tick, 100}, {events_tick, 200},
-    {history_tick, 500}, {requests_tick, 200},
+    {worker_history_tick, 1000}, {calendar_tick, 100}, {events_tick, 200},
+    {queue_history_tick, 500},   {requests_tick, 200},
 };
 
 static int on_tick(zloop_t *loop, int timer, void *user)
@@ -167,11 +167,11 @@ static int begin(struct web *w, int signal_fd)
     int error = watch(w, http_fd(w->http), on_http);
     error = error ? error : watch(w, http_linger_fd(w->http), on_http);
     error = error ? error : watch(w, muster_client_fd(w->client), on_client);
-    error = error ? error : roster_begin_keeping(w);
+    error = error ? error : worker_history_begin_keeping(w);
     error = error ? error : calendar_begin_keeping(w);
     error = error ? error : watch(w, signal_fd, on_signal);
     error = error ? error : events_begin(w);
-    error = error ? error : history_begin(w);
+    error = error ? error : queue_history_begin(w);
     return error || zloop_timer(w->loop, TICK_MS, 0, on_tick, w) < 0 ? MUSTER_EIO : 0;
 }
 
@@ -192,10 +192,10 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
         (void)http_run(w->http); /* sends the answers of the previous call */
         pending_end(w, true);    /* those whose bodies arrived in this last turn */
     }
-    history_end(w);
+    queue_history_end(w);
     events_end(w);
     zloop_destroy(&w->loop);
-    roster_end_keeping(w);
+    worker_history_end_keeping(w);
     calendar_end_keeping(w);
     (void)close(signal_fd);
     return error;

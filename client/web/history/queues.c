@@ -5,31 +5,31 @@
 #include <math.h>
 #include <stdlib.h>
 
-const struct history_span history_spans[HISTORY_SPANS] = {
+const struct queue_history_span queue_history_spans[QUEUE_HISTORY_SPANS] = {
     {"1h", 10, 360, 0},
     {"3d", 600, 432, 360},
 };
-#define FINE   (&history_spans[0])
-#define COARSE (&history_spans[1])
+#define FINE   (&queue_history_spans[0])
+#define COARSE (&queue_history_spans[1])
 #define IDLE_S (COARSE->step_s * COARSE->steps) /* after this, a column has no visible data */
 
 enum fold { MOST, MEAN, MIDDLE };
-static const enum fold folds[HISTORY_FIGURES] = {
-#define HISTORY_FIGURE(symbol, key, part, fold) [HISTORY_##symbol] = fold,
+static const enum fold folds[QUEUE_HISTORY_FIGURES] = {
+#define QUEUE_HISTORY_FIGURE(symbol, key, part, fold) [QUEUE_HISTORY_##symbol] = fold,
 #include "client/web/history/queues.def"
 };
 
-int history_init(struct history *h)
+int queue_history_init(struct queue_history *h)
 {
-    *h = (struct history){.used = 1};
+    *h = (struct queue_history){.used = 1};
     strmap_init(&h->names);
     /* calloc() provides zeroed pages, which take no memory until they are used */
-    h->rows = calloc(HISTORY_STEPS, sizeof *h->rows);
-    h->columns = calloc(HISTORY_COLUMNS, sizeof *h->columns);
+    h->rows = calloc(QUEUE_HISTORY_STEPS, sizeof *h->rows);
+    h->columns = calloc(QUEUE_HISTORY_COLUMNS, sizeof *h->columns);
     return h->rows && h->columns ? 0 : MUSTER_ENOMEM;
 }
 
-void history_fini(struct history *h)
+void queue_history_fini(struct queue_history *h)
 {
     strmap_fini(&h->names);
     free(h->rows);
@@ -40,52 +40,52 @@ void history_fini(struct history *h)
 
 /* ---- columns ---- */
 
-static bool is_busy(const struct history_cell *cell)
+static bool is_busy(const struct queue_history_cell *cell)
 {
-    for (int i = HISTORY_ready; i <= HISTORY_failed; i++)
+    for (int i = QUEUE_HISTORY_ready; i <= QUEUE_HISTORY_failed; i++)
         if (cell->figures[i] > 0)
             return true;
     return false;
 }
 
-static struct slice name_of(const struct history_column *column)
+static struct slice name_of(const struct queue_history_column *column)
 {
     return slice_of(column->name, column->length);
 }
 
-static uint32_t find_free(const struct history *h)
+static uint32_t find_free(const struct queue_history *h)
 {
-    if (h->used < HISTORY_COLUMNS)
+    if (h->used < QUEUE_HISTORY_COLUMNS)
         return h->used;
-    for (uint32_t i = 1; i < HISTORY_COLUMNS; i++)
+    for (uint32_t i = 1; i < QUEUE_HISTORY_COLUMNS; i++)
         if (!h->columns[i].length || h->busy_s[i] + IDLE_S < h->now_s)
             return i;
-    return HISTORY_OTHERS;
+    return QUEUE_HISTORY_OTHERS;
 }
 
-static uint32_t take_column(struct history *h, struct slice queue)
+static uint32_t take_column(struct queue_history *h, struct slice queue)
 {
-    uint32_t at = queue.len && queue.len <= NAME_MAX_BYTES ? find_free(h) : HISTORY_OTHERS;
-    struct history_column *column = &h->columns[at];
-    if (at == HISTORY_OTHERS)
+    uint32_t at = queue.len && queue.len <= NAME_MAX_BYTES ? find_free(h) : QUEUE_HISTORY_OTHERS;
+    struct queue_history_column *column = &h->columns[at];
+    if (at == QUEUE_HISTORY_OTHERS)
         return at;
     if (column->length)
         (void)strmap_remove(&h->names, name_of(column));
-    *column = (struct history_column){.since_s = h->now_s, .length = (uint32_t)queue.len};
+    *column = (struct queue_history_column){.since_s = h->now_s, .length = (uint32_t)queue.len};
     memcpy(column->name, queue.data, queue.len);
     if (strmap_put(&h->names, name_of(column), column)) {
         column->length = 0;
-        return HISTORY_OTHERS;
+        return QUEUE_HISTORY_OTHERS;
     }
     h->renamed[at] = true;
     h->used = at < h->used ? h->used : at + 1;
     return at;
 }
 
-int history_index(struct history *h)
+int queue_history_index(struct queue_history *h)
 {
-    for (uint32_t i = 1; i < HISTORY_COLUMNS; i++) {
-        struct history_column *column = &h->columns[i];
+    for (uint32_t i = 1; i < QUEUE_HISTORY_COLUMNS; i++) {
+        struct queue_history_column *column = &h->columns[i];
         if (!column->length)
             continue;
         h->used = i + 1;
@@ -94,10 +94,10 @@ int history_index(struct history *h)
         else if (strmap_put(&h->names, name_of(column), column))
             return MUSTER_ENOMEM;
     }
-    for (int s = 0; s < HISTORY_SPANS; s++) {
-        const struct history_span *span = &history_spans[s];
+    for (int s = 0; s < QUEUE_HISTORY_SPANS; s++) {
+        const struct queue_history_span *span = &queue_history_spans[s];
         for (uint32_t i = 0; i < span->steps; i++) {
-            const struct history_row *row = &h->rows[span->first + i];
+            const struct queue_history_row *row = &h->rows[span->first + i];
             for (uint32_t c = 0; c < row->used; c++)
                 if (is_busy(&row->cells[c]) && h->busy_s[c] < row->step * span->step_s)
                     h->busy_s[c] = row->step * span->step_s;
@@ -108,28 +108,29 @@ int history_index(struct history *h)
 
 /* ---- samples ---- */
 
-uint32_t history_place(const struct history_span *span, uint64_t unix_s)
+uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s)
 {
     return span->first + (uint32_t)(unix_s / span->step_s % span->steps);
 }
 
-static struct history_row *row_of(const struct history *h, const struct history_span *span)
+static struct queue_history_row *row_of(const struct queue_history *h,
+                                        const struct queue_history_span *span)
 {
-    return &h->rows[history_place(span, h->now_s)];
+    return &h->rows[queue_history_row_at(span, h->now_s)];
 }
 
-static void forget(struct history_row *row, uint32_t from, uint32_t to)
+static void forget(struct queue_history_row *row, uint32_t from, uint32_t to)
 {
     for (uint32_t c = from; c < to; c++)
-        for (int i = 0; i < HISTORY_FIGURES; i++)
+        for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
             row->cells[c].figures[i] = NAN;
     row->used = to;
 }
 
-void history_sample(struct history *h, uint64_t unix_s)
+void queue_history_sample(struct queue_history *h, uint64_t unix_s)
 {
     h->now_s = unix_s;
-    struct history_row *row = row_of(h, FINE);
+    struct queue_history_row *row = row_of(h, FINE);
     forget(row, 0, h->used);
     row->step = unix_s / FINE->step_s;
 }
@@ -147,24 +148,26 @@ static float larger(float a, float b)
     return a > b ? a : b;
 }
 
-static void join(struct history_cell *to, const struct history_cell *from)
+static void join(struct queue_history_cell *to, const struct queue_history_cell *from)
 {
-    float weight = to->figures[HISTORY_completed], more = from->figures[HISTORY_completed];
-    for (int i = 0; i < HISTORY_FIGURES; i++) {
+    float weight = to->figures[QUEUE_HISTORY_completed],
+          more = from->figures[QUEUE_HISTORY_completed];
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++) {
         float *a = &to->figures[i], b = from->figures[i];
         if (isnan(*a) || isnan(b))
             *a = isnan(*a) ? b : *a;
-        else if (i <= HISTORY_failed)
+        else if (i <= QUEUE_HISTORY_failed)
             *a += b;
         else
             *a = folds[i] == MIDDLE ? between(*a, weight, b, more) : larger(*a, b);
     }
 }
 
-void history_add(struct history *h, struct slice queue, const struct history_cell *cell)
+void queue_history_add(struct queue_history *h, struct slice queue,
+                       const struct queue_history_cell *cell)
 {
-    const struct history_column *column = strmap_get(&h->names, queue);
-    struct history_row *row = row_of(h, FINE);
+    const struct queue_history_column *column = strmap_get(&h->names, queue);
+    struct queue_history_row *row = row_of(h, FINE);
     bool busy = is_busy(cell);
     if (!column && !busy)
         return;
@@ -178,30 +181,32 @@ void history_add(struct history *h, struct slice queue, const struct history_cel
 
 /* Recalculates the current coarse step from its fine ones, so it is also correct after a
  * restart. */
-void history_sampled(struct history *h)
+void queue_history_sampled(struct queue_history *h)
 {
-    struct history_row *row = row_of(h, COARSE);
-    struct history_view view = {FINE, h->now_s - h->now_s % COARSE->step_s, 1,
-                                COARSE->step_s / FINE->step_s};
+    struct queue_history_row *row = row_of(h, COARSE);
+    struct queue_history_view view = {FINE, h->now_s - h->now_s % COARSE->step_s, 1,
+                                      COARSE->step_s / FINE->step_s};
     row->step = h->now_s / COARSE->step_s;
     row->used = h->used;
     for (uint32_t c = 0; c < h->used; c++)
-        for (int i = 0; i < HISTORY_FIGURES; i++)
-            row->cells[c].figures[i] = history_at(h, &view, 0, c, (enum history_figure)i);
+        for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
+            row->cells[c].figures[i] =
+                queue_history_at(h, &view, 0, c, (enum queue_history_figure)i);
 }
 
 /* ---- reading ---- */
 
-struct history_view history_look(const struct history *h, const struct history_span *span,
-                                 uint64_t unix_s, uint32_t points)
+struct queue_history_view queue_history_view_of(const struct queue_history *h,
+                                                const struct queue_history_span *span,
+                                                uint64_t unix_s, uint32_t points)
 {
     /* the current step may not have a sample yet */
-    bool sampled = h->rows[history_place(span, unix_s)].step == unix_s / span->step_s;
+    bool sampled = h->rows[queue_history_row_at(span, unix_s)].step == unix_s / span->step_s;
     uint64_t end = unix_s / span->step_s + sampled;
     uint32_t merged = points < span->steps ? (span->steps + points - 1) / points : 1;
     uint64_t last = (end + merged - 1) / merged; /* points are also counted from 1970 */
     uint32_t count = span->steps / merged;
-    return (struct history_view){span, (last - count) * merged * span->step_s, count, merged};
+    return (struct queue_history_view){span, (last - count) * merged * span->step_s, count, merged};
 }
 
 static int by_size(const void *a, const void *b)
@@ -226,15 +231,15 @@ static float fold(float *values, uint32_t count, enum fold how)
     return how == MEAN ? sum / (float)count : most;
 }
 
-float history_at(const struct history *h, const struct history_view *view, uint32_t point,
-                 uint32_t column, enum history_figure figure)
+float queue_history_at(const struct queue_history *h, const struct queue_history_view *view,
+                       uint32_t point, uint32_t column, enum queue_history_figure figure)
 {
-    const struct history_span *span = view->span;
+    const struct queue_history_span *span = view->span;
     uint64_t step = view->begin_s / span->step_s + (uint64_t)point * view->merged;
-    float values[HISTORY_STEPS];
+    float values[QUEUE_HISTORY_STEPS];
     uint32_t count = 0;
     for (uint64_t end = step + view->merged; step < end; step++) {
-        const struct history_row *row = &h->rows[span->first + step % span->steps];
+        const struct queue_history_row *row = &h->rows[span->first + step % span->steps];
         if (row->step != step || column >= row->used ||
             (step + 1) * span->step_s <= h->columns[column].since_s)
             continue;

@@ -12,80 +12,82 @@
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
 
-#define HISTORY_QUEUES  500
-#define HISTORY_COLUMNS (HISTORY_QUEUES + 1)
-#define HISTORY_OTHERS  0 /* the column of all queues without their own */
-#define HISTORY_SPANS   2
-#define HISTORY_STEPS   (360 + 432) /* rows of both spans */
+#define QUEUE_HISTORY_QUEUES  500
+#define QUEUE_HISTORY_COLUMNS (QUEUE_HISTORY_QUEUES + 1)
+#define QUEUE_HISTORY_OTHERS  0 /* the column of all queues without their own */
+#define QUEUE_HISTORY_SPANS   2
+#define QUEUE_HISTORY_STEPS   (360 + 432) /* rows of both spans */
 
-enum history_figure {
-#define HISTORY_FIGURE(symbol, key, part, fold) HISTORY_##symbol,
+enum queue_history_figure {
+#define QUEUE_HISTORY_FIGURE(symbol, key, part, fold) QUEUE_HISTORY_##symbol,
 #include "client/web/history/queues.def"
-    HISTORY_FIGURES
+    QUEUE_HISTORY_FIGURES
 };
 
 /* A queue in one step. NAN: unknown or none. */
-struct history_cell {
-    float figures[HISTORY_FIGURES];
+struct queue_history_cell {
+    float figures[QUEUE_HISTORY_FIGURES];
 };
 
 /* The layout in memory and in the file. */
-struct history_row {
+struct queue_history_row {
     uint64_t step; /* its number, counted from 1970; 0: never written */
     uint32_t used; /* number of columns */
     uint32_t check;
-    struct history_cell cells[HISTORY_COLUMNS];
+    struct queue_history_cell cells[QUEUE_HISTORY_COLUMNS];
 };
 
-struct history_column {
+struct queue_history_column {
     uint64_t since_s; /* Unix time; older rows have another queue's data */
     uint32_t length;  /* of the name; 0: the column is free */
     uint32_t check;
     char name[NAME_MAX_BYTES];
 };
 
-struct history_span {
+struct queue_history_span {
     const char *name;
     uint32_t step_s, steps, first; /* first: index of its first row */
 };
 /* The fine and the coarse one. */
-extern const struct history_span history_spans[HISTORY_SPANS];
+extern const struct queue_history_span queue_history_spans[QUEUE_HISTORY_SPANS];
 
-struct history {
-    struct history_row *rows;
-    struct history_column *columns;
-    uint64_t busy_s[HISTORY_COLUMNS]; /* when something last happened there */
-    bool renamed[HISTORY_COLUMNS];    /* and not yet written to the file */
-    uint32_t used;                    /* columns that have, or had, a name */
-    struct strmap names;              /* name to column */
-    uint64_t now_s;                   /* of the last sample; 0: none */
+struct queue_history {
+    struct queue_history_row *rows;
+    struct queue_history_column *columns;
+    uint64_t busy_s[QUEUE_HISTORY_COLUMNS]; /* when something last happened there */
+    bool renamed[QUEUE_HISTORY_COLUMNS];    /* and not yet written to the file */
+    uint32_t used;                          /* columns that have, or had, a name */
+    struct strmap names;                    /* name to column */
+    uint64_t now_s;                         /* of the last sample; 0: none */
 };
 
-int history_init(struct history *h) MUSTER_MUSTCHECK;
-void history_fini(struct history *h);
+int queue_history_init(struct queue_history *h) MUSTER_MUSTCHECK;
+void queue_history_fini(struct queue_history *h);
 /* Call after filling in rows and columns directly. */
-int history_index(struct history *h) MUSTER_MUSTCHECK;
+int queue_history_index(struct queue_history *h) MUSTER_MUSTCHECK;
 
 /* For each sample, call this with its time, then add each queue, then end it. A queue may be added
  * several times, once per broker. */
-void history_sample(struct history *h, uint64_t unix_s);
-void history_add(struct history *h, struct slice queue, const struct history_cell *cell);
-void history_sampled(struct history *h);
+void queue_history_sample(struct queue_history *h, uint64_t unix_s);
+void queue_history_add(struct queue_history *h, struct slice queue,
+                       const struct queue_history_cell *cell);
+void queue_history_sampled(struct queue_history *h);
 /* The row for this time in a span. */
-uint32_t history_place(const struct history_span *span, uint64_t unix_s);
+uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s);
 
 /* A part of a span for a chart, with points of `merged` steps each. Points start at round times, so
  * that they stay the same as time passes. */
-struct history_view {
-    const struct history_span *span;
+struct queue_history_view {
+    const struct queue_history_span *span;
     uint64_t begin_s;
     uint32_t points, merged;
 };
 /* Returns the whole span up to now, with at most this many points. */
-struct history_view history_look(const struct history *h, const struct history_span *span,
-                                 uint64_t unix_s, uint32_t points);
+struct queue_history_view queue_history_view_of(const struct queue_history *h,
+                                                const struct queue_history_span *span,
+                                                uint64_t unix_s, uint32_t points);
 /* NAN: unknown. */
-float history_at(const struct history *h, const struct history_view *view, uint32_t point,
-                 uint32_t column, enum history_figure figure);
+float queue_history_at(const struct queue_history *h, const struct queue_history_view *view,
+                       uint32_t point, uint32_t column, enum queue_history_figure figure);
 
 #endif

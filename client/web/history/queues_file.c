@@ -19,64 +19,64 @@
 struct header {
     char magic[sizeof MAGIC];
     uint32_t version, figures, columns;
-    uint32_t spans[HISTORY_SPANS][2];
+    uint32_t spans[QUEUE_HISTORY_SPANS][2];
     uint32_t check;
 };
 
 #define COLUMNS_AT sizeof(struct header)
-#define ROWS_AT    (COLUMNS_AT + sizeof(struct history_column) * HISTORY_COLUMNS)
-#define FILE_BYTES (ROWS_AT + sizeof(struct history_row) * HISTORY_STEPS)
+#define ROWS_AT    (COLUMNS_AT + sizeof(struct queue_history_column) * QUEUE_HISTORY_COLUMNS)
+#define FILE_BYTES (ROWS_AT + sizeof(struct queue_history_row) * QUEUE_HISTORY_STEPS)
 
 static struct header make_header(void)
 {
-    struct header header = {MAGIC, VERSION, HISTORY_FIGURES, HISTORY_COLUMNS, {{0}}, 0};
-    for (int i = 0; i < HISTORY_SPANS; i++) {
-        header.spans[i][0] = history_spans[i].step_s;
-        header.spans[i][1] = history_spans[i].steps;
+    struct header header = {MAGIC, VERSION, QUEUE_HISTORY_FIGURES, QUEUE_HISTORY_COLUMNS, {{0}}, 0};
+    for (int i = 0; i < QUEUE_HISTORY_SPANS; i++) {
+        header.spans[i][0] = queue_history_spans[i].step_s;
+        header.spans[i][1] = queue_history_spans[i].steps;
     }
     header.check = crc32c(0, &header, offsetof(struct header, check));
     return header;
 }
 
-static uint32_t check_column(const struct history_column *column)
+static uint32_t check_column(const struct queue_history_column *column)
 {
-    uint32_t crc = crc32c(0, column, offsetof(struct history_column, check));
+    uint32_t crc = crc32c(0, column, offsetof(struct queue_history_column, check));
     return crc32c(crc, column->name, sizeof column->name);
 }
 
-static uint32_t check_row(const struct history_row *row)
+static uint32_t check_row(const struct queue_history_row *row)
 {
-    uint32_t crc = crc32c(0, row, offsetof(struct history_row, check));
+    uint32_t crc = crc32c(0, row, offsetof(struct queue_history_row, check));
     return crc32c(crc, row->cells, row->used * sizeof row->cells[0]);
 }
 
 /* ---- the file ---- */
 
-void history_file_fini(struct history_file *f)
+void queue_history_file_fini(struct queue_history_file *f)
 {
     if (f->fd >= 0)
         (void)close(f->fd);
     free(f->path);
-    *f = (struct history_file){.fd = -1};
+    *f = (struct queue_history_file){.fd = -1};
 }
 
 /* From here on, the history is only in memory. */
-static void give_up(struct history_file *f, const char *why)
+static void give_up(struct queue_history_file *f, const char *why)
 {
     log_line("warn", "the history is lost when this program ends: %s: %s", f->path, why);
-    history_file_fini(f);
+    queue_history_file_fini(f);
 }
 
-void history_file_init(struct history_file *f, const char *dir)
+void queue_history_file_init(struct queue_history_file *f, const char *dir)
 {
-    *f = (struct history_file){.fd = -1};
+    *f = (struct queue_history_file){.fd = -1};
     if (!dir || asprintf(&f->path, "%s/history", dir) < 0)
         f->path = NULL;
     else if (mkdir(dir, 0700) && errno != EEXIST)
         give_up(f, strerror(errno));
 }
 
-static bool put(struct history_file *f, const void *data, size_t bytes, size_t at)
+static bool put(struct queue_history_file *f, const void *data, size_t bytes, size_t at)
 {
     ssize_t written = pwrite(f->fd, data, bytes, (off_t)at);
     if (written == (ssize_t)bytes) {
@@ -90,7 +90,7 @@ static bool put(struct history_file *f, const void *data, size_t bytes, size_t a
     return false;
 }
 
-static bool get(const struct history_file *f, void *data, size_t bytes, size_t at)
+static bool get(const struct queue_history_file *f, void *data, size_t bytes, size_t at)
 {
     return pread(f->fd, data, bytes, (off_t)at) == (ssize_t)bytes;
 }
@@ -98,7 +98,8 @@ static bool get(const struct history_file *f, void *data, size_t bytes, size_t a
 /* ---- reading ---- */
 
 /* A hole is not damage: it was never written. */
-static bool read_column(const struct history_file *f, struct history_column *column, size_t at)
+static bool read_column(const struct queue_history_file *f, struct queue_history_column *column,
+                        size_t at)
 {
     bool there = get(f, column, sizeof *column, at);
     bool whole = there && column->check == check_column(column) &&
@@ -106,15 +107,15 @@ static bool read_column(const struct history_file *f, struct history_column *col
                  name_valid(slice_of(column->name, column->length));
     bool hole = !there || (!column->length && !column->check);
     if (!whole)
-        *column = (struct history_column){0};
+        *column = (struct queue_history_column){0};
     return whole || hole;
 }
 
-static bool read_row(const struct history_file *f, struct history_row *row, size_t at)
+static bool read_row(const struct queue_history_file *f, struct queue_history_row *row, size_t at)
 {
-    const size_t head = offsetof(struct history_row, cells);
+    const size_t head = offsetof(struct queue_history_row, cells);
     bool there = get(f, row, head, at), hole = !there || (!row->step && !row->check);
-    bool whole = there && !hole && row->used <= HISTORY_COLUMNS &&
+    bool whole = there && !hole && row->used <= QUEUE_HISTORY_COLUMNS &&
                  get(f, row->cells, row->used * sizeof row->cells[0], at + head) &&
                  row->check == check_row(row);
     if (!whole)
@@ -122,12 +123,12 @@ static bool read_row(const struct history_file *f, struct history_row *row, size
     return whole || hole;
 }
 
-static void read_all(const struct history_file *f, struct history *h)
+static void read_all(const struct queue_history_file *f, struct queue_history *h)
 {
     size_t damaged = 0;
-    for (size_t i = 0; i < HISTORY_COLUMNS; i++)
+    for (size_t i = 0; i < QUEUE_HISTORY_COLUMNS; i++)
         damaged += !read_column(f, &h->columns[i], COLUMNS_AT + i * sizeof h->columns[0]);
-    for (size_t i = 0; i < HISTORY_STEPS; i++)
+    for (size_t i = 0; i < QUEUE_HISTORY_STEPS; i++)
         damaged += !read_row(f, &h->rows[i], ROWS_AT + i * sizeof h->rows[0]);
     if (damaged)
         log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);
@@ -136,7 +137,7 @@ static void read_all(const struct history_file *f, struct history *h)
 /* ---- opening ---- */
 
 /* Keeps the old file next to the new one, in case someone needs it. */
-static bool put_aside(struct history_file *f, const char *why)
+static bool put_aside(struct queue_history_file *f, const char *why)
 {
     char *aside;
     if (asprintf(&aside, "%s.old", f->path) < 0)
@@ -151,7 +152,7 @@ static bool put_aside(struct history_file *f, const char *why)
 }
 
 /* Returns why the file's content cannot be used; NULL: it is valid or empty. */
-static const char *find_fault(const struct history_file *f, const struct stat *about)
+static const char *find_fault(const struct queue_history_file *f, const struct stat *about)
 {
     struct header header = {0}, ours = make_header();
     if (about->st_size == 0)
@@ -164,7 +165,7 @@ static const char *find_fault(const struct history_file *f, const struct stat *a
 }
 
 /* Returns 0, EWOULDBLOCK (another process uses it), or an errno. */
-static int open_path(struct history_file *f, struct stat *ret)
+static int open_path(struct queue_history_file *f, struct stat *ret)
 {
     /* O_NONBLOCK, because opening a pipe would wait for a reader */
     f->fd = open(f->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
@@ -173,7 +174,7 @@ static int open_path(struct history_file *f, struct stat *ret)
     return S_ISREG(ret->st_mode) ? 0 : EINVAL;
 }
 
-bool history_file_open(struct history_file *f, struct history *h)
+bool queue_history_file_open(struct queue_history_file *f, struct queue_history *h)
 {
     struct header header = make_header();
     struct stat about = {0};
@@ -206,27 +207,27 @@ bool history_file_open(struct history_file *f, struct history *h)
 
 /* ---- writing ---- */
 
-static void write_row(struct history_file *f, struct history *h, uint32_t at)
+static void write_row(struct queue_history_file *f, struct queue_history *h, uint32_t at)
 {
-    struct history_row *row = &h->rows[at];
-    size_t bytes = offsetof(struct history_row, cells) + row->used * sizeof row->cells[0];
+    struct queue_history_row *row = &h->rows[at];
+    size_t bytes = offsetof(struct queue_history_row, cells) + row->used * sizeof row->cells[0];
     row->check = check_row(row);
     (void)put(f, row, bytes, ROWS_AT + at * sizeof *row);
 }
 
 /* Writes columns first: a row may then have unknown cells, but none that seem to belong to another
  * queue. */
-void history_file_write(struct history_file *f, struct history *h)
+void queue_history_file_write(struct queue_history_file *f, struct queue_history *h)
 {
     if (f->fd < 0)
         return;
-    for (size_t i = 0; i < HISTORY_COLUMNS; i++) {
-        struct history_column *column = &h->columns[i];
+    for (size_t i = 0; i < QUEUE_HISTORY_COLUMNS; i++) {
+        struct queue_history_column *column = &h->columns[i];
         if (!h->renamed[i])
             continue;
         column->check = check_column(column);
         h->renamed[i] = !put(f, column, sizeof *column, COLUMNS_AT + i * sizeof *column);
     }
-    for (int i = 0; i < HISTORY_SPANS; i++)
-        write_row(f, h, history_place(&history_spans[i], h->now_s));
+    for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
+        write_row(f, h, queue_history_row_at(&queue_history_spans[i], h->now_s));
 }

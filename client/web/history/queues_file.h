@@ -6,7 +6,7 @@
 
 #include "client/web/history/queues.h"
 
-struct history_file {
+struct queue_history_file {
     char *path;   /* NULL: there is no file, or it failed */
     int fd;       /* -1: another process still uses it */
     bool told;    /* this was logged */
@@ -15,12 +15,13 @@ struct history_file {
 
 /* Uses DIR/history, and creates a missing directory. Errors are logged, and the history is then
  * only in memory. */
-void history_file_init(struct history_file *f, const char *dir);
-void history_file_fini(struct history_file *f);
+void queue_history_file_init(struct queue_history_file *f, const char *dir);
+void queue_history_file_fini(struct queue_history_file *f);
 /* Locks the file and loads the history from it. Returns false if another process uses it: try again
  * later, and take no samples until then. */
-bool history_file_open(struct history_file *f, struct history *h) MUSTER_MUSTCHECK;
+bool queue_history_file_open(struct queue_history_file *f,
+                             struct queue_history *h) MUSTER_MUSTCHECK;
 /* Writes the changes of the last sample. */
-void history_file_write(struct history_file *f, struct history *h);
+void queue_history_file_write(struct queue_history_file *f, struct queue_history *h);
 
 #endif

@@ -17,10 +17,10 @@
 
 #define TEXT_MAX ((size_t)64 << 20)
 
-struct history_keeper {
+struct queue_history_keeper {
     struct web *web;
-    struct history history;
-    struct history_file file;
+    struct queue_history history;
+    struct queue_history_file file;
     struct question *question; /* NULL: none in progress */
     uint64_t until_ms;         /* deadline for its answer */
     uint64_t step;             /* the latest one with a sample */
@@ -28,14 +28,14 @@ struct history_keeper {
 
 static const struct {
     const char *key, *part;
-} kept[HISTORY_FIGURES] = {
-#define HISTORY_FIGURE(symbol, key, part, fold) {key, part},
+} kept[QUEUE_HISTORY_FIGURES] = {
+#define QUEUE_HISTORY_FIGURE(symbol, key, part, fold) {key, part},
 #include "client/web/history/queues.def"
 };
 
 /* ---- samples ---- */
 
-static float read_figure(struct slice queue, enum history_figure figure)
+static float read_figure(struct slice queue, enum queue_history_figure figure)
 {
     struct slice value = field_value(queue, kept[figure].key);
     struct wire_reader r = {*kept[figure].part ? field_value(value, kept[figure].part) : value};
@@ -47,28 +47,28 @@ static float read_figure(struct slice queue, enum history_figure figure)
                                      : NAN;
 }
 
-static void take(struct history_keeper *k, const muster_reply_t *reply)
+static void take(struct queue_history_keeper *k, const muster_reply_t *reply)
 {
     uint64_t now_s = clock_wall_ms() / 1000;
     struct field_list queues = field_list_of(reply);
     struct slice queue;
-    k->step = now_s / history_spans[0].step_s;
-    history_sample(&k->history, now_s);
+    k->step = now_s / queue_history_spans[0].step_s;
+    queue_history_sample(&k->history, now_s);
     while (field_list_next(&queues, &queue)) {
         struct slice name = field_text(queue, "queue");
-        struct history_cell cell;
-        for (int i = 0; i < HISTORY_FIGURES; i++)
-            cell.figures[i] = read_figure(queue, (enum history_figure)i);
+        struct queue_history_cell cell;
+        for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
+            cell.figures[i] = read_figure(queue, (enum queue_history_figure)i);
         if (name_valid(name))
-            history_add(&k->history, name, &cell);
+            queue_history_add(&k->history, name, &cell);
     }
-    history_sampled(&k->history);
-    history_file_write(&k->file, &k->history);
+    queue_history_sampled(&k->history);
+    queue_history_file_write(&k->file, &k->history);
 }
 
 static void on_answer(void *user, int error, muster_reply_t *reply)
 {
-    struct history_keeper *k = user;
+    struct queue_history_keeper *k = user;
     k->question = NULL;
     if (!error)
         take(k, reply);
@@ -76,14 +76,14 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 }
 
 /* Returns false if there is no file yet for the next sample. */
-static bool is_open(struct history_keeper *k)
+static bool is_open(struct queue_history_keeper *k)
 {
     if (k->file.fd >= 0 || !k->file.path)
         return true;
-    return history_file_open(&k->file, &k->history) && !history_index(&k->history);
+    return queue_history_file_open(&k->file, &k->history) && !queue_history_index(&k->history);
 }
 
-static void ask(struct history_keeper *k)
+static void ask(struct queue_history_keeper *k)
 {
     struct ask a = ask_queues();
     k->until_ms = clock_ms() + k->web->options.timeout_ms;
@@ -91,57 +91,58 @@ static void ask(struct history_keeper *k)
         k->question = NULL;
 }
 
-void history_tick(struct web *w, uint64_t now_ms)
+void queue_history_tick(struct web *w, uint64_t now_ms)
 {
-    struct history_keeper *k = w->history;
+    struct queue_history_keeper *k = w->history;
     if (k->question && now_ms >= k->until_ms) {
         (void)client_stop_asking(k->web->client, k->question);
         k->question = NULL;
     }
-    if (!k->question && clock_wall_ms() / 1000 / history_spans[0].step_s != k->step && is_open(k))
+    if (!k->question && clock_wall_ms() / 1000 / queue_history_spans[0].step_s != k->step &&
+        is_open(k))
         ask(k);
 }
 
-static void open_file(struct history_keeper *k)
+static void open_file(struct queue_history_keeper *k)
 {
     char *dir = options_data_dir(&k->web->options);
-    history_file_init(&k->file, dir);
+    queue_history_file_init(&k->file, dir);
     free(dir);
     (void)is_open(k);
 }
 
-int history_begin(struct web *w)
+int queue_history_begin(struct web *w)
 {
-    struct history_keeper *k = w->history = calloc(1, sizeof *k);
+    struct queue_history_keeper *k = w->history = calloc(1, sizeof *k);
     if (!k)
         return MUSTER_ENOMEM;
     k->web = w;
     k->file.fd = -1;
-    int error = history_init(&k->history);
+    int error = queue_history_init(&k->history);
     if (error)
         return error;
     open_file(k);
     return 0;
 }
 
-void history_end(struct web *w)
+void queue_history_end(struct web *w)
 {
-    struct history_keeper *k = w->history;
+    struct queue_history_keeper *k = w->history;
     if (!k)
         return;
     w->history = NULL;
     if (k->question)
         (void)client_stop_asking(w->client, k->question);
-    history_file_fini(&k->file);
-    history_fini(&k->history);
+    queue_history_file_fini(&k->file);
+    queue_history_fini(&k->history);
     free(k);
 }
 
 /* ---- GET /v1/history ---- */
 
 struct answer {
-    const struct history *history;
-    struct history_view view;
+    const struct queue_history *history;
+    struct queue_history_view view;
     const char *figure; /* NULL: all, which is only possible for a single queue */
     struct buf text;
 };
@@ -172,11 +173,11 @@ static void put_number(struct buf *out, float value)
     (void)buf_append(out, text + at, sizeof text - at);
 }
 
-static void put_points(struct answer *a, uint32_t column, enum history_figure figure)
+static void put_points(struct answer *a, uint32_t column, enum queue_history_figure figure)
 {
     for (uint32_t i = 0; i < a->view.points; i++) {
         (void)buf_append(&a->text, i ? "," : "[", 1);
-        put_number(&a->text, history_at(a->history, &a->view, i, column, figure));
+        put_number(&a->text, queue_history_at(a->history, &a->view, i, column, figure));
     }
     (void)buf_append(&a->text, "]", 1);
 }
@@ -185,17 +186,17 @@ static void put_points(struct answer *a, uint32_t column, enum history_figure fi
  * set. */
 static void put_figures(struct answer *a, uint32_t column, bool comma)
 {
-    for (int i = 0; i < HISTORY_FIGURES; i++) {
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++) {
         const char *key = kept[i].key, *part = kept[i].part;
         bool first = i == 0 || strcmp(kept[i - 1].key, key) != 0;
-        bool last = i + 1 == HISTORY_FIGURES || strcmp(kept[i + 1].key, key) != 0;
+        bool last = i + 1 == QUEUE_HISTORY_FIGURES || strcmp(kept[i + 1].key, key) != 0;
         if (a->figure && strcmp(a->figure, key) != 0)
             continue;
         if (first)
             (void)buf_printf(&a->text, "%s\"%s\":%s", comma ? "," : "", key, *part ? "{" : "");
         if (*part)
             (void)buf_printf(&a->text, "%s\"%s\":", first ? "" : ",", part);
-        put_points(a, column, (enum history_figure)i);
+        put_points(a, column, (enum queue_history_figure)i);
         if (last && *part)
             (void)buf_append(&a->text, "}", 1);
         comma = true;
@@ -206,7 +207,7 @@ static void put_queues(struct answer *a, const struct request *r)
 {
     const char *only = http_param(r, "queue"), *comma = "";
     for (uint32_t c = 1; c < a->history->used; c++) {
-        const struct history_column *column = &a->history->columns[c];
+        const struct queue_history_column *column = &a->history->columns[c];
         struct slice name = slice_of(column->name, column->length);
         if (!name.len || !grant_reaches(&r->grant, name) || (only && !slice_is(name, only)))
             continue;
@@ -221,7 +222,8 @@ static void put_queues(struct answer *a, const struct request *r)
 static bool has_others(const struct answer *a)
 {
     for (uint32_t i = 0; i < a->view.points; i++)
-        if (!isnan(history_at(a->history, &a->view, i, HISTORY_OTHERS, HISTORY_ready)))
+        if (!isnan(queue_history_at(a->history, &a->view, i, QUEUE_HISTORY_OTHERS,
+                                    QUEUE_HISTORY_ready)))
             return true;
     return false;
 }
@@ -234,12 +236,12 @@ static void write_answer(struct answer *a, const struct request *r)
                      "{\"span\":\"%s\",\"begin\":\"%s\",\"step_s\":%" PRIu32 ",\"points\":%" PRIu32
                      ",\"limit\":%d,\"queues\":[",
                      a->view.span->name, begin, a->view.span->step_s * a->view.merged,
-                     a->view.points, HISTORY_QUEUES);
+                     a->view.points, QUEUE_HISTORY_QUEUES);
     put_queues(a, r);
     (void)buf_printf(&a->text, "],\"others\":");
     if (!http_param(r, "queue") && grant_is_whole(&r->grant) && has_others(a)) {
         (void)buf_append(&a->text, "{", 1);
-        put_figures(a, HISTORY_OTHERS, false);
+        put_figures(a, QUEUE_HISTORY_OTHERS, false);
         (void)buf_append(&a->text, "}", 1);
     } else {
         (void)buf_printf(&a->text, "null");
@@ -247,19 +249,19 @@ static void write_answer(struct answer *a, const struct request *r)
     (void)buf_printf(&a->text, "}\n");
 }
 
-static const struct history_span *find_span(struct request *r)
+static const struct queue_history_span *find_span(struct request *r)
 {
     const char *name = http_param(r, "span");
-    for (int i = 0; i < HISTORY_SPANS; i++)
-        if (!name || strcmp(name, history_spans[i].name) == 0)
-            return &history_spans[i];
+    for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
+        if (!name || strcmp(name, queue_history_spans[i].name) == 0)
+            return &queue_history_spans[i];
     problem(r, MUSTER_EINVAL, "span is 1h or 3d, not \"%.100s\"", name);
     return NULL;
 }
 
 static bool is_figure(struct request *r, const char *name)
 {
-    for (int i = 0; i < HISTORY_FIGURES; i++)
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
         if (!name || strcmp(name, kept[i].key) == 0)
             return true;
     problem(r, MUSTER_EINVAL,
@@ -271,15 +273,16 @@ static bool is_figure(struct request *r, const char *name)
 
 void web_history(struct request *r)
 {
-    const struct history_span *span = find_span(r);
+    const struct queue_history_span *span = find_span(r);
     uint64_t points = UINT32_MAX;
     if (!span || !is_figure(r, http_param(r, "figure")) ||
         !arg_number(r, "points", 2, 1000, &points))
         return;
-    const struct history *h = &r->web->history->history;
+    const struct queue_history *h = &r->web->history->history;
     const char *figure = http_param(r, "figure");
     struct answer a = {.history = h,
-                       .view = history_look(h, span, clock_wall_ms() / 1000, (uint32_t)points),
+                       .view =
+                           queue_history_view_of(h, span, clock_wall_ms() / 1000, (uint32_t)points),
                        .figure = figure || http_param(r, "queue") ? figure : kept[0].key};
     buf_init(&a.text, TEXT_MAX);
     write_answer(&a, r);

@@ -4,8 +4,8 @@
 
 #include "client/web/web.h"
 
-int history_begin(struct web *w) MUSTER_MUSTCHECK;
-void history_tick(struct web *w, uint64_t now_ms);
-void history_end(struct web *w);
+int queue_history_begin(struct web *w) MUSTER_MUSTCHECK;
+void queue_history_tick(struct web *w, uint64_t now_ms);
+void queue_history_end(struct web *w);
 
 #endif

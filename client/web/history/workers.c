@@ -4,14 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-int roster_init(struct roster *r)
+int worker_history_init(struct worker_history *r)
 {
-    *r = (struct roster){.events = calloc(ROSTER_EVENTS, sizeof *r->events)};
+    *r = (struct worker_history){.events = calloc(WORKER_HISTORY_EVENTS, sizeof *r->events)};
     strmap_init(&r->workers);
     return r->events ? 0 : MUSTER_ENOMEM;
 }
 
-void roster_fini(struct roster *r)
+void worker_history_fini(struct worker_history *r)
 {
     size_t cursor = 0;
     for (void *w; (w = strmap_next(&r->workers, &cursor));)
@@ -21,50 +21,52 @@ void roster_fini(struct roster *r)
     r->events = NULL;
 }
 
-uint64_t roster_begin(const struct roster *r)
+uint64_t worker_history_begin(const struct worker_history *r)
 {
-    return r->now >= r->first + ROSTER_STEPS ? r->now - ROSTER_STEPS + 1 : r->first;
+    return r->now >= r->first + WORKER_HISTORY_STEPS ? r->now - WORKER_HISTORY_STEPS + 1 : r->first;
 }
 
-uint32_t roster_running(const struct roster *r, const struct roster_worker *w, uint64_t step)
+uint32_t worker_history_running(const struct worker_history *r,
+                                const struct worker_history_entry *w, uint64_t step)
 {
-    bool kept = step >= roster_begin(r) && step >= w->first && step <= w->last;
-    return kept ? w->running[step % ROSTER_STEPS] : ROSTER_ABSENT;
+    bool kept = step >= worker_history_begin(r) && step >= w->first && step <= w->last;
+    return kept ? w->running[step % WORKER_HISTORY_STEPS] : WORKER_HISTORY_ABSENT;
 }
 
-static void forget(struct roster *r, struct roster_worker *w)
+static void forget(struct worker_history *r, struct worker_history_entry *w)
 {
     (void)strmap_remove(&r->workers, slice_str(w->session));
     free(w);
 }
 
 /* Returns the worker that has been absent for longest, and since before this step; NULL: none. */
-static struct roster_worker *longest_gone(const struct roster *r, uint64_t before)
+static struct worker_history_entry *longest_gone(const struct worker_history *r, uint64_t before)
 {
-    struct roster_worker *found = NULL;
+    struct worker_history_entry *found = NULL;
     size_t cursor = 0;
-    for (struct roster_worker *w; (w = strmap_next(&r->workers, &cursor));)
+    for (struct worker_history_entry *w; (w = strmap_next(&r->workers, &cursor));)
         if (w->last < (found ? found->last : before))
             found = w;
     return found;
 }
 
-void roster_sample(struct roster *r, uint64_t step)
+void worker_history_sample(struct worker_history *r, uint64_t step)
 {
-    struct roster_worker *gone;
+    struct worker_history_entry *gone;
     r->first = r->first && step > r->now ? r->first : step; /* the clock may have been set back */
     r->now = step;
-    while ((gone = longest_gone(r, roster_begin(r))))
+    while ((gone = longest_gone(r, worker_history_begin(r))))
         forget(r, gone);
 }
 
-static struct roster_worker *make_worker(struct roster *r, struct slice session)
+static struct worker_history_entry *make_worker(struct worker_history *r, struct slice session)
 {
-    struct roster_worker *gone =
-        r->workers.count >= ROSTER_WORKERS ? longest_gone(r, r->now) : NULL;
+    struct worker_history_entry *gone =
+        r->workers.count >= WORKER_HISTORY_WORKERS ? longest_gone(r, r->now) : NULL;
     if (gone)
         forget(r, gone);
-    struct roster_worker *w = r->workers.count < ROSTER_WORKERS ? calloc(1, sizeof *w) : NULL;
+    struct worker_history_entry *w =
+        r->workers.count < WORKER_HISTORY_WORKERS ? calloc(1, sizeof *w) : NULL;
     if (!w)
         return NULL;
     (void)snprintf(w->session, sizeof w->session, "%.*s", SLICE_FMT(session));
@@ -76,10 +78,10 @@ static struct roster_worker *make_worker(struct roster *r, struct slice session)
     return w;
 }
 
-void roster_add(struct roster *r, struct slice session, struct slice name, struct slice host,
-                uint32_t slots, uint32_t running)
+void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
+                        struct slice host, uint32_t slots, uint32_t running)
 {
-    struct roster_worker *w =
+    struct worker_history_entry *w =
         session.len <= SESSION_ID_BYTES ? strmap_get(&r->workers, session) : NULL;
     if (!w && session.len && session.len <= SESSION_ID_BYTES)
         w = make_worker(r, session);
@@ -87,17 +89,17 @@ void roster_add(struct roster *r, struct slice session, struct slice name, struc
         return;
     if (w->last > r->now)
         w->first = r->now;
-    for (uint64_t step = w->last + 1; w->last && step < r->now && step <= w->last + ROSTER_STEPS;
-         step++)
-        w->running[step % ROSTER_STEPS] = ROSTER_ABSENT;
+    for (uint64_t step = w->last + 1;
+         w->last && step < r->now && step <= w->last + WORKER_HISTORY_STEPS; step++)
+        w->running[step % WORKER_HISTORY_STEPS] = WORKER_HISTORY_ABSENT;
     (void)snprintf(w->name, sizeof w->name, "%.*s", SLICE_FMT(name));
     (void)snprintf(w->host, sizeof w->host, "%.*s", SLICE_FMT(host));
     w->slots = slots;
     w->last = r->now;
-    w->running[r->now % ROSTER_STEPS] = running;
+    w->running[r->now % WORKER_HISTORY_STEPS] = running;
 }
 
-void roster_tell(struct roster *r, const struct roster_event *event)
+void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event)
 {
-    r->events[r->event_count++ % ROSTER_EVENTS] = *event;
+    r->events[r->event_count++ % WORKER_HISTORY_EVENTS] = *event;
 }

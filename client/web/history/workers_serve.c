@@ -16,9 +16,9 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
-struct roster_keeper {
+struct worker_history_keeper {
     struct web *web;
-    struct roster roster;
+    struct worker_history history;
     struct subscriber subscriber;
     struct question *question; /* NULL: none in progress */
     uint64_t until_ms;         /* deadline for its answer */
@@ -31,27 +31,28 @@ static uint32_t number_in(struct slice map, const char *key)
 {
     struct wire_reader r = {field_value(map, key)};
     struct wire_token token;
-    bool number = !wire_read(&r, &token) && token.kind == WIRE_UINT && token.uint < ROSTER_ABSENT;
+    bool number =
+        !wire_read(&r, &token) && token.kind == WIRE_UINT && token.uint < WORKER_HISTORY_ABSENT;
     return number ? (uint32_t)token.uint : 0;
 }
 
 static void on_answer(void *user, int error, muster_reply_t *reply)
 {
-    struct roster_keeper *k = user;
+    struct worker_history_keeper *k = user;
     struct field_list workers = field_list_of(reply);
     struct slice worker;
     k->question = NULL;
     if (!error) {
-        roster_sample(&k->roster, k->step);
+        worker_history_sample(&k->history, k->step);
         while (field_list_next(&workers, &worker))
-            roster_add(&k->roster, field_text(worker, "session"), field_text(worker, "name"),
-                       field_text(worker, "host"), number_in(worker, "slots"),
-                       number_in(worker, "running"));
+            worker_history_add(&k->history, field_text(worker, "session"),
+                               field_text(worker, "name"), field_text(worker, "host"),
+                               number_in(worker, "slots"), number_in(worker, "running"));
     }
     muster_reply_destroy(&reply);
 }
 
-static void ask(struct roster_keeper *k)
+static void ask(struct worker_history_keeper *k)
 {
     struct ask a = ask_workers();
     k->until_ms = clock_ms() + k->web->options.timeout_ms;
@@ -68,22 +69,22 @@ static void copy(char *to, size_t size, const json_t *event, const char *key)
 
 static void on_event(struct subscriber *e, const json_t *event)
 {
-    struct roster_keeper *k = CONTAINER_OF(e, struct roster_keeper, subscriber);
+    struct worker_history_keeper *k = CONTAINER_OF(e, struct worker_history_keeper, subscriber);
     const char *time = json_string_value(json_object_get(event, "time"));
-    struct roster_event told = {0};
+    struct worker_history_event told = {0};
     copy(told.topic, sizeof told.topic, event, "topic");
     copy(told.worker, sizeof told.worker, event, "worker");
     copy(told.text, sizeof told.text, event, "text");
     if (time && *told.worker && !time_parse(time, &told.time_ms))
-        roster_tell(&k->roster, &told);
+        worker_history_add_event(&k->history, &told);
 }
 
 /* ---- with the loop ---- */
 
-void roster_tick(struct web *w, uint64_t now_ms)
+void worker_history_tick(struct web *w, uint64_t now_ms)
 {
-    struct roster_keeper *k = w->roster;
-    uint64_t step = clock_wall_ms() / 1000 / ROSTER_STEP_S;
+    struct worker_history_keeper *k = w->roster;
+    uint64_t step = clock_wall_ms() / 1000 / WORKER_HISTORY_STEP_S;
     subscriber_tick(&k->subscriber, k->web);
     if (k->question && now_ms >= k->until_ms) {
         (void)client_stop_asking(k->web->client, k->question);
@@ -95,27 +96,27 @@ void roster_tick(struct web *w, uint64_t now_ms)
     }
 }
 
-int roster_begin_keeping(struct web *w)
+int worker_history_begin_keeping(struct web *w)
 {
-    struct roster_keeper *k = w->roster = calloc(1, sizeof *k);
+    struct worker_history_keeper *k = w->roster = calloc(1, sizeof *k);
     if (!k)
         return MUSTER_ENOMEM;
     k->web = w;
     subscriber_init(&k->subscriber, "worker.");
     k->subscriber.told = on_event; /* no on_missed: the samples cover gaps */
-    return roster_init(&k->roster);
+    return worker_history_init(&k->history);
 }
 
-void roster_end_keeping(struct web *w)
+void worker_history_end_keeping(struct web *w)
 {
-    struct roster_keeper *k = w->roster;
+    struct worker_history_keeper *k = w->roster;
     if (!k)
         return;
     w->roster = NULL;
     if (k->question)
         (void)client_stop_asking(w->client, k->question);
     subscriber_end(&k->subscriber);
-    roster_fini(&k->roster);
+    worker_history_fini(&k->history);
     free(k);
 }
 
@@ -128,24 +129,26 @@ static json_t *time_json(uint64_t unix_ms)
     return json_string(text);
 }
 
-static json_t *worker_json(const struct roster *r, const struct roster_worker *w)
+static json_t *worker_json(const struct worker_history *r, const struct worker_history_entry *w)
 {
     json_t *running = json_array();
-    for (uint64_t step = roster_begin(r); r->now && step <= r->now; step++) {
-        uint32_t number = roster_running(r, w, step);
-        (void)json_array_append_new(
-            running, number == ROSTER_ABSENT ? json_null() : json_integer((json_int_t)number));
+    for (uint64_t step = worker_history_begin(r); r->now && step <= r->now; step++) {
+        uint32_t number = worker_history_running(r, w, step);
+        (void)json_array_append_new(running, number == WORKER_HISTORY_ABSENT
+                                                 ? json_null()
+                                                 : json_integer((json_int_t)number));
     }
     return json_pack("{s:s, s:s, s:s, s:I, s:o}", "name", w->name, "session", w->session, "host",
                      w->host, "slots", (json_int_t)w->slots, "running", running);
 }
 
-static json_t *events_json(const struct roster *r)
+static json_t *events_json(const struct worker_history *r)
 {
     json_t *events = json_array();
-    uint64_t at = r->event_count > ROSTER_EVENTS ? r->event_count - ROSTER_EVENTS : 0;
+    uint64_t at =
+        r->event_count > WORKER_HISTORY_EVENTS ? r->event_count - WORKER_HISTORY_EVENTS : 0;
     for (; at < r->event_count; at++) {
-        const struct roster_event *e = &r->events[at % ROSTER_EVENTS];
+        const struct worker_history_event *e = &r->events[at % WORKER_HISTORY_EVENTS];
         (void)json_array_append_new(events, json_pack("{s:o, s:s, s:s, s:s}", "time",
                                                       time_json(e->time_ms), "topic", e->topic,
                                                       "worker", e->worker, "text", e->text));
@@ -155,14 +158,16 @@ static json_t *events_json(const struct roster *r)
 
 void web_workers_history(struct request *r)
 {
-    const struct roster *roster = &r->web->roster->roster;
+    const struct worker_history *history = &r->web->roster->history;
     size_t cursor = 0;
     if (!scope_all(r, "workers are"))
         return;
     json_t *workers = json_array();
-    for (struct roster_worker *w; (w = strmap_next(&roster->workers, &cursor));)
-        (void)json_array_append_new(workers, worker_json(roster, w));
-    answer_tree(r, json_pack("{s:o, s:i, s:o, s:o}", "from",
-                             time_json(roster_begin(roster) * ROSTER_STEP_S * 1000), "step_s",
-                             ROSTER_STEP_S, "workers", workers, "events", events_json(roster)));
+    for (struct worker_history_entry *w; (w = strmap_next(&history->workers, &cursor));)
+        (void)json_array_append_new(workers, worker_json(history, w));
+    answer_tree(r,
+                json_pack("{s:o, s:i, s:o, s:o}", "from",
+                          time_json(worker_history_begin(history) * WORKER_HISTORY_STEP_S * 1000),
+                          "step_s", WORKER_HISTORY_STEP_S, "workers", workers, "events",
+                          events_json(history)));
 }

@@ -19,10 +19,11 @@
 #define HOUR  3600
 #define DAY   (24 * HOUR)
 
-static const struct history_span *const fine = &history_spans[0], *const coarse = &history_spans[1];
+static const struct queue_history_span *const fine = &queue_history_spans[0],
+                                              *const coarse = &queue_history_spans[1];
 
 struct fixture {
-    struct history history;
+    struct queue_history history;
     char folder[64], file[96], aside[96];
 };
 
@@ -33,7 +34,7 @@ static int setup(void **state)
     assert_non_null(mkdtemp(f->folder));
     (void)snprintf(f->file, sizeof f->file, "%s/history", f->folder);
     (void)snprintf(f->aside, sizeof f->aside, "%s/history.old", f->folder);
-    return history_init(&f->history);
+    return queue_history_init(&f->history);
 }
 
 static int teardown(void **state)
@@ -42,197 +43,201 @@ static int teardown(void **state)
     (void)unlink(f->file);
     (void)unlink(f->aside);
     (void)rmdir(f->folder);
-    history_fini(&f->history);
+    queue_history_fini(&f->history);
     free(f);
     return 0;
 }
 
-static void add(struct history *h, const char *queue, float ready, float completed, float wait)
+static void add(struct queue_history *h, const char *queue, float ready, float completed,
+                float wait)
 {
-    struct history_cell cell;
-    for (int i = 0; i < HISTORY_FIGURES; i++)
+    struct queue_history_cell cell;
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
         cell.figures[i] = 0;
-    cell.figures[HISTORY_ready] = ready;
-    cell.figures[HISTORY_completed] = completed;
-    cell.figures[HISTORY_wait_p50] = cell.figures[HISTORY_wait_p95] = wait;
-    history_add(h, slice_str(queue), &cell);
+    cell.figures[QUEUE_HISTORY_ready] = ready;
+    cell.figures[QUEUE_HISTORY_completed] = completed;
+    cell.figures[QUEUE_HISTORY_wait_p50] = cell.figures[QUEUE_HISTORY_wait_p95] = wait;
+    queue_history_add(h, slice_str(queue), &cell);
 }
 
-static void sample(struct history *h, uint64_t unix_s, const char *queue, float ready,
+static void sample(struct queue_history *h, uint64_t unix_s, const char *queue, float ready,
                    float completed, float wait)
 {
-    history_sample(h, unix_s);
+    queue_history_sample(h, unix_s);
     add(h, queue, ready, completed, wait);
-    history_sampled(h);
+    queue_history_sampled(h);
 }
 
-static uint32_t column_of(const struct history *h, const char *queue)
+static uint32_t column_of(const struct queue_history *h, const char *queue)
 {
-    const struct history_column *column = strmap_get(&h->names, slice_str(queue));
-    return column ? (uint32_t)(column - h->columns) : HISTORY_OTHERS;
+    const struct queue_history_column *column = strmap_get(&h->names, slice_str(queue));
+    return column ? (uint32_t)(column - h->columns) : QUEUE_HISTORY_OTHERS;
 }
 
 /* The point that has this time. */
-static float at(const struct history *h, const struct history_view *view, const char *queue,
-                uint64_t unix_s, enum history_figure figure)
+static float at(const struct queue_history *h, const struct queue_history_view *view,
+                const char *queue, uint64_t unix_s, enum queue_history_figure figure)
 {
     uint64_t point = (unix_s - view->begin_s) / view->span->step_s / view->merged;
     assert_true(unix_s >= view->begin_s && point < view->points);
-    return history_at(h, view, (uint32_t)point, column_of(h, queue), figure);
+    return queue_history_at(h, view, (uint32_t)point, column_of(h, queue), figure);
 }
 
 /* ---- in memory ---- */
 
 static void test_spans(void **state)
 {
-    struct history *h = &((struct fixture *)*state)->history;
+    struct queue_history *h = &((struct fixture *)*state)->history;
     uint64_t end = BEGIN + 4 * HOUR;
     for (uint64_t t = BEGIN; t <= end; t += 10) {
         uint64_t minutes = (t - BEGIN) / 60;
         sample(h, t, "mail", (float)minutes, 2, (float)(t % 600));
     }
-    struct history_view hour = history_look(h, fine, end, UINT32_MAX);
+    struct queue_history_view hour = queue_history_view_of(h, fine, end, UINT32_MAX);
     assert_int_equal(hour.points, 360);
     assert_int_equal(hour.begin_s, end - HOUR + 10);
-    assert_float_equal(at(h, &hour, "mail", end, HISTORY_ready), 240, 0);
-    assert_float_equal(at(h, &hour, "mail", hour.begin_s, HISTORY_ready), 180, 0);
+    assert_float_equal(at(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
+    assert_float_equal(at(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready), 180, 0);
 
-    struct history_view days = history_look(h, coarse, end, UINT32_MAX);
+    struct queue_history_view days = queue_history_view_of(h, coarse, end, UINT32_MAX);
     assert_int_equal(days.points, 432);
     /* ten minutes: the most that was ready, the mean rate, the median, the longest */
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, HISTORY_ready), 69, 0);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, HISTORY_completed), 2, 0.001);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, HISTORY_wait_p50), 300, 0);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, HISTORY_wait_p95), 590, 0);
-    assert_true(isnan(at(h, &days, "mail", BEGIN - HOUR, HISTORY_ready)));
+    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready), 69, 0);
+    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_completed), 2, 0.001);
+    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p50), 300, 0);
+    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p95), 590, 0);
+    assert_true(isnan(at(h, &days, "mail", BEGIN - HOUR, QUEUE_HISTORY_ready)));
 
     /* fewer points: each begins at a round time, so they stay while time goes on */
     for (uint64_t t = end; t < end + 50; t += 10) {
-        struct history_view few = history_look(h, fine, t, 60);
+        struct queue_history_view few = queue_history_view_of(h, fine, t, 60);
         assert_int_equal(few.points, 60);
         assert_int_equal(few.begin_s % 60, 0);
-        assert_float_equal(at(h, &few, "mail", end - 60, HISTORY_ready), 239, 0);
+        assert_float_equal(at(h, &few, "mail", end - 60, QUEUE_HISTORY_ready), 239, 0);
     }
 }
 
 /* Nobody was there to take samples, or the clock was set: what is not known is not told. */
 static void test_gaps(void **state)
 {
-    struct history *h = &((struct fixture *)*state)->history;
+    struct queue_history *h = &((struct fixture *)*state)->history;
     sample(h, BEGIN, "mail", 1, 0, 0);
     sample(h, BEGIN + 30, "mail", 4, 0, 0);
-    struct history_view view = history_look(h, fine, BEGIN + 30, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN, HISTORY_ready), 1, 0);
-    assert_true(isnan(at(h, &view, "mail", BEGIN + 10, HISTORY_ready)));
-    assert_float_equal(at(h, &view, "mail", BEGIN + 30, HISTORY_ready), 4, 0);
+    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 30, UINT32_MAX);
+    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
+    assert_true(isnan(at(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
+    assert_float_equal(at(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4, 0);
     /* the step that runs has no sample yet, and is no point */
-    view = history_look(h, fine, BEGIN + 41, UINT32_MAX);
+    view = queue_history_view_of(h, fine, BEGIN + 41, UINT32_MAX);
     assert_int_equal(view.begin_s + HOUR, BEGIN + 40);
 
     sample(h, BEGIN + 30 * DAY, "mail", 7, 0, 0);
     sample(h, BEGIN + 60, "mail", 5, 0, 0);
-    view = history_look(h, fine, BEGIN + 60, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN + 60, HISTORY_ready), 5, 0);
-    assert_true(isnan(at(h, &view, "mail", BEGIN + 50, HISTORY_ready)));
+    view = queue_history_view_of(h, fine, BEGIN + 60, UINT32_MAX);
+    assert_float_equal(at(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5, 0);
+    assert_true(isnan(at(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
 }
 
 /* One queue of two brokers is one. */
 static void test_brokers(void **state)
 {
-    struct history *h = &((struct fixture *)*state)->history;
-    history_sample(h, BEGIN);
+    struct queue_history *h = &((struct fixture *)*state)->history;
+    queue_history_sample(h, BEGIN);
     add(h, "mail", 10, 3, 100);
     add(h, "mail", 5, 1, 500);
-    history_sampled(h);
-    struct history_view view = history_look(h, fine, BEGIN, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN, HISTORY_ready), 15, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, HISTORY_completed), 4, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, HISTORY_wait_p50), 200, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, HISTORY_wait_p95), 500, 0);
+    queue_history_sampled(h);
+    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
+    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
+    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
+    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p50), 200, 0);
+    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p95), 500, 0);
 }
 
 /* Beyond the limit they are summed, until a queue that nobody used for three days makes room. */
 static void test_many(void **state)
 {
-    struct history *h = &((struct fixture *)*state)->history;
+    struct queue_history *h = &((struct fixture *)*state)->history;
     char name[16];
     for (uint64_t t = BEGIN; t <= BEGIN + 3 * DAY + HOUR; t += HOUR) {
-        history_sample(h, t);
-        for (int i = 0; i < HISTORY_QUEUES + 100; i++) {
+        queue_history_sample(h, t);
+        for (int i = 0; i < QUEUE_HISTORY_QUEUES + 100; i++) {
             bool old = i == 7 && t > BEGIN;
             (void)snprintf(name, sizeof name, "q%d", i);
             add(h, name, old ? 0 : 2, 0, 0);
         }
         add(h, "idle", 0, 0, 0); /* needs no room */
-        history_sampled(h);
-        struct history_view view = history_look(h, fine, t, UINT32_MAX);
+        queue_history_sampled(h);
+        struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
-        assert_float_equal(history_at(h, &view, view.points - 1, HISTORY_OTHERS, HISTORY_ready),
-                           room ? 198 : 200, 0);
-        assert_int_equal(column_of(h, "idle"), HISTORY_OTHERS);
-        assert_int_equal(column_of(h, "q7") == HISTORY_OTHERS, room);
-        assert_int_equal(column_of(h, "q500") != HISTORY_OTHERS, room);
+        assert_float_equal(
+            queue_history_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS, QUEUE_HISTORY_ready),
+            room ? 198 : 200, 0);
+        assert_int_equal(column_of(h, "idle"), QUEUE_HISTORY_OTHERS);
+        assert_int_equal(column_of(h, "q7") == QUEUE_HISTORY_OTHERS, room);
+        assert_int_equal(column_of(h, "q500") != QUEUE_HISTORY_OTHERS, room);
     }
     /* it did not inherit */
-    struct history_view days = history_look(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
-    assert_true(isnan(at(h, &days, "q500", BEGIN + 2 * DAY, HISTORY_ready)));
-    assert_float_equal(at(h, &days, "q8", BEGIN + 2 * DAY, HISTORY_ready), 2, 0);
+    struct queue_history_view days =
+        queue_history_view_of(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
+    assert_true(isnan(at(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
+    assert_float_equal(at(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready), 2, 0);
 }
 
 /* ---- in the file ---- */
 
 /* What a new process makes of it. */
-static void reload(struct fixture *f, struct history_file *file)
+static void reload(struct fixture *f, struct queue_history_file *file)
 {
-    history_fini(&f->history);
-    assert_int_equal(history_init(&f->history), 0);
-    history_file_init(file, f->folder);
-    assert_true(history_file_open(file, &f->history));
-    assert_int_equal(history_index(&f->history), 0);
+    queue_history_fini(&f->history);
+    assert_int_equal(queue_history_init(&f->history), 0);
+    queue_history_file_init(file, f->folder);
+    assert_true(queue_history_file_open(file, &f->history));
+    assert_int_equal(queue_history_index(&f->history), 0);
 }
 
-static void write_some(struct fixture *f, struct history_file *file)
+static void write_some(struct fixture *f, struct queue_history_file *file)
 {
     reload(f, file);
     for (uint64_t t = BEGIN; t < BEGIN + 600; t += 10) {
         sample(&f->history, t, t < BEGIN + 300 ? "mail" : "web", 3, 1, 20);
-        history_file_write(file, &f->history);
+        queue_history_file_write(file, &f->history);
     }
-    history_file_fini(file);
+    queue_history_file_fini(file);
 }
 
-static size_t known(struct history *h, const char *queue)
+static size_t known(struct queue_history *h, const char *queue)
 {
-    struct history_view view = history_look(h, fine, BEGIN + 600, UINT32_MAX);
+    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 600, UINT32_MAX);
     size_t count = 0;
     for (uint32_t i = 0; i < view.points; i++)
-        count +=
-            column_of(h, queue) && history_at(h, &view, i, column_of(h, queue), HISTORY_ready) == 3;
+        count += column_of(h, queue) &&
+                 queue_history_at(h, &view, i, column_of(h, queue), QUEUE_HISTORY_ready) == 3;
     return count;
 }
 
 static void test_file(void **state)
 {
     struct fixture *f = *state;
-    struct history_file file, other;
+    struct queue_history_file file, other;
     write_some(f, &file);
     reload(f, &file);
     assert_int_equal(known(&f->history, "mail"), 30);
     assert_int_equal(known(&f->history, "web"), 30);
-    struct history_view days = history_look(&f->history, coarse, BEGIN + 600, UINT32_MAX);
-    assert_float_equal(at(&f->history, &days, "mail", BEGIN, HISTORY_completed), 1, 0);
+    struct queue_history_view days =
+        queue_history_view_of(&f->history, coarse, BEGIN + 600, UINT32_MAX);
+    assert_float_equal(at(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
 
     /* a second process waits for it */
-    struct history second;
-    assert_int_equal(history_init(&second), 0);
-    history_file_init(&other, f->folder);
-    assert_false(history_file_open(&other, &second));
-    history_file_fini(&file);
-    assert_true(history_file_open(&other, &second));
-    assert_int_equal(history_index(&second), 0);
+    struct queue_history second;
+    assert_int_equal(queue_history_init(&second), 0);
+    queue_history_file_init(&other, f->folder);
+    assert_false(queue_history_file_open(&other, &second));
+    queue_history_file_fini(&file);
+    assert_true(queue_history_file_open(&other, &second));
+    assert_int_equal(queue_history_index(&second), 0);
     assert_int_equal(known(&second, "mail"), 30);
-    history_file_fini(&other);
-    history_fini(&second);
+    queue_history_file_fini(&other);
+    queue_history_fini(&second);
 }
 
 static void spoil(const struct fixture *f, const char *text, off_t at)
@@ -247,17 +252,17 @@ static void spoil(const struct fixture *f, const char *text, off_t at)
 static void test_foreign(void **state)
 {
     struct fixture *f = *state;
-    struct history_file file;
+    struct queue_history_file file;
     spoil(f, "#!/bin/sh\necho somebody's script", 0);
     write_some(f, &file);
     assert_int_equal(access(f->aside, F_OK), 0);
     reload(f, &file);
     assert_int_equal(known(&f->history, "mail"), 30);
-    history_file_fini(&file);
+    queue_history_file_fini(&file);
     spoil(f, "9", 16); /* the version */
     reload(f, &file);
     assert_int_equal(known(&f->history, "mail"), 0);
-    history_file_fini(&file);
+    queue_history_file_fini(&file);
 }
 
 /* Where the file has the row of this step. */
@@ -278,43 +283,43 @@ static off_t find_row(const struct fixture *f, uint64_t step)
 static void test_damage(void **state)
 {
     struct fixture *f = *state;
-    struct history_file file;
+    struct queue_history_file file;
     write_some(f, &file);
     spoil(f, "damaged", find_row(f, (BEGIN + 20) / 10) + 20);
     reload(f, &file);
     assert_int_equal(known(&f->history, "mail"), 29);
     assert_int_equal(known(&f->history, "web"), 30);
-    history_file_fini(&file);
+    queue_history_file_fini(&file);
 }
 
 /* Cut anywhere, or with any byte changed, it is read without a fault. */
 static void test_torn(void **state)
 {
     struct fixture *f = *state;
-    struct history_file file;
+    struct queue_history_file file;
     write_some(f, &file);
     for (off_t size = 1 << 20; size > 0; size = size * 2 / 3) {
         spoil(f, "\xff\xff\xff\xff\xff", size);
         assert_int_equal(truncate(f->file, size + 3), 0);
         reload(f, &file);
         assert_true(known(&f->history, "mail") <= 30);
-        history_file_fini(&file);
+        queue_history_file_fini(&file);
     }
 }
 
 static void test_no_folder(void **state)
 {
     struct fixture *f = *state;
-    struct history_file file;
-    history_file_init(&file, "/dev/null/history");
-    assert_true(history_file_open(&file, &f->history));
+    struct queue_history_file file;
+    queue_history_file_init(&file, "/dev/null/history");
+    assert_true(queue_history_file_open(&file, &f->history));
     sample(&f->history, BEGIN, "mail", 3, 1, 20);
-    history_file_write(&file, &f->history);
-    history_file_fini(&file);
+    queue_history_file_write(&file, &f->history);
+    queue_history_file_fini(&file);
     assert_int_equal(mkdir(f->file, 0700), 0);
-    history_file_init(&file, f->folder);
-    assert_true(history_file_open(&file, &f->history));
-    history_file_fini(&file);
+    queue_history_file_init(&file, f->folder);
+    assert_true(queue_history_file_open(&file, &f->history));
+    queue_history_file_fini(&file);
     assert_int_equal(rmdir(f->file), 0);
 }
 
