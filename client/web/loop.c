@@ -9,9 +9,7 @@
 #include <unistd.h>
 
 #include "client/web/events/events.h"
-#include "client/web/history/calendar_serve.h"
-#include "client/web/history/queues_serve.h"
-#include "client/web/history/workers_serve.h"
+#include "client/web/history/sampler.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
@@ -19,7 +17,6 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
-#define TICK_MS         100
 #define HURRY_MS        10
 #define END_MS          10000 /* for open requests, after SIGTERM */
 #define FIRST_ANSWER_MS 1000  /* available brokers answer within this time */
@@ -128,10 +125,11 @@ static void requests_tick(struct web *w, uint64_t now_ms)
 
 static const struct {
     void (*tick)(struct web *w, uint64_t now_ms);
-    unsigned every_ms; /* a multiple of TICK_MS */
+    unsigned every_ms; /* a multiple of WEB_TICK_MS */
 } periodic[] = {
-    {worker_history_tick, 1000}, {calendar_tick, 100}, {events_tick, 200},
-    {queue_history_tick, 500},   {requests_tick, 200},
+    {samplers_tick, WEB_TICK_MS},
+    {events_tick, 200},
+    {requests_tick, 200},
 };
 
 static int on_tick(zloop_t *loop, int timer, void *user)
@@ -141,7 +139,7 @@ static int on_tick(zloop_t *loop, int timer, void *user)
     (void)timer;
     w->ticks++;
     for (size_t i = 0; i < sizeof periodic / sizeof periodic[0]; i++)
-        if (w->ticks * TICK_MS % periodic[i].every_ms == 0)
+        if (w->ticks * WEB_TICK_MS % periodic[i].every_ms == 0)
             periodic[i].tick(w, clock_ms());
     return w->ending && clock_ms() >= w->end_ms ? -1 : web_turn(w);
 }
@@ -167,12 +165,10 @@ static int begin(struct web *w, int signal_fd)
     int error = watch(w, http_fd(w->http), on_http);
     error = error ? error : watch(w, http_linger_fd(w->http), on_http);
     error = error ? error : watch(w, muster_client_fd(w->client), on_client);
-    error = error ? error : worker_history_begin_keeping(w);
-    error = error ? error : calendar_begin_keeping(w);
     error = error ? error : watch(w, signal_fd, on_signal);
     error = error ? error : events_begin(w);
-    error = error ? error : queue_history_begin(w);
-    return error || zloop_timer(w->loop, TICK_MS, 0, on_tick, w) < 0 ? MUSTER_EIO : 0;
+    error = error ? error : samplers_begin(w);
+    return error || zloop_timer(w->loop, WEB_TICK_MS, 0, on_tick, w) < 0 ? MUSTER_EIO : 0;
 }
 
 int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
@@ -192,11 +188,9 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
         (void)http_run(w->http); /* sends the answers of the previous call */
         pending_end(w, true);    /* those whose bodies arrived in this last turn */
     }
-    queue_history_end(w);
+    samplers_end(w);
     events_end(w);
     zloop_destroy(&w->loop);
-    worker_history_end_keeping(w);
-    calendar_end_keeping(w);
     (void)close(signal_fd);
     return error;
 }

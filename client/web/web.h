@@ -11,6 +11,8 @@
 #include "proto/base/list.h"
 #include "proto/base/quota.h"
 
+#define WEB_TICK_MS 100
+
 struct zmq_pollitem_t;
 
 /* Kinds of questions with large answers: see pending.c. */
@@ -20,30 +22,30 @@ struct turns {
     unsigned busy; /* questions in progress */
 };
 
+enum { SAMPLER_WORKERS, SAMPLER_CALENDAR, SAMPLER_QUEUES, SAMPLERS };
+
 struct web {
     struct options options;
     struct access_rules rules;
     struct quota refusals;   /* lines of the log */
     muster_client_t *client; /* own_loop: callbacks run in the loop */
     struct http *http;
-    struct _zloop_t *loop;                /* czmq's; only for loop.c */
-    struct zones *zones;                  /* for schedules */
-    struct worker_history_keeper *roster; /* workers_serve.h */
-    struct calendar_keeper *calendar;     /* calendar_serve.h */
-    struct list pending;                  /* requests that wait for a broker: pending.h */
+    struct _zloop_t *loop; /* czmq's; only for loop.c */
+    struct zones *zones;   /* for schedules */
+    struct list pending;   /* requests that wait for a broker: pending.h */
     struct turns turns[TURNS_KINDS];
-    uint64_t triggered_ms;   /* nominal time of the last manual run of a schedule */
-    struct list queued;      /* jobs that wait for room in the client's handle: submit_queue.h */
-    unsigned bulks;          /* number of uploads in progress */
-    struct ndjson_line line; /* temporary, for parsing a job */
-    struct events *events;   /* events.h */
-    struct queue_history_keeper *history; /* queues_serve.h */
-    int turn_timer;                       /* runs the server again immediately; -1: not set */
-    uint64_t hurry_ms;                    /* see hurry(); 0: its timer is not set */
-    uint64_t ticks;                       /* since the start */
-    bool ending;                          /* SIGTERM was received */
-    uint64_t end_ms;                      /* then, open requests are dropped */
-    struct overdue overdue;               /* for /metrics */
+    uint64_t triggered_ms;    /* nominal time of the last manual run of a schedule */
+    struct list queued;       /* jobs that wait for room in the client's handle: submit_queue.h */
+    unsigned bulks;           /* number of uploads in progress */
+    struct ndjson_line line;  /* temporary, for parsing a job */
+    struct events *events;    /* events.h */
+    void *samplers[SAMPLERS]; /* their states: sampler.h */
+    int turn_timer;           /* runs the server again immediately; -1: not set */
+    uint64_t hurry_ms;        /* see hurry(); 0: its timer is not set */
+    uint64_t ticks;           /* since the start */
+    bool ending;              /* SIGTERM was received */
+    uint64_t end_ms;          /* then, open requests are dropped */
+    struct overdue overdue;   /* for /metrics */
 
     /* Set by loop.c, so that the parts that it calls need not call it by name. */
     /* Until this time, deadlines of pending requests are checked every 10 ms, not every 200. */

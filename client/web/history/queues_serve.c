@@ -1,14 +1,12 @@
-/* queues_serve.c: asks the brokers for their queues in every step, whether or not anybody is
- * watching. Readers are answered from memory, even while no broker is available. */
-#include "client/web/history/queues_serve.h"
-
+/* queues_serve.c: samples the queues in every step, and answers GET /v1/history from memory, even
+ * while no broker is available. */
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 
-#include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 #include "client/web/history/queues_file.h"
+#include "client/web/history/sampler.h"
 #include "client/web/http/args.h"
 #include "client/web/http/problem.h"
 #include "client/web/routes.h"
@@ -17,13 +15,11 @@
 
 #define TEXT_MAX ((size_t)64 << 20)
 
-struct queue_history_keeper {
-    struct web *web;
+struct queue_sampler {
+    struct sampler sampler;
     struct queue_history history;
     struct queue_history_file file;
-    struct question *question; /* NULL: none in progress */
-    uint64_t until_ms;         /* deadline for its answer */
-    uint64_t step;             /* the latest one with a sample */
+    uint64_t step; /* the latest one with a sample */
 };
 
 static const struct {
@@ -47,96 +43,71 @@ static float read_figure(struct slice queue, enum queue_history_figure figure)
                                      : NAN;
 }
 
-static void take(struct queue_history_keeper *k, const muster_reply_t *reply)
+static void on_queues(void *state, int error, muster_reply_t *reply)
 {
+    struct queue_sampler *s = state;
+    if (error)
+        return;
     uint64_t now_s = clock_wall_ms() / 1000;
     struct field_list queues = field_list_of(reply);
     struct slice queue;
-    k->step = now_s / queue_history_spans[0].step_s;
-    queue_history_sample(&k->history, now_s);
+    s->step = now_s / queue_history_spans[0].step_s;
+    queue_history_sample(&s->history, now_s);
     while (field_list_next(&queues, &queue)) {
         struct slice name = field_text(queue, "queue");
         struct queue_history_cell cell;
         for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
             cell.figures[i] = read_figure(queue, (enum queue_history_figure)i);
         if (name_valid(name))
-            queue_history_add(&k->history, name, &cell);
+            queue_history_add(&s->history, name, &cell);
     }
-    queue_history_sampled(&k->history);
-    queue_history_file_write(&k->file, &k->history);
-}
-
-static void on_answer(void *user, int error, muster_reply_t *reply)
-{
-    struct queue_history_keeper *k = user;
-    k->question = NULL;
-    if (!error)
-        take(k, reply);
-    muster_reply_destroy(&reply);
+    queue_history_sampled(&s->history);
+    queue_history_file_write(&s->file, &s->history);
 }
 
 /* Returns false if there is no file yet for the next sample. */
-static bool is_open(struct queue_history_keeper *k)
+static bool is_open(struct queue_sampler *s)
 {
-    if (k->file.fd >= 0 || !k->file.path)
+    if (s->file.fd >= 0 || !s->file.path)
         return true;
-    return queue_history_file_open(&k->file, &k->history) && !queue_history_index(&k->history);
+    return queue_history_file_open(&s->file, &s->history) && !queue_history_index(&s->history);
 }
 
-static void ask(struct queue_history_keeper *k)
+static void poll_queues(void *state)
 {
-    struct ask a = ask_queues();
-    k->until_ms = clock_ms() + k->web->options.timeout_ms;
-    if (client_question(k->web->client, &a, on_answer, k, &k->question))
-        k->question = NULL;
+    struct queue_sampler *s = state;
+    if (clock_wall_ms() / 1000 / queue_history_spans[0].step_s != s->step && is_open(s))
+        sampler_ask(&s->sampler, ask_queues(), on_queues);
 }
 
-void queue_history_tick(struct web *w, uint64_t now_ms)
+static int init(void *state)
 {
-    struct queue_history_keeper *k = w->history;
-    if (k->question && now_ms >= k->until_ms) {
-        (void)client_stop_asking(k->web->client, k->question);
-        k->question = NULL;
-    }
-    if (!k->question && clock_wall_ms() / 1000 / queue_history_spans[0].step_s != k->step &&
-        is_open(k))
-        ask(k);
-}
-
-static void open_file(struct queue_history_keeper *k)
-{
-    char *dir = options_data_dir(&k->web->options);
-    queue_history_file_init(&k->file, dir);
-    free(dir);
-    (void)is_open(k);
-}
-
-int queue_history_begin(struct web *w)
-{
-    struct queue_history_keeper *k = w->history = calloc(1, sizeof *k);
-    if (!k)
-        return MUSTER_ENOMEM;
-    k->web = w;
-    k->file.fd = -1;
-    int error = queue_history_init(&k->history);
+    struct queue_sampler *s = state;
+    s->file.fd = -1;
+    int error = queue_history_init(&s->history);
     if (error)
         return error;
-    open_file(k);
+    char *dir = options_data_dir(&s->sampler.web->options);
+    queue_history_file_init(&s->file, dir);
+    free(dir);
+    (void)is_open(s);
     return 0;
 }
 
-void queue_history_end(struct web *w)
+static void fini(void *state)
 {
-    struct queue_history_keeper *k = w->history;
-    if (!k)
-        return;
-    w->history = NULL;
-    if (k->question)
-        (void)client_stop_asking(w->client, k->question);
-    queue_history_file_fini(&k->file);
-    queue_history_fini(&k->history);
-    free(k);
+    struct queue_sampler *s = state;
+    queue_history_file_fini(&s->file);
+    queue_history_fini(&s->history);
 }
+
+const struct sampler_type queue_sampler_type = {
+    .size = sizeof(struct queue_sampler),
+    .every_ms = 500,
+    .init = init,
+    .poll = poll_queues,
+    .fini = fini,
+};
 
 /* ---- GET /v1/history ---- */
 
@@ -278,7 +249,8 @@ void web_history(struct request *r)
     if (!span || !is_figure(r, http_param(r, "figure")) ||
         !arg_number(r, "points", 2, 1000, &points))
         return;
-    const struct queue_history *h = &r->web->history->history;
+    const struct queue_sampler *s = r->web->samplers[SAMPLER_QUEUES];
+    const struct queue_history *h = &s->history;
     const char *figure = http_param(r, "figure");
     struct answer a = {.history = h,
                        .view =

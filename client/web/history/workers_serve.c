@@ -1,14 +1,9 @@
-/* workers_serve.c: asks the brokers for their workers in every step, and listens to the feed's
- * events about them, whether or not anybody is watching, so that pages opened later can show the
- * past. */
-#include "client/web/history/workers_serve.h"
-
-#include <inttypes.h>
+/* workers_serve.c: samples the workers in every step, keeps the feed's events about them, and
+ * answers GET /v1/workers/history. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/events/subscriber.h"
+#include "client/web/history/sampler.h"
 #include "client/web/history/workers.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/scope.h"
@@ -16,13 +11,10 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
-struct worker_history_keeper {
-    struct web *web;
+struct worker_sampler {
+    struct sampler sampler;
     struct worker_history history;
-    struct subscriber subscriber;
-    struct question *question; /* NULL: none in progress */
-    uint64_t until_ms;         /* deadline for its answer */
-    uint64_t step;             /* the latest one with a question */
+    uint64_t step; /* the latest one with a question */
 };
 
 /* ---- how busy workers are ---- */
@@ -36,28 +28,27 @@ static uint32_t number_in(struct slice map, const char *key)
     return number ? (uint32_t)token.uint : 0;
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_workers(void *state, int error, muster_reply_t *reply)
 {
-    struct worker_history_keeper *k = user;
+    struct worker_sampler *s = state;
+    if (error)
+        return;
     struct field_list workers = field_list_of(reply);
-    struct slice worker;
-    k->question = NULL;
-    if (!error) {
-        worker_history_sample(&k->history, k->step);
-        while (field_list_next(&workers, &worker))
-            worker_history_add(&k->history, field_text(worker, "session"),
-                               field_text(worker, "name"), field_text(worker, "host"),
-                               number_in(worker, "slots"), number_in(worker, "running"));
-    }
-    muster_reply_destroy(&reply);
+    worker_history_sample(&s->history, s->step);
+    for (struct slice worker; field_list_next(&workers, &worker);)
+        worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
+                           field_text(worker, "host"), number_in(worker, "slots"),
+                           number_in(worker, "running"));
 }
 
-static void ask(struct worker_history_keeper *k)
+static void poll_workers(void *state)
 {
-    struct ask a = ask_workers();
-    k->until_ms = clock_ms() + k->web->options.timeout_ms;
-    if (client_question(k->web->client, &a, on_answer, k, &k->question))
-        k->question = NULL;
+    struct worker_sampler *s = state;
+    uint64_t step = clock_wall_ms() / 1000 / WORKER_HISTORY_STEP_S;
+    if (step != s->step) {
+        s->step = step;
+        sampler_ask(&s->sampler, ask_workers(), on_workers);
+    }
 }
 
 /* ---- which workers come and go ---- */
@@ -69,56 +60,37 @@ static void copy(char *to, size_t size, const json_t *event, const char *key)
 
 static void on_event(struct subscriber *e, const json_t *event)
 {
-    struct worker_history_keeper *k = CONTAINER_OF(e, struct worker_history_keeper, subscriber);
+    struct worker_sampler *s = CONTAINER_OF(e, struct worker_sampler, sampler.subscriber);
     const char *time = json_string_value(json_object_get(event, "time"));
     struct worker_history_event told = {0};
     copy(told.topic, sizeof told.topic, event, "topic");
     copy(told.worker, sizeof told.worker, event, "worker");
     copy(told.text, sizeof told.text, event, "text");
     if (time && *told.worker && !time_parse(time, &told.time_ms))
-        worker_history_add_event(&k->history, &told);
+        worker_history_add_event(&s->history, &told);
 }
 
-/* ---- with the loop ---- */
-
-void worker_history_tick(struct web *w, uint64_t now_ms)
+static int init(void *state)
 {
-    struct worker_history_keeper *k = w->roster;
-    uint64_t step = clock_wall_ms() / 1000 / WORKER_HISTORY_STEP_S;
-    subscriber_tick(&k->subscriber, k->web);
-    if (k->question && now_ms >= k->until_ms) {
-        (void)client_stop_asking(k->web->client, k->question);
-        k->question = NULL;
-    }
-    if (!k->question && step != k->step) {
-        k->step = step;
-        ask(k);
-    }
+    struct worker_sampler *s = state;
+    return worker_history_init(&s->history);
 }
 
-int worker_history_begin_keeping(struct web *w)
+static void fini(void *state)
 {
-    struct worker_history_keeper *k = w->roster = calloc(1, sizeof *k);
-    if (!k)
-        return MUSTER_ENOMEM;
-    k->web = w;
-    subscriber_init(&k->subscriber, "worker.");
-    k->subscriber.told = on_event; /* no on_missed: the samples cover gaps */
-    return worker_history_init(&k->history);
+    struct worker_sampler *s = state;
+    worker_history_fini(&s->history);
 }
 
-void worker_history_end_keeping(struct web *w)
-{
-    struct worker_history_keeper *k = w->roster;
-    if (!k)
-        return;
-    w->roster = NULL;
-    if (k->question)
-        (void)client_stop_asking(w->client, k->question);
-    subscriber_end(&k->subscriber);
-    worker_history_fini(&k->history);
-    free(k);
-}
+const struct sampler_type worker_sampler_type = {
+    .size = sizeof(struct worker_sampler),
+    .every_ms = 1000,
+    .topics = "worker.",
+    .on_event = on_event, /* no on_missed: the samples cover gaps */
+    .init = init,
+    .poll = poll_workers,
+    .fini = fini,
+};
 
 /* ---- GET /v1/workers/history ---- */
 
@@ -158,7 +130,8 @@ static json_t *events_json(const struct worker_history *r)
 
 void web_workers_history(struct request *r)
 {
-    const struct worker_history *history = &r->web->roster->history;
+    const struct worker_sampler *s = r->web->samplers[SAMPLER_WORKERS];
+    const struct worker_history *history = &s->history;
     size_t cursor = 0;
     if (!scope_all(r, "workers are"))
         return;
