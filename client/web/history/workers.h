@@ -18,8 +18,8 @@ struct worker_history_entry {
     char session[SESSION_ID_BYTES + 1], name[NAME_MAX_BYTES + 1], host[NAME_MAX_BYTES + 1];
     uint64_t first, last; /* its first and last sample, as steps counted from 1970 */
     uint32_t slots;       /* in the last sample */
-    uint32_t running[WORKER_HISTORY_STEPS]; /* step N is at N % WORKER_HISTORY_STEPS; may be
-                                               WORKER_HISTORY_ABSENT */
+    /* Step N is at N % WORKER_HISTORY_STEPS; may be WORKER_HISTORY_ABSENT. */
+    uint32_t running[WORKER_HISTORY_STEPS];
 };
 
 struct worker_history_event {

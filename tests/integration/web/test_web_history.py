@@ -1,9 +1,11 @@
 """What muster web keeps of the queues' past: over restarts and kills, and what it makes of a file
 that is not its own; and the page that draws it."""
 import datetime
+from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
+from lib.released import SECOND, released
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -43,6 +45,26 @@ class History(WebCase):
         [queue] = self.get("/v1/history?queue=mail&span=3d")["queues"]
         self.assertEqual(queue["ready"][-1], 3)
         self.assertEqual(queue["completed_per_s"][-1], 0)
+
+    def test_files_of_the_release(self):
+        self.submit("nobody", "--queue", "mail")
+        self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
+        start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)
+                      for hours in (4, 3))
+        self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
+        with mock.patch("lib.web.bin_folder", return_value=released(SECOND) / "build/bin"):
+            self.restart()
+        before = wait_for(lambda: self.known("mail"), "a sample")
+        [schedule] = self.get("/v1/calendar")["schedules"]
+        self.assertTrue(any(day["fired"] for day in schedule["days"]))
+        self.restart(kill=False)
+        self.assertLessEqual(before.items(), self.known("mail").items())
+        self.assertNotIn(str(self.data), self.web.log())  # no warning about either file
+        # The calendar is also in the broker's ledger, so only the file shows a change of format.
+        old = (self.data / "calendar").stat().st_size
+        self.get("/v1/calendar")
+        self.restart(kill=False)
+        self.assertEqual((self.data / "calendar").stat().st_size, old)
 
     def test_foreign_file(self):
         self.data.mkdir()
