@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define DETAIL_BYTES 2048
 #define RETRY_AFTER  "1" /* seconds; short, because refusals with this header are brief */
@@ -69,15 +69,12 @@ static void answer(struct request *r, unsigned status, const char *code, const c
     struct buf map, text;
     buf_init(&map, 4 * DETAIL_BYTES);
     buf_init(&text, 32 * DETAIL_BYTES);
-    wire_map(&map, 4);
-    wire_cstr(&map, "status");
-    wire_uint(&map, status);
-    wire_cstr(&map, "code");
-    wire_cstr(&map, code);
-    wire_cstr(&map, "title");
-    wire_cstr(&map, title_of(status));
-    wire_cstr(&map, "detail");
-    wire_cstr(&map, detail);
+    struct map_writer m = wire_map_begin(&map);
+    put_number(&m, "status", status);
+    wire_cstr(put_key(&m, "code"), code);
+    wire_cstr(put_key(&m, "title"), title_of(status));
+    wire_cstr(put_key(&m, "detail"), detail);
+    wire_map_end(&m);
     if (msgpack_to_json(buf_slice(&map), &text))
         (void)buf_printf(&text, "{\"status\":%u}", status); /* when out of memory */
     (void)buf_append(&text, "\n", 1);

@@ -13,7 +13,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define KEPT        500
 #define FIRST       100 /* default limit of the answer */
@@ -90,21 +90,15 @@ static void write_order(const struct order *o, struct buf *out)
     const char *about = o->route->path + strlen("/v1/"), *what = strrchr(about, '/') + 1;
     what = *what == '{' ? o->route->method : what;
     time_format(o->at_ms, time);
-    wire_map(out, 7);
-    wire_cstr(out, "time");
-    wire_cstr(out, time);
-    wire_cstr(out, "who");
-    wire_cstr(out, o->who);
-    wire_cstr(out, "what");
-    wire_cstr(out, what);
-    wire_cstr(out, "about");
-    wire_str(out, slice_of(about, strcspn(about, "/")));
-    wire_cstr(out, "name");
-    wire_cstr(out, *o->name ? o->name : NULL);
-    wire_cstr(out, "params");
-    wire_cstr(out, *o->params ? o->params : NULL);
-    wire_cstr(out, "status");
-    wire_uint(out, o->open ? http_status(o->open) : o->status);
+    struct map_writer m = wire_map_begin(out);
+    wire_cstr(put_key(&m, "time"), time);
+    wire_cstr(put_key(&m, "who"), o->who);
+    wire_cstr(put_key(&m, "what"), what);
+    wire_str(put_key(&m, "about"), slice_of(about, strcspn(about, "/")));
+    wire_cstr(put_key(&m, "name"), *o->name ? o->name : NULL);
+    wire_cstr(put_key(&m, "params"), *o->params ? o->params : NULL);
+    put_number(&m, "status", o->open ? http_status(o->open) : o->status);
+    wire_map_end(&m);
 }
 
 /* Newest first; `name` selects the subject. */

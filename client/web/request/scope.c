@@ -6,7 +6,7 @@
 #include "client/lib/reply_fields.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 /* If not, logs it with `why`. */
 static bool check_queue(const struct request *r, struct slice queue, char *why, size_t why_size)
@@ -92,14 +92,13 @@ void scope_watched(struct slice job, struct buf *to)
     static const char *const keys[] = {"id",         "kind",        "state",
                                        "progress",   "created_at",  "run_at",
                                        "started_at", "finished_at", "result"};
-    const uint32_t count = sizeof keys / sizeof *keys;
-    wire_map(to, count);
-    for (uint32_t i = 0; i < count; i++) {
+    struct map_writer map = wire_map_begin(to);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
         struct slice value = field_value(job, keys[i]);
-        wire_cstr(to, keys[i]);
         if (value.len)
-            wire_raw(to, value);
+            wire_raw(put_key(&map, keys[i]), value);
         else
-            wire_cstr(to, NULL);
+            wire_nil(put_key(&map, keys[i]));
     }
+    wire_map_end(&map);
 }
