@@ -8,7 +8,7 @@
 
 #include "broker/net/socket.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define SYNC_PREFIX      "sync."
 #define SYNC_RANDOM_MAX  64
@@ -410,21 +410,19 @@ static bool admit(struct feed *f, struct feed_topic *topic, uint64_t now_ms)
     return true;
 }
 
-static void put_text(struct buf *out, const char *key, struct slice text)
+static void put_if_set(struct map_writer *map, const char *key, struct slice text)
 {
-    if (!text.len)
-        return;
-    wire_cstr(out, key);
-    wire_str(out, text);
+    if (text.len)
+        wire_str(put_key(map, key), text);
 }
 
-static void put_nominal_time(struct buf *out, uint64_t unix_ms)
+static void put_nominal_time(struct map_writer *map, uint64_t unix_ms)
 {
     char text[TIME_TEXT_BYTES];
     if (!unix_ms)
         return;
     time_format(unix_ms, text);
-    put_text(out, "nominal_time", slice_str(text));
+    put_if_set(map, "nominal_time", slice_str(text));
 }
 
 static void put_event(struct feed *f, const struct feed_topic *topic,
@@ -436,24 +434,20 @@ static void put_event(struct feed *f, const struct feed_topic *topic,
         time_format(event->wall_ms, f->time_text);
     }
     job_id_format(event->id, id);
-    uint32_t pairs = 2u + (event->id != 0) + (event->job_kind.len != 0) + (event->queue.len != 0) +
-                     (event->attempt != 0) + (event->worker.len != 0) + (event->code.len != 0) +
-                     (event->schedule.len != 0) + (event->nominal_ms != 0) + (event->text.len != 0);
-    wire_map(out, pairs);
-    put_text(out, "time", slice_str(f->time_text));
-    put_text(out, "topic", topic->name);
-    put_text(out, "schedule", event->schedule);
-    put_nominal_time(out, event->nominal_ms);
-    put_text(out, "id", event->id ? slice_str(id) : SLICE_EMPTY);
-    put_text(out, "kind", event->job_kind);
-    put_text(out, "queue", event->queue);
-    if (event->attempt) {
-        wire_cstr(out, "attempt");
-        wire_uint(out, event->attempt);
-    }
-    put_text(out, "worker", event->worker);
-    put_text(out, "code", event->code);
-    put_text(out, "text", event->text);
+    struct map_writer map = wire_map_begin(out);
+    put_if_set(&map, "time", slice_str(f->time_text));
+    put_if_set(&map, "topic", topic->name);
+    put_if_set(&map, "schedule", event->schedule);
+    put_nominal_time(&map, event->nominal_ms);
+    put_if_set(&map, "id", event->id ? slice_str(id) : SLICE_EMPTY);
+    put_if_set(&map, "kind", event->job_kind);
+    put_if_set(&map, "queue", event->queue);
+    if (event->attempt)
+        put_number(&map, "attempt", event->attempt);
+    put_if_set(&map, "worker", event->worker);
+    put_if_set(&map, "code", event->code);
+    put_if_set(&map, "text", event->text);
+    wire_map_end(&map);
 }
 
 /* If a message cannot hold all its items, only their number is sent. */

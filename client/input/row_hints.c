@@ -5,26 +5,13 @@
 
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define LINE_MAX_BYTES (SIZE_MAX / 2) /* the line is in memory already */
 
-/* Pairs of a map, without its head. */
-struct pairs {
-    struct buf bytes;
-    uint32_t count;
-};
-
-static void put_pair(struct pairs *to, struct slice key, struct slice value)
-{
-    wire_str(&to->bytes, key);
-    wire_raw(&to->bytes, value);
-    to->count++;
-}
-
 /* False when there are args, or no data. */
-static bool sort_pairs(struct slice line, row_hint_fn *judge, void *user, struct pairs *job,
-                       struct pairs *data, struct slice *ret_first)
+static bool sort_pairs(struct slice line, row_hint_fn *judge, void *user, struct map_writer *job,
+                       struct map_writer *data, struct slice *ret_first)
 {
     bool any = false;
     struct wire_reader r = {line};
@@ -57,21 +44,17 @@ static void copy_cut(struct slice text, char out[ROW_HINT_BYTES])
                    at < text.len ? dots : "");
 }
 
-static int write_example(const struct pairs *job, const struct pairs *data,
+static int write_example(struct map_writer *job, const struct map_writer *data,
                          char out[ROW_HINT_BYTES])
 {
-    struct buf packed, text;
-    buf_init(&packed, LINE_MAX_BYTES);
+    struct buf text;
     buf_init(&text, LINE_MAX_BYTES);
-    wire_map(&packed, job->count + 1);
-    (void)buf_append(&packed, job->bytes.data, job->bytes.len);
-    wire_cstr(&packed, "args");
-    wire_map(&packed, data->count);
-    (void)buf_append(&packed, data->bytes.data, data->bytes.len);
-    int error = packed.error ? packed.error : msgpack_to_json(buf_slice(&packed), &text);
+    wire_map_end(data);
+    put_value(job, "args", buf_slice(data->out));
+    wire_map_end(job);
+    int error = job->out->error ? job->out->error : msgpack_to_json(buf_slice(job->out), &text);
     if (!error)
         copy_cut(buf_slice(&text), out);
-    buf_fini(&packed);
     buf_fini(&text);
     return error;
 }
@@ -79,12 +62,13 @@ static int write_example(const struct pairs *job, const struct pairs *data,
 bool plain_row_example(struct slice line, row_hint_fn *judge, void *user, struct slice *ret_first,
                        char out[ROW_HINT_BYTES])
 {
-    struct pairs job = {.count = 0}, data = {.count = 0};
-    buf_init(&job.bytes, LINE_MAX_BYTES);
-    buf_init(&data.bytes, LINE_MAX_BYTES);
-    bool good = sort_pairs(line, judge, user, &job, &data, ret_first) && !job.bytes.error &&
-                !data.bytes.error && !write_example(&job, &data, out);
-    buf_fini(&job.bytes);
-    buf_fini(&data.bytes);
+    struct buf job_bytes, data_bytes;
+    buf_init(&job_bytes, LINE_MAX_BYTES);
+    buf_init(&data_bytes, LINE_MAX_BYTES);
+    struct map_writer job = wire_map_begin(&job_bytes), data = wire_map_begin(&data_bytes);
+    bool good = sort_pairs(line, judge, user, &job, &data, ret_first) &&
+                !write_example(&job, &data, out) && !data_bytes.error;
+    buf_fini(&job_bytes);
+    buf_fini(&data_bytes);
     return good;
 }

@@ -6,7 +6,7 @@
 
 #include "client/lib/reply_fields.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define BODY_MAX_BYTES (1u << 30)
 
@@ -157,13 +157,12 @@ static int put_absent(struct buf *out, uint64_t id)
 {
     char text[JOB_ID_TEXT_BYTES];
     job_id_format(id, text);
-    wire_map(out, 2);
-    wire_str(out, slice_str("id"));
-    wire_str(out, slice_str(text));
-    wire_str(out, slice_str("error"));
-    wire_map(out, 1);
-    wire_str(out, slice_str("code"));
-    wire_str(out, slice_str(err_code(MUSTER_ENOBROKER)));
+    struct map_writer map = wire_map_begin(out);
+    put_cstr(&map, "id", text);
+    struct map_writer error = wire_map_begin(put_key(&map, "error"));
+    put_cstr(&error, "code", err_code(MUSTER_ENOBROKER));
+    wire_map_end(&error);
+    wire_map_end(&map);
     return out->error;
 }
 

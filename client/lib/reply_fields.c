@@ -32,19 +32,62 @@ struct slice field_first(const muster_reply_t *reply)
     return field_list_next(&entries, &entry) ? entry : SLICE_EMPTY;
 }
 
-struct slice field_value(struct slice map, const char *name)
+struct field_list field_pairs_of(struct slice map)
 {
     struct wire_reader r = {map};
-    struct wire_token token;
-    if (wire_read(&r, &token) || token.kind != WIRE_MAP)
-        return SLICE_EMPTY;
-    for (uint32_t pairs = token.count; pairs > 0; pairs--) {
-        struct slice value;
-        if (wire_read(&r, &token) || token.kind != WIRE_STR || wire_skip(&r, &value))
-            return SLICE_EMPTY;
-        if (slice_is(token.bytes, name))
-            return value;
+    struct wire_token head;
+    if (wire_read(&r, &head) || head.kind != WIRE_MAP)
+        return (struct field_list){SLICE_EMPTY, 0};
+    return (struct field_list){r.left, head.count};
+}
+
+bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct slice *ret_value)
+{
+    struct wire_reader r = {pairs->left};
+    struct wire_token key;
+    if (pairs->count == 0 || wire_read(&r, &key) || key.kind != WIRE_STR ||
+        wire_skip(&r, ret_value))
+        return false;
+    *ret_key = key.bytes;
+    *pairs = (struct field_list){r.left, pairs->count - 1};
+    return true;
+}
+
+int fields_read(struct wire_reader *r, const struct field *fields, size_t count)
+{
+    struct wire_token map, key, token;
+    if (wire_read(r, &map) || map.kind != WIRE_MAP)
+        return MUSTER_EPROTO;
+    for (uint32_t pairs = map.count; pairs > 0; pairs--) {
+        const struct field *f = fields, *end = fields + count;
+        if (wire_read(r, &key) || key.kind != WIRE_STR)
+            return MUSTER_EPROTO;
+        while (f < end && !slice_is(key.bytes, f->key))
+            f++;
+        struct wire_reader ahead = *r;
+        if (wire_read(&ahead, &token))
+            return MUSTER_EPROTO;
+        if (token.kind == WIRE_ARRAY || token.kind == WIRE_MAP) {
+            if (wire_skip(r, &token.bytes))
+                return MUSTER_EPROTO;
+        } else {
+            *r = ahead;
+        }
+        if (f < end && token.kind == f->kind)
+            *f->value = token;
+        else if (f < end && f->kind == WIRE_ARRAY)
+            return MUSTER_EPROTO;
     }
+    return 0;
+}
+
+struct slice field_value(struct slice map, const char *name)
+{
+    struct field_list pairs = field_pairs_of(map);
+    struct slice key, value;
+    while (field_pair_next(&pairs, &key, &value))
+        if (slice_is(key, name))
+            return value;
     return SLICE_EMPTY;
 }
 

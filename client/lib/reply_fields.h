@@ -4,6 +4,7 @@
 
 #include "muster/client.h"
 #include "proto/base/slice.h"
+#include "proto/base/wire_read.h"
 #include "proto/model/job_state.h"
 
 /* Iterates over the entries of an array. */
@@ -14,6 +15,9 @@ struct field_list {
 struct field_list field_list_of(const muster_reply_t *reply); /* none: not an array */
 /* The next one, as bytes; false at the end. */
 bool field_list_next(struct field_list *list, struct slice *ret_entry);
+/* The same for the pairs of a map; none if it is not a map. */
+struct field_list field_pairs_of(struct slice map);
+bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct slice *ret_value);
 /* The first, or empty. */
 struct slice field_first(const muster_reply_t *reply);
 /* The value of a key, as bytes; empty if the map has none. */
@@ -33,5 +37,15 @@ bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_e
 bool field_job_gone(struct slice entry, const muster_reply_t *reply);
 /* The state; JOB_STATE_COUNT if this program does not know it. */
 enum job_state field_job_state(struct slice entry);
+
+/* A key, and where to store its value. An array or a map is stored whole, as `bytes`. */
+struct field {
+    const char *key;
+    enum wire_kind kind;
+    struct wire_token *value; /* unchanged if the key is missing or has another kind */
+};
+/* Reads several keys of the next map in one pass. Returns 0, or MUSTER_EPROTO for a malformed map
+ * and for an array that is none. */
+int fields_read(struct wire_reader *r, const struct field *fields, size_t count);
 
 #endif

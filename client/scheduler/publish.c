@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/lib/reply_fields.h"
 #include "proto/wire/wire.h"
 
 /* What a frame may contain in addition to args within the broker's limit. */
@@ -96,7 +97,7 @@ static int put_some(const struct job *job, uint32_t from, uint32_t to)
     int error = ask(job, &m, "the broker refuses the schedules", &reply);
     if (!error) {
         job->told->put += to - from;
-        job->told->changed += answer_number(buf_slice(&reply->body), "changed");
+        job->told->changed += field_number(buf_slice(&reply->body), "changed");
     }
     muster_reply_destroy(&reply);
     return error;

@@ -2,4 +2,4 @@
 add_library(
   muster_schedules STATIC
   answers.c backfill.c entries_file.c entry.c entry_view.c status.c trigger.c)
-target_link_libraries(muster_schedules PUBLIC muster_cron muster_settings)
+target_link_libraries(muster_schedules PUBLIC muster_client muster_cron muster_settings)

@@ -45,7 +45,5 @@ int schedules_cursor_advance(struct schedules_cursor *c, const struct schedules_
                              bool more) MUSTER_MUSTCHECK;
 /* `count`: nominal times in the FIRE. 0 or MUSTER_EPROTO. */
 int fire_answer_read(struct slice body, uint32_t count, struct fire_answer *ret) MUSTER_MUSTCHECK;
-/* Returns the number with this key; 0 if there is none. */
-uint64_t answer_number(struct slice body, const char *key);
 
 #endif

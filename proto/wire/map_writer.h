@@ -64,4 +64,28 @@ static inline void put_text(struct map_writer *map, const char *key, struct slic
         wire_nil(out);
 }
 
+/* nil for NULL. */
+static inline void put_cstr(struct map_writer *map, const char *key, const char *text)
+{
+    wire_cstr(put_key(map, key), text);
+}
+
+/* A msgpack value, unchanged; nil if it is empty. */
+static inline void put_value(struct map_writer *map, const char *key, struct slice value)
+{
+    struct buf *out = put_key(map, key);
+    if (value.len)
+        wire_raw(out, value);
+    else
+        wire_nil(out);
+}
+
+/* Copies a pair that was read from another map. */
+static inline void put_pair(struct map_writer *map, struct slice key, struct slice value)
+{
+    map->pairs++;
+    wire_str(map->out, key);
+    wire_raw(map->out, value);
+}
+
 #endif

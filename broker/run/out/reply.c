@@ -43,16 +43,6 @@ static void put_log(struct map_writer *map, struct slice text)
     buf_fini(&clean);
 }
 
-/* A msgpack value, unchanged. */
-static void put_value(struct map_writer *map, const char *key, struct slice value)
-{
-    struct buf *out = put_key(map, key);
-    if (value.len)
-        wire_raw(out, value);
-    else
-        wire_nil(out);
-}
-
 /* ---- jobs ---- */
 
 static void put_percent(struct map_writer *map, const char *key, uint64_t done, uint64_t total)
@@ -106,8 +96,8 @@ static void put_attempt(struct buf *out, const struct attempt *a)
     put_text(&map, "worker", a->worker);
     put_time(&map, "started_at", a->started_ms);
     put_time(&map, "ended_at", a->ended_ms);
-    wire_cstr(put_key(&map, "outcome"),
-              a->outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[a->outcome] : NULL);
+    put_cstr(&map, "outcome",
+             a->outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[a->outcome] : NULL);
     put_text(&map, "code", a->code);
     put_text(&map, "message", a->message);
     put_known(&map, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
@@ -138,8 +128,8 @@ static void put_waits(struct map_writer *map, uint8_t waits)
         return;
     }
     struct map_writer inner = wire_map_begin(out);
-    wire_cstr(put_key(&inner, "reason"), waits_name((enum waits_reason)waits));
-    wire_cstr(put_key(&inner, "text"), waits_text((enum waits_reason)waits));
+    put_cstr(&inner, "reason", waits_name((enum waits_reason)waits));
+    put_cstr(&inner, "text", waits_text((enum waits_reason)waits));
     wire_map_end(&inner);
 }
 
@@ -276,7 +266,7 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_id(put_key(&map, "id"), view->id);
     put_text(&map, "kind", view->kind);
     put_text(&map, "queue", view->queue);
-    wire_cstr(put_key(&map, "state"), shown_state(view));
+    put_cstr(&map, "state", shown_state(view));
     put_number(&map, "priority", head->priority);
     put_value(&map, "args", view->args);
     put_progress(&map, &view->progress);
@@ -312,10 +302,9 @@ void reply_log(struct buf *out, const struct action *a)
     uint8_t outcome = a->log.outcome;
     struct map_writer map = wire_map_begin(out);
     put_id(put_key(&map, "id"), a->log.id);
-    wire_cstr(put_key(&map, "state"), job_state_name((enum job_state)a->log.state));
+    put_cstr(&map, "state", job_state_name((enum job_state)a->log.state));
     put_some(&map, "attempt", a->log.attempt);
-    wire_cstr(put_key(&map, "outcome"),
-              outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[outcome] : NULL);
+    put_cstr(&map, "outcome", outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[outcome] : NULL);
     put_number(&map, "offset", a->log.offset);
     wire_bin(put_key(&map, "log"), a->log.bytes);
     wire_map_end(&map);
@@ -513,7 +502,7 @@ static void put_worker(struct buf *out, const struct core *core, const void *cur
     put_names(&map, "kinds", view->kinds, view->kind_count);
     put_number(&map, "slots", view->slots);
     put_number(&map, "running", view->out);
-    wire_bool(put_key(&map, "drained"), view->drained);
+    put_bool(&map, "drained", view->drained);
     wire_array(put_key(&map, "jobs"), count);
     for (uint32_t i = 0; i < count; i++)
         put_id(out, jobs[i]);

@@ -19,9 +19,8 @@ static void put_verdict(struct map_writer *map, const struct ledger_row *row)
 {
     put_number(map, "nominal", row->nominal_ms);
     put_number(map, "judged", row->judged_ms);
-    struct buf *out = put_key(map, "verdict");
-    wire_cstr(out, fire_verdict_name((enum fire_verdict)row->verdict));
-    wire_cstr(put_key(map, "reason"), fire_reason_name((enum fire_reason)row->reason));
+    put_cstr(map, "verdict", fire_verdict_name((enum fire_verdict)row->verdict));
+    put_cstr(map, "reason", fire_reason_name((enum fire_reason)row->reason));
     put_id(put_key(map, "job"), row->job);
 }
 
@@ -84,7 +83,7 @@ void reply_acts(struct buf *out, const struct slice *names, const int *errors, u
     for (uint32_t i = 0; i < count; i++) {
         struct map_writer map = wire_map_begin(out);
         put_text(&map, "name", names[i]);
-        wire_cstr(put_key(&map, "code"), errors[i] ? err_code(errors[i]) : NULL);
+        put_cstr(&map, "code", errors[i] ? err_code(errors[i]) : NULL);
         wire_map_end(&map);
     }
 }

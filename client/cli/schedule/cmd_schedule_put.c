@@ -6,6 +6,7 @@
 #include "client/cli/schedule/schedule_view.h"
 #include "client/cli/term/table.h"
 #include "client/cron/occurrence.h"
+#include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 
 #define COMMAND     "schedule put"
@@ -66,7 +67,7 @@ static int put(struct cli *cli, const char *name, const char *source, struct sli
     int status = error == MUSTER_EOWNED ? owned(cli, name, reply)
                  : error                ? cli_reply_error(cli, error, reply, "")
                                         : 0;
-    *ret_changed = !error && answer_number(reply_body(reply), "changed") != 0;
+    *ret_changed = !error && field_number(reply_body(reply), "changed") != 0;
     muster_reply_destroy(&reply);
     return status;
 }

@@ -15,7 +15,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/cond.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define LARGE_BYTES    ((size_t)1 << 20) /* for larger args, first ask whether they are accepted */
 #define QUIET_MS       1000              /* after this time without an acknowledgement, say why */
@@ -190,57 +190,49 @@ static int tell_end(const struct single *s, const char *state, const char *code,
                           *code ? ": " : "", code, *message ? ": " : "", message);
 }
 
-static void put_text(struct buf *map, const char *key, const char *text)
-{
-    wire_cstr(map, key);
-    wire_cstr(map, text);
-}
-
 /* Prints DONE as a job map, because the broker no longer has the job. */
 static int tell_end_json(const struct single *s, const struct new_job *job)
 {
     char id[MUSTER_ID_TEXT_BYTES];
-    struct buf map;
+    struct buf out;
     muster_id_format(s->ack.id, id);
-    buf_init(&map, SIZE_MAX / 2);
-    wire_map(&map, 6);
-    put_text(&map, "id", id);
-    put_text(&map, "kind", job->kind);
-    put_text(&map, "queue", job->options.values[JOB_OPTION_queue].text);
-    put_text(&map, "state", s->state);
-    wire_cstr(&map, "result");
-    if (s->result.len)
-        wire_raw(&map, buf_slice(&s->result));
-    else
-        wire_nil(&map);
-    wire_cstr(&map, "error");
+    buf_init(&out, SIZE_MAX / 2);
+    struct map_writer map = wire_map_begin(&out);
+    put_cstr(&map, "id", id);
+    put_cstr(&map, "kind", job->kind);
+    put_cstr(&map, "queue", job->options.values[JOB_OPTION_queue].text);
+    put_cstr(&map, "state", s->state);
+    put_value(&map, "result", buf_slice(&s->result));
     if (*s->code) {
-        wire_map(&map, 2);
-        put_text(&map, "code", s->code);
-        put_text(&map, "message", s->message);
+        struct map_writer error = wire_map_begin(put_key(&map, "error"));
+        put_cstr(&error, "code", s->code);
+        put_cstr(&error, "message", s->message);
+        wire_map_end(&error);
     } else {
-        wire_nil(&map);
+        wire_nil(put_key(&map, "error"));
     }
-    cli_print_json(buf_slice(&map));
-    buf_fini(&map);
+    wire_map_end(&map);
+    cli_print_json(buf_slice(&out));
+    buf_fini(&out);
     return strcmp(s->state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
 }
 
 /* Prints a job's map; that of a duplicate says so. */
 static void print_job(const struct single *s, struct slice entry)
 {
-    struct wire_reader r = {entry};
-    struct wire_token map;
+    struct field_list pairs = field_pairs_of(entry);
+    struct slice key, value;
     struct buf told;
-    if (!s->ack.duplicate || wire_read(&r, &map) || map.kind != WIRE_MAP) {
+    if (!s->ack.duplicate || pairs.count == 0) {
         cli_print_json(entry);
         return;
     }
     buf_init(&told, SIZE_MAX / 2);
-    wire_map(&told, map.count + 1);
-    (void)buf_append(&told, r.left.data, r.left.len);
-    wire_cstr(&told, "duplicate");
-    wire_bool(&told, true);
+    struct map_writer map = wire_map_begin(&told);
+    while (field_pair_next(&pairs, &key, &value))
+        put_pair(&map, key, value);
+    put_bool(&map, "duplicate", true);
+    wire_map_end(&map);
     cli_print_json(buf_slice(&told));
     buf_fini(&told);
 }

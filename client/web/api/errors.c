@@ -9,7 +9,7 @@
 #include "client/web/request/pending.h"
 #include "client/web/request/scope.h"
 #include "client/web/routes.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define LOOK_DEFAULT 10000
 #define LOOK_MAX     100000
@@ -38,23 +38,21 @@ static void tell(struct request *r, bool more)
 {
     const struct look *l = r->state;
     char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
-    struct buf map;
+    struct buf out;
     muster_id_format(l->before, next);
     time_format(job_id_time(l->before), time);
-    buf_init(&map, SIZE_MAX);
-    wire_map(&map, ERROR_GROUPS_PAIRS + 3);
+    buf_init(&out, SIZE_MAX);
+    struct map_writer map = wire_map_begin(&out);
     error_groups_write(l->groups, &map);
-    wire_cstr(&map, "looked");
-    wire_uint(&map, l->looked);
-    wire_cstr(&map, "looked_to");
-    wire_cstr(&map, more ? time : NULL);
-    wire_cstr(&map, "next");
-    wire_cstr(&map, more ? next : NULL);
-    if (map.error)
-        problem(r, map.error, "%s", "");
+    put_number(&map, "looked", l->looked);
+    put_cstr(&map, "looked_to", more ? time : NULL);
+    put_cstr(&map, "next", more ? next : NULL);
+    wire_map_end(&map);
+    if (out.error)
+        problem(r, out.error, "%s", "");
     else
-        answer_value(r, 200, buf_slice(&map));
-    buf_fini(&map);
+        answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
 }
 
 static void ask_page(struct request *r);

@@ -10,7 +10,7 @@
 #include "client/web/api/errors_fold.h"
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define NAMES_MAX 100 /* of a group's kinds, queues or workers */
 #define NEWEST    10  /* listed per group */
@@ -262,24 +262,21 @@ int error_groups_add(struct error_groups *g, struct slice job)
 
 /* ---- the answer ---- */
 
-static void write_time(struct buf *out, const char *key, uint64_t ms)
+static void write_time(struct map_writer *map, const char *key, uint64_t ms)
 {
     char text[TIME_TEXT_BYTES];
     time_format(ms, text);
-    wire_cstr(out, key);
-    wire_cstr(out, text);
+    put_cstr(map, key, text);
 }
 
-static void write_tally(struct buf *out, const char *key, const struct tally *t)
+static void write_tally(struct map_writer *map, const char *key, const struct tally *t)
 {
-    wire_cstr(out, key);
-    wire_array(out, t->count);
+    wire_array(put_key(map, key), t->count);
     for (uint32_t i = 0; i < t->count; i++) {
-        wire_map(out, 2);
-        wire_cstr(out, "name");
-        wire_str(out, *t->rows[i].name);
-        wire_cstr(out, "count");
-        wire_uint(out, t->rows[i].count);
+        struct map_writer row = wire_map_begin(map->out);
+        wire_str(put_key(&row, "name"), *t->rows[i].name);
+        put_number(&row, "count", t->rows[i].count);
+        wire_map_end(&row);
     }
 }
 
@@ -310,19 +307,18 @@ static struct times times_of(const struct error_groups *g)
 
 /* Writes the IDs of the newest jobs. If there is only one group, writes all IDs, and the newest
  * jobs in full. */
-static void write_jobs(const struct error_groups *g, const struct group *one, struct buf *out)
+static void write_jobs(const struct error_groups *g, const struct group *one,
+                       struct map_writer *map)
 {
     char text[JOB_ID_TEXT_BYTES];
     uint32_t count = g->only || one->count < NEWEST ? one->count : NEWEST;
-    wire_cstr(out, "ids");
-    wire_array(out, count);
+    wire_array(put_key(map, "ids"), count);
     for (uint32_t i = 0; i < count; i++) {
         job_id_format(g->only ? g->seen[i].id : one->ids[i], text);
-        wire_cstr(out, text);
+        wire_cstr(map->out, text);
     }
-    wire_cstr(out, "jobs");
-    wire_array(out, !g->only ? 0 : one->count < NEWEST ? one->count : NEWEST);
-    wire_raw(out, buf_slice(&g->jobs));
+    wire_array(put_key(map, "jobs"), !g->only ? 0 : one->count < NEWEST ? one->count : NEWEST);
+    wire_raw(map->out, buf_slice(&g->jobs));
 }
 
 static void write_group(const struct error_groups *g, const struct group *one,
@@ -330,25 +326,21 @@ static void write_group(const struct error_groups *g, const struct group *one,
 {
     char key[17];
     (void)snprintf(key, sizeof key, "%016" PRIx64, one->key);
-    wire_map(out, 12);
-    wire_cstr(out, "group");
-    wire_cstr(out, key);
-    wire_cstr(out, "code");
-    wire_cstr(out, one->code);
-    wire_cstr(out, "message");
-    wire_cstr(out, one->message);
-    wire_cstr(out, "count");
-    wire_uint(out, one->count);
-    write_time(out, "first_at", one->first_ms);
-    write_time(out, "last_at", one->last_ms);
-    write_tally(out, "kinds", &one->kinds);
-    write_tally(out, "queues", &one->queues);
-    write_tally(out, "workers", &one->workers);
-    wire_cstr(out, "times");
-    wire_array(out, t->parts);
+    struct map_writer map = wire_map_begin(out);
+    put_cstr(&map, "group", key);
+    put_cstr(&map, "code", one->code);
+    put_cstr(&map, "message", one->message);
+    put_number(&map, "count", one->count);
+    write_time(&map, "first_at", one->first_ms);
+    write_time(&map, "last_at", one->last_ms);
+    write_tally(&map, "kinds", &one->kinds);
+    write_tally(&map, "queues", &one->queues);
+    write_tally(&map, "workers", &one->workers);
+    wire_array(put_key(&map, "times"), t->parts);
     for (uint32_t i = 0; i < t->parts; i++)
         wire_uint(out, counts[one->index * t->parts + i]);
-    write_jobs(g, one, out);
+    write_jobs(g, one, &map);
+    wire_map_end(&map);
 }
 
 static int by_size(const void *a, const void *b)
@@ -359,8 +351,9 @@ static int by_size(const void *a, const void *b)
     return (x->last_ms < y->last_ms) - (x->last_ms > y->last_ms);
 }
 
-void error_groups_write(const struct error_groups *g, struct buf *out)
+void error_groups_write(const struct error_groups *g, struct map_writer *map)
 {
+    struct buf *out = map->out;
     struct times t = times_of(g);
     uint32_t *counts = calloc((size_t)g->group_count * t.parts + 1, sizeof *counts);
     struct group *sorted[ERROR_GROUPS_MAX];
@@ -372,17 +365,14 @@ void error_groups_write(const struct error_groups *g, struct buf *out)
         counts[g->seen[i].group * t.parts + (g->seen[i].at_ms - t.from_ms) / t.step_ms]++;
     memcpy(sorted, g->groups, g->group_count * sizeof(void *));
     qsort(sorted, g->group_count, sizeof(void *), by_size);
-    wire_cstr(out, "groups");
-    wire_array(out, g->group_count);
+    wire_array(put_key(map, "groups"), g->group_count);
     for (uint32_t i = 0; i < g->group_count; i++)
         write_group(g, sorted[i], &t, counts, out);
     free(counts);
-    wire_cstr(out, "others");
-    wire_uint(out, g->others);
+    put_number(map, "others", g->others);
     if (g->group_count)
-        write_time(out, "times_from", t.from_ms);
+        write_time(map, "times_from", t.from_ms);
     else
-        wire_cstr(out, "times_from"), wire_nil(out);
-    wire_cstr(out, "times_step_s");
-    wire_uint(out, t.step_ms / 1000);
+        wire_nil(put_key(map, "times_from"));
+    put_number(map, "times_step_s", t.step_ms / 1000);
 }

@@ -2,8 +2,8 @@
 #ifndef CLIENT_WEB_API_ERRORS_GROUPS_H
 #define CLIENT_WEB_API_ERRORS_GROUPS_H
 
-#include "proto/base/buf.h"
 #include "proto/base/err.h"
+#include "proto/wire/map_writer.h"
 
 #define ERROR_GROUPS_MAX 500 /* jobs in further groups are only counted */
 
@@ -15,9 +15,8 @@ struct error_groups *error_groups_new(uint64_t only);
 void error_groups_free(struct error_groups **g);
 /* Adds a job map, which may be freed afterwards. Returns 0 or MUSTER_ENOMEM. */
 int error_groups_add(struct error_groups *g, struct slice job) MUSTER_MUSTCHECK;
-/* Appends ERROR_GROUPS_PAIRS pairs of a msgpack map: "groups", the largest first, and totals.
+/* Appends pairs: "groups", the largest first, and totals.
  * Errors stay in the buffer. */
-#define ERROR_GROUPS_PAIRS 4
-void error_groups_write(const struct error_groups *g, struct buf *out);
+void error_groups_write(const struct error_groups *g, struct map_writer *map);
 
 #endif

@@ -10,7 +10,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/search.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 /* ---- one ---- */
 
@@ -71,7 +71,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     uint64_t after;
     char next[MUSTER_ID_TEXT_BYTES] = "", time[TIME_TEXT_BYTES];
     const void *body = muster_reply_body(reply, &bytes);
-    struct buf map;
+    struct buf out;
     if (error) {
         pending_problem(r, error, reply, "");
         return;
@@ -79,16 +79,14 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     if (muster_reply_more(reply, &after))
         muster_id_format(after, next);
     time_format(job_id_time(after), time);
-    buf_init(&map, bytes + 128);
-    wire_map(&map, 3);
-    wire_cstr(&map, "jobs");
-    scope_list(r, slice_of(body, bytes), &map);
-    wire_cstr(&map, "next");
-    wire_cstr(&map, *next ? next : NULL);
-    wire_cstr(&map, "looked_to");
-    wire_cstr(&map, *next ? time : NULL);
-    answer_value(r, 200, buf_slice(&map));
-    buf_fini(&map);
+    buf_init(&out, bytes + 128);
+    struct map_writer map = wire_map_begin(&out);
+    scope_list(r, slice_of(body, bytes), put_key(&map, "jobs"));
+    put_cstr(&map, "next", *next ? next : NULL);
+    put_cstr(&map, "looked_to", *next ? time : NULL);
+    wire_map_end(&map);
+    answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
 }
 
 static bool arg_search(struct request *r, struct client_search *ret)

@@ -3,6 +3,7 @@
 
 #include "client/lib/reply.h"
 #include "client/schedules/status.h"
+#include "proto/wire/map_writer.h"
 
 /* Returns false if the page cannot be decoded. */
 static bool read_page(struct overdue *o, struct zones *zones, struct schedules_answer *page)
@@ -31,7 +32,7 @@ void overdue_read(struct overdue *o, struct zones *zones, const muster_reply_t *
         *o = (struct overdue){.before_ms = o->ms};
         ms = o->before_ms;
     }
-    wire_map(out, 1);
-    wire_cstr(out, "owed_s");
-    wire_float(out, (double)ms / 1000);
+    struct map_writer map = wire_map_begin(out);
+    put_float(&map, "owed_s", (double)ms / 1000);
+    wire_map_end(&map);
 }

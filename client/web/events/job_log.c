@@ -6,7 +6,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define HOLD_MS  20000
 #define PAUSE_MS 100  /* for jobs that log continuously, to get larger parts */
@@ -45,26 +45,23 @@ static void keep_whole_characters(const struct job_log *l, struct log_part *p)
 
 static void keep(struct job_log *l, const struct log_part *p)
 {
-    struct buf clean, map;
+    struct buf clean, out;
     buf_init(&clean, TEXT_MAX);
-    buf_init(&map, TEXT_MAX);
+    buf_init(&out, TEXT_MAX);
     l->text_attempt = p->attempt;
     l->text_offset = p->offset;
     (void)utf8_mend(p->log, &clean);
-    wire_map(&map, 4);
-    wire_cstr(&map, "attempt");
-    wire_uint(&map, p->attempt);
-    wire_cstr(&map, "offset");
-    wire_uint(&map, p->offset);
-    wire_cstr(&map, "missed");
-    wire_uint(&map, p->offset > l->offset ? p->offset - l->offset : 0);
-    wire_cstr(&map, "text");
-    wire_str(&map, buf_slice(&clean));
+    struct map_writer map = wire_map_begin(&out);
+    put_number(&map, "attempt", p->attempt);
+    put_number(&map, "offset", p->offset);
+    put_number(&map, "missed", p->offset > l->offset ? p->offset - l->offset : 0);
+    wire_str(put_key(&map, "text"), buf_slice(&clean));
+    wire_map_end(&map);
     buf_reset(&l->text);
-    if (msgpack_to_json(buf_slice(&map), &l->text))
+    if (msgpack_to_json(buf_slice(&out), &l->text))
         buf_reset(&l->text);
     buf_fini(&clean);
-    buf_fini(&map);
+    buf_fini(&out);
 }
 
 static void take(struct job_log *l, struct log_part *p)

@@ -1,11 +1,12 @@
 /* job_text.c: the job's map without long or constant values. */
 #include "client/web/events/job_text.h"
 
+#include "client/lib/reply_fields.h"
 #include "client/web/request/hide.h"
 #include "client/web/request/scope.h"
 #include "muster/client.h"
 #include "proto/model/job_state.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define RESULT_MAX 65536u /* larger ones are omitted */
 
@@ -21,28 +22,17 @@ static bool is_told(struct slice key, struct slice value)
 
 int job_text(struct slice job, struct buf *out)
 {
-    struct buf pairs, map;
-    struct wire_reader r = {job};
-    struct wire_token head, key;
-    struct slice value;
-    uint32_t count = 0;
-    buf_init(&pairs, JOB_TEXT_MAX);
-    buf_init(&map, JOB_TEXT_MAX);
-    if (!wire_read(&r, &head) && head.kind == WIRE_MAP)
-        for (uint32_t i = 0; i < head.count; i++) {
-            if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value))
-                break;
-            if (!is_told(key.bytes, value))
-                continue;
-            wire_str(&pairs, key.bytes);
-            wire_raw(&pairs, value);
-            count++;
-        }
-    wire_map(&map, count);
-    (void)buf_append(&map, pairs.data, pairs.len);
-    int error = map.error ? map.error : hide_to_json(buf_slice(&map), out);
-    buf_fini(&pairs);
-    buf_fini(&map);
+    struct field_list pairs = field_pairs_of(job);
+    struct slice key, value;
+    struct buf told;
+    buf_init(&told, JOB_TEXT_MAX);
+    struct map_writer map = wire_map_begin(&told);
+    while (field_pair_next(&pairs, &key, &value))
+        if (is_told(key, value))
+            put_pair(&map, key, value);
+    wire_map_end(&map);
+    int error = told.error ? told.error : hide_to_json(buf_slice(&told), out);
+    buf_fini(&told);
     return error;
 }
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "proto/base/rng.h"
+#include "proto/wire/map_writer.h"
 #include "proto/wire/wire.h"
 #include "proto/wire/wire_table.h"
 #include "tests/lib/strs_at.h"
@@ -343,12 +344,44 @@ static void test_full_buffer(void **state)
     }
 }
 
+/* At each width of the header, the same bytes as with a known size, or the buffer's error. */
+static void test_map_writer(void **state)
+{
+    (void)state;
+    static const uint32_t sizes[] = {0, 15, 16, 65535, 65536};
+    for (size_t i = 0; i < 2 * sizeof sizes / sizeof *sizes; i++) {
+        struct buf want, got;
+        uint32_t pairs = sizes[i / 2];
+        bool short_by_one = i % 2;
+        buf_init(&want, SIZE_MAX / 2);
+        wire_array(&want, 1);
+        wire_map(&want, pairs);
+        for (uint32_t n = 0; n < pairs; n++) {
+            wire_cstr(&want, "k");
+            wire_uint(&want, n);
+        }
+        buf_init(&got, want.len - short_by_one);
+        wire_array(&got, 1);
+        struct map_writer map = wire_map_begin(&got);
+        for (uint32_t n = 0; n < pairs; n++)
+            put_number(&map, "k", n);
+        wire_map_end(&map);
+        assert_int_equal(got.error, short_by_one ? MUSTER_EFULL : 0);
+        if (!short_by_one) {
+            assert_int_equal(got.len, want.len);
+            assert_memory_equal(got.data, want.data, want.len);
+        }
+        buf_fini(&want);
+        buf_fini(&got);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trip),  cmocka_unit_test(test_detail),
-        cmocka_unit_test(test_schedule),    cmocka_unit_test(test_refusal_names),
-        cmocka_unit_test(test_full_buffer),
+        cmocka_unit_test(test_map_writer),    cmocka_unit_test(test_round_trip),
+        cmocka_unit_test(test_detail),        cmocka_unit_test(test_schedule),
+        cmocka_unit_test(test_refusal_names), cmocka_unit_test(test_full_buffer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
