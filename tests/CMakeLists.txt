@@ -8,7 +8,7 @@ set(threaded unit.broker.run.store_thread unit.client.lib.client unit.client.lib
              unit.worker.lib.live_log unit.worker.lib.pool unit.worker.lib.worker unit.worker.program
              integration.threads)
 set(tsan_options
-    "suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/tsan.supp:exitcode=66:history_size=4")
+    "suppressions='${CMAKE_CURRENT_SOURCE_DIR}/lib/tsan.supp':exitcode=66:history_size=4")
 
 # muster_test_threads(name): call it after the test's labels are set
 function(muster_test_threads name)

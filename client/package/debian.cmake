@@ -124,8 +124,8 @@ set(CPACK_DEBIAN_LIBMUSTER0_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/package/
 # Debian requires compressed documents.
 foreach(name ${CPACK_COMPONENTS_ALL})
   install(
-    CODE "file(GLOB files \$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/man/man?/*.?
-               \$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/doc/${name}/changelog*)
+    CODE "file(GLOB files \"\$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/man/man?/*.?\"
+               \"\$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/doc/${name}/changelog*\")
           execute_process(COMMAND gzip -9nf \${files} COMMAND_ERROR_IS_FATAL ANY)"
     COMPONENT ${name})
 endforeach()

@@ -53,7 +53,8 @@ install(
         set(CMAKE_INSTALL_FULL_INCLUDEDIR \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_INCLUDEDIR}\")
         set(PROJECT_VERSION ${PROJECT_VERSION})
         set(ZMQ_PRIVATE \"${zmq_private}\")
-        configure_file(${PROJECT_SOURCE_DIR}/client/package/muster.pc.in ${PROJECT_BINARY_DIR}/muster.pc @ONLY)")
+        configure_file(\"${PROJECT_SOURCE_DIR}/client/package/muster.pc.in\"
+                       \"${PROJECT_BINARY_DIR}/muster.pc\" @ONLY)")
 install(FILES ${PROJECT_BINARY_DIR}/muster.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(FILES ${PROJECT_BINARY_DIR}/musterConfig.cmake
               ${PROJECT_BINARY_DIR}/musterConfigVersion.cmake DESTINATION ${package})

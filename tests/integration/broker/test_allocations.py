@@ -10,7 +10,7 @@ import sys
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import preloaded, wait_for
 
 WARM_UP = 20_000
 JOBS = 120_000
@@ -48,7 +48,7 @@ class Allocations(Case):
     def test_none_per_job(self):
         # Default times: a lease that lapses would cost allocations, and be another test.
         self.cluster.settings = {}
-        preload = {"LD_PRELOAD": os.environ["COUNT_MALLOC"], "COUNT_MALLOC_FILE": str(self.counts)}
+        preload = preloaded(os.environ["COUNT_MALLOC"], COUNT_MALLOC_FILE=str(self.counts))
         self.cluster.environment.update(preload)
         self.cluster.start_broker()
         for name in preload:

@@ -282,6 +282,8 @@ class FullOnce(Disk):
 
     def test_no_block_for_the_lock_file(self):
         """LMDB maps it: without a block, a write there is SIGBUS."""
+        if run("findmnt", "--types=tmpfs", "--target", self.cluster.data):
+            self.skipTest("tmpfs needs a block even to read; only root can mount another disk")
         ids, _ = self.fill(self.cluster.client(), most=2000)
         self.assertEqual(self.cluster.broker.stop(), 0)
         (self.cluster.data / "lock.mdb").unlink()
@@ -367,7 +369,7 @@ class Grown(Case):
         disk = self.start_on("1100m")
         self.submit("work")
         self.assertLess(self.free_mib(), 1101)
-        self.assertTrue(run("mount", "-o", "remount,size=5000m", disk))
+        self.assertTrue(run("mount", "--options-mode=ignore", "-o", "remount,size=5000m", disk))
         self.submit("work")
         self.assertGreater(self.free_mib(), 4000)
 

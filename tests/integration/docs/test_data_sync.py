@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import re
+import shlex
 import shutil
 import signal
 import sqlite3
@@ -210,12 +211,12 @@ class Sync:
 
 
 class Python(Sync, Case):
-    program = f"/usr/bin/python3 -B {EXAMPLE}/sync.py"
+    program = f"/usr/bin/python3 -B {shlex.quote(str(EXAMPLE))}/sync.py"
 
 
 @have("node", "sqlite3", "setsid")
 class Node(Sync, Case):
-    program = f"node {EXAMPLE}/sync.js"
+    program = f"node {shlex.quote(str(EXAMPLE))}/sync.js"
 
 
 class Demo(unittest.TestCase):

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import shlex
 import signal
 import sqlite3
 import time
@@ -48,9 +49,10 @@ class Walk(Case):
 
     def start_worker(self, *programs):
         """Each start is noted with its process id."""
+        folder = shlex.quote(str(EXAMPLE))
         self.cluster.start_worker(
             kinds={f"table.{name}": f'echo start $$ >>"$HANDLER_LOG"; '
-                                    f"exec /usr/bin/python3 -B {EXAMPLE}/{name}.py"
+                                    f"exec /usr/bin/python3 -B {folder}/{name}.py"
                    for name in programs},
             environment={"MUSTER_BROKER": self.cluster.endpoints["frontend"],
                          "PATH": f"{bin_folder()}:/usr/bin:/bin"})

@@ -126,7 +126,7 @@ class WithoutBroker(Completion):
             "muster-worker --slots ": "",
             "no-such-program ": "",
         })
-        for path in (bin_folder() / "muster", pathlib.Path("./muster")):
+        for path in (folder / "muster", pathlib.Path("./muster")):
             (folder / "muster").unlink(missing_ok=True)
             (folder / "muster").symlink_to(bin_folder() / "muster")
             self.assertEqual(self.offered(f"{path} sub"), ["submit"])

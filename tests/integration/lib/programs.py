@@ -68,9 +68,12 @@ def wait_for(condition, what, timeout=PATIENCE):
 
 def preloaded(library, **more):
     """The environment for a program that preloads this library. AddressSanitizer wants to be loaded
-    first, but accepts the second place."""
+    first, but accepts the second place. LD_PRELOAD cannot name a path with a space."""
     options = "exitcode=99:allocator_may_return_null=1:verify_asan_link_order=0"
-    return {"LD_PRELOAD": library, "ASAN_OPTIONS": options, **more}
+    folder, name = os.path.split(library)
+    if "LD_LIBRARY_PATH" in more:
+        folder = f"{more.pop('LD_LIBRARY_PATH')}:{folder}"
+    return {"LD_PRELOAD": name, "LD_LIBRARY_PATH": folder, "ASAN_OPTIONS": options, **more}
 
 
 def die_with_us():

@@ -5,6 +5,7 @@ test_web_cron.py BIN_FOLDER"""
 import http.server
 import json
 import pathlib
+import shlex
 import shutil
 import subprocess
 import threading
@@ -44,7 +45,7 @@ class Application(http.server.BaseHTTPRequestHandler):
 
 
 class Cron(WebCase):
-    kinds = {"cron.call": f"exec {EXAMPLE}/call.py"}
+    kinds = {"cron.call": f"exec {shlex.quote(str(EXAMPLE))}/call.py"}
 
     def setUp(self):
         self.application = http.server.HTTPServer(("127.0.0.1", 0), Application)

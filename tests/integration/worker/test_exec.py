@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import signal
 import sqlite3
 import subprocess
@@ -278,7 +279,7 @@ class Contract(Case):
     def test_ctrl_c_says_what_it_waits_for(self):
         for number, name in ((signal.SIGINT, "Ctrl-C"), (signal.SIGTERM, "SIGTERM")):
             with self.subTest(name):
-                gate = "exec sh $HANDLERS/gate.sh never"
+                gate = 'exec sh "$HANDLERS/gate.sh" never'
                 worker = self.cluster.start_worker(kinds={"mail.send": gate, "report": gate})
                 jobs = [self.submit(kind) for kind in ("mail.send", "report", "report")]
                 for job in jobs:
@@ -502,7 +503,8 @@ class Examples(Case):
     def test_lines_of_processes_that_stay(self):
         (self.cluster.folder / "words.txt").write_text("to be or not to be\n")
         self.cluster.start_worker("--serve=file.digest=tee read | python3 -B "
-                                  f"{TOP}/docs/examples/serve/serve.py | tee written")
+                                  f"{shlex.quote(str(TOP))}/docs/examples/serve/serve.py"
+                                  " | tee written")
         self.json("submit", "file.digest", '{"path": "words.txt"}', "--wait")
         # tee passes a line on before it writes it to its file.
         wait_for(lambda: self.read("read") and '"ok"' in self.read("written"), "both lines")

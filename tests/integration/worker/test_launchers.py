@@ -9,6 +9,7 @@ from lib.programs import wait_for
 IGNORED = ["--ignore-signal=CHLD,TERM,USR1,ALRM"]
 BLOCKED = ["--block-signal"]
 BOTH = [*IGNORED, *BLOCKED]
+GATE = 'sh "$HANDLERS/gate.sh" a'
 SIGNALS = "grep -E '^Sig(Blk|Ign):' /proc/self/status | tr -d '\\n\\t'"
 
 
@@ -67,7 +68,7 @@ class Launched(Case):
     def test_nohup_outlives_a_terminal(self):
         nohup = ["--ignore-signal=HUP"]
         broker = self.start_broker(nohup)
-        worker = self.start_worker(nohup, kinds={"see": SIGNALS, "gate": "sh $HANDLERS/gate.sh a"})
+        worker = self.start_worker(nohup, kinds={"see": SIGNALS, "gate": GATE})
         job = self.submit("gate")
         self.wait_handled("start", job)
         wait = self.waiting(nohup, job)
@@ -83,7 +84,7 @@ class Launched(Case):
         """SIGINT is ignored there: it stops those that say they stop by it, and no other."""
         background = ["--ignore-signal=INT,QUIT"]
         broker = self.start_broker(background)
-        worker = self.start_worker(background, kinds={"gate": "sh $HANDLERS/gate.sh a"})
+        worker = self.start_worker(background, kinds={"gate": GATE})
         job = self.submit("gate")
         self.wait_handled("start", job)
         wait = self.waiting(background, job)

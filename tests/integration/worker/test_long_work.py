@@ -10,6 +10,7 @@ import dataclasses
 import datetime
 import os
 import random
+import shlex
 import signal
 import time
 import unittest
@@ -23,7 +24,7 @@ JOBS, WORKERS = 3, 2
 STEP = 0.5    # seconds that one may take, and the commit of a checkpoint
 AGAIN = 1.0   # seconds of work that may be lost while all are connected
 PARTS = ("handler", "worker", "broker")
-KINDS = {"count": f"exec /usr/bin/python3 -B {HANDLERS}/count.py"}
+KINDS = {"count": f"exec /usr/bin/python3 -B {shlex.quote(str(HANDLERS))}/count.py"}
 
 
 @dataclasses.dataclass

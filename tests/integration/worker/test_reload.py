@@ -17,7 +17,7 @@ class Reload(KeyCase):
         text = (wire.SOURCE / unit).read_text()
         for line in re.findall(r"^ExecReload=(.+)$", text, re.MULTILINE):
             for place, path in {**files, "/usr/bin": bin_folder()}.items():
-                line = line.replace(place, str(path))
+                line = line.replace(place, shlex.quote(str(path)))
             done = subprocess.run(shlex.split(line), capture_output=True, text=True,
                                   env={**os.environ, "MAINPID": str(program.pid)})
             if done.returncode:
