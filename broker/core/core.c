@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/requests/inner.h"
 
 #define LATE_MS 1000 /* if a step is this late, the broker was not serving */
 /* Clients are not read while their questions make the store examine more rows than this. Otherwise

@@ -1,6 +1,6 @@
 /* on_stored.c: a batch is durable. Handles the answers of its operations in order, then sends
  * whatever was waiting for it. */
-#include "broker/core/state.h"
+#include "broker/core/requests/inner.h"
 
 void on_stored_mark(struct core *core, struct op *op)
 {
@@ -57,13 +57,6 @@ static void count_commit(struct core *core, const struct batch *b)
     core->stats.disk_free = b->disk_free;
     core->store_refuses = b->refuse;
     core->stats.trimmed_parked += b->trimmed_parked;
-}
-
-int store_refusal(struct core *core)
-{
-    if (core->store_refuses)
-        (void)core_op(core, OP_IDLE); /* any commit says whether there is room by now */
-    return core->store_refuses;
 }
 
 static void take_answer(struct core *core, struct op *op)

@@ -156,6 +156,9 @@ int queue_touch(struct store *s, struct queue *queue) MUSTER_MUSTCHECK;
 int lane_use_priority(struct store *s, struct lane *lane, uint8_t priority) MUSTER_MUSTCHECK;
 /* The gauge of a state, or NULL. Running jobs count as ready. */
 uint64_t *queue_gauge(struct queue *queue, uint8_t state);
+/* Whether the queue uses more than its share of the space for parked jobs: then it accepts no jobs
+ * until there is space. */
+bool queue_is_full(const struct store *s, const struct queue *queue);
 
 /* ---- clients.c: client sessions, their outcomes and ends ---- */
 
@@ -254,12 +257,6 @@ int ledger_sweep(struct store *s) MUSTER_MUSTCHECK;
 /* Notes the time of the transaction. */
 void retain_time(struct store *s, uint64_t now_ms);
 int retain(struct store *s) MUSTER_MUSTCHECK;
-
-/* ---- ops_submit.c ---- */
-
-/* Whether the queue uses more than its share of the space for parked jobs: then it accepts no jobs
- * until there is space. */
-bool queue_is_full(const struct store *s, const struct queue *queue);
 
 /* ---- operations: return 0 or a fatal error; a refused submit sets op->result ---- */
 

@@ -285,14 +285,6 @@ int store_open_lmdb(struct store **ret, const struct store_options *options, cha
     return error;
 }
 
-int store_open_mem(struct store **ret, const struct store_options *options)
-{
-    struct engine *engine;
-    char why[STORE_WHY_BYTES];
-    int error = engine_mem(&engine, options->map_bytes);
-    return error ? error : store_open_engine(ret, engine, options, why, sizeof(why));
-}
-
 struct engine *store_engine(struct store *s)
 {
     return s->engine->copy ? s->engine->copy : s->engine;

@@ -80,4 +80,8 @@ static inline void column_put_u64(uint8_t *column, size_t index, uint64_t value)
     column_put_u32(column, index * 2 + 1, (uint32_t)(value >> 32));
 }
 
+/* Copies a text into memory of its own; data is NULL when out of memory. */
+struct slice text_own(struct slice text);
+void text_disown(struct slice text);
+
 #endif

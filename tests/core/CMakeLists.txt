@@ -1,7 +1,7 @@
 # The core in virtual time, against the store in memory.
 add_library(core_harness STATIC ../lib/harness.c ../lib/events.c ../lib/say.c ../lib/say_schedules.c
             ../lib/schedule_text.c check.c)
-target_link_libraries(core_harness PUBLIC muster_core muster_store PRIVATE muster_flags)
+target_link_libraries(core_harness PUBLIC muster_core store_mem PRIVATE muster_flags)
 
 add_executable(core_random random.c model.c model_schedules.c worker_peer.c client_peer.c
                scheduler_peer.c show.c deliver.c)

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define WHY_BYTES 256
 

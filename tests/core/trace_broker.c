@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 #include "tests/core/check.h"
 #include "tests/core/trace.h"
 #include "tests/lib/say.h"

@@ -2,6 +2,9 @@
 add_library(fake_broker STATIC fake_broker.c)
 target_link_libraries(fake_broker PUBLIC muster_proto PkgConfig::ZMQ PkgConfig::CMOCKA)
 
+add_library(store_mem STATIC store_mem.c)
+target_link_libraries(store_mem PUBLIC muster_store PRIVATE muster_flags)
+
 # Loaded into other programs, which may have no sanitizer: so without our flags.
 foreach(name count_malloc hold_sync sleep_clock wall_clock)
   add_library(${name} MODULE ${name}.c)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "tests/lib/schedule_text.h"
+#include "tests/lib/store_mem.h"
 
 #define START_MS   1000
 #define IDLE_TURNS 10000 /* how often the core may ask to be woken at a time that has passed */

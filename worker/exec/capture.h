@@ -4,18 +4,7 @@
 #define WORKER_EXEC_CAPTURE_H
 
 #include "proto/base/buf.h"
-
-#define CAPTURE_REMARKS 8u
-
-struct capture {
-    size_t limit;
-    bool keep_end; /* keep the last bytes instead of the first */
-    uint64_t total;
-    size_t len;
-    uint8_t *bytes;                    /* limit bytes, or 2 * limit if the end is kept */
-    struct live_log *live;             /* NULL: no other thread reads it */
-    uint64_t remarks[CAPTURE_REMARKS]; /* position of each remark plus 1; 0: none */
-};
+#include "worker/lib/capture_buffer.h"
 
 /* 0 or MUSTER_ENOMEM. */
 int capture_init(struct capture *c, size_t limit, bool keep_end);
@@ -27,13 +16,6 @@ void capture_add(struct capture *c, const void *data, size_t len);
  * line. It is remark number `at`, and is not repeated while it is still kept. Only allowed if the
  * end is kept. */
 void capture_remark(struct capture *c, size_t at, struct slice line);
-/* The bytes that are kept. */
-static inline struct slice capture_slice(const struct capture *c)
-{
-    size_t len = c->len < c->limit ? c->len : c->limit;
-
-    return slice_of(c->bytes + (c->len - len), len);
-}
 
 /* Converts a command's standard output to one msgpack value of at most `max` bytes in `out`: its
  * JSON value, or otherwise its text without trailing newlines. If it was cut, the text says so at

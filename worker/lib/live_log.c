@@ -1,7 +1,7 @@
 /* live_log.c: a lock between the writer and the readers. */
 #include "worker/lib/live_log.h"
 
-#include "worker/exec/capture.h"
+#include "worker/lib/capture_buffer.h"
 
 void live_log_init(struct live_log *l, void (*news)(void *ctx), void *ctx)
 {

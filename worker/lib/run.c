@@ -9,7 +9,7 @@
 #include "proto/base/os/handle.h"
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
-#include "worker/exec/capture.h"
+#include "worker/lib/capture_buffer.h"
 #include "worker/lib/clean.h"
 #include "worker/lib/live_log.h"
 #include "worker/lib/pool.h"

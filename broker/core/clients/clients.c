@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/clients/inner.h"
 
 /* Then it leaves memory. Its row is read again at its next HELLO. */
 #define CLIENT_IDLE_MS 3600000u

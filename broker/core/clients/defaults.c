@@ -2,7 +2,7 @@
  * requests. The job keeps them, so later changes of the defaults do not affect it. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/clients/inner.h"
 
 void defaults_init(struct core *core)
 {

@@ -2,7 +2,8 @@
  * outcome of each number is kept until the client has confirmed it. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/clients/inner.h"
+#include "broker/core/hooks.h"
 
 /* Ends that a client session has not confirmed; above this, SUBMIT gets BUSY. */
 #define DONE_BACKLOG_MAX 100000

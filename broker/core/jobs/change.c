@@ -1,5 +1,6 @@
 /* change.c: every change of a job that is written, and what happens when it is stored. */
-#include "broker/core/state.h"
+#include "broker/core/hooks.h"
+#include "broker/core/jobs/inner.h"
 
 static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
 {
@@ -546,4 +547,12 @@ void on_stored_end(struct core *core, struct op *op)
         if (--job->changes == 0 && job->place == PLACE_NONE)
             job_forget(core, job);
     }
+}
+
+void cancel_job(struct core *core, struct job *job)
+{
+    struct run_end end = {.code = slice_str("cancelled"), .exit_status = -1};
+    change_end(core, job, JOB_EV_CANCEL, &end);
+    if (job->place == PLACE_STOPPING)
+        tell_stop(core, job);
 }

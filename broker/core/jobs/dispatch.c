@@ -1,6 +1,6 @@
 /* dispatch.c: decides which job goes to which session. The free slots of all workers are filled
  * before anything is prefetched. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 /* How many bands one pick may pass over because the session does not handle their kinds. */
 #define ASIDE_MAX 256

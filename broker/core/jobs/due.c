@@ -1,6 +1,6 @@
 /* due.c: scheduled jobs. The next ones are in memory, sorted by due time; the others wait in the
  * store. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define DUE_SLICE 2000 /* jobs that become ready in one step */
 

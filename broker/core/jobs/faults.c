@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 /* Number of kinds recorded for a session that handles all kinds; for others, the kinds they handle
  * are the limit. Even with all priorities of this many kinds, a pick can still pass over them. */

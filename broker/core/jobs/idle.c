@@ -1,7 +1,7 @@
 /* idle.c: removes lanes that have been unused for an hour, so that their number depends on what is
  * in use. Only the store knows whether a lane is empty, so it is asked now and then. A lane that
  * was empty twice, an hour apart, and got no SUBMIT in between had no job in all that time. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define LOOK_MS       10000        /* between two questions */
 #define ASK_AGAIN_MS  (60 * 60000) /* before the same lane is asked about again */

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define SLAB_JOBS 512
 
@@ -209,4 +209,20 @@ void spec_release(struct job_spec *spec)
 {
     if (spec && --spec->refs == 0)
         free(spec);
+}
+
+void progress_forget(struct job *job)
+{
+    free(job->progress);
+    job->progress = NULL;
+}
+
+struct progress progress_take(struct core *core, struct job *job)
+{
+    if (!job->progress)
+        return (struct progress){0};
+    struct progress last = *job->progress;
+    last.text = core_keep(core, last.text);
+    progress_forget(job);
+    return last;
 }

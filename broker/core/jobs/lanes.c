@@ -3,24 +3,8 @@
 
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 #include "proto/base/text/text.h"
-
-struct slice text_own(struct slice text)
-{
-    uint8_t *copy = malloc(text.len + 1);
-    if (!copy)
-        return SLICE_EMPTY;
-    if (text.len)
-        memcpy(copy, text.data, text.len);
-    copy[text.len] = 0;
-    return slice_of(copy, text.len);
-}
-
-void text_disown(struct slice text)
-{
-    free((void *)(uintptr_t)text.data);
-}
 
 struct job *band_head(const struct band *band)
 {

@@ -65,10 +65,6 @@ struct lane {
     uint64_t ask_ms;                /* do not ask the store about it before this */
 };
 
-/* Copies a text into memory of its own; data is NULL when out of memory. */
-struct slice text_own(struct slice text);
-void text_disown(struct slice text);
-
 struct queue *queue_find(const struct core *core, struct slice name);
 /* Finds or creates a queue; NULL when out of memory. */
 struct queue *queue_get(struct core *core, struct slice name);

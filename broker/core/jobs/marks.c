@@ -1,7 +1,7 @@
 /* marks.c: how far jobs may be handed out without writing anything. After a restart, the rows at or
  * below the durable mark are in doubt, so a mark runs ahead of the jobs that are handed out, but
  * not by much. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define MARK_AHEAD_MAX 200000
 

@@ -2,7 +2,7 @@
  */
 #include "broker/core/jobs/may_start.h"
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 static bool may_prefetch(const struct job *job)
 {

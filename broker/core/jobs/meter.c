@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define IDLE_S 100 /* an unused meter is removed after this time */
 

@@ -1,7 +1,7 @@
 /* out.c: the core's output: actions, and batches of operations for the store. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 #include "proto/base/text/text.h"
 
 /* The last place of core->actions is kept for this. */
@@ -266,4 +266,25 @@ struct action *publish_worker(struct core *core, enum topic topic, uint64_t afte
     a->event.wall_ms = core->wall_ms;
     a->event.worker = name;
     return a;
+}
+
+int store_refusal(struct core *core)
+{
+    if (core->store_refuses)
+        (void)core_op(core, OP_IDLE); /* any commit says whether there is room by now */
+    return core->store_refuses;
+}
+
+struct request *request_new(struct core *core, const struct event *event)
+{
+    struct request *r = batch_alloc(core_batch(core), sizeof *r);
+    if (!r) {
+        core_fail(core, "out of memory for a request");
+        return NULL;
+    }
+    r->type = (uint8_t)event->type;
+    r->route = event->route;
+    r->request = event->request;
+    r->whole = access_is_whole(event->access);
+    return r;
 }

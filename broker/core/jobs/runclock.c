@@ -1,7 +1,7 @@
 /* runclock.c: heartbeats only prove that a worker is alive, so the broker itself ends runs that
  * exceed their run_timeout. It uses a wheel with one slot per second; a run that ends in time costs
  * two list operations. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define GRACE_MS 30000 /* the worker ends it first: SIGTERM, SIGKILL, then the report */
 
@@ -19,7 +19,7 @@ uint32_t run_limit_ms(const struct core *core, const struct job *job)
                                              : (uint32_t)(left ? left : 1);
 }
 
-static uint64_t overdue_ms(const struct job *job)
+uint64_t overdue_ms(const struct job *job)
 {
     return job->granted_ms + job->limit_ms + GRACE_MS;
 }
@@ -35,39 +35,4 @@ void run_clock_add(struct core *core, struct job *job)
     if (second < core->clock_second)
         second = core->clock_second;
     list_push_back(&core->clock[second % CLOCK_SLOTS], &job->clock);
-}
-
-static void end_overdue(struct core *core, struct job *job)
-{
-    struct session *s = job->session;
-    uint64_t id = job->head.id, after = 0;
-    uint32_t run = job->head.run;
-    struct run_end end = {.code = slice_str("timeout"),
-                          .message =
-                              slice_str("the worker did not report before the run timeout expired"),
-                          .exit_status = -1};
-    if (job->place == PLACE_STOPPING) {
-        job_stopped(core, job, NULL);
-    } else {
-        apply_outcome(core, job, OUTCOME_TIMEOUT, &end);
-        after = job->batch;
-    }
-    session_refresh(core, s);
-    tell_abandon(core, s, id, run, after);
-}
-
-void run_clock_tick(struct core *core)
-{
-    uint64_t now = core_serving_ms(core);
-    uint64_t last = now / 1000;
-    if (last - core->clock_second > CLOCK_SLOTS)
-        core->clock_second = last - CLOCK_SLOTS;
-    while (core->clock_second < last) {
-        struct list *slot = &core->clock[core->clock_second++ % CLOCK_SLOTS];
-        LIST_FOREACH_SAFE (it, slot) {
-            struct job *job = CONTAINER_OF(it, struct job, clock);
-            if (overdue_ms(job) < now && !job->unsent)
-                end_overdue(core, job);
-        }
-    }
 }

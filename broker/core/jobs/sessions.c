@@ -1,9 +1,10 @@
 /* sessions.c: worker sessions: finding them, leases, and who may get jobs. */
 #include "broker/core/jobs/sessions.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define LAPSED_KEPT_MS  86400000u
 #define LAPSED_KEPT_MAX 100000u
@@ -271,4 +272,44 @@ uint64_t sessions_deadline(const struct core *core)
     uint64_t faults = faults_deadline(core);
     next = next == UINT64_MAX ? next : next + core->skipped_ms;
     return faults < next ? faults : next;
+}
+
+void drain_tell(struct core *core, const struct session *s, uint64_t after)
+{
+    enum topic topic = !s->drained ? TOPIC_WORKER_RESUMED
+                       : s->out    ? TOPIC_WORKER_DRAINING
+                                   : TOPIC_WORKER_DRAINED;
+    struct action *a = publish_worker(core, topic, after, s->name);
+    if (topic != TOPIC_WORKER_DRAINING)
+        return;
+    char text[40];
+    int len = snprintf(text, sizeof text, "%u job%s still run%s", s->out, s->out == 1 ? "" : "s",
+                       s->out == 1 ? "s" : "");
+    a->event.text = core_copy(core, after, slice_of(text, (size_t)len));
+}
+
+bool drain_keeps(const struct core *core, const struct lane *lane)
+{
+    LIST_FOREACH (it, &core->sessions) {
+        const struct session *s = CONTAINER_OF(it, const struct session, link);
+        if (s->drained && s->state != SESSION_DRAINING && session_handles(s, lane))
+            return true;
+    }
+    return false;
+}
+
+void tell_abandon(struct core *core, const struct session *s, uint64_t id, uint32_t run,
+                  uint64_t after)
+{
+    if (s->route)
+        core_emit_ref(core, after, ACT_ABANDON, s->route, &(struct job_ref){id, run});
+}
+
+void tell_stop(struct core *core, struct job *job)
+{
+    struct session *s = job->session;
+    if (!s || !s->route)
+        return;
+    core_emit_ref(core, job->batch, ACT_STOP_JOBS, s->route,
+                  &(struct job_ref){job->head.id, job->head.run});
 }

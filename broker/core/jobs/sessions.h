@@ -106,9 +106,6 @@ void session_touch(struct core *core, struct session *s);
 /* Updates its lanes and core->hungry according to what it can take now. */
 void session_refresh(struct core *core, struct session *s);
 bool session_handles(const struct session *s, const struct lane *lane);
-/* Whether a person means this session by `who`: its name, or at least 8 of the first digits that
- * people see. Empty: all sessions. */
-bool session_meant(const struct session *s, struct slice who);
 /* Publishes that a person has drained or resumed it, and how many jobs are still running there,
  * when batch `after` is durable. */
 void drain_tell(struct core *core, const struct session *s, uint64_t after);

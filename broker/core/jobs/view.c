@@ -1,6 +1,6 @@
 /* view.c: what people see of a job: its stored record, and where it is right now. */
 #include "broker/core/jobs/faults.h"
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 const char *waits_name(enum waits_reason reason)
 {

@@ -1,7 +1,7 @@
 /* why.c: reasons as text, and reporting them. */
 #include "broker/core/jobs/why.h"
 
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 const char *why_text(enum why why)
 {

@@ -1,6 +1,6 @@
 /* window.c: how much of each band is in memory. Only open lanes have windows; the jobs of others
  * wait in the store. */
-#include "broker/core/state.h"
+#include "broker/core/jobs/inner.h"
 
 #define PAGE_ROWS      4096
 #define PAGE_BYTES_MIN 16384

@@ -1,7 +1,7 @@
 /* cancel_all.c: cancel by filter, in slices of limited size. The store finds the matching jobs, and
  * each is then cancelled as by ID. The answer says where the slice ended, and the client continues
  * from there, so nothing needs to be remembered here. */
-#include "broker/core/state.h"
+#include "broker/core/requests/inner.h"
 
 /* Jobs per slice: one commit, which takes the store some milliseconds. */
 #define SLICE_PLAIN 4096

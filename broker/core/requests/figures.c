@@ -1,6 +1,6 @@
 /* figures.c: the figures in QUEUES, STATS and SNAPSHOT: the store's counters, running jobs, rates,
  * latencies, and how long the oldest job has been ready. */
-#include "broker/core/state.h"
+#include "broker/core/requests/inner.h"
 
 #define LANES_AT_ONCE 10000 /* backlogs examined by one question; the next one continues */
 #define ROWS_AT_ONCE  20000 /* rows that it may read in addition to the first of each */

@@ -2,7 +2,8 @@
  * are forwarded. For other runs, the store has the end of the log. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/hooks.h"
+#include "broker/core/requests/inner.h"
 
 #define QUESTIONS_MAX 1000
 #define ANSWER_MS     3000 /* in addition to the time for which the worker may hold the question */

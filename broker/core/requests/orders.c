@@ -1,22 +1,5 @@
 /* orders.c: what people can do to jobs: cancel, retry, run now, delete. */
-#include "broker/core/state.h"
-
-void tell_stop(struct core *core, struct job *job)
-{
-    struct session *s = job->session;
-    if (!s || !s->route)
-        return;
-    core_emit_ref(core, job->batch, ACT_STOP_JOBS, s->route,
-                  &(struct job_ref){job->head.id, job->head.run});
-}
-
-void cancel_job(struct core *core, struct job *job)
-{
-    struct run_end end = {.code = slice_str("cancelled"), .exit_status = -1};
-    change_end(core, job, JOB_EV_CANCEL, &end);
-    if (job->place == PLACE_STOPPING)
-        tell_stop(core, job);
-}
+#include "broker/core/requests/inner.h"
 
 /* An order for failed jobs; others are not changed. */
 static void order_failed(struct core *core, struct job *job, enum parked_action action)

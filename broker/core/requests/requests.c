@@ -3,80 +3,12 @@
  * read again after the change; that is the answer. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/requests/inner.h"
 #include "proto/base/order.h"
 #include "proto/base/text/search.h"
 
 #define PARKED_SLICE 500   /* jobs handled by one PARKED by filter */
 #define SEARCH_COST  20000 /* jobs that one search may examine to find a few */
-
-struct request *request_new(struct core *core, const struct event *event)
-{
-    struct request *r = batch_alloc(core_batch(core), sizeof *r);
-    if (!r) {
-        core_fail(core, "out of memory for a request");
-        return NULL;
-    }
-    r->type = (uint8_t)event->type;
-    r->route = event->route;
-    r->request = event->request;
-    r->whole = access_is_whole(event->access);
-    return r;
-}
-
-void request_refuse(struct core *core, const struct event *e, int error, enum why why)
-{
-    ignore(core, why, 0, 0);
-    struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
-    a->reply.error = error;
-    a->reply.text = why_text(why);
-}
-
-/* The sender must have sent HELLO, because the answer goes to the route of a known session.
- * Otherwise, it gets UNKNOWN. */
-bool request_greeted(struct core *core, const struct event *e)
-{
-    if (e->route == 0)
-        return true; /* the broker's own question, for the feed */
-    struct client *c = client_on(core, e->route);
-    if (!c) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
-        core_emit(core, ACT_CLIENT_UNKNOWN, e->route, 0);
-        return false;
-    }
-    client_touch(core, c);
-    return true;
-}
-
-void request_read(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
-{
-    uint64_t *copy = batch_alloc(core_batch(core), (count ? count : 1) * sizeof *copy);
-    if (!r || !copy) {
-        core_fail(core, "out of memory for a request");
-        return;
-    }
-    if (count)
-        memcpy(copy, ids, count * sizeof *ids);
-    struct op *op = core_op(core, OP_JOBS);
-    op->jobs.ids = copy;
-    op->jobs.count = count;
-    op->jobs.lane_probe = true;
-    op->owner = r;
-    core_add_read_cost(core, count + core->lane_count);
-}
-
-void request_again(struct core *core, const struct request *like, bool changed, const uint64_t *ids,
-                   uint32_t count)
-{
-    struct request *r = batch_alloc(core_batch(core), sizeof *r);
-    if (r) {
-        *r = *like;
-        r->changed = changed;
-        r->effects = core_keep(core, like->effects);
-        r->text = core_keep(core, like->text);
-    }
-    request_read(core, r, ids, count);
-}
 
 static struct request *ask_by_ids(struct core *core, const struct event *e, struct slice column)
 {

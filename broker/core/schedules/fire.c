@@ -1,7 +1,8 @@
 /* fire.c: judges nominal times of schedules. The verdict, its row in the ledger and the run's job
  * are one operation of the store, which checks again that the time has not been judged. Only the
  * store's result is reported. */
-#include "broker/core/state.h"
+#include "broker/core/hooks.h"
+#include "broker/core/schedules/inner.h"
 
 #define JITTER_SEED       0x9e3779b97f4a7c15ull
 #define TRIGGERS_AHEAD_MS 60000 /* further ahead means that the clock was set back */

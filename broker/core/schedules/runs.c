@@ -2,7 +2,8 @@
  * ended. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/hooks.h"
+#include "broker/core/schedules/inner.h"
 
 int run_add(struct core *core, struct schedule *s, uint64_t id)
 {

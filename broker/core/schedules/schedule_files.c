@@ -4,7 +4,7 @@
  * if none of them has a newer file. This is how people return to an earlier version. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/schedules/inner.h"
 #include "proto/base/text/text.h"
 
 #define FILES_KEPT   16    /* per source; older ones count as new */

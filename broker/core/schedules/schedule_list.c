@@ -2,7 +2,7 @@
  * once or as soon as one does; and the ledger. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/schedules/inner.h"
 
 #define POLLS_MAX  10000     /* above this, questions are answered at once with what there is */
 #define PAGE_BYTES (4 << 20) /* names and definitions per answer; one schedule always fits */

@@ -1,7 +1,7 @@
 /* schedules.c: the schedules: put, pause, resume, delete, and loading at the start. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/schedules/inner.h"
 
 #define DELETED_KEPT 10000 /* deleted schedules that are still reported */
 

@@ -1,7 +1,7 @@
 /* not_resident.c: what workers say about jobs that are not in memory, because they were parked
  * after losses or ended long ago. The store is asked, and nothing is acknowledged before it has
  * answered. */
-#include "broker/core/state.h"
+#include "broker/core/workers/inner.h"
 
 #define NOT_RESIDENT_MAX 200000 /* jobs looked up at the same time; one HELLO may exceed it */
 

@@ -1,5 +1,5 @@
 /* on_results.c: handles the outcomes of runs. Only the last run of a job can change it. */
-#include "broker/core/state.h"
+#include "broker/core/workers/inner.h"
 
 struct results { /* a RESULTS that is being processed */
     struct session *s;

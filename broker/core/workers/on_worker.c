@@ -1,7 +1,7 @@
 /* on_worker.c: what workers say about themselves: HELLO, CREDIT, HEARTBEAT, GOODBYE. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/workers/inner.h"
 
 #define HELD_MAX     1000000 /* maximum number of jobs that a session may list */
 #define HELD_ALL_MAX 8000000 /* for the lists of all incomplete HELLOs together */
@@ -128,13 +128,6 @@ static void adopt(struct core *core, struct session *s, struct job *job, uint32_
         list_remove(&job->clock);
         run_clock_add(core, job);
     }
-}
-
-void tell_abandon(struct core *core, const struct session *s, uint64_t id, uint32_t run,
-                  uint64_t after)
-{
-    if (s->route)
-        core_emit_ref(core, after, ACT_ABANDON, s->route, &(struct job_ref){id, run});
 }
 
 bool held_keep(struct core *core, struct session *s, const struct access *access, struct job *job,

@@ -2,7 +2,7 @@
  * the attempt when it ends. A checkpoint is stored, and passed to the job's next run. */
 #include <stdlib.h>
 
-#include "broker/core/state.h"
+#include "broker/core/workers/inner.h"
 
 struct session *reporter(struct core *core, const struct event *e)
 {
@@ -25,22 +25,6 @@ static enum why run_refused(const struct core *core, const struct job *job, uint
 }
 
 /* ---- progress ---- */
-
-void progress_forget(struct job *job)
-{
-    free(job->progress);
-    job->progress = NULL;
-}
-
-struct progress progress_take(struct core *core, struct job *job)
-{
-    if (!job->progress)
-        return (struct progress){0};
-    struct progress last = *job->progress;
-    last.text = core_keep(core, last.text);
-    progress_forget(job);
-    return last;
-}
 
 /* The text follows the numbers, with room for the longest one. A `done` above the total means all
  * of it. */

@@ -2,31 +2,12 @@
 #include "broker/run/in/translate.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "broker/run/in/cancel_cursor.h"
 #include "broker/run/in/translate_parts.h"
 #include "proto/base/text/search.h"
 #include "proto/wire/wire.h"
-
-int refuse(struct request *r, int error, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    vsnprintf(r->why, WHY_BYTES, format, args);
-    va_end(args);
-    return error;
-}
-
-void about(struct request *r, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    vsnprintf(r->translator->about, ABOUT_BYTES, format, args);
-    va_end(args);
-}
 
 /* Describes jobs by ID, or by filter. */
 static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
@@ -43,21 +24,6 @@ static void about_jobs(struct request *r, const char *verb, struct slice ids, st
     } else {
         about(r, "%s all queue=%.*s kind=%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind));
     }
-}
-
-int check_name(struct request *r, const char *field, struct slice name)
-{
-    if (name_valid(name))
-        return 0;
-    return refuse(r, MUSTER_EINVAL,
-                  "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
-                  "digit",
-                  field, NAME_MAX_BYTES);
-}
-
-int check_filter(struct request *r, const char *field, struct slice name)
-{
-    return name.len ? check_name(r, field, name) : 0;
 }
 
 int take_nothing(struct request *r)
@@ -229,25 +195,6 @@ int take_drain(struct request *r)
     return check_name(r, "worker", r->msg->drain.worker);
 }
 
-int answered_by(struct request *r, answer_fn *answer)
-{
-    r->event->ask.answer = answer;
-    r->event->ask.read = NULL;
-    return 0;
-}
-
-struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,
-                               uint64_t read_cost)
-{
-    struct op *op = &r->translator->read;
-    *op = (struct op){.type = (uint8_t)read};
-    r->event->ask.answer = answer;
-    r->event->ask.read = op;
-    r->event->ask.read_cost = read_cost;
-    r->event->ask.frame = r->frame;
-    return op;
-}
-
 /* What a message becomes, and who may send it. */
 struct row {
     int (*take)(struct request *r); /* NULL: this side does not send it */
@@ -293,14 +240,6 @@ static int check_sender(struct request *r, const struct row *row)
                       "the key %s is for some queues only, and this concerns all (%s)", key->name,
                       msg_type_name(r->msg->type));
     return 0;
-}
-
-int check_access(struct request *r, struct slice queue)
-{
-    if (access_covers(&r->sender->access, queue))
-        return 0;
-    return refuse(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"", r->sender->name,
-                  SLICE_FMT(queue));
 }
 
 static int take(struct request *r, enum side side, struct blob *frame, struct msg *msg)

@@ -204,7 +204,4 @@ static inline void engine_destroy(struct engine *e)
         e->type->destroy(e);
 }
 
-/* Creates an empty engine in memory with at most `capacity` bytes; 0: unlimited. */
-int engine_mem(struct engine **ret, uint64_t capacity) MUSTER_MUSTCHECK;
-
 #endif

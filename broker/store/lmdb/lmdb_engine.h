@@ -4,7 +4,7 @@
 #define BROKER_STORE_LMDB_LMDB_ENGINE_H
 
 #include "broker/store/engine/engine.h"
-#include "broker/store/store.h"
+#include "broker/store/engine/store_options.h"
 
 /* Locks options->directory and opens its data file. Errors as in store_open_lmdb(). */
 int engine_lmdb(struct engine **ret, const struct store_options *options, char *why,

@@ -208,12 +208,6 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
     return error;
 }
 
-bool queue_is_full(const struct store *s, const struct queue *queue)
-{
-    uint64_t share = s->options.parked_bytes / (s->queues_with_parked ? s->queues_with_parked : 1);
-    return s->parked_full && queue->record.parked_bytes >= share;
-}
-
 /* A verdict must come with a single job that cannot be refused for other reasons. */
 static bool verdict_fits(const struct op *op)
 {

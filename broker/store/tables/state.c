@@ -303,3 +303,9 @@ void state_clear(struct store *s)
     s->queues_with_parked = 0;
     s->schedule_high = 0;
 }
+
+bool queue_is_full(const struct store *s, const struct queue *queue)
+{
+    uint64_t share = s->options.parked_bytes / (s->queues_with_parked ? s->queues_with_parked : 1);
+    return s->parked_full && queue->record.parked_bytes >= share;
+}

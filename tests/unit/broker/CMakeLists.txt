@@ -12,7 +12,7 @@ muster_unit(
 add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/schedules.c)
 target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUND}>
                                          PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(store_fixture PUBLIC muster_store muster_core PkgConfig::CMOCKA)
+target_link_libraries(store_fixture PUBLIC store_mem muster_core PkgConfig::CMOCKA)
 muster_unit(
   store_fixture
   store/backup/backup store/batch store/crash store/engine/engine store/full store/life

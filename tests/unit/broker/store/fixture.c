@@ -12,6 +12,7 @@
 #include "broker/store/inner.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 
+#include "tests/lib/store_mem.h"
 #include "tests/unit/broker/store/pg_server.h"
 
 #define START_MS 1700000000000ull

@@ -1,4 +1,5 @@
 /* test_full.c: a disk that is full, or nearly; and what is fatal. */
+#include "tests/lib/store_mem.h"
 #include "tests/unit/broker/store/fixture.h"
 
 #include <stdio.h>

@@ -1,8 +1,11 @@
 /* store_mem.c: the in-memory engine for tests: a skip list per table, and a journal to undo an
  * aborted transaction. The random heights use a fixed seed, so every run is the same. */
+#include "tests/lib/store_mem.h"
+
 #include <stdlib.h>
 
 #include "broker/store/engine/engine.h"
+#include "broker/store/inner.h"
 #include "broker/store/tables/keys.h"
 #include "proto/base/rng.h"
 
@@ -325,4 +328,12 @@ int engine_mem(struct engine **ret, uint64_t capacity)
     }
     *ret = &m->base;
     return 0;
+}
+
+int store_open_mem(struct store **ret, const struct store_options *options)
+{
+    struct engine *engine;
+    char why[STORE_WHY_BYTES];
+    int error = engine_mem(&engine, options->map_bytes);
+    return error ? error : store_open_engine(ret, engine, options, why, sizeof(why));
 }

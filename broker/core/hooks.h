@@ -1,0 +1,21 @@
+/* hooks.h: the only calls that go upward in the core. What happens to a job or a client is told
+ * to the folders above, which keep something about it. */
+#ifndef BROKER_CORE_HOOKS_H
+#define BROKER_CORE_HOOKS_H
+
+#include "broker/core/state.h"
+
+/* A job has ended, and its client session wants to know. */
+void done_tell(struct core *core, const struct job *job, const struct done_row *row);
+/* Answers the WAITs for a job that has ended. */
+void waiters_job_ended(struct core *core, uint64_t id);
+/* A job of a schedule has ended, durably. */
+void run_ended(struct core *core, uint64_t id);
+/* A parked run of the schedule goes on: it was retried, or its last worker reported after all. */
+void run_revived(struct core *core, struct slice schedule, uint64_t id);
+/* An OP_SUBMIT with a verdict is stored, or refused. */
+void fire_submitted(struct core *core, const struct op *op);
+/* Like waiters_forget(). */
+void logs_forget(struct core *core, route_t client);
+
+#endif

@@ -1,0 +1,64 @@
+/* translate_parts.c: checks and refusals that all messages share. */
+#include "broker/run/in/translate_parts.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+int refuse(struct request *r, int error, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(r->why, WHY_BYTES, format, args);
+    va_end(args);
+    return error;
+}
+
+void about(struct request *r, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(r->translator->about, ABOUT_BYTES, format, args);
+    va_end(args);
+}
+
+int check_name(struct request *r, const char *field, struct slice name)
+{
+    if (name_valid(name))
+        return 0;
+    return refuse(r, MUSTER_EINVAL,
+                  "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
+                  "digit",
+                  field, NAME_MAX_BYTES);
+}
+
+int check_filter(struct request *r, const char *field, struct slice name)
+{
+    return name.len ? check_name(r, field, name) : 0;
+}
+
+int check_access(struct request *r, struct slice queue)
+{
+    if (access_covers(&r->sender->access, queue))
+        return 0;
+    return refuse(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"", r->sender->name,
+                  SLICE_FMT(queue));
+}
+
+int answered_by(struct request *r, answer_fn *answer)
+{
+    r->event->ask.answer = answer;
+    r->event->ask.read = NULL;
+    return 0;
+}
+
+struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,
+                               uint64_t read_cost)
+{
+    struct op *op = &r->translator->read;
+    *op = (struct op){.type = (uint8_t)read};
+    r->event->ask.answer = answer;
+    r->event->ask.read = op;
+    r->event->ask.read_cost = read_cost;
+    r->event->ask.frame = r->frame;
+    return op;
+}

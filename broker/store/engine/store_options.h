@@ -1,0 +1,31 @@
+/* store_options.h: what a store and its engine are opened with. */
+#ifndef BROKER_STORE_ENGINE_STORE_OPTIONS_H
+#define BROKER_STORE_ENGINE_STORE_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct store_options {
+    const char *directory;  /* LMDB: created if missing (0700) */
+    uint64_t now_ms;        /* Unix ms, for deleting old data when opening */
+    uint64_t retain_age_ms; /* history */
+    uint64_t retain_jobs;
+    uint64_t retain_bytes;
+    uint64_t retain_args; /* per job; larger args are deleted when it ends */
+    uint64_t parked_age_ms;
+    uint64_t parked_bytes; /* 0: a quarter of the filesystem */
+    uint64_t disk_reserve; /* bytes kept free for completions */
+    uint64_t key_age_ms;   /* idempotency keys and client sessions: 24 h */
+    uint64_t map_bytes;    /* of address space; 0: as much as possible (tests use little) */
+    bool copy;             /* a copy of data that is stored elsewhere: never synced (pg/copy.h) */
+};
+
+#define STORE_OPTIONS_DEFAULT                                                                      \
+    ((struct store_options){.retain_age_ms = 3600000,                                              \
+                            .retain_jobs = 100000,                                                 \
+                            .retain_bytes = 256u << 20,                                            \
+                            .parked_age_ms = 180ull * 86400000,                                    \
+                            .disk_reserve = 64u << 20,                                             \
+                            .key_age_ms = 86400000})
+
+#endif
