@@ -1,35 +1,14 @@
-"""Who may include whom: the layers of the project as a table, and headers that stand alone."""
+"""Who may include whom, and headers that stand alone."""
 import concurrent.futures
 import os
 import re
 
+from layers import layer_of, may_use
 from sources import Finding, blank, output
 
 # Includes are written from the top, except those of the public headers.
 ROOTS = (".", "client/include")
 
-# layer: what it may include of ours besides itself. (broker/core is not of the layer broker.)
-BASE = {"proto/base", "proto/model"}
-PROTO = BASE | {"proto"}
-LAYERS = {
-    "proto/base": set(),
-    "proto/model": {"proto/base"},
-    "proto": BASE,
-    "broker/model": BASE,
-    "broker/core": BASE | {"broker/model"},
-    "broker/store": BASE | {"broker/model"},
-    "broker/net": PROTO,
-    "broker/run": PROTO | {"broker/model", "broker/core", "broker/store", "broker/net"},
-    "broker": PROTO | {"broker/core", "broker/store", "broker/net", "broker/run"},
-    "worker": PROTO | {"client/include"},
-    "client/include": set(),
-    "client": PROTO | {"client/include"},
-    "docs/examples": set(),  # as others' programs: the installed headers alone
-    "tests": PROTO | {"broker/core", "broker/store", "broker/net", "broker/run", "broker", "worker",
-                      "client", "client/include", "broker/model"},
-}
-# Single files that a layer may include although it may not include their layer.
-ALSO = {}
 # Headers of other libraries: the only files that may include them.
 LIBRARIES = {
     "msgpack.h": r"proto/wire/wire[a-z_]*\.[ch]",
@@ -48,10 +27,6 @@ CORE_SYSTEM = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "
                "stddef.h", "stdint.h", "stdio.h", "stdlib.h", "string.h"}
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
-
-
-def layer_of(path):
-    return max((layer for layer in LAYERS if path.startswith(layer + "/")), key=len, default=None)
 
 
 def includes_of(tree, path):
@@ -80,21 +55,19 @@ def direction(tree):
         for line, quoted, name in includes_of(tree, path):
             target = resolve(tree, path, name)
             if quoted and target:
-                other = layer_of(target)
-                if other not in LAYERS[layer] | {layer} and target not in ALSO.get(layer, ()):
-                    allowed = ", ".join(sorted(LAYERS[layer] | ALSO.get(layer, set()))) or "nothing"
-                    yield Finding(path, line, f"{layer} must not include {target}; it may include "
-                                              f"itself and: {allowed}")
+                if not may_use(path, target):
+                    yield Finding(path, line, f"{layer} must not include {target}; "
+                                              "see tests/lint/layers.py")
             elif quoted:
                 yield Finding(path, line, f'"{name}" is not found below {", ".join(ROOTS)}')
             elif name in LIBRARIES and layer != "tests" and not re.fullmatch(LIBRARIES[name], path):
                 yield Finding(path, line, f"only {LIBRARIES[name]} may include {name}")
-            elif layer == "broker/core" and name not in CORE_SYSTEM:
+            elif path.startswith("broker/core/") and name not in CORE_SYSTEM:
                 yield Finding(path, line, f"the core must not include <{name}>: what it needs of "
                               "the world comes in an event, what it wants done goes in an action")
     for path in tree.named(".c", ".h"):
         if not layer_of(path):
-            yield Finding(path, 1, "lies outside every layer: tests/lint/includes.py has the table")
+            yield Finding(path, 1, "lies outside every layer: tests/lint/layers.py has the table")
 
 
 def cycles(tree):

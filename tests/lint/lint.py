@@ -15,6 +15,7 @@ import time
 import commands
 import docs
 import includes
+import layers
 import links
 import manual
 import packages
@@ -36,6 +37,9 @@ CHECKS = {
     "clang-tidy": tools.clang_tidy,
     "includes": includes.direction,
     "include-cycles": includes.cycles,
+    "calls": layers.calls,
+    "circles": layers.circles,
+    "folders": layers.folder_sizes,
     "headers": includes.headers_compile_alone,
     "core-is-pure": purity.core_is_pure,
     "lengths": rules.lengths,

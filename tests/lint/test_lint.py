@@ -135,6 +135,8 @@ class Lint(unittest.TestCase):
             self.archive("base", "proto/base/*.c")
             self.archive("model", "broker/model/*.c")
             self.archive("core", "broker/core/*.c")
+        if not checks:
+            self.compile("proto/base/a.c")
         command = [sys.executable, "-B", str(self.top / "tests/lint/lint.py"), "--build",
                    str(self.top / "build"), *checks]
         done = subprocess.run(command, capture_output=True, text=True)
@@ -149,6 +151,21 @@ class Lint(unittest.TestCase):
                             objects[-1], source], capture_output=True)
         objects = [path for path in objects if path.exists()]
         subprocess.run(["ar", "rcs", self.top / f"build/libmuster_{name}.a", *objects], check=True)
+
+    def compile(self, path):
+        """Puts the object where CMake would."""
+        top, rest = path.split("/", 1)
+        made = self.top / f"build/{top}/CMakeFiles/x.dir/{rest}.o"
+        made.parent.mkdir(parents=True, exist_ok=True)
+        subprocess.run(["gcc", f"-I{self.top}", "-c", "-w", "-o", made, self.top / path],
+                       capture_output=True)
+
+    def function(self, path, *calls):
+        """A compiled file with one function, which has the file's name."""
+        self.put(path, "".join(f"void {name}(void);\n" for name in calls) +
+                 f"void {pathlib.Path(path).stem}(void) {{" +
+                 "".join(f"{name}();" for name in calls) + "}\n")
+        self.compile(path)
 
     def assertFault(self, check, where, text):
         status, output = self.lint(check)
@@ -229,6 +246,52 @@ class Lint(unittest.TestCase):
         self.assertFault("includes", "broker/store/s.h:2", "may include zmq.h")
         self.assertFault("includes", "worker/w.c:1", "worker must not include broker/core/c.h")
         self.assertNotIn("proto/wire/wire.h:", self.lint("includes")[1])
+
+    def test_order_of_folders(self):
+        pairs = (("broker/core/jobs/a.c", "proto/base/os/a.h", False),
+                 ("broker/core/jobs/b.c", "broker/core/workers/a.h", False),
+                 ("broker/core/jobs/c.c", "broker/core/state.h", True),
+                 ("broker/core/requests/a.c", "proto/base/text/a.h", True),
+                 ("client/cli/a.c", "client/web/http/a.h", False),
+                 ("client/cli/b.c", "client/web/auth/a.h", True),
+                 ("client/cli/c.c", "worker/lib/a.h", False),
+                 ("client/cli/bench/a.c", "worker/lib/a.h", True))
+        for path, header, _ in pairs:
+            self.put(path, f'#include "{header}"\n')
+            self.put(header, "")
+        output = self.lint("includes")[1]
+        for path, _, allowed in pairs:
+            self.assertEqual(f"{path}:1: " not in output, allowed, f"{path}\n{output}")
+
+    def test_calls(self):
+        self.function("broker/core/jobs/low.c", "high", "hook", "now")
+        self.function("broker/core/clients/high.c")
+        self.function("broker/core/clients/hook.c", "low")
+        self.function("proto/base/os/now.c")
+        self.put("broker/core/hooks.h", "void hook(void);\n")
+        status, output = self.lint("calls", "circles")
+        self.assertEqual(status, 1, output)
+        self.assertIn("low.c:1: broker/core/jobs must not call broker/core/clients/high.c", output)
+        self.assertIn("must not call proto/base/os/now.c (now)", output)
+        self.assertNotIn("hook", output)
+
+    def test_circles(self):
+        self.function("client/web/routes.c", "one")
+        self.function("client/web/api/one.c", "two", "routes")
+        self.function("client/web/api/two.c", "one", "three")
+        self.assertEqual(self.lint("circles")[0], 0)
+        self.function("client/web/http/three.c", "one")
+        self.assertFault("circles", "client/web/http/three.c:1", "calls client/web/api/one.c")
+        self.put("tests/lint/exceptions.txt",
+                 "circle client/web/http/three.c:client/web/api/one.c: it must\n")
+        self.assertEqual(self.lint("circles")[0], 0)
+
+    def test_folder_sizes(self):
+        for number in range(20):
+            self.put(f"worker/{number}.c", "")
+        self.assertEqual(self.lint("folders")[0], 0)
+        self.put("worker/more.c", "")
+        self.assertFault("folders", "worker:1", "has 21 .c files")
 
     def test_include_cycle(self):
         self.put("proto/base/a.h", '#include "proto/base/b.h"\n')

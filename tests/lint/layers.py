@@ -1,0 +1,146 @@
+"""The order of the folders, and what the linker says about it: calls, circles, sizes."""
+import collections
+import functools
+import os
+import re
+
+from sources import Finding, output
+
+# A layer is a folder with those of its subfolders that are not named here. It includes and calls
+# only what stands to its left, in any line.
+ORDER = """
+proto/base < proto/base/text < proto/model < proto/wire < proto/json, proto/conn < proto/settings
+proto/base/text < proto/base/os < proto/wire
+proto/model < broker/model < broker/core/jobs < broker/core/workers < broker/core/clients
+broker/core/clients < broker/core/schedules < broker/core/requests < broker/core
+broker/model, proto/base/os < broker/store/engine < broker/store/lmdb < broker/store
+broker/store < broker/store/backup < broker/store/pg
+proto/settings < broker/net
+broker/core, broker/store/pg, broker/net < broker/run < broker
+proto/settings, client/include < worker/lib < worker/process < worker/exec, worker/serve < worker
+proto/settings, client/include < client/lib < client/input, client/cron, client/feed
+client/input, client/cron, client/feed < client/schedules < client/scheduler, client/web/auth
+client/web/auth < client/web
+client/scheduler, client/web/auth < client/cli
+broker, worker, client/web, client/cli < tests
+docs/examples
+"""
+# folder: what it may use besides.
+ALSO = {
+    "worker/exec": {"worker/serve"},
+    "worker/serve": {"worker/exec"},
+    "client/cli/bench": {"worker/lib"},
+}
+# Their own headers hold the state that their subfolders work on.
+SHARE_HEADERS = ("broker/core",)
+# Declares the only calls that go upward.
+HOOKS = "broker/core/hooks.h"
+# The tables of commands and routes: they call down into the subfolders, which use their parent.
+TABLES = ("client/cli/commands.c", "client/web/routes.c")
+FOLDER_SOURCES = 20
+
+
+def read_order():
+    """layer -> all layers to its left."""
+    left = collections.defaultdict(set)
+    for line in ORDER.strip().splitlines():
+        below = set()
+        for step in line.split(" < "):
+            for layer in step.split(", "):
+                left[layer] |= below
+            below = set(step.split(", "))
+    return {layer: reachable(left, layer) for layer in left}
+
+
+def reachable(graph, start):
+    seen, queue = set(), [start]
+    while queue:
+        found = set(graph.get(queue.pop(), ())) - seen
+        seen |= found
+        queue += found
+    return seen
+
+
+LAYERS = read_order()
+
+
+def layer_of(path):
+    return max((layer for layer in LAYERS if path.startswith(layer + "/")), key=len, default=None)
+
+
+def may_use(path, target):
+    layer, folder, home = layer_of(path), os.path.dirname(path), os.path.dirname(target)
+    if target.endswith((".h", ".def")) and home in SHARE_HEADERS and folder.startswith(home + "/"):
+        return True
+    return layer_of(target) in LAYERS[layer] | {layer} | ALSO.get(folder, set())
+
+
+def objects(tree):
+    """source -> its newest object. CMake puts it at FOLDER/CMakeFiles/TARGET.dir/SOURCE.o."""
+    sources = {path for path in tree.named(".c")
+               if layer_of(path) not in (None, "tests", "docs/examples")}
+    found = {}
+    for path in sorted(tree.build.glob("*/**/*.c.o"), key=os.path.getmtime):
+        name = re.sub(r"CMakeFiles/[^/]+\.dir/", "", str(path.relative_to(tree.build)))
+        found[os.path.normpath(name.replace("__/", "../")).removesuffix(".o")] = str(path)
+    return {source: path for source, path in found.items() if source in sources}
+
+
+@functools.lru_cache(maxsize=None)
+def call_graph(tree):
+    """source -> source -> the symbols that the first takes from the second, without the hooks."""
+    source_of = {path: source for source, path in objects(tree).items()}
+    if not source_of:
+        raise SystemExit(f"lint: no objects are below {tree.build}: build first (./run lint does)")
+    hooks = re.findall(r"^\w.*?(\w+)\(", tree.text(HOOKS), re.M) if HOOKS in tree.files else []
+    homes, wanted = collections.defaultdict(list), []
+    _, text = output("nm", "-A", "-P", "-g", *source_of)
+    for path, symbol, kind in re.findall(r"^(.+\.o): (\w+) (\w)", text, re.M):
+        if kind not in "Uwv":
+            homes[symbol].append(source_of[path])
+        elif symbol not in hooks:
+            wanted.append((source_of[path], symbol))
+    graph = collections.defaultdict(dict)
+    for source, symbol in wanted:
+        if homes[symbol]:
+            # Programs may each have a function of one name: the nearest is meant.
+            home = max(homes[symbol], key=lambda other: len(os.path.commonpath([source, other])))
+            graph[source].setdefault(home, []).append(symbol)
+    return dict(graph)
+
+
+def calls(tree):
+    for source, targets in call_graph(tree).items():
+        for target, symbols in targets.items():
+            if not may_use(source, target):
+                yield Finding(source, 1, f"{layer_of(source)} must not call {target} "
+                                         f"({', '.join(symbols)}); see tests/lint/layers.py")
+
+
+def crossings(edges):
+    """Those of the (caller, called) that leave their folder and are part of a circle."""
+    graph = collections.defaultdict(list)
+    for source, target in edges:
+        graph[source].append(target)
+    reach = {source: reachable(graph, source) for source in graph}
+    return {(source, target) for source, target in edges if source in reach.get(target, ())
+            and os.path.dirname(source) != os.path.dirname(target)}
+
+
+def circles(tree):
+    """Files that call each other in a circle are one part, so they lie in one folder."""
+    graph = call_graph(tree)
+    edges = {(source, target) for source in graph for target in graph[source]
+             if source not in TABLES
+             or not os.path.dirname(target).startswith(os.path.dirname(source) + "/")}
+    edges -= {edge for edge in crossings(edges) if tree.excepted("circle", ":".join(edge))}
+    for source, target in crossings(edges):
+        yield Finding(source, 1, f"calls {target} ({', '.join(graph[source][target])}), which "
+                                 "leads back here: a circle must stay in one folder")
+
+
+def folder_sizes(tree):
+    for folder, count in collections.Counter(map(os.path.dirname, tree.named(".c"))).items():
+        if count > FOLDER_SOURCES:
+            yield Finding(folder, 1, f"has {count} .c files, {FOLDER_SOURCES} are the limit: "
+                                     "give a part of it a folder of its own")
