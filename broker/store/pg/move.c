@@ -147,7 +147,10 @@ static void name_place(const char *data, char ret[PLACE_BYTES])
 static int check_departure(struct moving *x, const char *place)
 {
     if (file_exists(x->m->data, DATA_FILE) || file_exists(x->m->data, MANIFEST_FILE)) {
-        snprintf(x->why, x->why_size, "%.200s has jobs already; use another --data", x->m->data);
+        snprintf(x->why, x->why_size,
+                 "%.200s has jobs already: if they were moved there, start the broker; otherwise "
+                 "use another --data",
+                 x->m->data);
         return MUSTER_EINVAL;
     }
     if (x->moved_to[0] && strcmp(x->moved_to, place) != 0) {
