@@ -15,7 +15,8 @@ struct blob *blob_alloc(size_t size)
     struct blob *b = malloc(sizeof(*b) + size);
     if (!b)
         return NULL;
-    *b = (struct blob){.refs = 1, .bytes = slice_of(b + 1, size), .release = release};
+    *b = (struct blob){.refs = 1, .release = release};
+    b->bytes = (struct slice){.data = (const uint8_t *)(b + 1), .len = size};
     return b;
 }
 

@@ -1,5 +1,11 @@
 # cmocka tests, in the same folders as their sources.
 
+# Each takes seconds, so `./run test quick` leaves it out.
+set(slow proto.base.map proto.settings.yaml.yaml broker.core.clients.waits broker.core.jobs.due
+         broker.core.requests.questions broker.store.backup.backup broker.store.lmdb.damage
+         broker.store.lmdb.diskfull broker.store.ops.list broker.store.random broker.store.room
+         client.cron.cron_random client.cron.plan client.cron.zone.zones)
+
 # muster_unit(LIBRARIES PATH... [SOURCES FILE...] [WRAP FUNCTION...]): for each PATH, such as
 # base/blob, a program from base/test_blob.c, and a ctest called unit.proto.base.blob.
 function(muster_unit libraries)
@@ -15,6 +21,9 @@ function(muster_unit libraries)
     target_compile_definitions(test_${name} PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
     add_test(NAME unit.${name} COMMAND test_${name})
     set_tests_properties(unit.${name} PROPERTIES LABELS unit)
+    if(name IN_LIST slow)
+      set_property(TEST unit.${name} APPEND PROPERTY LABELS slow)
+    endif()
     muster_test_threads(unit.${name})
   endforeach()
 endfunction()
