@@ -158,7 +158,7 @@ class Page(Case):
                              ("127.0.0.1:7670", "127.0.0.1:$MUSTER_PORT"),
                              ("127.0.0.1:7770", "127.0.0.1:$MUSTER_STANDBY_PORT"),
                              ("docker-compose.yml:postgres.yml",
-                              f"{FOLDER}/docker-compose.yml:{FOLDER}/postgres.yml")):
+                              shlex.quote(f"{FOLDER}/docker-compose.yml:{FOLDER}/postgres.yml"))):
             text = text.replace(ours, theirs)
         fences = re.findall(r"^```\n(.*?)^```", text, re.M | re.S)
         commands = re.findall(r"^\$ ((?:.*\\\n)*.*)", "".join(fences), re.M)
