@@ -2,6 +2,7 @@
 nobody may read."""
 import os
 import pwd
+import shutil
 import subprocess
 import sys
 import unittest
@@ -28,9 +29,12 @@ MOUNTS = mounts()
 class DataDirectory(Case):
     broker_first = False
 
+    def program(self):
+        return bin_folder() / "musterd"
+
     def musterd(self, *flags, user=None):
         """Runs it to its end: (status, stdout, stderr)."""
-        done = subprocess.run([bin_folder() / "musterd", *map(str, flags)], capture_output=True,
+        done = subprocess.run([self.program(), *map(str, flags)], capture_output=True,
                               text=True, timeout=60, check=False, user=user,
                               env={**os.environ, "ASAN_OPTIONS": "exitcode=99"})
         return done.returncode, done.stdout, done.stderr
@@ -91,14 +95,20 @@ class Owners(DataDirectory):
         self.cluster.data.mkdir(0o700)
         os.chown(self.cluster.data, NOBODY.pw_uid, NOBODY.pw_gid)
 
+    def program(self):
+        """A copy, since the other user may be unable to enter the clone."""
+        copy = self.cluster.folder / "musterd"
+        return copy if copy.exists() else shutil.copy(super().program(), copy)
+
     def owners(self):
         return {path.name: path.stat().st_uid for path in self.cluster.data.iterdir()}
 
     def serve_as_nobody(self):
         """A broker of the directory's owner starts."""
         place = self.cluster.data
-        run = subprocess.Popen(self.cluster.broker_command(), stdout=subprocess.PIPE, text=True,
-                               stderr=subprocess.PIPE, user="nobody", cwd="/")
+        run = subprocess.Popen([self.program(), *self.cluster.broker_command()[1:]], text=True,
+                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, user="nobody",
+                               cwd="/")
         with run:
             line = run.stdout.readline()
             run.terminate()

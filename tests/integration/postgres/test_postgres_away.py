@@ -26,6 +26,7 @@ class Away(Shared):
 
     def setUp(self):
         super().setUp()
+        self.addCleanup(self.postgres.signal_all, signal.SIGCONT)  # or the next test would hang
         self.broker = self.cluster.start_broker()
         self.cluster.start_worker(kinds={"work": WORK, "long": 'exec sh "$HANDLERS/gate.sh" gate'})
         self.long = self.submit("long")
@@ -33,12 +34,13 @@ class Away(Shared):
         self.client = self.cluster.client()
 
     def wait_reason(self, words):
-        """Until the broker's health tells it."""
+        """Until the broker's health tells it. The intake may report it a moment earlier."""
         def told():
             answer = self.cluster.muster("--timeout=3s", "health")
-            return answer.status == 1 and words in answer.out and answer.out
-        out = wait_for(told, lambda: f"{words}: {self.cluster.muster('health')!r}")
-        self.assertIn("database_away: nothing can be stored for ", out)
+            return answer.status == 1 and any(
+                line.startswith("database_away: nothing can be stored for ") and words in line
+                for line in answer.out.splitlines())
+        wait_for(told, lambda: f"{words}: {self.cluster.muster('health')!r}")
 
     def is_put_off(self, timeout=10):
         busy = self.client.submit("work", timeout=timeout)

@@ -24,8 +24,8 @@ class Elsewhere(Postgres):
         wal = pathlib.Path(tempfile.mkdtemp(prefix="muster-wal-"))
         if self.user:
             os.chown(wal, self.user["user"], self.user["group"])
-        subprocess.run(["mv", f"{self.folder}/data/pg_wal", wal / "wal"], check=True)
-        os.symlink(wal / "wal", f"{self.folder}/data/pg_wal")
+        subprocess.run(["mv", f"{self.data}/pg_wal", wal / "wal"], check=True)
+        os.symlink(wal / "wal", f"{self.data}/pg_wal")
         self.wal = wal
 
     def close(self):
