@@ -5,7 +5,8 @@ find_program(MUSTER_PYTHON python3 REQUIRED)
 
 # With ThreadSanitizer, only tests with threads are useful: label "threads", `ninja tsan_tests`.
 set(threaded unit.broker.run.store_thread unit.client.lib.client unit.client.lib.question
-             unit.worker.lib.live_log unit.worker.lib.pool unit.worker.lib.worker unit.worker.program
+             unit.worker.lib.handler.live_log unit.worker.lib.handler.pool
+             unit.worker.lib.worker unit.worker.program
              integration.threads)
 set(tsan_options
     "suppressions='${CMAKE_CURRENT_SOURCE_DIR}/lib/tsan.supp':exitcode=66:history_size=4")

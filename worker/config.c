@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "proto/base/limits.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
-#include "worker/lib/clean.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \

@@ -11,7 +11,7 @@
 #include "proto/base/os/signals.h"
 #include "proto/base/os/writable.h"
 #include "proto/conn/transport.h"
-#include "worker/drain.h"
+#include "worker/drain_status.h"
 #include "worker/exec/log_out.h"
 #include "worker/handlers.h"
 #include "worker/lib/worker.h"

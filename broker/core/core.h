@@ -7,8 +7,8 @@
 #define BROKER_CORE_CORE_H
 
 #include "broker/core/action.h"
-#include "broker/core/jobs/health.h"
-#include "broker/core/jobs/why.h"
+#include "broker/core/inspect/health.h"
+#include "broker/core/jobs/ignore_reasons.h"
 
 struct core;
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_NET_BIND_ADDRESSES_H
 #define BROKER_NET_BIND_ADDRESSES_H
 
-#include "proto/conn/lookup.h"
+#include "proto/conn/dns_lookup.h"
 
 /* Returns endpoints with numeric addresses, or ipc://; the port may still be "*". *ret_named: the
  * endpoint has a host name, with which others can find an address that they can reach. May wait for

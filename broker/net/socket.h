@@ -5,7 +5,7 @@
 #include "broker/net/ipc_file.h"
 #include "broker/net/keyring.h"
 #include "proto/conn/curve.h"
-#include "proto/conn/lookup.h"
+#include "proto/conn/dns_lookup.h"
 
 /* Where a socket is listening: an endpoint can mean several addresses with the same port. */
 struct socket_place {

@@ -6,7 +6,7 @@
 #include "broker/run/audit.h"
 #include "broker/run/loop.h"
 #include "broker/run/resources.h"
-#include "proto/base/order.h"
+#include "proto/base/compare.h"
 
 #define REASON_BYTES  512
 #define FEED_RETRY_MS 50

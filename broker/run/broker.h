@@ -11,7 +11,7 @@
 #include "broker/run/out/jobs_frame.h"
 #include "broker/run/pg/standby_watch.h"
 #include "broker/run/store_thread.h"
-#include "broker/store/serving.h"
+#include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
 
 #define REPLY_MAX (64u << 20) /* bytes of one answer */

@@ -20,7 +20,7 @@
 #include "broker/run/pg/sql_views.h"
 #include "broker/run/pg/standby.h"
 #include "broker/run/resources.h"
-#include "broker/store/backup/mounts.h"
+#include "broker/store/backup/mount_lifetime.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/pg.h"

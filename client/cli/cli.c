@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "client/lib/client.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"

@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/time_words.h"
+#include "client/cli/relative_time.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/duration.h"
 #include "proto/base/text/help.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/timestamp.h"
-#include "proto/settings/option_names.h"
+#include "proto/settings/option_hints.h"
 
 #define HELP_COLUMN 34
 
@@ -43,7 +43,7 @@ static const struct option_row *find(const struct option_set *sets, size_t set_c
 static void offer(struct nearest *best, const char *name)
 {
     nearest_offer(best, name);
-    if (option_names_means(best->word, name))
+    if (option_hints_means(best->word, name))
         *best = (struct nearest){.word = best->word, .best = name};
 }
 
@@ -130,7 +130,7 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_PAST:
-        if (time_words_read(value, clock_wall_ms(), &number, reason))
+        if (relative_time_read(value, clock_wall_ms(), &number, reason))
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_COUNT:

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "client/cron/cron_from_english.h"
 #include "client/cron/cron_quartz.h"
-#include "client/cron/cron_words.h"
 #include "proto/base/text/lookalike.h"
 
 #define TEXT_SIZE  300 /* longer texts are refused for that reason */
@@ -177,8 +177,8 @@ static void take_call(struct attempt *a)
 
 static void take_words(struct attempt *a)
 {
-    struct cron_words words;
-    if (!cron_words(slice_of(a->text, a->len), &words))
+    struct cron_english words;
+    if (!cron_from_english(slice_of(a->text, a->len), &words))
         return;
     note(a, 0,
          *words.every ? "this is an interval, not a cron expression"

@@ -1,3 +1,3 @@
 # Jobs from files and request bodies.
-add_library(muster_input STATIC format_hints.c line_key.c lines.c ndjson.c row_hints.c)
+add_library(muster_input STATIC format_hints.c idempotency_keys.c lines.c ndjson.c row_hints.c)
 target_link_libraries(muster_input PUBLIC muster_client)

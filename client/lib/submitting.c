@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/lib/client.h"
-#include "client/lib/rendezvous.h"
+#include "client/lib/rendezvous_hash.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"
 

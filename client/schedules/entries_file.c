@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/cron/crontab.h"
+#include "client/cron/crontab_detect.h"
 #include "client/schedules/entry.h"
 #include "proto/base/limits.h"
 #include "proto/base/map.h"

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cron/cron_from_english.h"
 #include "client/cron/cron_quartz.h"
-#include "client/cron/cron_words.h"
 #include "client/cron/plan.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/nearest.h"
@@ -180,8 +180,8 @@ static int take_cron(const struct reading *r)
 /* Explains "2 hours", and times of day, which have another field. False: it is something else. */
 static bool refuse_words(const struct reading *r, const char *rule)
 {
-    struct cron_words words;
-    bool known = cron_words(r->text, &words), every = r->fault->field == ENTRY_every;
+    struct cron_english words;
+    bool known = cron_from_english(r->text, &words), every = r->fault->field == ENTRY_every;
     if (!known || (*words.cron && !every))
         return false;
     const char *lead = *words.every ? "write" : r->entry->options ? "write --cron" : "write cron:";

@@ -7,7 +7,7 @@
 
 #include "client/cron/zone/zones.h"
 #include "client/web/request/admission.h"
-#include "client/web/request/hide.h"
+#include "client/web/request/redact.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/log_line.h"
@@ -72,7 +72,7 @@ int main(int argc, char **argv)
     signals_begin();
     notify_open();
     options_read(argc, argv, &web.options);
-    hide_keys(web.options.hide);
+    redact_keys(web.options.hide);
     list_init(&web.pending);
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)

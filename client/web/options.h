@@ -11,7 +11,7 @@
 struct options {
     char *listen;
     struct endpoints brokers;  /* none: the library's default */
-    char *hide;                /* see hide.h; NULL: nothing */
+    char *hide;                /* see redact.h; NULL: nothing */
     char *key, *server_key;    /* NULL: none */
     char *tokens, *public_url; /* NULL: none */
     char *base_path;           /* "/muster"; NULL: none */

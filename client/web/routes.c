@@ -2,9 +2,9 @@
 #include "client/web/routes.h"
 #include "client/lib/reply_fields.h"
 #include "client/web/api/schedules.h"
-#include "client/web/events/follow_pending.h"
-#include "client/web/http/args.h"
-#include "client/web/request/scope.h"
+#include "client/web/events/follow_auth_wait.h"
+#include "client/web/http/params.h"
+#include "client/web/request/token_scope.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -208,10 +208,10 @@ static void on_job(struct request *r, int error, muster_reply_t *reply)
     struct slice job = field_first(reply);
     error = error || job.len ? error : MUSTER_EPROTO;
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
-        follow_pending_wait(r); /* browsers do not reconnect after a refusal */
+        follow_auth_wait(r); /* browsers do not reconnect after a refusal */
     else if (!job.len)
         pending_problem(r, error, reply, "");
-    else if (scope_job(r, job, reply))
+    else if (token_scope_job(r, job, reply))
         r->route->handle(r);
 }
 
@@ -239,12 +239,12 @@ void routes_handle(struct request *r)
     bool limited = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
     uint64_t id;
     if (limited && route_begins(r, "/v1/jobs/")) {
-        if (!arg_path_id(r, &id))
+        if (!param_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
         pending_ask(r, &a, on_job);
     } else if (limited && route_begins(r, "/v1/schedules/")) {
-        if (arg_path_name(r, "a schedule's name"))
+        if (param_path_name(r, "a schedule's name"))
             schedule_ask(r, on_schedule);
     } else {
         r->route->handle(r);

@@ -63,7 +63,7 @@ void conn_close(struct conn *c, int linger_ms)
 void conn_fini(struct conn *c, int linger_ms)
 {
     conn_close(c, linger_ms);
-    lookup_end(&c->lookup);
+    dns_lookup_end(&c->lookup);
 }
 
 /* ---- errors ---- */
@@ -169,9 +169,9 @@ static bool take_answer(struct conn *c, int *ret_error)
 {
     struct addresses found;
     *ret_error = EAI_AGAIN;
-    if (!c->lookup || !lookup_answer(c->lookup, &found, ret_error))
+    if (!c->lookup || !dns_lookup_answer(c->lookup, &found, ret_error))
         return false;
-    lookup_end(&c->lookup);
+    dns_lookup_end(&c->lookup);
     if (*ret_error)
         return false;
     c->addresses = found;
@@ -217,8 +217,8 @@ static enum conn_news find_addresses(struct conn *c, uint64_t now)
     if (take_answer(c, &error)) /* from the previous try */
         return begin(c, now);
     if (c->lookup)
-        lookup_again(c->lookup);
-    else if (lookup_begin(&c->lookup, &of))
+        dns_lookup_again(c->lookup);
+    else if (dns_lookup_begin(&c->lookup, &of))
         return c->addresses.count ? begin(c, now) : unasked(c);
     c->asking = true;
     c->due_ms = now + (c->addresses.count ? LOOKUP_KNOWN_MS : LOOKUP_MS);
@@ -239,7 +239,7 @@ void conn_open(struct conn *c, uint64_t now)
 
 static enum conn_news connected(struct conn *c)
 {
-    lookup_end(&c->lookup); /* it would be outdated the next time */
+    dns_lookup_end(&c->lookup); /* it would be outdated the next time */
     c->up = true;
     c->due_ms = UINT64_MAX;
     c->failures = 0;
@@ -305,7 +305,7 @@ uint64_t conn_due(const struct conn *c)
 int conn_items(const struct conn *c, zmq_pollitem_t *items)
 {
     if (c->asking) {
-        items[0] = (zmq_pollitem_t){.fd = lookup_fd(c->lookup), .events = ZMQ_POLLIN};
+        items[0] = (zmq_pollitem_t){.fd = dns_lookup_fd(c->lookup), .events = ZMQ_POLLIN};
         return 1;
     }
     if (!c->socket)

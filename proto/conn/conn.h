@@ -13,8 +13,8 @@
 
 #include "proto/base/slice.h"
 #include "proto/conn/curve.h"
+#include "proto/conn/dns_lookup.h"
 #include "proto/conn/handshake.h"
-#include "proto/conn/lookup.h"
 
 #define CONN_ITEMS 2 /* maximum number of items to poll */
 
@@ -46,7 +46,7 @@ struct conn {
     struct handshake_watch watch;
     bool opening, asking;       /* looking up addresses */
     bool reached, up;           /* TCP is connected; the handshake is done */
-    struct lookup *lookup;      /* in progress, possibly since an earlier try */
+    struct dns_lookup *lookup;  /* in progress, possibly since an earlier try */
     struct addresses addresses; /* the latest answer */
     char last[ADDRESS_BYTES];   /* the address that worked last */
     bool given_up;              /* ... and was closed while it worked */

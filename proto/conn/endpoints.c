@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/text/words.h"
-#include "proto/conn/endpoint_form.h"
+#include "proto/conn/endpoint_parse.h"
 
 static int refuse(char *why, size_t why_size, const char *what)
 {

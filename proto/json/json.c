@@ -13,7 +13,7 @@
 #include "proto/base/text/encoding.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/utf8.h"
-#include "proto/json/json_mend.h"
+#include "proto/json/json_repair.h"
 #include "proto/wire/wire.h"
 
 #define PARSE_FLAGS (JSON_DECODE_ANY | JSON_ALLOW_NUL)
@@ -353,7 +353,7 @@ int json_to_msgpack_near(const char *text, size_t len, struct buf *out, char *wh
     if (error != MUSTER_EINVAL)
         return error;
     buf_init(&mended, len * ESCAPED_MAX + 2);
-    error = json_mend(slice_of(text, len), &mended);
+    error = json_repair(slice_of(text, len), &mended);
     if (!error) /* the last of several equal keys counts */
         error = parse((const char *)mended.data, mended.len, PARSE_FLAGS, out, still, sizeof still);
     buf_fini(&mended);

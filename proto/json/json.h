@@ -16,7 +16,7 @@
 int json_to_msgpack(const char *text, size_t len, struct buf *out, char *why,
                     size_t why_size) MUSTER_MUSTCHECK;
 /* The same for text that cannot be requested again, such as results. If it is almost JSON, or
- * contains what msgpack does not support, the value is as close as possible (see json_mend.h).
+ * contains what msgpack does not support, the value is as close as possible (see json_repair.h).
  * `why` then says what was wrong; otherwise it is empty. */
 int json_to_msgpack_near(const char *text, size_t len, struct buf *out, char *why,
                          size_t why_size) MUSTER_MUSTCHECK;

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proto/base/text/text.h"
-#include "proto/settings/option_names.h"
+#include "proto/settings/option_hints.h"
 
 #define SETTINGS_MAX 32 /* a bit each in `given` */
 
@@ -115,7 +115,7 @@ const char *program_options_read(const struct program *p, int argc, char **argv,
     struct reading r = {.program = p, .config = config, .checked = checked};
     char why[700] = "";
     fill_options(p->settings, options);
-    if (!option_names_check(options, argc, argv, why, sizeof why))
+    if (!option_hints_check(options, argc, argv, why, sizeof why))
         program_refuse(p, why);
     argp_err_exit_status = STATUS_USAGE;
     argp_parse(&parser, argc, argv, 0, NULL, &r);

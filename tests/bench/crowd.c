@@ -14,7 +14,7 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 #include "tests/bench/zmtp.h"
-#include "worker/lib/worker_core.h"
+#include "worker/lib/session/worker_core.h"
 
 #define EVENTS_PER_TURN 256
 #define PAUSE_MAX_MS    200

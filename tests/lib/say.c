@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/jobs/faults.h"
+#include "broker/core/jobs/start_failures.h"
 #include "broker/core/state.h"
 #include "proto/base/err.h"
 #include "tests/lib/say_schedules.h"
@@ -234,10 +234,10 @@ static void reply_workers(struct buf *out, const struct namer *n, const struct a
                                                             "(lapsed)"};
     struct worker_view w;
     for (const void *at = NULL; core_worker_next(n->core, &at, a->who, &w);) {
-        struct fault_view f;
+        struct start_failure_view f;
         buf_printf(out, " %.*s%s%s:%u/%u", SLICE_FMT(w.name), states[w.state],
                    w.drained ? "(drained)" : "", w.out, w.credit);
-        for (size_t i = 0; core_worker_fault(n->core, at, &i, &f);)
+        for (size_t i = 0; core_worker_start_failure(n->core, at, &i, &f);)
             buf_printf(out, " %s=%.*s:%.*s", f.retry_ms ? "failing" : "failed", SLICE_FMT(f.kind),
                        SLICE_FMT(f.code));
     }
@@ -313,7 +313,7 @@ void say_ignored(struct buf *out, const struct namer *n, const struct ignored *i
                event_name(ignored->event));
     if (ignored->id)
         job(out, n, ignored->id, ignored->run);
-    buf_printf(out, ": %s", why_text(ignored->why));
+    buf_printf(out, ": %s", ignore_reason_text(ignored->why));
 }
 
 /* ---- operations ---- */

@@ -11,13 +11,15 @@ from sources import Finding, output
 ORDER = """
 proto/base < proto/base/text < proto/model < proto/wire < proto/json, proto/conn < proto/settings
 proto/base/text < proto/base/os < proto/wire
-proto/model < broker/model < broker/core/jobs < broker/core/workers < broker/core/clients
+proto/model < broker/model < broker/core/jobs < broker/core/inspect
+broker/core/inspect < broker/core/workers < broker/core/clients
 broker/core/clients < broker/core/schedules < broker/core/requests < broker/core
 broker/model, proto/base/os < broker/store/engine < broker/store/lmdb < broker/store
 broker/store < broker/store/backup < broker/store/pg
 proto/settings < broker/net
 broker/core, broker/store/pg, broker/net < broker/run < broker
-proto/settings, client/include < worker/lib < worker/process < worker/exec, worker/serve < worker
+proto/settings, client/include < worker/lib/handler < worker/lib/session < worker/lib
+worker/lib < worker/process < worker/exec, worker/serve < worker
 proto/settings, client/include < client/lib < client/input, client/cron, client/feed
 client/input, client/cron, client/feed < client/schedules < client/scheduler, client/web/auth
 client/web/auth < client/web
@@ -29,7 +31,7 @@ docs/examples
 ALSO = {
     "worker/exec": {"worker/serve"},
     "worker/serve": {"worker/exec"},
-    "client/cli/bench": {"worker/lib"},
+    "client/cli/bench": {"worker/lib", "worker/lib/handler"},
 }
 # Their own headers hold the state that their subfolders work on.
 SHARE_HEADERS = ("broker/core",)

@@ -2,4 +2,4 @@
 target_sources(
   muster_exec PRIVATE
   capture.c command.c exec.c exec_outcome.c exit_status.c log_out.c progress_text.c report_lines.c
-  screen.c script_hints.c stack_trace.c)
+  script_hints.c stack_trace.c terminal_line.c)

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/encoding.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
-#include "worker/exec/screen.h"
 #include "worker/exec/stack_trace.h"
-#include "worker/lib/clean.h"
-#include "worker/lib/live_log.h"
+#include "worker/exec/terminal_line.h"
+#include "worker/lib/handler/live_log.h"
 
 #define TEXT_HEADER 5u  /* of the longest msgpack string header */
 #define MARK_BYTES  64u /* for the note that the output was cut */
@@ -235,7 +235,7 @@ static struct slice last_line(const struct capture *c, char *out, size_t out_siz
         const uint8_t *end = memrchr(left.data, '\n', left.len);
         size_t from = end ? (size_t)(end - left.data) + 1 : 0;
         if (!is_remark(c, left.data + from))
-            screen_line(slice_of(left.data + from, left.len - from), out, out_size);
+            terminal_line(slice_of(left.data + from, left.len - from), out, out_size);
         if (*out)
             break;
         left.len = end ? from - 1 : 0;
@@ -252,7 +252,7 @@ void capture_reason(const struct capture *c, char *out, size_t out_size)
 {
     struct slice left = last_line(c, out, out_size);
 
-    screen_line(stack_trace_reason(left), out, out_size);
+    terminal_line(stack_trace_reason(left), out, out_size);
     if (!*out) /* a terminal shows nothing of the line above the trace */
         capture_last_line(c, out, out_size);
 }

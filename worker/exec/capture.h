@@ -4,7 +4,7 @@
 #define WORKER_EXEC_CAPTURE_H
 
 #include "proto/base/buf.h"
-#include "worker/lib/capture_buffer.h"
+#include "worker/lib/handler/capture_buffer.h"
 
 /* 0 or MUSTER_ENOMEM. */
 int capture_init(struct capture *c, size_t limit, bool keep_end);

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "proto/base/os/clock.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
-#include "worker/lib/clean.h"
 
 #define NAME_BYTES 100
 #define TEXT_BYTES (MESSAGE_MAX_BYTES + 200) /* cut by whoever prints it, between characters */

@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "worker/lib/job.h"
+#include "worker/lib/handler/job.h"
 #include "worker/process/supervisor.h"
 
 /* Time between SIGTERM and SIGKILL. */

@@ -17,8 +17,8 @@
 #include "worker/exec/capture.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/report_lines.h"
-#include "worker/lib/pool.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/pool.h"
+#include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
 
 #define DRAIN_MOST 64u /* chunks read after the end; no process is left that could write more */

@@ -11,8 +11,8 @@
 #include "proto/base/text/text.h"
 #include "worker/exec/exit_status.h"
 #include "worker/exec/script_hints.h"
-#include "worker/lib/pool.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/pool.h"
+#include "worker/lib/handler/run.h"
 
 /* Exit statuses with a special meaning. Others are failures with the code exit_N. */
 static const struct exit_row {

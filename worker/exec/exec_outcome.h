@@ -7,7 +7,7 @@
 
 #include "worker/exec/capture.h"
 #include "worker/exec/command.h"
-#include "worker/lib/job.h"
+#include "worker/lib/handler/job.h"
 
 /* Whether this is the wait status of a shell that could not execute its command. */
 bool exec_not_executable(int status);

@@ -12,8 +12,8 @@
 
 #include "proto/base/os/clock.h"
 #include "proto/base/os/writable.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
-#include "worker/lib/clean.h"
 
 #define PATIENCE_MS 1000
 

@@ -2,9 +2,9 @@
  * all of it. */
 #include "worker/exec/progress_text.h"
 
+#include "proto/base/text/clean.h"
 #include "proto/base/text/words.h"
 #include "proto/wire/wire.h"
-#include "worker/lib/clean.h"
 
 static const char form[] =
     "report progress as \"progress 420/1000 TEXT\", \"progress 420 TEXT\" or \"progress 42%\"";

@@ -3,7 +3,7 @@
 #ifndef WORKER_EXEC_PROGRESS_TEXT_H
 #define WORKER_EXEC_PROGRESS_TEXT_H
 
-#include "worker/lib/report.h"
+#include "worker/lib/handler/report.h"
 
 /* Removes the first word from the text, with the spaces around it, and returns it. */
 struct slice progress_word(struct slice *text);

@@ -1,11 +1,11 @@
 /* report_lines.c: converts lines and values to reports, log lines and complaints. */
 #include "worker/exec/report_lines.h"
 
+#include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 #include "worker/exec/progress_text.h"
-#include "worker/lib/clean.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/run.h"
 
 #define LINE_MAX_BYTES   (CHECKPOINT_MAX_BYTES * JSON_GROWTH + 1024)
 #define COMPLAINTS_BYTES 4096u

@@ -7,7 +7,7 @@
 #include <muster/worker.h>
 
 #include "worker/exec/capture.h"
-#include "worker/lib/report.h"
+#include "worker/lib/handler/report.h"
 #include "worker/serve/serve_line.h"
 
 struct report_lines {

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
-#include "worker/lib/live_log.h"
+#include "worker/lib/handler/live_log.h"
 #include "worker/lib/worker.h"
 
 #define READ_MAX       64u  /* messages per turn */

@@ -3,7 +3,7 @@
 #define WORKER_LIB_LINK_H
 
 #include "proto/conn/conn.h"
-#include "worker/lib/worker_core.h"
+#include "worker/lib/session/worker_core.h"
 
 struct worker;
 

@@ -12,8 +12,8 @@
 #include "proto/base/err.h"
 #include "proto/base/os/thread.h"
 #include "proto/base/text/text.h"
-#include "worker/lib/cores.h"
-#include "worker/lib/run.h"
+#include "worker/lib/cpu_count.h"
+#include "worker/lib/handler/run.h"
 
 #define DRAIN_DEFAULT_MS 25000u
 #define HOST_BYTES       256
@@ -109,7 +109,7 @@ static int take_options(struct worker *w, const struct muster_worker_options *o,
     w->who.name = slice_str(w->name);
     w->who.host = slice_str(w->host);
     w->who.pid = (uint32_t)getpid();
-    w->who.slots = o->slots ? o->slots : cores_usable();
+    w->who.slots = o->slots ? o->slots : cpu_count_usable();
     w->who.queues = w->queues;
     w->who.weights = w->weights;
     w->who.strict = o->strict;

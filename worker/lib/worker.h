@@ -8,8 +8,8 @@
 #include "proto/base/os/handle.h"
 #include "proto/conn/curve.h"
 #include "proto/conn/endpoints.h"
+#include "worker/lib/handler/pool.h"
 #include "worker/lib/link.h"
-#include "worker/lib/pool.h"
 
 struct handler {
     char *kind;

@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
-#include "worker/process/bare_call.h"
 #include "worker/process/no_shell.h"
+#include "worker/process/raw_syscall.h"
 
 #define STACK_BYTES 65536u
 #define SAID_FD     3
@@ -45,12 +45,12 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 
 static void write_text(const char *text)
 {
-    (void)bare_call(SYS_write, STDERR_FILENO, (long)text, (long)strlen(text), 0);
+    (void)raw_syscall(SYS_write, STDERR_FILENO, (long)text, (long)strlen(text), 0);
 }
 
 static long execute(const char *path, char *const *words, char *const *environment)
 {
-    return bare_call(SYS_execve, (long)path, (long)words, (long)environment, 0);
+    return raw_syscall(SYS_execve, (long)path, (long)words, (long)environment, 0);
 }
 
 static int become_command(void *arg)
@@ -60,18 +60,18 @@ static int become_command(void *arg)
     char *const shell[] = {"sh", "-c", (char *)(uintptr_t)s->command, NULL};
     long error;
 
-    (void)bare_call(SYS_setpgid, 0, 0, 0, 0);
-    (void)bare_call(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0);
-    if (bare_call(SYS_getppid, 0, 0, 0, 0) != s->parent)
+    (void)raw_syscall(SYS_setpgid, 0, 0, 0, 0);
+    (void)raw_syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0);
+    if (raw_syscall(SYS_getppid, 0, 0, 0, 0) != s->parent)
         return 127; /* our parent died before PR_SET_PDEATHSIG took effect */
     for (int i = 0; i < LAUNCH_STREAMS; i++)
-        if (bare_call(SYS_dup3, s->streams[i], i, 0, 0) < 0)
+        if (raw_syscall(SYS_dup3, s->streams[i], i, 0, 0) < 0)
             return 127;
     if (s->said == SAID_FD)
-        (void)bare_call(SYS_fcntl, SAID_FD, F_SETFD, 0, 0);
+        (void)raw_syscall(SYS_fcntl, SAID_FD, F_SETFD, 0, 0);
     else if (s->said >= 0)
-        (void)bare_call(SYS_dup3, s->said, SAID_FD, 0, 0);
-    (void)bare_call(SYS_rt_sigprocmask, SIG_SETMASK, (long)&no_signals, 0, MASK_BYTES);
+        (void)raw_syscall(SYS_dup3, s->said, SAID_FD, 0, 0);
+    (void)raw_syscall(SYS_rt_sigprocmask, SIG_SETMASK, (long)&no_signals, 0, MASK_BYTES);
     if (s->words)
         (void)execute(s->words[0], s->words, s->environment);
     /* also if it cannot be executed: the shell says why, and runs scripts without #! */
@@ -101,7 +101,7 @@ pid_t launch(struct launcher *l, size_t index, const struct job_env *job,
     start.said = *job->serve ? -1 : l->said;
     start.parent = getpid();
     memcpy(start.streams, streams, sizeof start.streams);
-    pid = clone(become_command, stack + sizeof stack, BARE_CALL_MEMORY | SIGCHLD, &start);
+    pid = clone(become_command, stack + sizeof stack, RAW_SYSCALL_MEMORY | SIGCHLD, &start);
     if (pid > 0)
         (void)setpgid(pid, pid); /* both sides do this: the next request may be for the group */
     return pid;

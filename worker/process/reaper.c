@@ -149,9 +149,9 @@ static void name_paths(const struct reaper *r, struct job_env *job, const int *s
 }
 
 /* Runs one command until nothing of it is left. */
-static void run(struct reaper *r, struct request *request, const int *streams)
+static void run(struct reaper *r, struct spawn_request *request, const int *streams)
 {
-    size_t count = request_streams(&request->job);
+    size_t count = spawn_request_streams(&request->job);
     bool serves = *request->job.serve, gone;
 
     name_paths(r, &request->job, streams);
@@ -161,7 +161,7 @@ static void run(struct reaper *r, struct request *request, const int *streams)
     r->command = launch(r->launcher, request->command, &request->job, streams);
     if (r->command < 0) {
         answer(r, errno, true);
-        request_close(streams, count);
+        spawn_request_close(streams, count);
         return;
     }
     close(streams[0]);
@@ -169,14 +169,14 @@ static void run(struct reaper *r, struct request *request, const int *streams)
      * that stay this matters, because closing the output and continuing is an error. For a single
      * job, our copies stay open until the answer is sent, so that the worker wakes up only once. */
     if (serves)
-        request_close(streams + 1, count - 1);
+        spawn_request_close(streams + 1, count - 1);
     watch(r);
     gone = tree_end();
     answer(r, 0, gone);
     if (!gone)
         _exit(0); /* we may not kill what is left, and the next command must not inherit it */
     if (!serves)
-        request_close(streams + 1, count - 1);
+        spawn_request_close(streams + 1, count - 1);
 }
 
 /* Waits for the worker's next request without reading it. If we are killed meanwhile, it stays
@@ -184,22 +184,22 @@ static void run(struct reaper *r, struct request *request, const int *streams)
 static void take_next(struct reaper *r)
 {
     struct pollfd p = {r->control, POLLIN, 0};
-    struct request request;
-    int streams[REQUEST_FDS], got;
+    struct spawn_request request;
+    int streams[SPAWN_REQUEST_FDS], got;
     size_t count;
 
     await_any(&p, 1);
-    got = request_receive(r->control, &request, streams, &count);
+    got = spawn_request_receive(r->control, &request, streams, &count);
     if (got == 0)
         _exit(0);
     if (got < 0)
         return; /* a request that arrived too late for the last command */
-    if (count == request_streams(&request.job)) {
+    if (count == spawn_request_streams(&request.job)) {
         run(r, &request, streams);
         return;
     }
     answer(r, EMFILE, true);
-    request_close(streams, count);
+    spawn_request_close(streams, count);
 }
 
 /* This is permanent: commands start with these signal settings, and a signal for a command waits
@@ -216,12 +216,12 @@ static int take_signals(void)
     return signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-_Noreturn void reaper_main(struct launcher *launcher, struct request *first,
-                           const int fds[REQUEST_FDS])
+_Noreturn void reaper_main(struct launcher *launcher, struct spawn_request *first,
+                           const int fds[SPAWN_REQUEST_FDS])
 {
-    struct reaper r = {.launcher = launcher, .control = fds[REQUEST_CONTROL]};
+    struct reaper r = {.launcher = launcher, .control = fds[SPAWN_REQUEST_CONTROL]};
 
-    launcher->said = fds[REQUEST_SAID];
+    launcher->said = fds[SPAWN_REQUEST_SAID];
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_NAME, "muster-reaper");
     prctl(PR_SET_PDEATHSIG, SIGCONT); /* if suspended, we would not notice its end */
@@ -230,7 +230,7 @@ _Noreturn void reaper_main(struct launcher *launcher, struct request *first,
         answer(&r, errno, false);
         _exit(1);
     }
-    run(&r, first, fds + REQUEST_STREAMS);
+    run(&r, first, fds + SPAWN_REQUEST_STREAMS);
     for (;;)
         take_next(&r);
 }

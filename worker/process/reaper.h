@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "worker/process/launch.h"
-#include "worker/process/request.h"
+#include "worker/process/spawn_request.h"
 
 #define REAPER_HEARD  (-1)
 #define REAPER_FINISH (-2)
@@ -21,12 +21,12 @@
 struct reaper_answer {
     int32_t error;  /* errno if it could not be started, otherwise 0; or REAPER_HEARD */
     int32_t status; /* as from waitpid() */
-    int32_t again;  /* it accepts another request (request.h) on this socket */
+    int32_t again;  /* it accepts another request (spawn_request.h) on this socket */
 };
 
 /* Runs one command after the other until the end of file. Call this in a fresh single-threaded
  * child. Does not return. */
-_Noreturn void reaper_main(struct launcher *launcher, struct request *first,
-                           const int fds[REQUEST_FDS]);
+_Noreturn void reaper_main(struct launcher *launcher, struct spawn_request *first,
+                           const int fds[SPAWN_REQUEST_FDS]);
 
 #endif

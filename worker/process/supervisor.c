@@ -60,7 +60,7 @@ static void refuse(int control, int error)
     (void)!send(control, &answer, sizeof answer, MSG_NOSIGNAL);
 }
 
-static void spawn(struct child *c, struct request *request, const int fds[REQUEST_FDS])
+static void spawn(struct child *c, struct spawn_request *request, const int fds[SPAWN_REQUEST_FDS])
 {
     pid_t pid = make_room(c) ? fork() : -1; /* after the fork, the command may already be running */
 
@@ -70,7 +70,7 @@ static void spawn(struct child *c, struct request *request, const int fds[REQUES
         reaper_main(&c->launcher, request, fds);
     }
     if (pid < 0)
-        refuse(fds[REQUEST_CONTROL], errno);
+        refuse(fds[SPAWN_REQUEST_CONTROL], errno);
     else
         c->reapers[c->count++] = pid;
 }
@@ -78,16 +78,16 @@ static void spawn(struct child *c, struct request *request, const int fds[REQUES
 /* Returns false if the worker is gone. */
 static bool take_request(struct child *c)
 {
-    struct request request;
-    int fds[REQUEST_FDS];
+    struct spawn_request request;
+    int fds[SPAWN_REQUEST_FDS];
     size_t count;
-    int got = request_receive(c->fd, &request, fds, &count);
+    int got = spawn_request_receive(c->fd, &request, fds, &count);
 
-    if (got > 0 && count == REQUEST_STREAMS + request_streams(&request.job))
+    if (got > 0 && count == SPAWN_REQUEST_STREAMS + spawn_request_streams(&request.job))
         spawn(c, &request, fds);
-    else if (count > REQUEST_CONTROL)
-        refuse(fds[REQUEST_CONTROL], EMFILE); /* there was no room for more descriptors */
-    request_close(fds, count);
+    else if (count > SPAWN_REQUEST_CONTROL)
+        refuse(fds[SPAWN_REQUEST_CONTROL], EMFILE); /* there was no room for more descriptors */
+    spawn_request_close(fds, count);
     return got != 0;
 }
 
@@ -209,33 +209,33 @@ static bool is_gone(const struct supervisor *s)
 }
 
 /* Creates what a new reaper and the worker share. */
-static int make_ends(struct reaper_ends *ours, int theirs[REQUEST_STREAMS])
+static int make_ends(struct reaper_ends *ours, int theirs[SPAWN_REQUEST_STREAMS])
 {
     int pair[2];
 
-    if (!make_pipe(&ours->said, &theirs[REQUEST_SAID], false))
+    if (!make_pipe(&ours->said, &theirs[SPAWN_REQUEST_SAID], false))
         return MUSTER_EIO;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair)) {
         close_fd(&ours->said);
-        close_fd(&theirs[REQUEST_SAID]);
+        close_fd(&theirs[SPAWN_REQUEST_SAID]);
         return MUSTER_EIO;
     }
     ours->control = pair[0];
-    theirs[REQUEST_CONTROL] = pair[1];
+    theirs[SPAWN_REQUEST_CONTROL] = pair[1];
     return 0;
 }
 
 static int ask_supervisor(const struct supervisor *s, uint32_t command, const struct job_env *job,
                           const int *streams, struct reaper_ends *ret)
 {
-    size_t count = request_streams(job);
-    int fds[REQUEST_FDS], err = make_ends(ret, fds);
+    size_t count = spawn_request_streams(job);
+    int fds[SPAWN_REQUEST_FDS], err = make_ends(ret, fds);
 
     if (err)
         return err;
-    memcpy(fds + REQUEST_STREAMS, streams, count * sizeof *fds);
-    err = request_send(s->fd, command, job, fds, REQUEST_STREAMS + count);
-    request_close(fds, REQUEST_STREAMS);
+    memcpy(fds + SPAWN_REQUEST_STREAMS, streams, count * sizeof *fds);
+    err = spawn_request_send(s->fd, command, job, fds, SPAWN_REQUEST_STREAMS + count);
+    spawn_request_close(fds, SPAWN_REQUEST_STREAMS);
     if (err)
         reaper_ends_close(ret);
     return err;
@@ -249,7 +249,8 @@ int supervisor_spawn(const struct supervisor *s, size_t index, const struct job_
     if (is_gone(s))
         return MUSTER_ECLOSED;
     while (idle_reapers_take(s->reapers, ret)) {
-        if (request_send(ret->control, command, job, streams, request_streams(job)) == 0)
+        if (spawn_request_send(ret->control, command, job, streams, spawn_request_streams(job)) ==
+            0)
             return 0;
         reaper_ends_close(ret); /* somebody has killed it */
     }

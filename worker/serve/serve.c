@@ -14,15 +14,15 @@
 #include "proto/base/err.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
+#include "proto/base/text/clean.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/report_lines.h"
-#include "worker/lib/clean.h"
-#include "worker/lib/pool.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/pool.h"
+#include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
 #include "worker/serve/serve_line.h"
+#include "worker/serve/serve_log_text.h"
 #include "worker/serve/serve_outcome.h"
-#include "worker/serve/serve_words.h"
 
 #define HOLD_MS       10000u /* how long a job waits for a running process */
 #define CLOSED_MS     1000u  /* from closing its input to its end */

@@ -3,15 +3,15 @@
 
 #include <stdio.h>
 
+#include "proto/base/text/clean.h"
 #include "proto/base/text/encoding.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
-#include "worker/lib/clean.h"
-#include "worker/lib/job.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/job.h"
+#include "worker/lib/handler/run.h"
 
 #define LINE_MARGIN 65536u
 #define LINE_LEAST  (16u << 20)

@@ -1,2 +1,4 @@
 # What submitters say.
-target_sources(muster_core PRIVATE clients.c defaults.c dones.c request.c submits.c waiters.c)
+target_sources(
+  muster_core PRIVATE
+  clients.c defaults.c dones.c request_checks.c submits.c waiters.c)

@@ -47,7 +47,7 @@ void client_load(struct core *core, struct client *c);
 /* Sends ends that were not sent yet, from the store. */
 void done_resume(struct core *core, struct client *c);
 
-/* ---- request.c: what all requests need ---- */
+/* ---- request_checks.c: what all requests need ---- */
 /* Makes the store read the jobs for the answer; `ids` are copied. */
 void request_read(struct core *core, struct request *request, const uint64_t *ids, uint32_t count);
 /* Reads the jobs for the same question again, after pending changes. `changed`: what is read then
@@ -56,7 +56,8 @@ void request_again(struct core *core, const struct request *like, bool changed, 
                    uint32_t count);
 /* Returns false, and sends UNKNOWN, if the route has not sent HELLO. */
 bool request_greeted(struct core *core, const struct event *event);
-void request_refuse(struct core *core, const struct event *event, int error, enum why why);
+void request_refuse(struct core *core, const struct event *event, int error,
+                    enum ignore_reason why);
 bool request_reaches(const struct core *core, const struct request *r, struct slice queue);
 /* Replaces jobs that the sender's key does not include by "gone". */
 void views_hide(const struct core *core, const struct request *r, struct job_view *views,

@@ -17,14 +17,14 @@ struct submit_note { /* what the core needs when an OP_SUBMIT is stored */
 };
 
 static void busy(struct core *core, route_t route, uint64_t number, int reason, uint32_t retry_ms,
-                 enum why why)
+                 enum ignore_reason why)
 {
     ignore(core, why, 0, 0);
     struct action *a = core_emit(core, ACT_BUSY, route, 0);
     a->busy.number = number;
     a->busy.reason = reason;
     a->busy.retry_ms = retry_ms;
-    a->busy.text = why == WHY_NOT_STORED ? err_text(reason) : why_text(why);
+    a->busy.text = why == WHY_NOT_STORED ? err_text(reason) : ignore_reason_text(why);
 }
 
 /* Its own batch is durable. Later changes by the client do not delay the answer. */
@@ -481,7 +481,7 @@ void core_on_client_hello(struct core *core, const struct event *e)
     if (!owner_takes(&c->owner, &c->access, e)) {
         struct action *a = core_emit(core, ACT_CLIENT_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EDENIED;
-        a->failure.text = why_text(WHY_OTHER_KEY);
+        a->failure.text = ignore_reason_text(WHY_OTHER_KEY);
         ignore(core, WHY_OTHER_KEY, 0, 0);
         return;
     }

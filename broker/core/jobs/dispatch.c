@@ -186,7 +186,7 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
     if (job->place == PLACE_OUT) {
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
         if (s->faults.count > 0)
-            fault_granted(core, s, job);
+            start_failures_granted(core, s, job);
     }
     if (list_empty(&s->granting))
         list_push_back(&core->granting, &s->granting);

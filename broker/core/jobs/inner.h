@@ -4,11 +4,12 @@
 
 #include "broker/core/state.h"
 
-/* ---- why.c ---- */
-void tell_ignored(const struct core *core, enum why why, uint64_t id, uint32_t run);
+/* ---- ignore_reasons.c ---- */
+void tell_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
 /* Reports that the event being handled has no effect, or none on this job and run. Both are 0 if it
  * is not about a job. */
-static inline void ignore(const struct core *core, enum why why, uint64_t id, uint32_t run)
+static inline void ignore(const struct core *core, enum ignore_reason why, uint64_t id,
+                          uint32_t run)
 {
     if (core->options.ignored)
         tell_ignored(core, why, id, run);
@@ -186,20 +187,20 @@ struct job *job_from_view(struct core *core, const struct job_view *view);
 void job_seen(struct core *core, struct job *job);
 bool view_ended(const struct job_view *view);
 
-/* ---- faults.c: kinds that a session's host fails to start ---- */
+/* ---- start_failures.c: kinds that a session's host fails to start ---- */
 /* A run did not start; call this after its job has changed. */
-void fault_failed(struct core *core, struct session *s, const struct job *job,
-                  const struct run_end *end);
-void fault_ran(struct core *core, struct session *s, const struct job *job);
+void start_failures_add(struct core *core, struct session *s, const struct job *job,
+                        const struct run_end *end);
+void start_failures_ran(struct core *core, struct session *s, const struct job *job);
 /* Whether the session shuns the kind, and gets a job of it only now and then. */
-bool fault_shuns(const struct session *s, struct slice kind);
+bool start_failures_shuns(const struct session *s, struct slice kind);
 /* Whether it may get the first job of the band. For a session with faults. */
-bool fault_allows(const struct core *core, const struct session *s, const struct band *band,
-                  bool prefetch);
-void fault_granted(struct core *core, struct session *s, const struct job *job);
-void faults_forget(struct core *core, struct session *s);
-void faults_tick(struct core *core);
-uint64_t faults_deadline(const struct core *core);
+bool start_failures_allows(const struct core *core, const struct session *s,
+                           const struct band *band, bool prefetch);
+void start_failures_granted(struct core *core, struct session *s, const struct job *job);
+void start_failures_forget(struct core *core, struct session *s);
+void start_failures_tick(struct core *core);
+uint64_t start_failures_deadline(const struct core *core);
 
 /* ---- jobs.c ---- */
 /* Moves the run's latest progress into the open batch; the job no longer has any. */

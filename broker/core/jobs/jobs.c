@@ -24,7 +24,7 @@ bool job_move(const struct core *core, struct job *job, enum job_event event)
 #include "broker/core/jobs/job_states.def"
     };
     assert(table[job->head.state][event].can_be);
-    enum why why = table[job->head.state][event].why;
+    enum ignore_reason why = table[job->head.state][event].why;
     if (why)
         ignore(core, why, job->head.id, job->head.run);
     else

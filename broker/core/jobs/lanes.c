@@ -135,7 +135,7 @@ static void find_servers(const struct core *core, struct lane *lane)
         if (!s->serving || !session_handles(s, lane))
             continue;
         lane->servers++;
-        lane->shunners += fault_shuns(s, lane->kind);
+        lane->shunners += start_failures_shuns(s, lane->kind);
     }
 }
 

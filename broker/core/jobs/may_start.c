@@ -16,7 +16,7 @@ bool may_start(const struct core *core, struct session *s, const struct band *ba
             return false;
         s->handled = band->lane->serial;
     }
-    if (s->faults.count > 0 && !fault_allows(core, s, band, prefetch))
+    if (s->faults.count > 0 && !start_failures_allows(core, s, band, prefetch))
         return false;
     return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
 }
@@ -41,7 +41,7 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
         return WAITS_CANNOT_START;
     LIST_FOREACH (it, &core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
-        if (session_handles(s, lane) && !fault_shuns(s, lane->kind))
+        if (session_handles(s, lane) && !start_failures_shuns(s, lane->kind))
             return WAITS_BEHIND;
     }
     return WAITS_NO_CREDIT;

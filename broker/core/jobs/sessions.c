@@ -87,7 +87,7 @@ void session_free(struct core *core, struct session *s)
     list_remove(&s->link);
     strmap_remove(&core->sessions_by_id, slice_of(s->id, SESSION_ID_BYTES));
     core->session_count--;
-    faults_forget(core, s);
+    start_failures_forget(core, s);
     session_labels_free(core, s);
     strmap_fini(&s->kind_set);
     strmap_fini(&s->faults);
@@ -130,7 +130,7 @@ static void count_in_lanes(struct core *core, struct session *s, bool in)
                 continue;
             bool was = lane->servers > 0;
             lane->servers = in ? lane->servers + 1 : lane->servers - 1;
-            if (fault_shuns(s, lane->kind))
+            if (start_failures_shuns(s, lane->kind))
                 lane->shunners = in ? lane->shunners + 1 : lane->shunners - 1;
             if (lane->shunners > 0) /* they may be the only ones left */
                 core->dispatch_wanted = true;
@@ -206,7 +206,7 @@ static void session_lapse(struct core *core, struct session *s)
     s->hello_pending = 0;
     session_unroute(core, s);
     session_set_lapsed(core, s);
-    faults_forget(core, s);
+    start_failures_forget(core, s);
     while (!list_empty(&s->jobs)) {
         struct job *job = CONTAINER_OF(s->jobs.next, struct job, link);
         if (job->place == PLACE_STOPPING)
@@ -253,7 +253,7 @@ void sessions_tick(struct core *core)
         }
     }
     forget_lapsed(core);
-    faults_tick(core);
+    start_failures_tick(core);
 }
 
 /* The first one in the list may already be suspect, while a later one is not yet. */
@@ -269,7 +269,7 @@ uint64_t sessions_deadline(const struct core *core)
         if (alive)
             break;
     }
-    uint64_t faults = faults_deadline(core);
+    uint64_t faults = start_failures_deadline(core);
     next = next == UINT64_MAX ? next : next + core->skipped_ms;
     return faults < next ? faults : next;
 }

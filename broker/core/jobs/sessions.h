@@ -23,7 +23,7 @@ struct held {
 #define FAULT_JOBS 3
 
 /* A kind whose last runs at a session did not start. */
-struct fault {
+struct start_failure {
     struct slice kind, code, message; /* own memory; code and message of the last one */
     uint64_t jobs[FAULT_JOBS];        /* different jobs, in a row */
     uint32_t count;                   /* their number; at FAULT_JOBS, the session shuns the kind */
@@ -67,7 +67,8 @@ struct session {
     uint32_t kind_count;
     struct strmap kind_set;
     uint64_t handled;     /* serial of the last lane that it was found to handle; 0: none */
-    struct strmap faults; /* kind -> struct fault: kinds that its host fails to start; faults.c */
+    struct strmap faults; /* kind -> struct start_failure: kinds that its host fails to start;
+                             start_failures.c */
     struct list jobs;     /* at the worker, or stopping */
     struct job **grants;  /* collected for the next JOBS, in memory of this step */
     uint32_t grant_count;

@@ -8,7 +8,7 @@
 /* Answers an ASK, with what the store has read for it. */
 void core_answer(struct core *core, const struct op *read);
 
-/* ---- orders.c ---- */
+/* ---- job_control.c ---- */
 /* Carries out a request on one job. Returns false if there was nothing to do. */
 bool order_job(struct core *core, const struct request *request, const struct job_view *view);
 

@@ -1,10 +1,10 @@
 /* requests.c: requests of people: show, list, cancel, parked jobs, queues, pause. An order by ID
- * first reads the job, so that it is in memory. Then it is carried out (orders.c), and the job is
- * read again after the change; that is the answer. */
+ * first reads the job, so that it is in memory. Then it is carried out (job_control.c), and the job
+ * is read again after the change; that is the answer. */
 #include <stdlib.h>
 
 #include "broker/core/requests/inner.h"
-#include "proto/base/order.h"
+#include "proto/base/compare.h"
 #include "proto/base/text/search.h"
 
 #define PARKED_SLICE 500   /* jobs handled by one PARKED by filter */

@@ -1,4 +1,4 @@
 # What workers say.
 target_sources(
   muster_core PRIVATE
-  doubt.c drain.c leases.c not_resident.c on_results.c on_worker.c reports.c)
+  doubt.c drain.c not_resident.c on_results.c on_worker.c reports.c run_timeouts.c)

@@ -38,16 +38,16 @@ void hello_welcomed(struct core *core, const struct action *welcome);
 struct run_end run_end_of(const struct event *e, uint32_t at, struct slice result);
 /* Why the session's report on this run does not count. It counts for the job's last run, if no
  * other session has the job. */
-enum why result_refused(const struct core *core, const struct job *job, uint32_t run,
-                        const struct session *s, const struct access *access);
+enum ignore_reason result_refused(const struct core *core, const struct job *job, uint32_t run,
+                                  const struct session *s, const struct access *access);
 /* A result without effect, which is counted as stale. */
-void result_stale(struct core *core, enum why why, uint64_t id, uint32_t run);
+void result_stale(struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
 /* Applies an outcome to a job, whose last run this was. */
 void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
                    const struct run_end *end);
 void results_acknowledge(struct core *core, struct session *s);
 
-/* ---- leases.c ---- */
+/* ---- run_timeouts.c ---- */
 void run_clock_tick(struct core *core);
 
 /* ---- drain.c ---- */

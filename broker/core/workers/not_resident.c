@@ -102,7 +102,8 @@ void not_resident_held(struct core *core, struct session *s, const uint64_t *hel
 static void judge_result(struct core *core, struct session *s, const struct not_resident *jobs,
                          const struct not_resident_job *one, struct job *job)
 {
-    enum why refused = job ? result_refused(core, job, one->run, s, jobs->access) : WHY_NO_JOB;
+    enum ignore_reason refused =
+        job ? result_refused(core, job, one->run, s, jobs->access) : WHY_NO_JOB;
     if (refused) {
         result_stale(core, refused, one->id, one->run);
         return;

@@ -55,7 +55,7 @@ static void apply_fault(struct core *core, struct job *job, const struct run_end
     else
         change_fail(core, job, end, ATTEMPT_FAILED, false);
     if (s)
-        fault_failed(core, s, job, end);
+        start_failures_add(core, s, job, end);
 }
 
 /* The run was started, whatever its outcome. */
@@ -63,7 +63,7 @@ static void has_run(struct core *core, struct job *job)
 {
     job->head.flags = (uint16_t)(job->head.flags & ~JOB_GIVEN_BACK);
     if (job->session && job->session->faults.count > 0)
-        fault_ran(core, job->session, job);
+        start_failures_ran(core, job->session, job);
 }
 
 /* Appends the worker's message. `text` has room for MESSAGE_MAX_BYTES. */
@@ -133,8 +133,8 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
     }
 }
 
-enum why result_refused(const struct core *core, const struct job *job, uint32_t run,
-                        const struct session *s, const struct access *access)
+enum ignore_reason result_refused(const struct core *core, const struct job *job, uint32_t run,
+                                  const struct session *s, const struct access *access)
 {
     uint8_t state = job->head.state;
     bool ended = state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED;
@@ -150,7 +150,7 @@ enum why result_refused(const struct core *core, const struct job *job, uint32_t
     return access_reaches(core, access, job) ? WHY_NONE : WHY_NO_ACCESS;
 }
 
-void result_stale(struct core *core, enum why why, uint64_t id, uint32_t run)
+void result_stale(struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
 {
     core->stats.stale_results++;
     ignore(core, why, id, run);
@@ -173,7 +173,7 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
     struct end_row *row = &r->rows[r->row_count++];
     hold_frame(core, r);
     if (r->s->faults.count > 0)
-        fault_ran(core, r->s, job);
+        start_failures_ran(core, r->s, job);
     if ((d && (d->exit_status >= 0 || d->log.len)) || job->progress) {
         struct run_end end = run_end_of(r->e, at, result);
         change_complete_row(core, job, row, result, &end);
@@ -210,7 +210,7 @@ static void one(struct core *core, struct results *r, uint32_t at)
         return;
     }
     session_after(r->s, job);
-    enum why refused = result_refused(core, job, run, r->s, r->s->access);
+    enum ignore_reason refused = result_refused(core, job, run, r->s, r->s->access);
     if (job->place == PLACE_STOPPING && job->session == r->s && job->head.run == run) {
         ignore(core, WHY_STOPPED, id, run);
         struct run_end end = run_end_of(e, at, SLICE_EMPTY);

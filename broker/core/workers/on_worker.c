@@ -133,7 +133,7 @@ static void adopt(struct core *core, struct session *s, struct job *job, uint32_
 bool held_keep(struct core *core, struct session *s, const struct access *access, struct job *job,
                uint32_t run, uint32_t ms)
 {
-    enum why refused = WHY_NONE;
+    enum ignore_reason refused = WHY_NONE;
     if (job->session != s || job->head.run != run)
         refused = result_refused(core, job, run, s, access);
     else if (job->place == PLACE_STOPPING) /* it may not know about the cancel yet */
@@ -294,7 +294,7 @@ void core_on_worker_hello(struct core *core, const struct event *e)
     if (s && !owner_takes(&s->owner, &s->access, e)) {
         struct action *a = core_emit(core, ACT_WORKER_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EDENIED;
-        a->failure.text = why_text(WHY_OTHER_KEY);
+        a->failure.text = ignore_reason_text(WHY_OTHER_KEY);
         ignore(core, WHY_OTHER_KEY, 0, 0);
         return;
     }
@@ -320,7 +320,7 @@ void core_on_worker_hello(struct core *core, const struct event *e)
     if (e->worker_hello.part != s->parts_seen || !gather_part(core, s, e)) {
         struct action *a = core_emit(core, ACT_WORKER_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EPROTO;
-        a->failure.text = why_text(WHY_HELLO_PARTS);
+        a->failure.text = ignore_reason_text(WHY_HELLO_PARTS);
         ignore(core, WHY_HELLO_PARTS, 0, 0);
         s->hello_pending = 0;
         return;

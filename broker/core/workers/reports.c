@@ -17,10 +17,10 @@ struct session *reporter(struct core *core, const struct event *e)
 }
 
 /* Whether this run is still at the session, as far as is known. */
-static enum why run_refused(const struct core *core, const struct job *job, uint32_t run,
-                            const struct session *s)
+static enum ignore_reason run_refused(const struct core *core, const struct job *job, uint32_t run,
+                                      const struct session *s)
 {
-    enum why why = result_refused(core, job, run, s, s->access);
+    enum ignore_reason why = result_refused(core, job, run, s, s->access);
     return !why && job->place != PLACE_OUT ? WHY_NOT_GIVEN : why;
 }
 
@@ -76,7 +76,7 @@ void core_on_progress(struct core *core, const struct event *e)
         };
         text_at += len;
         struct job *job = job_find(core, id);
-        enum why why = job ? run_refused(core, job, run, s) : WHY_NO_JOB;
+        enum ignore_reason why = job ? run_refused(core, job, run, s) : WHY_NO_JOB;
         if (why) {
             ignore(core, why, id, run);
             continue;
@@ -93,7 +93,7 @@ static bool take_checkpoint(struct core *core, const struct session *s, struct c
 {
     struct job *job = job_find(core, c->id);
     c->known = job && job->head.state != JOB_PARKED;
-    enum why why = c->known ? run_refused(core, job, c->run, s) : WHY_NONE;
+    enum ignore_reason why = c->known ? run_refused(core, job, c->run, s) : WHY_NONE;
     if (why)
         ignore(core, why, c->id, c->run);
     else if (c->known)

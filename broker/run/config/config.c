@@ -10,7 +10,7 @@
 
 #include "broker/run/config/endpoint.h"
 #include "proto/base/text/text.h"
-#include "proto/conn/endpoint_form.h"
+#include "proto/conn/endpoint_parse.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, said, about)                                   \

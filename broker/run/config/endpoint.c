@@ -3,7 +3,7 @@
 
 #include <arpa/inet.h>
 
-#include "proto/conn/endpoint_form.h"
+#include "proto/conn/endpoint_parse.h"
 
 /* 127.0.0.0/8 or ::1. */
 static bool is_loopback(const char *host)

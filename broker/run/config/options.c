@@ -10,7 +10,7 @@
 #include "broker/store/pg/pg.h"
 #include "proto/base/text/help.h"
 #include "proto/conn/curve.h"
-#include "proto/settings/option_names.h"
+#include "proto/settings/option_hints.h"
 
 #define WHY_BYTES    640
 #define SETTINGS_MAX 64
@@ -69,7 +69,7 @@ static const char *nearest_setting(struct slice name)
     if (slice_is(name, "data-dir") || slice_is(name, "datadir") || slice_is(name, "dir"))
         return "data";
     for (size_t i = 0; i < config_settings.count; i++)
-        if (option_names_means(name, config_settings.rows[i].key))
+        if (option_hints_means(name, config_settings.rows[i].key))
             return config_settings.rows[i].key;
     return settings_nearest(&config_settings, name);
 }

@@ -475,8 +475,9 @@ void apply_publish(struct broker *b, const struct action *a)
 
 void apply_ignored(void *user, const struct ignored *ignored)
 {
-    struct log_field fields[6] = {{.key = "event", .text = slice_str(event_name(ignored->event))},
-                                  {.key = "reason", .text = slice_str(why_text(ignored->why))}};
+    struct log_field fields[6] = {
+        {.key = "event", .text = slice_str(event_name(ignored->event))},
+        {.key = "reason", .text = slice_str(ignore_reason_text(ignored->why))}};
     size_t count = 2;
     char id[JOB_ID_TEXT_BYTES];
     (void)user;

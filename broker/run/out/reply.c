@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/jobs/faults.h"
+#include "broker/core/jobs/start_failures.h"
 #include "broker/run/out/pairs.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/option_fields.h"
@@ -450,13 +450,13 @@ static void put_session(struct map_writer *map, struct slice session)
 
 static void put_failing(struct map_writer *map, const struct core *core, const void *cursor)
 {
-    struct fault_view view;
+    struct start_failure_view view;
     uint32_t count = 0;
-    for (size_t at = 0; core_worker_fault(core, cursor, &at, &view);)
+    for (size_t at = 0; core_worker_start_failure(core, cursor, &at, &view);)
         count++;
     struct buf *out = put_key(map, "failing");
     wire_array(out, count);
-    for (size_t at = 0; core_worker_fault(core, cursor, &at, &view);) {
+    for (size_t at = 0; core_worker_start_failure(core, cursor, &at, &view);) {
         struct map_writer inner = wire_map_begin(out);
         put_text(&inner, "kind", view.kind);
         put_text(&inner, "code", view.code);

@@ -6,7 +6,7 @@
 
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
-#include "proto/json/json_mend.h"
+#include "proto/json/json_repair.h"
 #include "proto/model/backoff.h"
 #include "proto/wire/option_fields.h"
 

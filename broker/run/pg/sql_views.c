@@ -13,8 +13,8 @@
 #include "broker/run/log.h"
 #include "broker/run/loop.h"
 #include "broker/store/pg/view_rows.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
-#include "proto/base/order.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 

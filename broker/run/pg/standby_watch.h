@@ -3,7 +3,7 @@
 #ifndef BROKER_RUN_PG_STANDBY_WATCH_H
 #define BROKER_RUN_PG_STANDBY_WATCH_H
 
-#include "broker/store/serving.h"
+#include "broker/store/serving_lease.h"
 
 struct broker;
 

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/store/backup/mounts.h"
+#include "broker/store/backup/mount_lifetime.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/inner.h"
 #include "broker/store/lmdb/guard.h"

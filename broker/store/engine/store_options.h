@@ -17,7 +17,7 @@ struct store_options {
     uint64_t disk_reserve; /* bytes kept free for completions */
     uint64_t key_age_ms;   /* idempotency keys and client sessions: 24 h */
     uint64_t map_bytes;    /* of address space; 0: as much as possible (tests use little) */
-    bool copy;             /* a copy of data that is stored elsewhere: never synced (pg/copy.h) */
+    bool copy; /* a copy of data that is stored elsewhere: never synced (pg/local_copy.h) */
 };
 
 #define STORE_OPTIONS_DEFAULT                                                                      \

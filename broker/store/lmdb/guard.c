@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/store/lmdb/lock_page.h"
+#include "broker/store/lmdb/lock_file_space.h"
 
 #define NULL_PAGE 4096
 
@@ -31,7 +31,7 @@ static void on_signal(int number, siginfo_t *info, void *context)
 {
     (void)context;
     int saved = errno;
-    if (number == SIGBUS && info->si_code == BUS_ADRERR && lock_page_keep(info->si_addr)) {
+    if (number == SIGBUS && info->si_code == BUS_ADRERR && lock_file_space_keep(info->si_addr)) {
         errno = saved;
         return;
     }

@@ -1,4 +1,4 @@
-/* store_lmdb_inner.h: internals of the LMDB engine, for store_lmdb.c and store_lmdb_room.c. */
+/* store_lmdb_inner.h: internals of the LMDB engine, for store_lmdb.c and store_lmdb_space.c. */
 #ifndef BROKER_STORE_LMDB_STORE_LMDB_INNER_H
 #define BROKER_STORE_LMDB_STORE_LMDB_INNER_H
 
@@ -41,7 +41,7 @@ int lmdb_failed(struct engine *e, int rc, const char *what);
 int lmdb_begin(struct engine *e);
 void lmdb_abort(struct engine *e);
 
-/* ---- store_lmdb_room.c: for struct engine_type ---- */
+/* ---- store_lmdb_space.c: for struct engine_type ---- */
 
 uint64_t lmdb_spread(struct engine *e, uint64_t places);
 int lmdb_room(struct engine *e, uint64_t need, struct room *ret);

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "broker/store/ops/view.h"
+#include "proto/base/compare.h"
 #include "proto/base/heap.h"
 #include "proto/base/list.h"
-#include "proto/base/order.h"
 #include "proto/base/text/search.h"
 
 #define LOOK_MAX      20000      /* rows examined per call, after the first one of each stream */

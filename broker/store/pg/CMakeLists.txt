@@ -1,10 +1,10 @@
-# The engine in PostgreSQL. Without libpq, absent.c says so.
+# The engine in PostgreSQL. Without libpq, no_libpq.c says so.
 if(NOT PQ_FOUND)
-  target_sources(muster_store PRIVATE absent.c)
+  target_sources(muster_store PRIVATE no_libpq.c)
   return()
 endif()
 target_sources(
   muster_store PRIVATE
-  beat.c changes.c connect.c copy.c db.c durability.c engine.c inbox.c log.c move.c pg.c reserve.c
-  schema.c snapshots.c takeover.c view_rows.c)
+  commit_log.c connect.c db.c disk_reserve.c durability_check.c engine.c heartbeat.c import_export.c
+  inbox.c local_copy.c pg.c schema.c snapshots.c takeover.c view_rows.c write_set.c)
 target_link_libraries(muster_store PRIVATE PkgConfig::PQ Threads::Threads)

@@ -12,7 +12,7 @@
 
 #include <libpq-fe.h>
 
-#include "broker/store/serving.h"
+#include "broker/store/serving_lease.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 

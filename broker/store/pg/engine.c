@@ -7,14 +7,14 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "broker/store/pg/beat.h"
-#include "broker/store/pg/changes.h"
-#include "broker/store/pg/log.h"
+#include "broker/store/pg/commit_log.h"
+#include "broker/store/pg/disk_reserve.h"
+#include "broker/store/pg/heartbeat.h"
 #include "broker/store/pg/pg.h"
-#include "broker/store/pg/reserve.h"
 #include "broker/store/pg/schema.h"
 #include "broker/store/pg/snapshots.h"
 #include "broker/store/pg/takeover.h"
+#include "broker/store/pg/write_set.h"
 #include "broker/store/tables/keys.h"
 
 #define SNAPSHOT_BYTES (256ull << 20)
@@ -23,9 +23,9 @@
 
 struct pg_engine {
     struct engine base;
-    struct copy copy;
-    struct log log;
-    struct beat beat;
+    struct local_copy copy;
+    struct commit_log log;
+    struct heartbeat beat;
     struct snapshots snapshots;
     char name[DB_NAME_BYTES];       /* of the connections */
     int stop_fd;                    /* becomes readable to stop the threads */
@@ -77,11 +77,11 @@ static void pg_abort(struct engine *e)
 
 static int write_log(struct pg_engine *p)
 {
-    int error = copy_mark(&p->copy, p->log.epoch, p->log.number + 1);
+    int error = local_copy_mark(&p->copy, p->log.epoch, p->log.number + 1);
     if (error)
         return passed(&p->base, error);
     p->snapshots.log_bytes += p->changes.len;
-    error = log_append(&p->log, buf_slice(&p->changes));
+    error = commit_log_append(&p->log, buf_slice(&p->changes));
     p->full = error == MUSTER_ENOSPACE;
     return failed(&p->base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
                   p->log.db.error);
@@ -112,7 +112,7 @@ static int pg_put(struct engine *e, enum table table, struct slice key, struct s
                   enum put_mode mode)
 {
     int error = passed(e, engine_put(e->copy, table, key, value, mode));
-    return error ? error : noted(e, changes_put(&pg_of(e)->changes, table, key, value));
+    return error ? error : noted(e, write_set_put(&pg_of(e)->changes, table, key, value));
 }
 
 static int pg_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
@@ -130,7 +130,7 @@ static int pg_drop(struct engine *e, enum table table)
     struct pg_engine *p = pg_of(e);
     int error = passed(e, engine_drop(e->copy, table));
     return error ? error
-                 : noted(e, changes_delete(&p->changes, table, key_slice(&p->picked[table])));
+                 : noted(e, write_set_delete(&p->changes, table, key_slice(&p->picked[table])));
 }
 
 /* From here on, the cursor belongs to the copy. */
@@ -161,7 +161,7 @@ static bool release_reserve(struct pg_engine *p)
     if (p->snapshots.reserve != RESERVE_FILLED)
         return false;
     p->snapshots.reserve = RESERVE_LEAVING;
-    bool released = reserve_release(&p->log.db);
+    bool released = disk_reserve_release(&p->log.db);
     p->snapshots.reserve = RESERVE_RELEASED;
     return released;
 }
@@ -170,7 +170,7 @@ static bool release_reserve(struct pg_engine *p)
  * we can free on PostgreSQL's disk. What has happened to jobs must not be lost, so this waits. */
 static bool pg_release(struct engine *e)
 {
-    struct log *l = &pg_of(e)->log;
+    struct commit_log *l = &pg_of(e)->log;
     if (!pg_of(e)->full)
         return engine_release(e->copy);
     if (serving_ends(l->db.serving))
@@ -193,9 +193,9 @@ static void pg_destroy(struct engine *e)
     struct pg_engine *p = pg_of(e);
     (void)eventfd_write(p->stop_fd, 1);
     snapshots_end(&p->snapshots);
-    copy_close(&p->copy);
+    local_copy_close(&p->copy);
     db_close(&p->log.db);
-    beat_end(&p->beat);
+    heartbeat_end(&p->beat);
     close(p->stop_fd);
     buf_fini(&p->changes);
     buf_fini(&p->log.taken);
@@ -239,7 +239,7 @@ static int connect(struct pg_engine *p, const struct pg_options *options)
 /* Reads everything that was committed before our epoch. Beats continue, however long it takes. */
 static int catch_up(struct pg_engine *p, const struct pg_options *options)
 {
-    int error = copy_follow(&p->copy, &p->log.db, options->shard);
+    int error = local_copy_follow(&p->copy, &p->log.db, options->shard);
     p->base.copy = p->copy.engine;
     p->log.shard = options->shard;
     p->log.epoch = p->beat.epoch;
@@ -260,10 +260,10 @@ static int serve(struct pg_engine *p, const struct pg_options *options)
         return failed(&p->base, error, p->log.db.error);
     error = db_rename(&p->beat.db, p->name);
     if (!error)
-        error = beat_start(&p->beat);
+        error = heartbeat_start(&p->beat);
     if (error)
         return failed(&p->base, MUSTER_EIO, p->beat.db.error);
-    error = log_prepare(&p->log);
+    error = commit_log_prepare(&p->log);
     return error ? failed(&p->base, error, p->log.db.error) : catch_up(p, options);
 }
 
@@ -287,11 +287,11 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     int error = connect(p, pg);
     if (error)
         return error;
-    error = copy_open(&p->copy, options);
+    error = local_copy_open(&p->copy, options);
     p->copy.warn = pg->warn;
     p->copy.user = pg->user;
     if (!error)
-        error = copy_follow(&p->copy, &p->log.db, pg->shard);
+        error = local_copy_follow(&p->copy, &p->log.db, pg->shard);
     if (!error)
         error = takeover(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
@@ -310,8 +310,8 @@ int engine_pg(struct engine **ret, const struct store_options *options, const st
     }
     p->base.type = &pg_type;
     p->stop_fd = eventfd(0, EFD_CLOEXEC);
-    buf_init(&p->changes, CHANGES_BYTES_MAX);
-    buf_init(&p->log.taken, CHANGES_BYTES_MAX);
+    buf_init(&p->changes, WRITE_SET_BYTES_MAX);
+    buf_init(&p->log.taken, WRITE_SET_BYTES_MAX);
     int error = p->stop_fd < 0 ? failed(&p->base, MUSTER_EIO, "there are too few file descriptors")
                                : open_engine(p, options, pg);
     if (error) {

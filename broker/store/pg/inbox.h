@@ -3,7 +3,7 @@
 #ifndef BROKER_STORE_PG_INBOX_H
 #define BROKER_STORE_PG_INBOX_H
 
-#include "broker/store/serving.h"
+#include "broker/store/serving_lease.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "broker/store/inner.h"
-#include "broker/store/pg/copy.h"
+#include "broker/store/pg/local_copy.h"
 
 static int open_once(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                      const struct pg_options *pg, char *why, size_t why_size)
@@ -27,7 +27,7 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
     int error = open_once(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EDAMAGED)
         return error;
-    copy_distrust(options->directory); /* maybe only the copy is damaged */
+    local_copy_distrust(options->directory); /* maybe only the copy is damaged */
     error = open_once(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EINUSE)
         return error;
@@ -38,7 +38,7 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
 
 void pg_distrust_copy(const char *data)
 {
-    copy_distrust(data);
+    local_copy_distrust(data);
 }
 
 bool pg_has_password(const char *address)

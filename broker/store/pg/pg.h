@@ -4,7 +4,7 @@
 #define BROKER_STORE_PG_PG_H
 
 #include "broker/store/backup/inspect.h"
-#include "broker/store/serving.h"
+#include "broker/store/serving_lease.h"
 #include "broker/store/store.h"
 #include "proto/base/buf.h"
 

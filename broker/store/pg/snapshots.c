@@ -10,8 +10,8 @@
 
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
-#include "broker/store/pg/changes.h"
-#include "broker/store/pg/reserve.h"
+#include "broker/store/pg/disk_reserve.h"
+#include "broker/store/pg/write_set.h"
 #include "broker/store/tables/codec.h"
 
 #define PART_BYTES (4u << 20)
@@ -53,7 +53,7 @@ static int write_record(struct writing *w, const struct cursor *c)
 {
     struct dec d;
     if (frame_open(c->table, c->key, c->value, &d))
-        return changes_put(&w->s->part, c->table, c->key, c->value);
+        return write_set_put(&w->s->part, c->table, c->key, c->value);
     snprintf(w->from->error, sizeof w->from->error, "a record of table %s is damaged",
              table_name(c->table));
     return MUSTER_EDAMAGED;
@@ -112,7 +112,7 @@ static int take_snapshot(struct snapshots *s)
         return error;
     error = engine_begin(w.from);
     if (!error) {
-        error = copy_read_mark(w.from, &w.epoch, &w.number);
+        error = local_copy_read_mark(w.from, &w.epoch, &w.number);
         if (!error)
             error = write_all(&w);
         engine_abort(w.from);
@@ -128,7 +128,7 @@ static int take_snapshot(struct snapshots *s)
 int snapshot_write(struct snapshots *s, struct engine *from, uint64_t epoch, uint64_t number)
 {
     struct writing w = {.s = s, .from = from, .epoch = epoch, .number = number};
-    buf_init(&s->part, CHANGES_BYTES_MAX);
+    buf_init(&s->part, WRITE_SET_BYTES_MAX);
     int error = engine_begin(from);
     if (!error) {
         error = write_tables(&w);
@@ -165,7 +165,7 @@ static int refill(struct snapshots *s)
 {
     if (s->reserve == RESERVE_FILLED || s->reserve == RESERVE_LEAVING)
         return 0;
-    int error = reserve_fill(&s->db, s->reserve_bytes);
+    int error = disk_reserve_fill(&s->db, s->reserve_bytes);
     s->refill_ms = clock_ms() + REFILL_MS;
     if (!error)
         s->reserve = RESERVE_FILLED;
@@ -203,14 +203,14 @@ static void *run(void *arg)
         guard_leave(&g);
     }
     if (s->damaged)
-        copy_distrust(s->copy->data); /* the next start rebuilds it */
+        local_copy_distrust(s->copy->data); /* the next start rebuilds it */
     db_close(&s->db);
     return NULL;
 }
 
 int snapshots_start(struct snapshots *s)
 {
-    buf_init(&s->part, CHANGES_BYTES_MAX);
+    buf_init(&s->part, WRITE_SET_BYTES_MAX);
     s->runs = pthread_create(&s->thread, NULL, run, s) == 0;
     return s->runs ? 0 : MUSTER_ENOMEM;
 }

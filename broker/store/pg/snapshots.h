@@ -1,12 +1,12 @@
 /* snapshots.h: a thread that occasionally writes all rows of the copy to the database, so that the
- * log can be cut. It also refills the disk reserve (reserve.h). */
+ * log can be cut. It also refills the disk reserve (disk_reserve.h). */
 #ifndef BROKER_STORE_PG_SNAPSHOTS_H
 #define BROKER_STORE_PG_SNAPSHOTS_H
 
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "broker/store/pg/copy.h"
+#include "broker/store/pg/local_copy.h"
 #include "proto/base/buf.h"
 
 /* While one thread fills or releases it, the other must not touch it: their locks would conflict.
@@ -16,9 +16,9 @@ enum reserve { RESERVE_UNCHECKED, RESERVE_FILLED, RESERVE_LEAVING, RESERVE_RELEA
 struct snapshots {
     const char *address, *name; /* of its connection */
     uint32_t shard;
-    uint64_t least;    /* minimum bytes of log between two snapshots; more after a large one */
-    struct copy *copy; /* written by another thread */
-    int stop_fd;       /* readable: stop */
+    uint64_t least; /* minimum bytes of log between two snapshots; more after a large one */
+    struct local_copy *copy;    /* written by another thread */
+    int stop_fd;                /* readable: stop */
     _Atomic uint64_t log_bytes; /* since the last snapshot; increased by each commit */
     uint64_t reserve_bytes;
     _Atomic enum reserve reserve; /* the thread that commits releases what is filled */

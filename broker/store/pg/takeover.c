@@ -5,15 +5,15 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "broker/store/pg/beat.h"
+#include "broker/store/pg/heartbeat.h"
 
 #define POLL_MS     50
-#define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (beat.c) */
+#define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (heartbeat.c) */
 #define AGAIN_MS    500  /* between attempts to connect */
 #define GIVE_WAY_MS 1000 /* head start for the previous broker after the database was away */
 
 struct standby {
-    struct copy *copy;
+    struct local_copy *copy;
     struct db *log, *lock;
     const struct pg_options *options;
     uint64_t beat, moved_ms; /* the last beat seen, and when it changed */
@@ -26,7 +26,7 @@ static int asked(struct standby *s, int error)
     return error;
 }
 
-bool takeover_has_room(const struct copy *c, uint64_t bytes)
+bool takeover_has_room(const struct local_copy *c, uint64_t bytes)
 {
     return folder_disk(c->directory).free >= c->options.disk_reserve + bytes;
 }
@@ -102,7 +102,7 @@ static int try(struct standby *s, uint64_t *ret_epoch)
         error = raise_epoch(s, ret_epoch);
     else if (!error)
         error = wait_for_other(s, found[1]);
-    return error || found[0] ? asked(s, error) : copy_follow(s->copy, s->log, shard);
+    return error || found[0] ? asked(s, error) : local_copy_follow(s->copy, s->log, shard);
 }
 
 /* Tries until both connections are back. */
@@ -114,8 +114,8 @@ static void connect_again(struct standby *s)
     s->moved_ms = clock_ms();
 }
 
-int takeover(struct copy *c, struct db *log, struct db *lock, const struct pg_options *options,
-             uint64_t *ret_epoch)
+int takeover(struct local_copy *c, struct db *log, struct db *lock,
+             const struct pg_options *options, uint64_t *ret_epoch)
 {
     struct standby s = {
         .copy = c, .log = log, .lock = lock, .options = options, .moved_ms = clock_ms()};

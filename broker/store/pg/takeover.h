@@ -2,7 +2,7 @@
 #ifndef BROKER_STORE_PG_TAKEOVER_H
 #define BROKER_STORE_PG_TAKEOVER_H
 
-#include "broker/store/pg/copy.h"
+#include "broker/store/pg/local_copy.h"
 #include "broker/store/pg/pg.h"
 
 /* Names of the connections of serving and waiting brokers in the database; the latter are followed
@@ -18,13 +18,13 @@
 #define DISK_ROOM_BYTES (64ull << 20)
 
 /* Whether the filesystem of the copy has `bytes` free beyond the reserve. */
-bool takeover_has_room(const struct copy *c, uint64_t bytes);
+bool takeover_has_room(const struct local_copy *c, uint64_t bytes);
 
 /* Applies the log through `log` while another broker serves, and takes over when that stops or
  * falls silent. Then `lock` holds the shard's lock, and no other broker can commit any more. The
  * copy may still lack the last commits. Waits for an unavailable database. Other errors as in
- * copy_follow(). */
-int takeover(struct copy *c, struct db *log, struct db *lock, const struct pg_options *options,
-             uint64_t *ret_epoch) MUSTER_MUSTCHECK;
+ * local_copy_follow(). */
+int takeover(struct local_copy *c, struct db *log, struct db *lock,
+             const struct pg_options *options, uint64_t *ret_epoch) MUSTER_MUSTCHECK;
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/term/table.h"
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 

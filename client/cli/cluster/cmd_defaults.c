@@ -4,7 +4,7 @@
 #include "client/cli/cluster/defaults.h"
 #include "client/cli/commands.h"
 #include "client/cli/term/table.h"
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "proto/json/json.h"
 
 #define FAULTS_MAX 20

@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/jobs/queue_names.h"
+#include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/term/table.h"
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 

@@ -6,13 +6,13 @@
 #include <zmq.h>
 
 #include "client/cli/cluster/event_text.h"
-#include "client/feed/feed_line.h"
+#include "client/feed/feed_subscriber.h"
 #include "client/feed/monitor_core.h"
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/conn/conn.h"
-#include "proto/conn/endpoint_form.h"
+#include "proto/conn/endpoint_parse.h"
 #include "proto/conn/transport.h"
 #include "proto/wire/wire.h"
 

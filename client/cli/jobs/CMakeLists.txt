@@ -1,5 +1,5 @@
 # Commands about jobs.
 target_sources(
   muster_cli PRIVATE
-  cmd_jobs.c cmd_list.c cmd_logs.c cmd_parked.c cmd_report.c jobs.c queue_names.c search.c
-  waiting.c)
+  cmd_job_progress.c cmd_jobs.c cmd_list.c cmd_logs.c cmd_parked.c jobs.c search_options.c
+  unknown_queue.c wait_display.c)

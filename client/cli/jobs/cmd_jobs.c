@@ -7,9 +7,9 @@
 #include "client/cli/commands.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/queue_names.h"
-#include "client/cli/jobs/search.h"
-#include "client/cli/jobs/waiting.h"
+#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/unknown_queue.h"
+#include "client/cli/jobs/wait_display.h"
 #include "client/cli/term/progress.h"
 #include "client/lib/client.h"
 #include "proto/base/limits.h"
@@ -136,11 +136,11 @@ const struct cli_command cmd_parked_show = {.min_args = 1, .max_args = 1, .run =
 static int wait_some(void *waiting, const uint64_t *ids, size_t count, uint64_t timeout_ms,
                      muster_reply_t **ret_reply)
 {
-    struct waiting *w = waiting;
+    struct wait_display *w = waiting;
     uint64_t passed_ms = clock_ms() - w->line.begun_ms, left_ms = MUSTER_FOREVER;
     if (timeout_ms != MUSTER_FOREVER)
         left_ms = timeout_ms > passed_ms ? timeout_ms - passed_ms : 0;
-    return waiting_for(w, ids, count, left_ms, ret_reply);
+    return wait_display_for(w, ids, count, left_ms, ret_reply);
 }
 
 static int cancel_some(void *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -175,12 +175,12 @@ static int each(struct cli *cli, const char *command, jobs_ask_fn *ask, void *us
 
 static int run_wait(struct cli *cli, const void *values, char **args, int count)
 {
-    struct waiting waiting;
+    struct wait_display waiting;
     (void)values;
-    waiting_begin(&waiting, cli, (size_t)count);
-    if (waiting_shown(&waiting) && count == 1)
+    wait_display_begin(&waiting, cli, (size_t)count);
+    if (wait_display_shown(&waiting) && count == 1)
         interrupt_say("job %s continues; to wait again: muster wait %s", args[0], args[0]);
-    else if (waiting_shown(&waiting))
+    else if (wait_display_shown(&waiting))
         interrupt_say("the jobs continue; repeat the command to wait again");
     return each(cli, "wait", wait_some, &waiting, cli_wait_ms(cli), args, count, JOBS_ANY_STATE);
 }

@@ -4,8 +4,8 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/queue_names.h"
-#include "client/cli/jobs/search.h"
+#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/unknown_queue.h"
 #include "proto/base/limits.h"
 
 struct list_values {

@@ -3,8 +3,8 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/queue_names.h"
-#include "client/cli/jobs/search.h"
+#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/unknown_queue.h"
 #include "proto/base/limits.h"
 
 #define RETRIED (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)

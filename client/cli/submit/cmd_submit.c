@@ -4,9 +4,9 @@
 #include <sys/stat.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/submit/retype.h"
+#include "client/cli/submit/rerun_hint.h"
 #include "client/cli/submit/submit.h"
-#include "client/input/line_key.h"
+#include "client/input/idempotency_keys.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/shell_word.h"
 #include "proto/base/text/text.h"
@@ -64,7 +64,8 @@ static size_t key_room(const struct submit_values *v)
 {
     if (!v->file)
         return KEY_MAX_BYTES;
-    return KEY_MAX_BYTES - (submit_by_content(v) ? LINE_KEY_CONTENT_BYTES : LINE_KEY_PLACE_BYTES);
+    return KEY_MAX_BYTES -
+           (submit_by_content(v) ? IDEMPOTENCY_KEY_CONTENT_BYTES : IDEMPOTENCY_KEY_PLACE_BYTES);
 }
 
 static int refuse_option(const struct cli *cli, enum job_option option, const char *text,
@@ -114,12 +115,12 @@ static bool is_file_of_jobs(const char *word)
 /* "submit rows.ndjson" submits a job of that kind, which nobody handles. As ARGS, it is refused. */
 static void tell_file(const struct cli *cli, char **args, int count, int status)
 {
-    char word[SHELL_WORD_BYTES], option[SHELL_WORD_BYTES + 8], again[RETYPE_BYTES];
+    char word[SHELL_WORD_BYTES], option[SHELL_WORD_BYTES + 8], again[RERUN_HINT_BYTES];
     const char *last = args[count - 1];
     if ((count > 1 && status != EXIT_USAGE) || !is_file_of_jobs(last))
         return;
     (void)snprintf(option, sizeof option, "--file %s", shell_word(last, word));
-    cli_retype(cli, last, option, NULL, again);
+    rerun_hint(cli, last, option, NULL, again);
     cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
 }
 

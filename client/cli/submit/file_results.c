@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/jobs/waiting.h"
-#include "client/cli/submit/refusals.h"
+#include "client/cli/jobs/wait_display.h"
+#include "client/cli/submit/line_errors.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
@@ -210,7 +210,7 @@ static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        waiting_put_obstacle(field_first(reply), f->obstacle, sizeof f->obstacle);
+        wait_display_put_obstacle(field_first(reply), f->obstacle, sizeof f->obstacle);
     else if (error == MUSTER_ENOBROKER)
         cli_put_absence(f->cli, f->cli->broker, f->obstacle);
     muster_reply_destroy(&reply);
@@ -336,8 +336,8 @@ static int await_duplicates(struct file_results *f, uint64_t begun_ms)
 {
     const uint64_t *ids = (const uint64_t *)(const void *)f->duplicates.data;
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
-    struct waiting waiting;
-    waiting_begin(&waiting, f->cli, f->jobs);
+    struct wait_display waiting;
+    wait_display_begin(&waiting, f->cli, f->jobs);
     while (at < count) {
         size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
         uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
@@ -347,8 +347,8 @@ static int await_duplicates(struct file_results *f, uint64_t begun_ms)
         uint64_t left_ms = limit_ms == MUSTER_FOREVER ? limit_ms : limit_ms - passed_ms;
         waiting.ended = f->ended;
         progress_clear(f->progress);
-        int error = waiting_shown(&waiting)
-                        ? waiting_for(&waiting, ids + at, some, left_ms, &reply)
+        int error = wait_display_shown(&waiting)
+                        ? wait_display_for(&waiting, ids + at, some, left_ms, &reply)
                         : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
         bool there = !some_missing && reply_body(reply).len;

@@ -12,12 +12,12 @@
 
 #include "client/cli/interrupt.h"
 #include "client/cli/submit/file_results.h"
-#include "client/cli/submit/refusals.h"
-#include "client/cli/submit/retype.h"
+#include "client/cli/submit/line_errors.h"
+#include "client/cli/submit/rerun_hint.h"
 #include "client/cli/submit/submit.h"
 #include "client/cli/term/progress.h"
 #include "client/input/format_hints.h"
-#include "client/input/line_key.h"
+#include "client/input/idempotency_keys.h"
 #include "client/input/lines.h"
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
@@ -39,11 +39,11 @@ struct bulk {
     struct muster_broker_info broker;
     struct lines lines;
     struct ndjson_line line;
-    struct line_keys keys;
+    struct idempotency_keys keys;
     struct progress progress;
     struct file_results results; /* its lock is that of all below: acknowledgements come on another
                                  thread */
-    struct refusals refusals;
+    struct line_errors refusals;
     uint64_t sent, submitted, duplicates, answered;
     uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
     uint64_t left_from;   /* the first line that was not sent; 0: all were */
@@ -80,9 +80,9 @@ static void on_ack(void *user, const struct muster_ack *ack)
     if (ack->error == MUSTER_ECLOSED)
         add_unknown(b, job->line); /* we stopped before the answer */
     else if (ack->error == MUSTER_ECONFLICT && job->keyed && !b->keys.by_content)
-        refusals_add_moved(&b->refusals, job->line, ack->error, ack->text);
+        line_errors_add_moved(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->error)
-        refusals_add(&b->refusals, job->line, ack->error, ack->text);
+        line_errors_add(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->duplicate)
         b->duplicates++;
     else
@@ -166,7 +166,7 @@ static int send_job(struct bulk *b, struct new_job *job, int *ret_error)
 static void skip_job(struct bulk *b, uint64_t line, int error, const char *why)
 {
     lock(b);
-    refusals_add(&b->refusals, line, error, why);
+    line_errors_add(&b->refusals, line, error, why);
     file_results_skip(&b->results, line);
     unlock(b);
 }
@@ -189,7 +189,7 @@ static int take_job(struct bulk *b, bool keyed)
     lock(b);
     b->sent--;
     if (!status)
-        refusals_add(&b->refusals, number, error, err_text(error));
+        line_errors_add(&b->refusals, number, error, err_text(error));
     file_results_answer(results, NULL);
     unlock(b);
     return status;
@@ -219,7 +219,7 @@ static int take_line(struct bulk *b, struct slice text)
     }
     struct job_value *own = &job->options.values[JOB_OPTION_idempotency_key];
     bool keyed = b->keys.key && !own->text;
-    if (keyed && line_keys_make(&b->keys, number, text, key))
+    if (keyed && idempotency_keys_make(&b->keys, number, text, key))
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
     if (keyed)
         *own = (struct job_value){key, strlen(key)};
@@ -229,7 +229,7 @@ static int take_line(struct bulk *b, struct slice text)
 /* Refuses a file as a whole if it cannot have one job per line. Returns 0 or the exit status. */
 static int check_begin(struct bulk *b, const char *kind)
 {
-    char why[FORMAT_HINT_BYTES], again[RETYPE_BYTES] = "";
+    char why[FORMAT_HINT_BYTES], again[RERUN_HINT_BYTES] = "";
     bool no_kind, other = false;
     struct slice begin;
     int error = lines_ahead(&b->lines, &begin);
@@ -238,7 +238,7 @@ static int check_begin(struct bulk *b, const char *kind)
     else if (error || !(other = format_hint(begin, b->values->file, &no_kind, why)))
         return 0; /* reading on will report the error */
     if (other)
-        cli_retype(b->cli, b->values->file, "-", kind || !no_kind ? NULL : "KIND", again);
+        rerun_hint(b->cli, b->values->file, "-", kind || !no_kind ? NULL : "KIND", again);
     bool input = strcmp(b->values->file, "-") == 0;
     return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL), "%s %s%s%s",
                           input ? "standard input" : b->values->file, why, other ? " | " : "",
@@ -341,9 +341,9 @@ static uint64_t count_left(struct bulk *b)
 /* How to submit the lines that were not sent. */
 static void put_way_on(const struct bulk *b, char *out, size_t out_size)
 {
-    char word[SHELL_WORD_BYTES], again[RETYPE_BYTES];
+    char word[SHELL_WORD_BYTES], again[RERUN_HINT_BYTES];
     bool input = strcmp(b->values->file, "-") == 0;
-    cli_retype(b->cli, b->values->file, "-", NULL, again);
+    rerun_hint(b->cli, b->values->file, "-", NULL, again);
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
@@ -354,7 +354,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
 
 static void tell_left(struct bulk *b)
 {
-    char way_on[SHELL_WORD_BYTES + RETYPE_BYTES + 80], many[32];
+    char way_on[SHELL_WORD_BYTES + RERUN_HINT_BYTES + 80], many[32];
     uint64_t count = count_left(b);
     (void)snprintf(many, sizeof many, "%" PRIu64, count);
     put_way_on(b, way_on, sizeof way_on);
@@ -367,7 +367,7 @@ static void tell_left(struct bulk *b)
 static void tell_rest(struct bulk *b)
 {
     const char *key = b->keys.by_content ? NULL : b->keys.key;
-    refusals_end(&b->refusals, key, b->submitted);
+    line_errors_end(&b->refusals, key, b->submitted);
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)
@@ -411,8 +411,8 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     size_t line_max = (size_t)b->broker.max_payload * JSON_GROWTH + LINE_SLACK_BYTES;
     lines_init(&b->lines, fd, line_max);
     ndjson_init(&b->line, line_max);
-    line_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
-    refusals_init(&b->refusals, b->cli, &b->progress);
+    idempotency_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
+    line_errors_init(&b->refusals, b->cli, &b->progress);
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());
     b->answered_ms = clock_ms();
@@ -447,7 +447,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     tell_rest(b);
     lines_fini(&b->lines);
     ndjson_fini(&b->line);
-    line_keys_fini(&b->keys);
+    idempotency_keys_fini(&b->keys);
     file_results_fini(&b->results);
     interrupt_resume();
     return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;

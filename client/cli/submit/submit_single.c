@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "client/cli/interrupt.h"
-#include "client/cli/jobs/waiting.h"
+#include "client/cli/jobs/wait_display.h"
 #include "client/cli/submit/args_input.h"
-#include "client/cli/submit/key_holder.h"
+#include "client/cli/submit/duplicate_key.h"
 #include "client/cli/submit/submit.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
@@ -23,7 +23,7 @@
 
 struct single {
     struct cli *cli;
-    struct waiting waiting;
+    struct wait_display waiting;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool acked, ended;
@@ -75,7 +75,7 @@ static void single_init(struct single *s, struct cli *cli)
     (void)pthread_mutex_init(&s->lock, NULL);
     cond_init(&s->changed);
     buf_init(&s->result, ARGS_INPUT_MAX);
-    waiting_begin(&s->waiting, cli, 1);
+    wait_display_begin(&s->waiting, cli, 1);
 }
 
 /* Waits for the acknowledgement. If that takes long because the broker of the job's key cannot be
@@ -148,7 +148,7 @@ static int send_single(struct single *s, struct new_job *job)
     if (!await_ack(s))
         return tell_unacknowledged(s);
     if (s->ack.error == MUSTER_ECONFLICT && s->ack.id)
-        return key_holder_tell_conflict(cli, s->ack.id, s->text);
+        return duplicate_key_tell_conflict(cli, s->ack.id, s->text);
     if (s->ack.error) {
         status = (int)cli_exit_of(s->ack.error);
         return cli_error_code(cli, status == EXIT_USAGE ? EXIT_REFUSED : status,
@@ -167,7 +167,7 @@ static int tell_id(const struct single *s)
     else if (!s->ack.duplicate)
         printf("{\"id\":\"%s\",\"duplicate\":false}\n", id);
     if (s->ack.duplicate)
-        key_holder_tell_duplicate(s->cli, s->ack.id);
+        duplicate_key_tell(s->cli, s->ack.id);
     return EXIT_DONE;
 }
 
@@ -265,8 +265,8 @@ static int wait_duplicate(struct single *s)
     muster_reply_t *reply;
     int ignored, status;
     if (!s->cli->json)
-        key_holder_tell_duplicate(s->cli, s->ack.id);
-    int error = waiting_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
+        duplicate_key_tell(s->cli, s->ack.id);
+    int error = wait_display_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
     if (error == MUSTER_ETIMEOUT)
         status = late(s);
     else if (error)
@@ -283,7 +283,7 @@ static int wait_duplicate(struct single *s)
 /* How long to wait before the next look at the job. */
 static uint64_t pause_of(const struct single *s, uint64_t expires_in_ms, uint64_t passed_ms)
 {
-    if (waiting_looks(&s->waiting))
+    if (wait_display_looks(&s->waiting))
         return s->waiting.pause_ms;
     uint64_t left_ms = expires_in_ms > passed_ms ? expires_in_ms - passed_ms + 1 : UNSEEN_LOOK_MS;
     return left_ms < UNSEEN_LOOK_MS ? left_ms : UNSEEN_LOOK_MS;
@@ -304,7 +304,7 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
             return error;
         bool gone = *ret_reply && field_job_gone(field_first(*ret_reply), *ret_reply);
         if (!gone)
-            waiting_look(&s->waiting, *ret_reply);
+            wait_display_look(&s->waiting, *ret_reply);
         muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
@@ -339,14 +339,14 @@ static void prepare_interrupt(uint64_t id)
 
 static int wait_single(struct single *s, const struct new_job *job)
 {
-    if (waiting_shown(&s->waiting))
+    if (wait_display_shown(&s->waiting))
         prepare_interrupt(s->ack.id);
     if (s->ack.duplicate)
         return wait_duplicate(s);
     s->waiting.since_submit = true;
     muster_reply_t *reply = NULL;
     int ignored, status, error = await_end(s, job, &reply);
-    waiting_end(&s->waiting);
+    wait_display_end(&s->waiting);
     if (error) {
         status = tell_no_end(s, error, reply);
         muster_reply_destroy(&reply);

@@ -7,9 +7,9 @@
 #include "client/cron/occurrence.h"
 #include "client/web/api/schedules.h"
 #include "client/web/history/calendar_serve.h"
-#include "client/web/http/args.h"
-#include "client/web/request/pause.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/retry_delay.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 
@@ -18,9 +18,9 @@
 struct filling {
     struct backfill_run run;
     uint64_t from_ms, until_ms;
-    int64_t next;       /* Unix seconds: where the next call continues; 0: done */
-    json_t *times;      /* of a dry run */
-    struct pause pause; /* while the broker refuses runs for now, or has no space */
+    int64_t next;             /* Unix seconds: where the next call continues; 0: done */
+    json_t *times;            /* of a dry run */
+    struct retry_delay pause; /* while the broker refuses runs for now, or has no space */
 };
 
 static void filling_free(struct request *r)
@@ -105,10 +105,10 @@ static void on_reply(struct request *r, int error, muster_reply_t *reply)
         backfill_settle_rest(&f->run.work);
         stop(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {
-        pause_moved(&f->pause);
+        retry_delay_moved(&f->pause);
         step(r);
     } else {
-        pause_wait(&f->pause, r);
+        retry_delay_wait(&f->pause, r);
     }
 }
 
@@ -160,8 +160,8 @@ void web_backfill(struct request *r)
         .until_ms = UINT64_MAX,
         .run = {.overlap = OVERLAP_ALLOW, .on_time = add_time, .pages_max = TIMES_MAX}};
     const char *overlap = http_param(r, "overlap");
-    if (!arg_path_name(r, "a schedule's name") || !arg_time(r, "from", &asked.from_ms) ||
-        !arg_time(r, "until", &asked.until_ms) || !arg_flag(r, "dry_run", &asked.run.dry_run))
+    if (!param_path_name(r, "a schedule's name") || !param_time(r, "from", &asked.from_ms) ||
+        !param_time(r, "until", &asked.until_ms) || !param_flag(r, "dry_run", &asked.run.dry_run))
         return;
     if (!http_param(r, "from") || asked.from_ms > asked.until_ms) {
         problem(r, MUSTER_EINVAL, "from is the first time to be fired, and not after until");

@@ -7,15 +7,15 @@
 #include <stdlib.h>
 
 #include "client/input/format_hints.h"
-#include "client/input/line_key.h"
+#include "client/input/idempotency_keys.h"
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
 #include "client/web/api/submit.h"
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
 #include "client/web/request/submit_queue.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
@@ -63,7 +63,7 @@ struct bulk {
     bool complete, answering; /* the body is complete; the answer has started */
     struct buf line;          /* an incomplete line, or a whole one that waits for room */
     struct buf texts;         /* each ends with NUL; the first one is empty */
-    struct line_keys keys;
+    struct idempotency_keys keys;
     char key[KEY_MAX_BYTES + 1];
     bool temporary_keys;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
@@ -79,7 +79,7 @@ static void bulk_free(struct bulk *b)
     b->web->bulks--;
     buf_fini(&b->line);
     buf_fini(&b->texts);
-    line_keys_fini(&b->keys);
+    idempotency_keys_fini(&b->keys);
     free(b);
 }
 
@@ -198,7 +198,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
 static void add_key(struct bulk *b, struct new_job *job, char key[KEY_MAX_BYTES + 1])
 {
     struct job_value *own = &job->options.values[JOB_OPTION_idempotency_key];
-    if (!b->keys.key || own->text || line_keys_make(&b->keys, b->number, SLICE_EMPTY, key))
+    if (!b->keys.key || own->text || idempotency_keys_make(&b->keys, b->number, SLICE_EMPTY, key))
         return;
     *own = (struct job_value){key, strlen(key)};
 }
@@ -214,7 +214,7 @@ static int take_job(struct bulk *b, struct slice text)
     struct entry *e = entry_new(b);
     if (!e)
         return MUSTER_ENOMEM;
-    if (!error && !scope_submit(b->request, &line->job, why, sizeof why))
+    if (!error && !token_scope_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error) {
         add_key(b, &line->job, key);
@@ -404,13 +404,13 @@ void web_bulk(struct request *r)
         problem(r, MUSTER_EBUSY, "%d uploads of jobs are under way", BULKS_MAX);
         return;
     }
-    if (!submit_key(r, KEY_MAX_BYTES - LINE_KEY_PLACE_BYTES, b->key) ||
-        !arg_flag(r, "temporary_key", &b->temporary_keys)) {
+    if (!submit_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
+        !param_flag(r, "temporary_key", &b->temporary_keys)) {
         free(b);
         return;
     }
     /* the key in the header is extended for each line, as in submit --file */
-    line_keys_init(&b->keys, *b->key ? b->key : NULL, false);
+    idempotency_keys_init(&b->keys, *b->key ? b->key : NULL, false);
     r->web->bulks++;
     b->web = r->web;
     b->request = r;

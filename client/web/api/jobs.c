@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/limits.h"
@@ -18,7 +18,7 @@ static void tell_watched(struct request *r, struct slice job)
 {
     struct buf map;
     buf_init(&map, job.len + 256);
-    scope_watched(job, &map);
+    token_scope_watched(job, &map);
     answer_value(r, 200, buf_slice(&map));
     buf_fini(&map);
 }
@@ -42,7 +42,7 @@ static void tell_job(struct request *r, int error, muster_reply_t *reply)
 static void tell_waited(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t id;
-    if (error != MUSTER_ETIMEOUT || reply || !arg_path_id(r, &id)) {
+    if (error != MUSTER_ETIMEOUT || reply || !param_path_id(r, &id)) {
         tell_job(r, error, reply);
         return;
     }
@@ -55,7 +55,7 @@ static void tell_waited(struct request *r, int error, muster_reply_t *reply)
 void web_job(struct request *r)
 {
     uint64_t id, wait_ms = 0;
-    if (!arg_path_id(r, &id) || !arg_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
+    if (!param_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
     pending_ask(r, &a, wait_ms ? tell_waited : tell_job);
@@ -81,7 +81,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     time_format(job_id_time(after), time);
     buf_init(&out, bytes + 128);
     struct map_writer map = wire_map_begin(&out);
-    scope_list(r, slice_of(body, bytes), put_key(&map, "jobs"));
+    token_scope_list(r, slice_of(body, bytes), put_key(&map, "jobs"));
     put_cstr(&map, "next", *next ? next : NULL);
     put_cstr(&map, "looked_to", *next ? time : NULL);
     wire_map_end(&map);
@@ -89,7 +89,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
     buf_fini(&out);
 }
 
-static bool arg_search(struct request *r, struct client_search *ret)
+static bool param_search(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
@@ -102,8 +102,8 @@ static bool arg_search(struct request *r, struct client_search *ret)
     if (!grant_is_whole(&r->grant))
         ret->within = &r->grant.token->queues;
     ret->no_values = r->web->options.hide != NULL; /* otherwise, they could be guessed */
-    return arg_time(r, "since", &ret->since_ms) && arg_time(r, "until", &ret->until_ms) &&
-           arg_flag(r, "ended", &ret->ended);
+    return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
+           param_flag(r, "ended", &ret->ended);
 }
 
 /* Newest first, or with `after` by ascending ID. */
@@ -113,9 +113,9 @@ void web_jobs(struct request *r)
     struct client_search search = {0};
     uint64_t limit = LIST_DEFAULT, before = UINT64_MAX;
     const char *after = http_param(r, "after");
-    if (!arg_filter(r, &filter) || !arg_search(r, &search) ||
-        !arg_number(r, "limit", 1, LIST_MAX, &limit) ||
-        (after && !arg_id(r, "after", after, &filter.after)) || !arg_before(r, &before))
+    if (!param_filter(r, &filter) || !param_search(r, &search) ||
+        !param_number(r, "limit", 1, LIST_MAX, &limit) ||
+        (after && !param_id(r, "after", after, &filter.after)) || !param_before(r, &before))
         return;
     if (after && http_param(r, "before")) {
         problem(r, MUSTER_EINVAL, "use either before or after, not both");

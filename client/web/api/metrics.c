@@ -2,10 +2,10 @@
  * time. */
 #include <stdlib.h>
 
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "client/web/api/metrics_text.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
@@ -137,7 +137,7 @@ static void be_in_time(struct scrape *s)
 void web_metrics(struct request *r)
 {
     struct muster_client_status status;
-    if (!scope_all(r, "these figures are"))
+    if (!token_scope_all(r, "these figures are"))
         return;
     int error = muster_client_status(r->web->client, &status);
     struct scrape *s = calloc(1, sizeof *s + status.brokers * METRICS_ASKS * sizeof *s->parts);

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "client/schedules/trigger.h"
-#include "client/web/http/args.h"
-#include "client/web/request/hide.h"
-#include "client/web/request/pause.h"
-#include "client/web/request/scope.h"
+#include "client/web/http/params.h"
+#include "client/web/request/redact.h"
+#include "client/web/request/retry_delay.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/text/text.h"
@@ -57,7 +57,7 @@ bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
 static json_t *shown(const struct schedule_status *seen, unsigned times)
 {
     json_t *tree = schedule_json(seen, times);
-    if (!hide_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
+    if (!redact_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
         return tree;
     json_decref(tree);
     return NULL;
@@ -80,7 +80,7 @@ void schedule_ask(struct request *r, pending_reply_fn *then)
 
 void web_schedule(struct request *r)
 {
-    if (arg_path_name(r, "a schedule's name"))
+    if (param_path_name(r, "a schedule's name"))
         schedule_ask(r, tell_one);
 }
 
@@ -226,8 +226,9 @@ static void tell_runs(struct request *r, int error, muster_reply_t *reply)
 void web_runs(struct request *r)
 {
     uint64_t from_ms = 0, before_ms = 0, limit = RUNS_LIMIT;
-    if (!arg_path_name(r, "a schedule's name") || !arg_number(r, "limit", 1, LIST_MAX, &limit) ||
-        !arg_time(r, "before", &before_ms) || !arg_time(r, "from", &from_ms))
+    if (!param_path_name(r, "a schedule's name") ||
+        !param_number(r, "limit", 1, LIST_MAX, &limit) || !param_time(r, "before", &before_ms) ||
+        !param_time(r, "from", &from_ms))
         return;
     struct msg m = ledger_request(r->name, from_ms, before_ms, limit);
     struct ask a = ask_first(&m);
@@ -238,7 +239,7 @@ void web_runs(struct request *r)
 
 struct triggering {
     struct trigger trigger;
-    struct pause pause;
+    struct retry_delay pause;
 };
 
 static void triggering_free(struct request *r)
@@ -285,7 +286,7 @@ static void go_on(struct request *r, enum trigger_step step)
         tell_fired(r, t->trigger.job);
         break;
     case TRIGGER_AGAIN:
-        pause_wait(&t->pause, r);
+        retry_delay_wait(&t->pause, r);
         break;
     case TRIGGER_LOOK:
         ask_ledger(r);
@@ -341,7 +342,7 @@ static void put_off(struct request *r, int error)
 
 void web_trigger(struct request *r)
 {
-    if (!arg_path_name(r, "a schedule's name"))
+    if (!param_path_name(r, "a schedule's name"))
         return;
     if (http_header(r, "Idempotency-Key")) {
         problem(r, MUSTER_EINVAL,
@@ -394,7 +395,7 @@ static void act(struct request *r, enum schedule_action action, pending_reply_fn
 {
     struct slice name = slice_str(r->name);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
-    if (!arg_path_name(r, "a schedule's name"))
+    if (!param_path_name(r, "a schedule's name"))
         return;
     m.schedule_act.action = action;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};

@@ -1,6 +1,6 @@
 /* stats.c: the state of the broker and of this server. */
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 
@@ -22,7 +22,7 @@ void web_readyz(struct request *r)
 
 void web_stats(struct request *r)
 {
-    if (!scope_all(r, "these figures are"))
+    if (!token_scope_all(r, "these figures are"))
         return;
     struct ask a = ask_stats();
     pending_ask(r, &a, answer_body);
@@ -37,7 +37,7 @@ static void tell_queues(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     buf_init(&list, all.len + 8);
-    scope_list(r, all, &list);
+    token_scope_list(r, all, &list);
     answer_value(r, 200, buf_slice(&list));
     buf_fini(&list);
 }
@@ -50,7 +50,7 @@ void web_queues(struct request *r)
 
 void web_workers(struct request *r)
 {
-    if (!scope_all(r, "workers are"))
+    if (!token_scope_all(r, "workers are"))
         return;
     struct ask a = ask_workers();
     pending_ask(r, &a, answer_body);
@@ -59,7 +59,7 @@ void web_workers(struct request *r)
 /* Answers with the affected workers, since several may have the same name. */
 static void drain(struct request *r, bool drained)
 {
-    if (!scope_all(r, "workers are"))
+    if (!token_scope_all(r, "workers are"))
         return;
     struct ask a = ask_drain(r->name, drained);
     pending_ask(r, &a, answer_body);

@@ -5,10 +5,10 @@
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
 #include "client/web/api/submit.h"
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
 #include "client/web/request/submit_queue.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
@@ -201,10 +201,10 @@ static bool read_job(struct request *r)
     else if (ndjson_parse(line, (const char *)r->body.data, r->body.len, &template, why,
                           sizeof why))
         problem(r, MUSTER_EINVAL, "%s", why);
-    else if (!scope_submit(r, &line->job, why, sizeof why))
+    else if (!token_scope_submit(r, &line->job, why, sizeof why))
         problem(r, MUSTER_EDENIED, "%s", why);
     else
-        return take_key(r, line) && arg_flag(r, "temporary_key", &line->job.temporary_key);
+        return take_key(r, line) && param_flag(r, "temporary_key", &line->job.temporary_key);
     return false;
 }
 

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "client/feed/feed_line.h"
+#include "client/feed/feed_subscriber.h"
 #include "client/lib/reply_fields.h"
-#include "client/web/events/follow_pending.h"
+#include "client/web/events/follow_auth_wait.h"
 #include "client/web/http/problem.h"
-#include "client/web/request/hide.h"
+#include "client/web/request/redact.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/nearest.h"
@@ -129,7 +129,7 @@ static void tell_item(struct events *e, struct slice topic, struct slice item, s
 {
     buf_reset(text);
     (void)buf_append(text, "data: ", 6);
-    if (!hide_to_json(item, text) && !buf_append(text, "\n\n", 2))
+    if (!redact_to_json(item, text) && !buf_append(text, "\n\n", 2))
         tell(e, topic, field_text(item, "queue"), text);
 }
 
@@ -311,7 +311,7 @@ void events_tick(struct web *w, uint64_t now_ms)
     struct events *e = w->events;
     feed_tick(e->feed, now_ms);
     follows_tick(e->follows, now_ms);
-    follow_pending_tick(e, now_ms);
+    follow_auth_wait_tick(e, now_ms);
     if (feed_refused(e->feed))
         refuse_readers(e);
     LIST_FOREACH_SAFE (it, &e->waiting) {
@@ -357,7 +357,7 @@ void events_end(struct web *w)
     w->events = NULL;
     LIST_FOREACH_SAFE (it, &e->waiting)
         list_remove(it);
-    follow_pending_end(e);
+    follow_auth_wait_end(e);
     LIST_FOREACH_SAFE (it, &e->streams) {
         CONTAINER_OF(it, struct stream, link)->ended = true;
         list_remove(it);

@@ -15,7 +15,7 @@ struct events {
     struct follows *follows;
     struct list streams; /* struct stream */
     struct list waiting; /* struct reader: waiting for the feed to be live */
-    struct list unknown; /* follow_pending.c */
+    struct list unknown; /* follow_auth_wait.c */
     char start[17];      /* identifies this process: each has its own event numbers */
 };
 
@@ -25,7 +25,7 @@ void events_tick(struct web *w, uint64_t now_ms);
 /* Call before the loop ends. Open streams then remain silent until they are closed. */
 void events_end(struct web *w);
 
-/* ---- follow.c: streams of single jobs ---- */
+/* ---- follow_job.c: streams of single jobs ---- */
 
 int follows_new(struct events *e, struct follows **ret) MUSTER_MUSTCHECK;
 void follows_free(struct follows **f);

@@ -11,9 +11,9 @@
 
 #include <stdlib.h>
 
-#include "client/feed/feed_line.h"
+#include "client/feed/feed_subscriber.h"
 #include "client/feed/monitor_core.h"
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/conn/transport.h"

@@ -9,7 +9,7 @@
 #include "client/schedules/status.h"
 #include "client/web/history/calendar_file.h"
 #include "client/web/history/sampler.h"
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"

@@ -7,7 +7,7 @@
 #include "client/lib/reply_fields.h"
 #include "client/web/history/queues_file.h"
 #include "client/web/history/sampler.h"
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/http/problem.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"
@@ -247,7 +247,7 @@ void web_history(struct request *r)
     const struct queue_history_span *span = find_span(r);
     uint64_t points = UINT32_MAX;
     if (!span || !is_figure(r, http_param(r, "figure")) ||
-        !arg_number(r, "points", 2, 1000, &points))
+        !param_number(r, "points", 2, 1000, &points))
         return;
     const struct queue_sampler *s = r->web->samplers[SAMPLER_QUEUES];
     const struct queue_history *h = &s->history;

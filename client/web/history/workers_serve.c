@@ -6,7 +6,7 @@
 #include "client/web/history/sampler.h"
 #include "client/web/history/workers.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
@@ -133,7 +133,7 @@ void web_workers_history(struct request *r)
     const struct worker_sampler *s = r->web->samplers[SAMPLER_WORKERS];
     const struct worker_history *history = &s->history;
     size_t cursor = 0;
-    if (!scope_all(r, "workers are"))
+    if (!token_scope_all(r, "workers are"))
         return;
     json_t *workers = json_array();
     for (struct worker_history_entry *w; (w = strmap_next(&history->workers, &cursor));)

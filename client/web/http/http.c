@@ -11,9 +11,9 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "client/web/http/connections.h"
 #include "client/web/http/linger.h"
 #include "client/web/http/listen.h"
-#include "client/web/http/peers.h"
 #include "client/web/http/query.h"
 #include "proto/base/text/words.h"
 
@@ -34,7 +34,7 @@ struct exchange {
     struct list link; /* in http.exchanges */
     struct http *http;
     struct MHD_Connection *connection;
-    struct peer *peer;
+    struct connection *peer;
     struct MHD_Response *response;
     http_fill_fn *fill;
     unsigned status;
@@ -51,7 +51,7 @@ struct http {
     struct http_options options;
     struct list peers, exchanges;
     struct lingering linger;
-    size_t peer_count, open;
+    size_t connection_count, open;
     uint64_t bodies, answers; /* total in bytes */
     int fd, listener;
     bool ending;
@@ -69,7 +69,7 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
                           enum MHD_ConnectionNotificationCode what)
 {
     struct http *h = user;
-    struct peer *p = *context;
+    struct connection *p = *context;
     if (what == MHD_CONNECTION_NOTIFY_STARTED) {
         p = *context = calloc(1, sizeof *p);
         if (!p)
@@ -77,14 +77,14 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
         list_init(&p->link);
         p->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
         /* checked before it is in the list of those that could make room */
-        if (++h->peer_count + SPARE > h->options.max_connections)
-            peers_make_room(&h->peers);
-        peer_enter(&h->peers, p, PEER_WAITS);
+        if (++h->connection_count + SPARE > h->options.max_connections)
+            connections_make_room(&h->peers);
+        connection_enter(&h->peers, p, CONNECTION_WAITS);
     } else if (p) {
         if (p->unread)
             linger_add(&h->linger, p->fd);
         list_remove(&p->link);
-        h->peer_count--;
+        h->connection_count--;
         free(p);
         *context = NULL;
     }
@@ -92,7 +92,7 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
 
 void http_tick(struct http *h, uint64_t now_ms)
 {
-    peers_tick(&h->peers, h->options.idle_ms, now_ms);
+    connections_tick(&h->peers, h->options.idle_ms, now_ms);
     linger_tick(&h->linger, now_ms);
 }
 
@@ -138,7 +138,7 @@ static void on_over(void *user, struct MHD_Connection *connection, void **contex
     h->open -= e->begun && !(e->fill && e->request.endless);
     h->bodies -= e->body.cap;
     h->answers -= e->answer;
-    peer_enter(&h->peers, e->peer, PEER_WAITS);
+    connection_enter(&h->peers, e->peer, CONNECTION_WAITS);
     buf_fini(&e->body);
     free(e->text);
     free(e);
@@ -249,7 +249,7 @@ void http_wake(struct request *r)
         return;
     e->suspended = false;
     if (!e->whole) /* the delay was caused by us */
-        peer_enter(&e->http->peers, e->peer, PEER_SENDS);
+        connection_enter(&e->http->peers, e->peer, CONNECTION_SENDS);
     MHD_resume_connection(e->connection);
 }
 
@@ -293,7 +293,7 @@ static enum MHD_Result send_answer(struct exchange *e)
 {
     if (!e->response)
         return MHD_NO;
-    peer_enter(&e->http->peers, e->peer, e->fill ? PEER_OURS : PEER_SERVED);
+    connection_enter(&e->http->peers, e->peer, e->fill ? CONNECTION_OURS : CONNECTION_SERVED);
     return MHD_queue_response(e->connection, e->status, e->response);
 }
 
@@ -336,7 +336,7 @@ static enum MHD_Result begin(struct exchange *e, const char *method)
     if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE &&
         r->body_size > e->http->options.max_body)
         refuse(e, MUSTER_ETOOBIG);
-    peer_enter(&e->http->peers, e->peer, PEER_SENDS);
+    connection_enter(&e->http->peers, e->peer, CONNECTION_SENDS);
     e->peer->unread = answers_early(e);
     return e->peer->unread ? send_answer(e) : MHD_YES;
 }
@@ -369,7 +369,7 @@ static enum MHD_Result take_part(struct exchange *e, const char *data, size_t *s
     e->peer->received += taken;
     *size -= taken;
     if (taken < part.len && !e->status) {
-        peer_enter(&e->http->peers, e->peer, PEER_OURS);
+        connection_enter(&e->http->peers, e->peer, CONNECTION_OURS);
         suspend(e);
     }
     /* uploads may have any length, and are answered afterwards */
@@ -381,7 +381,7 @@ static void handle(struct exchange *e)
 {
     struct request *r = &e->request;
     e->whole = true;
-    peer_enter(&e->http->peers, e->peer, PEER_OURS);
+    connection_enter(&e->http->peers, e->peer, CONNECTION_OURS);
     if (e->status)
         return;
     r->body = buf_slice(&e->body);
@@ -493,7 +493,7 @@ void http_free(struct http **http)
     http_quiesce(h);
     LIST_FOREACH (it, &h->exchanges) {
         struct exchange *e = CONTAINER_OF(it, struct exchange, link);
-        peer_hang_up(e->peer);
+        connection_hang_up(e->peer);
         http_wake(&e->request);
     }
     (void)http_run(h);

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/web/http/args.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
-#include "client/web/request/scope.h"
+#include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
@@ -108,7 +108,7 @@ void web_orders(struct request *r)
     uint64_t limit = FIRST, kept = audit.count < KEPT ? audit.count : KEPT;
     uint32_t count = 0;
     struct buf list, array;
-    if (!arg_number(r, "limit", 1, KEPT, &limit) || !scope_all(r, "orders are"))
+    if (!param_number(r, "limit", 1, KEPT, &limit) || !token_scope_all(r, "orders are"))
         return;
     buf_init(&list, KEPT * (sizeof(struct order) + 128));
     buf_init(&array, KEPT * (sizeof(struct order) + 128) + 16);

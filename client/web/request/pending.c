@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "client/web/request/admission.h"
-#include "client/web/request/hide.h"
+#include "client/web/request/redact.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
 
@@ -201,7 +201,7 @@ void answer_value(struct request *r, unsigned status, struct slice value)
 {
     struct buf text;
     buf_init(&text, ANSWER_MAX_BYTES);
-    if (value.len && !hide_to_json(value, &text) && !buf_append(&text, "\n", 1))
+    if (value.len && !redact_to_json(value, &text) && !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else
         pending_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");

@@ -1,7 +1,7 @@
 /* submit_queue.c: retries waiting jobs in order. */
 #include "client/web/request/submit_queue.h"
 
-#include "client/lib/brokers.h"
+#include "client/lib/brokers_status.h"
 #include "client/web/web.h"
 
 /* Lets other jobs pass one whose idempotency key belongs to an unavailable broker. */

@@ -4,8 +4,8 @@ target_link_libraries(core_crowd PUBLIC core_harness)
 muster_unit(core_crowd core/memory WRAP calloc realloc batch_copy)
 muster_unit(
   core_crowd
-  core/clients/dones core/clients/waits core/jobs/due core/jobs/faults core/jobs/health
-  core/jobs/job_states core/jobs/marks core/jobs/window core/requests/cancel_all
+  core/clients/dones core/clients/waits core/inspect/health core/jobs/due core/jobs/job_states
+  core/jobs/marks core/jobs/start_failures core/jobs/window core/requests/cancel_all
   core/requests/figures core/requests/questions core/restart core/schedules/schedules)
 
 # The store's contract tests run on each engine.

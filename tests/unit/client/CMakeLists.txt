@@ -16,8 +16,8 @@ muster_unit(muster_web_auth web/auth/access web/auth/signed_token web/auth/token
 if(MUSTER_WEB)
   muster_unit(
     muster_web
-    web/api/errors_fold web/api/metrics web/events/job_text web/events/ring web/history/calendar
-    web/history/queues web/history/workers web/http/problem web/http/query web/request/hide
+    web/api/error_normalize web/api/metrics web/events/job_json web/events/ring web/history/calendar
+    web/history/queues web/history/workers web/http/problem web/http/query web/request/redact
     web/request/submit_queue)
 endif()
 

@@ -1,7 +1,10 @@
-muster_unit(muster_worker lib/report_sender SOURCES lib/core_rig.c WRAP pool_reported)
 muster_unit(
   muster_worker
-  lib/log_questions lib/worker_connect lib/worker_core SOURCES lib/core_rig.c)
+  lib/session/report_sender SOURCES lib/session/core_rig.c WRAP pool_reported)
+muster_unit(
+  muster_worker
+  lib/session/log_requests lib/session/worker_connect lib/session/worker_core
+  SOURCES lib/session/core_rig.c)
 muster_unit(muster_exec process/reaper SOURCES exec_rig.c WRAP kill poll)
 muster_unit(
   muster_exec
@@ -9,10 +12,10 @@ muster_unit(
 muster_unit(muster_exec exec/exec process/supervisor SOURCES exec_rig.c)
 muster_unit(
   muster_exec
-  exec/capture exec/progress_text lib/live_log process/no_shell serve/serve_line)
+  exec/capture exec/progress_text lib/handler/live_log process/no_shell serve/serve_line)
 muster_unit(
   "muster_worker;muster_client;fake_broker"
-  lib/cores lib/misuse lib/pool lib/results lib/worker program)
+  lib/cpu_count lib/misuse lib/handler/pool lib/session/results lib/worker program)
 muster_unit("muster_worker;muster_settings" settings SOURCES ${PROJECT_SOURCE_DIR}/worker/config.c)
 target_compile_definitions(test_worker.program PRIVATE MUSTER_WORKER="$<TARGET_FILE:muster-worker>")
 add_dependencies(test_worker.program muster-worker)

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "proto/base/os/clock.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/run.h"
 
 #define DEADLINE_MS 30000u
 

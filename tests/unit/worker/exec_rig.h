@@ -6,7 +6,7 @@
 #include <sys/types.h>
 
 #include "worker/exec/exec.h"
-#include "worker/lib/pool.h"
+#include "worker/lib/handler/pool.h"
 
 struct exec_rig {
     struct supervisor supervisor;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/text/utf8.h"
-#include "proto/conn/endpoint_form.h"
+#include "proto/conn/endpoint_parse.h"
 #include "worker/config.h"
 
 static struct config c;

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "client/feed/feed_line.h"
+#include "client/feed/feed_subscriber.h"
 #include "client/feed/monitor_core.h"
 #include "proto/wire/wire.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "client/input/format_hints.h"
-#include "client/input/line_key.h"
+#include "client/input/idempotency_keys.h"
 #include "client/input/lines.h"
 #include "client/input/ndjson.h"
 
@@ -240,10 +240,11 @@ static void test_files_that_are_no_lines(void **state)
     }
 }
 
-static void expect_key(struct line_keys *keys, uint64_t number, const char *text, const char *want)
+static void expect_key(struct idempotency_keys *keys, uint64_t number, const char *text,
+                       const char *want)
 {
     char key[KEY_MAX_BYTES + 1];
-    assert_int_equal(line_keys_make(keys, number, slice_str(text), key), 0);
+    assert_int_equal(idempotency_keys_make(keys, number, slice_str(text), key), 0);
     assert_string_equal(key, want);
 }
 
@@ -251,15 +252,15 @@ static void expect_key(struct line_keys *keys, uint64_t number, const char *text
 static void test_keys_of_lines(void **state)
 {
     (void)state;
-    struct line_keys keys;
-    line_keys_init(&keys, "import", false);
+    struct idempotency_keys keys;
+    idempotency_keys_init(&keys, "import", false);
     expect_key(&keys, 7, "{}", "import/7");
-    line_keys_fini(&keys);
-    line_keys_init(&keys, "import", true);
+    idempotency_keys_fini(&keys);
+    idempotency_keys_init(&keys, "import", true);
     expect_key(&keys, 1, "{\"kind\":\"a\"}", "import/98322b0e6d31afce/1");
     expect_key(&keys, 2, "{\"kind\":\"b\"}", "import/b8c0b5ab10f0221f/1");
     expect_key(&keys, 9, "\t{\"kind\":\"a\"} \r", "import/98322b0e6d31afce/2");
-    line_keys_fini(&keys);
+    idempotency_keys_fini(&keys);
 }
 
 /* A file with this content, open for reading. */

@@ -5,9 +5,9 @@
 
 #include <cmocka.h>
 
+#include "proto/base/text/clean.h"
 #include "proto/json/json.h"
 #include "worker/exec/capture.h"
-#include "worker/lib/clean.h"
 
 static void the_last_line_is_what_a_terminal_shows(void **state)
 {

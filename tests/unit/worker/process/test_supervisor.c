@@ -336,12 +336,12 @@ static void a_supervisor_without_descriptors_says_so(void **state)
     exec_rig_init(&rig, commands, COMMAND_COUNT);
     assert_int_equal(exec_rig_run(&rig, QUICK)->outcome, OUTCOME_COMPLETED);
     exec_rig_end_idle(&rig);
-    for (size_t count = 1; count < REQUEST_STREAMS + LAUNCH_STREAMS; count++) {
+    for (size_t count = 1; count < SPAWN_REQUEST_STREAMS + LAUNCH_STREAMS; count++) {
         limit_files(rig.supervisor.pid, count);
         expect_unstarted(&rig, EMFILE);
     }
     limit_files(rig.supervisor.pid,
-                REQUEST_STREAMS + LAUNCH_STREAMS); /* those that came are closed again */
+                SPAWN_REQUEST_STREAMS + LAUNCH_STREAMS); /* those that came are closed again */
     assert_int_equal(exec_rig_run(&rig, QUICK)->outcome, OUTCOME_COMPLETED);
     exec_rig_fini(&rig);
 }

@@ -9,8 +9,8 @@
 
 #include "proto/base/os/handle.h"
 #include "proto/json/json.h"
-#include "worker/lib/job.h"
-#include "worker/lib/run.h"
+#include "worker/lib/handler/job.h"
+#include "worker/lib/handler/run.h"
 #include "worker/serve/serve_line.h"
 
 static struct buf scratch;

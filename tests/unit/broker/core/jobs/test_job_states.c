@@ -86,7 +86,7 @@ static int expected_of(int state, int event)
 static void count(void *ctx, const struct ignored *ignored)
 {
     assert_int_equal(ignored->id, 5);
-    assert_true(strlen(why_text(ignored->why)) > 0);
+    assert_true(strlen(ignore_reason_text(ignored->why)) > 0);
     ++*(int *)ctx;
 }
 

@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/store/pg/changes.h"
-#include "broker/store/pg/copy.h"
+#include "broker/store/pg/local_copy.h"
 #include "broker/store/pg/takeover.h"
+#include "broker/store/pg/write_set.h"
 #include "proto/base/crc32c.h"
 #include "tests/unit/broker/store/pg_server.h"
 
@@ -77,7 +77,7 @@ static void the_log_makes_the_same_copy(void **state)
     fx_lane(fx, 1, "default", "mail");
     work(fx, 10);
     uint32_t sum = sum_of(fx);
-    copy_distrust(fx->dir);
+    local_copy_distrust(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     assert_int_equal(fx_rows(fx, TABLE_READY), 10);
@@ -102,7 +102,7 @@ static void a_snapshot_makes_the_same_copy(void **state)
     struct fixture *fx = *state;
     work_until_snapshot(fx);
     uint32_t sum = sum_of(fx);
-    copy_distrust(fx->dir);
+    local_copy_distrust(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     fx_verify(fx);
@@ -112,22 +112,22 @@ static void a_snapshot_makes_the_same_copy(void **state)
 static void half_a_snapshot_is_no_copy(void **state)
 {
     struct fixture *fx = *state;
-    struct copy copy;
+    struct local_copy copy;
     work_until_snapshot(fx);
     uint32_t sum = sum_of(fx);
     engine_destroy(store_detach(&fx->store));
-    copy_distrust(fx->dir);
-    assert_int_equal(copy_open(&copy, &fx->options), 0);
+    local_copy_distrust(fx->dir);
+    assert_int_equal(local_copy_open(&copy, &fx->options), 0);
     assert_int_equal(db_run(&db,
                             "INSERT INTO muster.snap SELECT shard, number, -1, epoch, '\\xff'"
                             " FROM muster.snap WHERE shard = %u",
                             fx->pg.shard),
                      0);
-    assert_int_equal(copy_follow(&copy, &db, fx->pg.shard), MUSTER_EDAMAGED);
+    assert_int_equal(local_copy_follow(&copy, &db, fx->pg.shard), MUSTER_EDAMAGED);
     assert_int_equal(db_reopen(&db), 0);
     assert_int_equal(db_run(&db, "DELETE FROM muster.snap WHERE part = -1"), 0);
-    assert_int_equal(copy_follow(&copy, &db, fx->pg.shard), 0);
-    copy_close(&copy);
+    assert_int_equal(local_copy_follow(&copy, &db, fx->pg.shard), 0);
+    local_copy_close(&copy);
     assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
     assert_int_equal(sum_of(fx), sum);
     assert_int_equal(
@@ -245,7 +245,7 @@ static void each_commit_happens_once(void **state)
     assert_null(failed);
     uint32_t sum = sum_of(fx);
     assert_int_equal(fx_rows(fx, TABLE_READY), 100);
-    copy_distrust(fx->dir);
+    local_copy_distrust(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     fx_verify(fx);
@@ -326,19 +326,19 @@ static void what_is_no_change_is_said(void **state)
     struct fixture *fx = *state;
     struct buf b;
     buf_init(&b, 1000);
-    assert_int_equal(changes_put(&b, TABLE_JOB, slice_str("key"), slice_str("value")), 0);
-    assert_int_equal(changes_delete(&b, TABLE_JOB, slice_str("other")), 0);
+    assert_int_equal(write_set_put(&b, TABLE_JOB, slice_str("key"), slice_str("value")), 0);
+    assert_int_equal(write_set_delete(&b, TABLE_JOB, slice_str("other")), 0);
     assert_int_equal(engine_begin(fx->engine), 0);
-    assert_int_equal(changes_apply(buf_slice(&b), fx->engine), 0);
+    assert_int_equal(write_set_apply(buf_slice(&b), fx->engine), 0);
     for (size_t len = 1; len < b.len; len++) {
         uint8_t *bytes = malloc(len);
         memcpy(bytes, b.data, len);
-        int error = changes_apply(slice_of(bytes, len), fx->engine);
+        int error = write_set_apply(slice_of(bytes, len), fx->engine);
         assert_int_equal(error, len == 8 + 3 + 5 ? 0 : MUSTER_EDAMAGED);
         free(bytes);
     }
     b.data[0] = 0xff;
-    assert_int_equal(changes_apply(buf_slice(&b), fx->engine), MUSTER_ENEWER);
+    assert_int_equal(write_set_apply(buf_slice(&b), fx->engine), MUSTER_ENEWER);
     engine_abort(fx->engine);
     buf_fini(&b);
 }

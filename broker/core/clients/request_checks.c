@@ -1,0 +1,82 @@
+/* request_checks.c: what all requests of clients need: a known sender, its rights, and the jobs
+ * that it asks about. */
+#include "broker/core/clients/inner.h"
+
+void request_refuse(struct core *core, const struct event *e, int error, enum ignore_reason why)
+{
+    ignore(core, why, 0, 0);
+    struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
+    a->reply.error = error;
+    a->reply.text = ignore_reason_text(why);
+}
+
+/* The sender must have sent HELLO, because the answer goes to the route of a known session.
+ * Otherwise, it gets UNKNOWN. */
+bool request_greeted(struct core *core, const struct event *e)
+{
+    if (e->route == 0)
+        return true; /* the broker's own question, for the feed */
+    struct client *c = client_on(core, e->route);
+    if (!c) {
+        ignore(core, WHY_NOT_GREETED, 0, 0);
+        core_emit(core, ACT_CLIENT_UNKNOWN, e->route, 0);
+        return false;
+    }
+    client_touch(core, c);
+    return true;
+}
+
+void request_read(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
+{
+    uint64_t *copy = batch_alloc(core_batch(core), (count ? count : 1) * sizeof *copy);
+    if (!r || !copy) {
+        core_fail(core, "out of memory for a request");
+        return;
+    }
+    if (count)
+        memcpy(copy, ids, count * sizeof *ids);
+    struct op *op = core_op(core, OP_JOBS);
+    op->jobs.ids = copy;
+    op->jobs.count = count;
+    op->jobs.lane_probe = true;
+    op->owner = r;
+    core_add_read_cost(core, count + core->lane_count);
+}
+
+void request_again(struct core *core, const struct request *like, bool changed, const uint64_t *ids,
+                   uint32_t count)
+{
+    struct request *r = batch_alloc(core_batch(core), sizeof *r);
+    if (r) {
+        *r = *like;
+        r->changed = changed;
+        r->effects = core_keep(core, like->effects);
+        r->text = core_keep(core, like->text);
+    }
+    request_read(core, r, ids, count);
+}
+
+bool request_reaches(const struct core *core, const struct request *r, struct slice queue)
+{
+    if (r->whole)
+        return true;
+    const struct client *c = client_on(core, r->route);
+    return c && access_covers(c->access, queue);
+}
+
+static bool reaches_view(const struct core *core, const struct request *r,
+                         const struct job_view *view)
+{
+    const struct lane *lane = lane_at(core, view->head.lane);
+    return request_reaches(core, r, view->queue.len || !lane ? view->queue : lane->queue->name);
+}
+
+/* For an ID that was used but does not exist, the store says "gone". Any other answer would reveal
+ * that there is such a job. */
+void views_hide(const struct core *core, const struct request *r, struct job_view *views,
+                uint32_t count)
+{
+    for (uint32_t i = 0; i < count && !r->whole; i++)
+        if (views[i].error == 0 && !reaches_view(core, r, &views[i]))
+            views[i] = (struct job_view){.id = views[i].id, .error = MUSTER_EGONE};
+}

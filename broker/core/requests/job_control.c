@@ -1,0 +1,38 @@
+/* job_control.c: what people can do to jobs: cancel, retry, run now, delete. */
+#include "broker/core/requests/inner.h"
+
+/* An order for failed jobs; others are not changed. */
+static void order_failed(struct core *core, struct job *job, enum parked_action action)
+{
+    bool retries = job->head.state == JOB_SCHEDULED && job_has_failed(&job->head);
+    bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
+    if (job->changes > 0 && job->place == PLACE_NONE)
+        ignore(core, WHY_CHANGING, job->head.id, 0);
+    else if (action == PARKED_DELETE)
+        change_delete(core, job);
+    else if (parked_runs_now(action) && retries)
+        change_run_now(core, job, from_start);
+    else
+        change_revive(core, job, from_start);
+}
+
+bool order_job(struct core *core, const struct request *r, const struct job_view *view)
+{
+    struct job *job = job_find(core, view->id);
+    if (!job)
+        job = job_from_view(core, view);
+    if (!job || !request_reaches(core, r, lane_at(core, job->head.lane)->queue->name)) {
+        ignore(core, job ? WHY_NO_ACCESS : view->error ? WHY_NO_JOB : WHY_HAS_ENDED, view->id, 0);
+        if (job)
+            job_seen(core, job);
+        return false;
+    }
+    uint32_t before = job->changes;
+    if (r->type == EV_CANCEL)
+        cancel_job(core, job);
+    else
+        order_failed(core, job, r->action);
+    bool changed = job->changes != before;
+    job_seen(core, job);
+    return changed;
+}

@@ -1,0 +1,56 @@
+/* revoke_keys.c: keys were removed or changed, so their peers have to send HELLO again. */
+#include "broker/core/hooks.h"
+#include "broker/core/requests/inner.h"
+
+static bool is_among(const struct event *e, uint64_t owner)
+{
+    uint32_t from = 0, to = e->revoke.count; /* they are sorted */
+    while (from < to) {
+        uint32_t middle = from + (to - from) / 2;
+        if (e->revoke.owners[middle] == owner)
+            return true;
+        if (e->revoke.owners[middle] < owner)
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    return false;
+}
+
+static void revoke_clients(struct core *core, const struct event *e)
+{
+    LIST_FOREACH (it, &core->clients) {
+        struct client *c = CONTAINER_OF(it, struct client, link);
+        if (!is_among(e, c->owner))
+            continue;
+        if (c->route) {
+            idmap_remove(&core->clients_by_route, c->route);
+            waiters_forget(core, c->route);
+            logs_forget(core, c->route);
+        }
+        c->route = 0;
+        c->access = &access_none;
+    }
+}
+
+/* Jobs stay with these sessions until their lease ends, since they may come back with new
+ * rights. */
+static void revoke_sessions(struct core *core, const struct event *e, struct list *sessions)
+{
+    LIST_FOREACH (it, sessions) {
+        struct session *s = CONTAINER_OF(it, struct session, link);
+        if (!is_among(e, s->owner))
+            continue;
+        session_unroute(core, s);
+        session_refresh(core, s);
+        s->access = &access_none;
+    }
+}
+
+void core_on_revoke(struct core *core, const struct event *e)
+{
+    revoke_clients(core, e);
+    schedules_tell_again(core);
+    revoke_sessions(core, e, &core->sessions);
+    revoke_sessions(core, e, &core->lapsed);
+}

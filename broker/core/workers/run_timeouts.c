@@ -1,0 +1,37 @@
+/* run_timeouts.c: ends the runs whose time is up on the wheel of runclock.c. */
+#include "broker/core/workers/inner.h"
+
+static void end_overdue(struct core *core, struct job *job)
+{
+    struct session *s = job->session;
+    uint64_t id = job->head.id, after = 0;
+    uint32_t run = job->head.run;
+    struct run_end end = {.code = slice_str("timeout"),
+                          .message =
+                              slice_str("the worker did not report before the run timeout expired"),
+                          .exit_status = -1};
+    if (job->place == PLACE_STOPPING) {
+        job_stopped(core, job, NULL);
+    } else {
+        apply_outcome(core, job, OUTCOME_TIMEOUT, &end);
+        after = job->batch;
+    }
+    session_refresh(core, s);
+    tell_abandon(core, s, id, run, after);
+}
+
+void run_clock_tick(struct core *core)
+{
+    uint64_t now = core_serving_ms(core);
+    uint64_t last = now / 1000;
+    if (last - core->clock_second > CLOCK_SLOTS)
+        core->clock_second = last - CLOCK_SLOTS;
+    while (core->clock_second < last) {
+        struct list *slot = &core->clock[core->clock_second++ % CLOCK_SLOTS];
+        LIST_FOREACH_SAFE (it, slot) {
+            struct job *job = CONTAINER_OF(it, struct job, clock);
+            if (overdue_ms(job) < now && !job->unsent)
+                end_overdue(core, job);
+        }
+    }
+}

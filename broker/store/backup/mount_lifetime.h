@@ -1,0 +1,13 @@
+/* mount_lifetime.h: how long the files in a folder last. */
+#ifndef BROKER_STORE_BACKUP_MOUNT_LIFETIME_H
+#define BROKER_STORE_BACKUP_MOUNT_LIFETIME_H
+
+enum mount_lifetime {
+    MOUNT_PERMANENT,    /* on a disk, as far as can be determined */
+    MOUNT_UNTIL_REBOOT, /* in memory: until the machine shuts down */
+    MOUNT_UNTIL_STOP,   /* until this service stops; invisible to other processes */
+};
+
+enum mount_lifetime mount_lifetime_of(const char *directory);
+
+#endif

@@ -1,0 +1,29 @@
+/* commit_log.h: writes the shard's log. Each commit is one row, and is written exactly once, even
+ * if the connection breaks. */
+#ifndef BROKER_STORE_PG_COMMIT_LOG_H
+#define BROKER_STORE_PG_COMMIT_LOG_H
+
+#include "broker/store/pg/db.h"
+#include "proto/base/buf.h"
+
+#define LOG_ROLLED_BACK                                                                            \
+    "PostgreSQL lacks commits that it has confirmed: it was restored, or replaced by a replica "   \
+    "that was behind; the broker ends, and its next start keeps the local copy aside"
+
+struct commit_log {
+    struct db db;
+    uint32_t shard;
+    uint64_t epoch;   /* ours; once it has changed, nothing more is written */
+    uint64_t number;  /* of the last commit */
+    struct buf taken; /* ids of inbox rows, each with a comma; deleted by the next commit */
+};
+
+/* Call once for each new connection. */
+int commit_log_prepare(struct commit_log *l) MUSTER_MUSTCHECK;
+/* Returns 0 once the commit is durable, also on a synchronous replica. Waits for an unavailable
+ * database until the broker shuts down. MUSTER_EINUSE, MUSTER_EGONE, MUSTER_ENOSPACE,
+ * MUSTER_EDENIED: nothing happened. With MUSTER_ECLOSED (no database), the commit may have
+ * happened. db.error has the reason. */
+int commit_log_append(struct commit_log *l, struct slice changes) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,34 @@
+/* heartbeat.h: a thread that regularly records in the database that this broker is alive, and so
+ * finds out whether it still serves. It owns the connection that holds the shard's lock. */
+#ifndef BROKER_STORE_PG_HEARTBEAT_H
+#define BROKER_STORE_PG_HEARTBEAT_H
+
+#include <pthread.h>
+
+#include "broker/store/pg/db.h"
+#include "broker/store/pg/durability_check.h"
+#include "broker/store/serving_lease.h"
+
+#define LOCK_CLASS 1836409716 /* class of the advisory locks: "must" */
+/* In SQL, after FROM: the session that holds a lock; takes LOCK_CLASS and the shard. */
+#define LOCK_HOLDER                                                                                \
+    "pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = 'advisory' AND granted"           \
+    " AND datname = current_database() AND classid = %d AND objid = %u"
+
+struct heartbeat {
+    struct db db;
+    uint32_t shard;
+    uint64_t epoch;
+    struct serving *serving;
+    int stop_fd; /* readable: stop */
+    struct durability durability;
+    pthread_t thread;
+    bool runs;
+};
+
+/* Returns after the first successful beat. */
+int heartbeat_start(struct heartbeat *b) MUSTER_MUSTCHECK;
+/* Call after stop_fd has become readable. Releases the lock. */
+void heartbeat_end(struct heartbeat *b);
+
+#endif

@@ -1,0 +1,229 @@
+/* import_export.c: moves a shard's jobs from a data directory to a database, as its first snapshot,
+ * and back, as a local copy that becomes the data file. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/heartbeat.h"
+#include "broker/store/pg/pg.h"
+#include "broker/store/pg/schema.h"
+#include "broker/store/pg/snapshots.h"
+
+#define PLACE_BYTES 256
+
+struct moving {
+    const struct pg_move *m;
+    struct snapshots s;
+    uint64_t last;              /* the number of the last commit; 0: there is none */
+    char moved_to[PLACE_BYTES]; /* where the jobs have gone from this database, or empty */
+    uint64_t waiting;           /* jobs from SQL that no broker has taken yet */
+    char *why;
+    size_t why_size;
+};
+
+static struct moving moving_of(const struct pg_move *m, char *why, size_t why_size)
+{
+    why[0] = '\0';
+    return (struct moving){
+        .m = m, .s = {.shard = m->shard, .stop_fd = -1}, .why = why, .why_size = why_size};
+}
+
+static int refuse(struct moving *x, int error, const char *text)
+{
+    snprintf(x->why, x->why_size, "shard %u: %s", x->m->shard, text);
+    return error;
+}
+
+static int read_state(struct moving *x)
+{
+    PGresult *row;
+    int error =
+        db_rows(&x->s.db, &row, NULL,
+                "SELECT (SELECT max(number) FROM muster.log WHERE shard = s),"
+                " (SELECT moved_to FROM muster.shard WHERE shard = s),"
+                " (SELECT count(*) FROM muster.inbox"
+                "  WHERE refused IS NULL AND coalesce(shard, s) = s) FROM (VALUES (%u)) v (s)",
+                x->m->shard);
+    if (error)
+        return error;
+    x->last = strtoull(PQgetvalue(row, 0, 0), NULL, 10);
+    snprintf(x->moved_to, sizeof x->moved_to, "%s", PQgetvalue(row, 0, 1));
+    x->waiting = strtoull(PQgetvalue(row, 0, 2), NULL, 10);
+    PQclear(row);
+    return 0;
+}
+
+/* Takes the lock, which keeps brokers away until the move is complete. */
+static int claim(struct moving *x)
+{
+    struct db *db = &x->s.db;
+    uint32_t shard = x->m->shard;
+    uint64_t locked;
+    int error = db_open(db, x->m->address, "musterd --restore");
+    if (!error)
+        error = schema_check(db);
+    if (!error)
+        error =
+            db_ask(db, &locked, 1, "SELECT pg_try_advisory_lock(%d, %u)::int", LOCK_CLASS, shard);
+    if (!error && !locked)
+        return refuse(x, MUSTER_EINUSE, "a broker serves it from this database; stop that first");
+    if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */
+        error = db_run(db, "SELECT FROM muster.shard WHERE shard = %u FOR UPDATE", shard);
+    return error ? error : read_state(x);
+}
+
+static int finish(struct moving *x, int error)
+{
+    if (error && !x->why[0])
+        snprintf(x->why, x->why_size, "%s", x->s.db.error);
+    db_close(&x->s.db);
+    return error;
+}
+
+/* ---- into the database ---- */
+
+/* The snapshot's commit follows a gap: a log that starts with 1, or continues an old copy, would be
+ * taken as complete without it. */
+static int write_all(struct moving *x, struct engine *from)
+{
+    struct db *db = &x->s.db;
+    uint32_t shard = x->m->shard;
+    uint64_t epoch, number = x->last + 2;
+    int error = db_run(db,
+                       "BEGIN; DELETE FROM muster.log WHERE shard = %u;"
+                       " DELETE FROM muster.snap WHERE shard = %u;"
+                       " UPDATE muster.shard SET moved_to = NULL WHERE shard = %u",
+                       shard, shard, shard);
+    if (!error)
+        error = db_ask(db, &epoch, 1, "SELECT muster.take_over(%u)", shard);
+    if (!error)
+        error = snapshot_write(&x->s, from, epoch, number);
+    if (error == MUSTER_EDAMAGED)
+        return refuse(x, error, from->error);
+    return error
+               ? error
+               : db_run(db,
+                        "INSERT INTO muster.log VALUES (%u, %" PRIu64 ", %" PRIu64 ", ''); COMMIT",
+                        shard, number, epoch);
+}
+
+int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
+{
+    struct moving x = moving_of(m, why, why_size);
+    struct engine *from;
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, m->data, DATA_FILE, why, why_size);
+    if (!error)
+        error = engine_lmdb_file(&from, path, FILE_READ, why, why_size);
+    if (error)
+        return error;
+    error = claim(&x);
+    if (!error && x.last && !x.moved_to[0])
+        error = refuse(&x, MUSTER_EINVAL, "the database has jobs of it; restore into an empty one");
+    if (!error)
+        error = write_all(&x, from);
+    engine_destroy(from);
+    return finish(&x, error);
+}
+
+/* ---- out of the database ---- */
+
+static void name_place(const char *data, char ret[PLACE_BYTES])
+{
+    char host[STANDBY_BYTES] = "", path[PATH_MAX];
+    (void)gethostname(host, sizeof host - 1);
+    snprintf(ret, PLACE_BYTES, "%.200s on %s", realpath(data, path) ? path : data, host);
+    for (char *c = ret; *c; c++)
+        *c = isascii((unsigned char)*c) ? *c : '?'; /* the database may have any encoding */
+}
+
+/* A move to the same place may be repeated, since it may have been interrupted. */
+static int check_departure(struct moving *x, const char *place)
+{
+    if (file_exists(x->m->data, DATA_FILE) || file_exists(x->m->data, MANIFEST_FILE)) {
+        snprintf(x->why, x->why_size,
+                 "%.200s has jobs already: if they were moved there, start the broker; otherwise "
+                 "use another --data",
+                 x->m->data);
+        return MUSTER_EINVAL;
+    }
+    if (x->moved_to[0] && strcmp(x->moved_to, place) != 0) {
+        snprintf(x->why, x->why_size, "the jobs of shard %u were already moved to %s", x->m->shard,
+                 x->moved_to);
+        return MUSTER_EINVAL;
+    }
+    if (!x->last)
+        return refuse(x, MUSTER_EINVAL, "the database has no jobs of it; give the right --shard");
+    if (x->waiting && !x->moved_to[0])
+        return refuse(x, MUSTER_EINVAL,
+                      "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
+                      "the broker until it has taken them");
+    return 0;
+}
+
+static int load_copy(struct moving *x, struct local_copy *c)
+{
+    struct store_options options = STORE_OPTIONS_DEFAULT;
+    options.directory = x->m->data;
+    int error = local_copy_open(c, &options);
+    c->warn = x->m->warn;
+    c->user = x->m->user;
+    if (!error)
+        error = local_copy_follow(c, &x->s.db, x->m->shard);
+    local_copy_close(c);
+    if (error)
+        return refuse(x, error, c->why);
+    error = inspect(x->m->found, c->directory, x->why, x->why_size);
+    if (error || !x->m->found->verify.problems)
+        return error;
+    local_copy_distrust(x->m->data);
+    return refuse(x, MUSTER_EDAMAGED, "the local copy is damaged; the next attempt recreates it");
+}
+
+/* Other shards get the jobs from SQL from now on. A new epoch ends a broker that was only cut off.
+ */
+static int mark_as_moved(struct moving *x, const char *place)
+{
+    return db_send(&x->s.db, slice_str(place), NULL,
+                   "WITH moved AS (UPDATE muster.shard SET moved_to = $1, epoch = epoch + 1"
+                   "  WHERE shard = %u RETURNING shard, epoch),"
+                   " gone AS (DELETE FROM muster.intake WHERE shard = (SELECT shard FROM moved))"
+                   " UPDATE muster.beat b SET epoch = m.epoch FROM moved m WHERE b.shard = m.shard",
+                   x->m->shard);
+}
+
+/* The mark comes before the data file: after a crash in between, nobody serves the jobs until the
+ * move is repeated, which is better than two brokers that do. */
+int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
+{
+    struct moving x = moving_of(m, why, why_size);
+    struct local_copy copy;
+    char place[PLACE_BYTES];
+    int lock_fd = -1;
+    int error = claim(&x);
+    if (!error)
+        error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
+    name_place(m->data, place);
+    if (!error)
+        error = check_departure(&x, place);
+    if (!error)
+        error = load_copy(&x, &copy);
+    if (!error) /* again, since loading may have taken long */
+        error = read_state(&x);
+    if (!error)
+        error = check_departure(&x, place);
+    if (!error)
+        error = mark_as_moved(&x, place);
+    if (!error && (error = local_copy_promote(&copy)) != 0)
+        snprintf(why, why_size, "%s", copy.why);
+    lmdb_file_hand_over(m->data);
+    if (lock_fd >= 0)
+        close(lock_fd);
+    return finish(&x, error);
+}

@@ -1,0 +1,382 @@
+/* local_copy.c: keeps the copy in its own folder, since it is sometimes deleted. */
+#include "broker/store/pg/local_copy.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "broker/store/backup/inspect.h"
+#include "broker/store/lmdb/guard.h"
+#include "broker/store/lmdb/lmdb_check.h"
+#include "broker/store/lmdb/lmdb_engine.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/write_set.h"
+#include "broker/store/tables/codec.h"
+#include "broker/store/tables/meta.h"
+
+#define COPY_FOLDER "postgresql"
+#define BOOT_FILE   "boot" /* ID of the machine's boot in which the copy was made */
+#define BOOT_BYTES  64
+
+/* ---- the folder ---- */
+
+static size_t read_text(const char *path, char ret[BOOT_BYTES])
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? 0 : read(fd, ret, BOOT_BYTES);
+    if (fd >= 0)
+        close(fd);
+    return n > 0 ? (size_t)n : 0;
+}
+
+static size_t read_boot(char ret[BOOT_BYTES])
+{
+    return read_text("/proc/sys/kernel/random/boot_id", ret);
+}
+
+/* Unsynced files are intact as long as the machine has not restarted. */
+static bool is_of_this_boot(struct local_copy *c)
+{
+    char path[FILE_PATH_BYTES], then[BOOT_BYTES], now[BOOT_BYTES];
+    if (file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why))
+        return false;
+    size_t len = read_boot(now);
+    return len && slice_eq(slice_of(now, len), slice_of(then, read_text(path, then)));
+}
+
+static void remove_files(const struct local_copy *c)
+{
+    static const char *const names[] = {BOOT_FILE, DATA_FILE, LMDB_LOCK_FILE};
+    char path[FILE_PATH_BYTES], why[64];
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (file_path(path, c->directory, names[i], why, sizeof why) == 0)
+            (void)unlink(path);
+}
+
+static int empty_folder(struct local_copy *c)
+{
+    char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
+    remove_files(c);
+    int error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
+    return error ? error : file_write(path, boot, read_boot(boot), c->why, sizeof c->why);
+}
+
+/* Renames the copy's data file to `directory`/data.mdb, where it has to survive a power cut. */
+static int move_file(struct local_copy *c, const char *directory)
+{
+    char from[FILE_PATH_BYTES], to[FILE_PATH_BYTES];
+    int error = file_path(from, c->directory, DATA_FILE, c->why, sizeof c->why);
+    if (!error)
+        error = file_path(to, directory, DATA_FILE, c->why, sizeof c->why);
+    if (!error)
+        error = file_sync(from, c->why, sizeof c->why);
+    if (!error && rename(from, to) != 0)
+        error = file_failed(c->why, sizeof c->why, "rename", from);
+    return error ? error : lmdb_file_sync_directory(directory, c->why, sizeof c->why);
+}
+
+void local_copy_distrust(const char *data)
+{
+    char folder[FILE_PATH_BYTES], path[FILE_PATH_BYTES], why[64];
+    if (file_path(folder, data, COPY_FOLDER, why, sizeof why) == 0 &&
+        file_path(path, folder, BOOT_FILE, why, sizeof why) == 0)
+        (void)unlink(path);
+}
+
+/* ---- opening ---- */
+
+/* LMDB failed in the damaged copy. */
+static int failed(struct local_copy *c)
+{
+    local_copy_distrust(c->data);
+    c->engine = NULL; /* cannot be closed safely */
+    snprintf(c->why, sizeof c->why, "the copy in %.100s is damaged; the next start recreates it",
+             c->directory);
+    return MUSTER_EIO;
+}
+
+static int find_mark(struct local_copy *c)
+{
+    struct guard g;
+    guard_arm(&g);
+    if (sigsetjmp(g.back, 0) != 0)
+        return failed(c);
+    int error = engine_begin(c->engine);
+    if (!error) {
+        error = local_copy_read_mark(c->engine, &c->epoch, &c->number);
+        engine_abort(c->engine);
+    }
+    snprintf(c->why, sizeof c->why, "%s", c->engine->error);
+    guard_leave(&g);
+    return error;
+}
+
+static int open_engine(struct local_copy *c)
+{
+    int error = engine_lmdb(&c->engine, &c->options, c->why, sizeof c->why);
+    return error ? error : find_mark(c);
+}
+
+static void close_engine(struct local_copy *c)
+{
+    engine_destroy(c->engine);
+    c->engine = NULL;
+}
+
+/* A copy that cannot be trusted may still be the only one with commits that the database has lost.
+ * If it is damaged, it has no mark. */
+static void peek_at_mark(struct local_copy *c)
+{
+    char path[FILE_PATH_BYTES];
+    if (!file_exists(c->directory, DATA_FILE) ||
+        file_path(path, c->directory, DATA_FILE, c->why, sizeof c->why) ||
+        lmdb_check(path, UINT64_MAX, c->why, sizeof c->why) ||
+        engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why) || find_mark(c))
+        c->epoch = c->number = 0;
+    close_engine(c);
+}
+
+static int renew(struct local_copy *c)
+{
+    int lock_fd = -1;
+    close_engine(c);
+    int error = lmdb_file_claim(c->directory, CLAIM_WRITE, &lock_fd, c->why, sizeof c->why);
+    if (!error)
+        error = empty_folder(c);
+    if (lock_fd >= 0)
+        close(lock_fd);
+    return error ? error : open_engine(c);
+}
+
+int local_copy_open(struct local_copy *c, const struct store_options *options)
+{
+    *c = (struct local_copy){.options = *options, .data = options->directory};
+    buf_init(&c->mark, 64);
+    int error = file_path(c->directory, options->directory, COPY_FOLDER, c->why, sizeof c->why);
+    if (error)
+        return error;
+    c->options.directory = c->directory;
+    c->options.copy = true;
+    if (is_of_this_boot(c))
+        return open_engine(c);
+    peek_at_mark(c);
+    return 0;
+}
+
+void local_copy_close(struct local_copy *c)
+{
+    close_engine(c);
+    buf_fini(&c->mark);
+}
+
+int local_copy_promote(struct local_copy *c)
+{
+    char path[FILE_PATH_BYTES];
+    close_engine(c);
+    int error = move_file(c, c->data);
+    if (error)
+        return error;
+    remove_files(c);
+    if (file_path(path, c->directory, LOCK_FILE, c->why, sizeof c->why) == 0)
+        (void)unlink(path);
+    (void)rmdir(c->directory);
+    return 0;
+}
+
+/* ---- the last commit in the copy ---- */
+
+int local_copy_mark(struct local_copy *c, uint64_t epoch, uint64_t number)
+{
+    struct enc e;
+    struct slice key = slice_str(META_COPY);
+    int error = frame_begin(&c->mark, 16, &e);
+    if (error)
+        return error;
+    enc_u64(&e, number);
+    enc_u64(&e, epoch);
+    frame_end(&c->mark, &e, TABLE_META, key);
+    return engine_put(c->engine, TABLE_META, key, buf_slice(&c->mark), PUT_SET);
+}
+
+int local_copy_read_mark(struct engine *engine, uint64_t *ret_epoch, uint64_t *ret_number)
+{
+    struct slice key = slice_str(META_COPY), value;
+    struct dec d;
+    *ret_epoch = *ret_number = 0;
+    int error = engine_get(engine, TABLE_META, key, &value);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (!frame_open(TABLE_META, key, value, &d))
+        return MUSTER_EDAMAGED;
+    *ret_number = dec_u64(&d);
+    *ret_epoch = dec_u64(&d);
+    return d.bad ? MUSTER_EDAMAGED : 0;
+}
+
+/* ---- a copy that is ahead of the database ---- */
+
+static void tell_of_aside(const struct local_copy *c, const char *aside)
+{
+    char text[768], holds[VERIFY_TEXT_BYTES + 32];
+    struct inspection found = {0};
+    const struct verify *v = &found.verify;
+    int error = inspect(&found, aside, holds, sizeof holds);
+    if (!error && v->problems)
+        snprintf(holds, sizeof holds, "it is damaged: %s", v->first);
+    else if (!error)
+        snprintf(holds, sizeof holds,
+                 "it holds %" PRIu64 " ready, %" PRIu64 " scheduled, %" PRIu64
+                 " parked and %" PRIu64 " finished jobs",
+                 v->ready, v->scheduled, v->parked, v->finished);
+    snprintf(text, sizeof text,
+             "the database lacks commits that the local copy has: it was restored, or replaced by "
+             "a replica that was behind or by another database. The copy is kept in %.200s (%s). "
+             "To get its jobs back, see \"Going back in time\" in docs/postgres.md; if they are "
+             "not needed, delete it",
+             aside, holds);
+    if (c->warn)
+        c->warn(c->user, text);
+}
+
+/* It becomes a data directory of its own, named after its last commit. */
+static int keep_aside(struct local_copy *c)
+{
+    char name[64], aside[FILE_PATH_BYTES];
+    bool made;
+    int lock_fd = -1;
+    close_engine(c);
+    snprintf(name, sizeof name, "aside-%" PRIu64 "-%" PRIu64, c->epoch, c->number);
+    int error = lmdb_file_claim(c->directory, CLAIM_WRITE, &lock_fd, c->why, sizeof c->why);
+    if (!error)
+        error = file_path(aside, c->data, name, c->why, sizeof c->why);
+    if (!error)
+        error = folder_for_new(aside, NULL, &made, c->why, sizeof c->why);
+    if (!error)
+        error = move_file(c, aside);
+    if (lock_fd >= 0)
+        close(lock_fd);
+    if (!error)
+        tell_of_aside(c, aside);
+    return error;
+}
+
+/* The copy has nothing of its own if the log has its last commit, or was cut after it. */
+static int keep_if_ahead(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    uint64_t covered;
+    if (!c->number)
+        return 0;
+    int error = db_ask(db, &covered, 1,
+                       "SELECT (min(number) > %" PRIu64 " OR EXISTS (SELECT FROM muster.log WHERE"
+                       " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
+                       " FROM muster.log WHERE shard = %u",
+                       c->number, shard, c->number, c->epoch, shard);
+    return error || covered ? error : keep_aside(c);
+}
+
+/* ---- following the log ---- */
+
+static int take_whole(struct local_copy *c, uint64_t epoch, uint64_t number, struct slice changes)
+{
+    int error = engine_begin(c->engine);
+    if (error)
+        return error;
+    error = write_set_apply(changes, c->engine);
+    if (!error)
+        error = local_copy_mark(c, epoch, number);
+    if (!error)
+        return engine_commit(c->engine);
+    engine_abort(c->engine);
+    return error;
+}
+
+static int take(struct local_copy *c, uint64_t epoch, uint64_t number, struct slice changes)
+{
+    struct guard g;
+    guard_arm(&g);
+    if (sigsetjmp(g.back, 0) != 0)
+        return failed(c);
+    int error = take_whole(c, epoch, number, changes);
+    guard_leave(&g);
+    return error;
+}
+
+/* Marks the copy as empty until the last part has arrived. */
+static int take_part(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+{
+    struct local_copy *c = copy;
+    c->epoch = epoch;
+    c->number = number;
+    return take(c, 0, 0, changes);
+}
+
+/* The first row is the last commit that we have. If the database has lost commits, it may have
+ * different ones with the same numbers, but with another epoch. */
+static int take_commit(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+{
+    struct local_copy *c = copy;
+    if (number == c->number && epoch == c->epoch) {
+        c->matches = true;
+        return 0;
+    }
+    if (!c->matches || number != c->number + 1)
+        return MUSTER_EGONE;
+    int error = take(c, epoch, number, changes);
+    if (!error) {
+        c->epoch = epoch;
+        c->number = number;
+    }
+    return error;
+}
+
+static int follow(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    unsigned long long from = c->number;
+    c->matches = from == 0;
+    int error =
+        db_each(db, take_commit, c,
+                "SELECT epoch, number, CASE WHEN number > %llu THEN body END FROM muster.log"
+                " WHERE shard = %u AND number >= %llu ORDER BY number",
+                from, shard, from);
+    return error || c->matches ? error : MUSTER_EGONE;
+}
+
+/* Uses one transaction, so that a new snapshot cannot remove the log in the meantime. */
+static int load(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    int error = renew(c);
+    if (!error)
+        error = db_run(db, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
+    if (!error)
+        error = db_each(db, take_part, c,
+                        "SELECT epoch, number, body FROM muster.snap WHERE shard = %u AND number ="
+                        " (SELECT max(number) FROM muster.snap WHERE shard = %u) ORDER BY part",
+                        shard, shard);
+    if (!error && c->number)
+        error = take(c, c->epoch, c->number, SLICE_EMPTY);
+    if (!error)
+        error = follow(c, db, shard);
+    if (error)
+        c->epoch = c->number = 0; /* the next attempt must not continue a part */
+    return error ? error : db_run(db, "COMMIT");
+}
+
+int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    c->why[0] = '\0';
+    int error = c->engine ? follow(c, db, shard) : MUSTER_EGONE;
+    if (error == MUSTER_EGONE) {
+        error = keep_if_ahead(c, db, shard);
+        if (!error)
+            error = load(c, db, shard);
+    }
+    if (error == MUSTER_EGONE) {
+        snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log lacks rows of shard %u", shard);
+        return MUSTER_EDAMAGED;
+    }
+    if (error && !c->why[0])
+        snprintf(c->why, sizeof c->why, "%s",
+                 c->engine && c->engine->error[0] ? c->engine->error : db->error);
+    return error;
+}

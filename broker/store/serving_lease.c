@@ -1,0 +1,40 @@
+/* serving_lease.c: keeps what is wrong with the database, and counts the standbys. */
+#include "broker/store/serving_lease.h"
+
+#include <stdio.h>
+
+uint32_t standbys_ready(const struct standbys *all)
+{
+    uint32_t ready = 0;
+    for (uint32_t i = 0; i < all->count; i++)
+        ready += standby_is_ready(&all->list[i]);
+    return ready;
+}
+
+void serving_note(struct serving *s, enum serving_part part, const char *why)
+{
+    (void)pthread_mutex_lock(&s->lock);
+    if (!why)
+        s->troubles[part].since_ms = 0;
+    else if (!s->troubles[part].since_ms)
+        s->troubles[part].since_ms = clock_ms();
+    if (why)
+        (void)snprintf(s->troubles[part].why, SERVING_WHY_BYTES, "%s", why);
+    (void)pthread_mutex_unlock(&s->lock);
+}
+
+uint64_t serving_trouble(struct serving *s, char ret_why[SERVING_WHY_BYTES])
+{
+    uint64_t oldest_ms = 0;
+    (void)pthread_mutex_lock(&s->lock);
+    for (int i = 0; i < SERVING_PARTS; i++) {
+        uint64_t since_ms = s->troubles[i].since_ms;
+        if (!since_ms || (oldest_ms && since_ms >= oldest_ms))
+            continue;
+        oldest_ms = since_ms;
+        (void)snprintf(ret_why, SERVING_WHY_BYTES, "%s", s->troubles[i].why);
+    }
+    (void)pthread_mutex_unlock(&s->lock);
+    uint64_t now_ms = clock_ms();
+    return !oldest_ms ? 0 : now_ms > oldest_ms ? now_ms - oldest_ms : 1;
+}

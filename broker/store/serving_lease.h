@@ -1,0 +1,88 @@
+/* serving_lease.h: tells the loop what the store's threads know about a shared database: whether
+ * this broker may still answer, and what is wrong. While this process is suspended or cut off from
+ * the database, another broker can take over the shard; then this one must not answer. */
+#ifndef BROKER_STORE_SERVING_LEASE_H
+#define BROKER_STORE_SERVING_LEASE_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#include "proto/base/os/clock.h"
+
+#define SERVING_ALWAYS    UINT64_MAX /* no other broker can serve */
+#define SERVING_WHY_BYTES 256
+
+/* Each connection reports its own problems. */
+enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
+
+#define STANDBYS_MAX    8
+#define STANDBY_BYTES   40
+#define STANDBY_LAGS_MS 3000
+
+/* The standby brokers, by host. */
+struct standbys {
+    uint32_t count;
+    struct standby_host {
+        char name[STANDBY_BYTES];
+        uint64_t lag_ms; /* since it last had the whole log and asked for the lock */
+        bool has_room;   /* on its own disk, with a margin */
+    } list[STANDBYS_MAX];
+};
+
+static inline bool standby_is_ready(const struct standby_host *standby)
+{
+    return standby->lag_ms < STANDBY_LAGS_MS;
+}
+
+/* Returns how many are ready to take over. */
+uint32_t standbys_ready(const struct standbys *all);
+
+/* Written by the store's threads, read by the loop. */
+struct serving {
+    _Atomic uint64_t until_ms; /* CLOCK_BOOTTIME, which includes the machine's sleep */
+    const char *_Atomic over;  /* why this broker has to stop; NULL: it does not */
+    atomic_bool stood_by;      /* this one has had to wait for another broker */
+    atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
+    /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no
+     * longer waits for its database. 0: it is not shutting down. */
+    _Atomic uint64_t ends_ms;
+    pthread_mutex_t lock; /* protects the following */
+    struct standbys standbys;
+    struct {
+        uint64_t since_ms; /* 0: nothing is wrong */
+        char why[SERVING_WHY_BYTES];
+    } troubles[SERVING_PARTS];
+};
+
+static inline uint64_t serving_clock_ms(void)
+{
+    return clock_read_us(CLOCK_BOOTTIME) / 1000;
+}
+
+static inline bool serving_now(const struct serving *s)
+{
+    uint64_t until_ms = s->until_ms;
+    return until_ms == SERVING_ALWAYS || serving_clock_ms() < until_ms;
+}
+
+static inline bool serving_ends(const struct serving *s)
+{
+    uint64_t ends_ms = s->ends_ms;
+    return ends_ms && clock_ms() >= ends_ms;
+}
+
+/* Sets the current problem; NULL: none any more. */
+void serving_note(struct serving *s, enum serving_part part, const char *why);
+/* Returns for how long there has been a problem, in ms, and its description; 0: there is none. */
+uint64_t serving_trouble(struct serving *s, char ret_why[SERVING_WHY_BYTES]);
+
+static inline struct standbys serving_standbys(struct serving *s)
+{
+    (void)pthread_mutex_lock(&s->lock);
+    struct standbys standbys = s->standbys;
+    (void)pthread_mutex_unlock(&s->lock);
+    return standbys;
+}
+
+#endif

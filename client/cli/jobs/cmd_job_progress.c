@@ -1,0 +1,137 @@
+/* cmd_job_progress.c: a handler's reports about its own job: writes a line to the pipe that the
+ * worker has given to its command. Only the worker knows what is valid
+ * (worker/exec/report_lines.c), and complains in the job's log, so a handler does not fail because
+ * of it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "proto/base/buf.h"
+
+#define LINE_MAX_BYTES (1u << 20)
+#define CONTROL        "MUSTER_CONTROL"
+
+/* Line breaks in the words would start another line; in JSON they are spaces. */
+static int make_line(const char *what, char **words, int count, struct buf *line)
+{
+    int error = buf_append(line, what, strlen(what));
+    for (int i = 0; i < count && !error; i++)
+        error = buf_printf(line, " %s", words[i]);
+    for (size_t i = 0; i < line->len; i++)
+        if (line->data[i] == '\n' || line->data[i] == '\r')
+            line->data[i] = ' ';
+    return error ? error : buf_append(line, "\n", 1);
+}
+
+static int write_all(int fd, struct slice bytes)
+{
+    while (bytes.len) {
+        ssize_t n = write(fd, bytes.data, bytes.len);
+        if (n < 0 && errno != EINTR)
+            return -1;
+        if (n > 0)
+            bytes = slice_of(bytes.data + n, bytes.len - (size_t)n);
+    }
+    return 0;
+}
+
+/* Others may write at the same time, and a pipe accepts only 4,096 bytes atomically. */
+static int say(const char *path, struct slice line)
+{
+    struct stat s;
+    (void)signal(SIGPIPE, SIG_IGN);
+    int fd = open(path, O_WRONLY | O_CLOEXEC), error;
+    if (fd < 0)
+        return -1;
+    error = fstat(fd, &s);
+    if (!error && !S_ISFIFO(s.st_mode)) { /* the job is over, and another process has its number */
+        errno = ENOENT;
+        error = -1;
+    }
+    error = error || flock(fd, LOCK_EX) || write_all(fd, line) ? -1 : 0;
+    int why = errno;
+    (void)close(fd);
+    errno = why;
+    return error;
+}
+
+/* `command`: "job WHAT". */
+static int tell(struct cli *cli, const char *command, char **words, int count)
+{
+    const char *path = getenv(CONTROL);
+    struct buf line;
+    int status = EXIT_DONE;
+    if (!path || !*path)
+        return cli_error(cli, MUSTER_EINVAL,
+                         "%s is for handlers: commands that muster-worker --exec runs report on "
+                         "their job with it. There is no job here (" CONTROL " is not set)",
+                         command);
+    buf_init(&line, LINE_MAX_BYTES);
+    if (make_line(command + strlen("job "), words, count, &line))
+        status = cli_error(cli, MUSTER_ETOOBIG, "%s: that is too long", command);
+    else if (say(path, buf_slice(&line)))
+        status = cli_error(cli, MUSTER_EIO, "cannot reach the worker: %s (" CONTROL "=%s)",
+                           strerror(errno), path);
+    buf_fini(&line);
+    return status;
+}
+
+static int run_progress(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return tell(cli, "job progress", args, count);
+}
+
+static int run_checkpoint(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return tell(cli, "job checkpoint", args, count);
+}
+
+static int run_again(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return tell(cli, "job again", args, count);
+}
+
+#define WHERE                                                                                      \
+    "For commands that muster-worker --exec runs; no broker or key is needed. Errors go to the\n"  \
+    "job's log and do not affect the job."
+
+const struct cli_command cmd_job_progress = {
+    .min_args = 1,
+    .max_args = -1,
+    .run = run_progress,
+    .details = WHERE " Examples:\n"
+                     "  muster job progress 420/1000 reading march.csv\n"
+                     "  muster job progress 4235 rows so far\n"
+                     "  muster job progress 42%",
+};
+
+const struct cli_command cmd_job_checkpoint = {
+    .min_args = 1,
+    .max_args = 1,
+    .surplus = "give the JSON as one word, in quotes",
+    .run = run_checkpoint,
+    .details =
+        "Save it after the work that it covers. The next attempt finds it in MUSTER_CHECKPOINT\n"
+        "or, if it is larger than 32 KiB, in the file named by MUSTER_CHECKPOINT_FILE.\n" WHERE
+        " Example:\n"
+        "  muster job checkpoint '{\"page\": 7}'",
+};
+
+const struct cli_command cmd_job_again = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_again,
+    .details =
+        "Use it before exit status 75: the job runs again after this delay instead of the one\n"
+        "of its backoff.\n" WHERE " Example:\n"
+        "  muster job again 0s; exit 75",
+};

@@ -1,0 +1,47 @@
+/* search_options.h: the options --text, --since and --until, which find jobs for several commands.
+ */
+#ifndef CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
+#define CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
+
+#include "client/cli/cli.h"
+#include "client/lib/client.h"
+
+struct search_values {
+    const char *text;
+    struct option_number since, until;
+};
+
+#define SEARCH_ROW(name, kind, argument, help, place)                                              \
+    {                                                                                              \
+        name, kind, argument, help, place, 0, 0                                                    \
+    }
+/* Their rows, for the struct of a command that has them in `member`. */
+#define SEARCH_ROWS(type, member)                                                                  \
+    SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                       \
+               "only jobs with all of these words in kind, args, error or result",                 \
+               offsetof(type, member.text)),                                                       \
+        SEARCH_ROW("since", OPTION_PAST, "TIME", "only jobs submitted at this time or later",      \
+                   offsetof(type, member.since)),                                                  \
+        SEARCH_ROW("until", OPTION_PAST, "TIME", "only jobs submitted before this time",           \
+                   offsetof(type, member.until))
+
+bool search_given(const struct search_values *v);
+/* Returns 0, or the exit status after reporting what is wrong with the text. */
+int search_check(const struct cli *cli, const char *command, const struct search_values *v);
+struct client_search search_of(const struct search_values *v);
+
+/* For orders. These return 0, or the exit status after reporting the error. */
+
+/* *ret_before is above the IDs of all jobs that there are, so that the order does not reach those
+ * that are submitted meanwhile. 0: there are none. */
+int search_begin(const struct cli *cli, uint64_t *ret_before);
+/* Appends the IDs below `before` of the jobs that match. */
+int search_find(const struct cli *cli, const struct search_values *v, struct muster_filter filter,
+                uint64_t before, struct buf *ids);
+/* Passes them on, as many as a request may have. `take` returns 0 or the exit status. */
+typedef int search_take_fn(void *user, const uint64_t *ids, size_t count);
+int search_take(const struct buf *ids, search_take_fn *take, void *user);
+/* At the end: fails if a broker does not answer, whose jobs are left out. */
+int search_whole(const struct cli *cli);
+
+#endif

@@ -1,0 +1,285 @@
+/* wait_display.c: looks at jobs regularly, and decides what is worth a line. */
+#include "client/cli/jobs/wait_display.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "client/cli/term/job_progress.h"
+#include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+
+#define BYTES_PER_MS 1024 /* large answers are requested less often */
+
+void wait_display_begin(struct wait_display *w, const struct cli *cli, size_t total)
+{
+    *w = (struct wait_display){.cli = cli, .total = total, .pause_ms = WAIT_DISPLAY_LOOK_MS};
+    progress_begin(&w->line, true, 0, clock_ms());
+}
+
+bool wait_display_shown(const struct wait_display *w)
+{
+    return w->line.shown;
+}
+
+bool wait_display_looks(const struct wait_display *w)
+{
+    return w->line.shown || w->cli->json;
+}
+
+void wait_display_end(struct wait_display *w)
+{
+    progress_clear(&w->line);
+}
+
+/* Explains why a job is not running; "" if it need not wait. */
+static void put_reason(struct slice job, char *text, size_t size)
+{
+    static const struct {
+        const char *reason, *words, *key, *then, *other_key;
+    } rows[] = {
+        {"scheduled", "not before ", "run_at", "", ""},
+        {"paused", "queue ", "queue", " is paused", ""},
+        {"no_worker", "no worker handles ", "kind", " in queue ", "queue"},
+        /* these two alternate */
+        {"no_credit", "the workers that handle ", "kind", " are busy", ""},
+        {"behind", "the workers that handle ", "kind", " are busy", ""},
+    };
+    struct slice waits = field_value(job, "waits"), reason = field_text(waits, "reason");
+    (void)snprintf(text, size, "%.*s", SLICE_FMT(field_text(waits, "text")));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (slice_is(reason, rows[i].reason))
+            (void)snprintf(text, size, "%s%.*s%s%.*s", rows[i].words,
+                           SLICE_FMT(field_text(job, rows[i].key)), rows[i].then,
+                           SLICE_FMT(field_text(job, rows[i].other_key)));
+}
+
+static bool waits_for_retry(struct slice job)
+{
+    return slice_is(field_text(field_value(job, "waits"), "reason"), "retry");
+}
+
+/* ---- one job ---- */
+
+static void say(struct slice job, const char *text)
+{
+    char line[1600];
+    (void)snprintf(line, sizeof line, "%.*s %s", SLICE_FMT(field_text(job, "id")), text);
+    cli_put(stderr, line, "");
+    (void)fputc('\n', stderr);
+}
+
+/* "; next attempt in 14.5s", according to this machine's clock. */
+static void put_next(struct slice job, char *text, size_t size)
+{
+    char at[40], left[32];
+    uint64_t at_ms, now_ms = clock_wall_ms();
+    (void)snprintf(at, sizeof at, "%.*s", SLICE_FMT(field_text(job, "run_at")));
+    if (time_parse(at, &at_ms) || at_ms <= now_ms) {
+        (void)snprintf(text, size, "; next attempt now");
+        return;
+    }
+    table_duration(left, sizeof left, (double)(at_ms - now_ms));
+    (void)snprintf(text, size, "; next attempt in %s", left);
+}
+
+static void say_attempt(struct slice job, const json_t *attempt, bool last)
+{
+    char text[1400], next[64] = "";
+    const char *outcome = json_text(attempt, "outcome");
+    const char *code = json_text(attempt, "code"), *message = json_text(attempt, "message");
+    if (strcmp(code, outcome) == 0)
+        code = "";
+    if (last && waits_for_retry(job))
+        put_next(job, next, sizeof next);
+    (void)snprintf(text, sizeof text, "attempt %" JSON_INTEGER_FORMAT " %s%s%s%s%s%s",
+                   json_integer_value(json_object_get(attempt, "attempt")), outcome,
+                   *code ? ": " : "", code, *message ? ": " : "", message, next);
+    say(job, text);
+}
+
+/* Reports attempts that have ended since the last look, except for a completed one, whose result is
+ * enough. */
+static void say_attempts(struct wait_display *w, struct slice job)
+{
+    json_t *attempts = msgpack_to_jansson(field_value(job, "attempts"));
+    size_t count = json_array_size(attempts);
+    for (size_t i = 0; i < count; i++) {
+        const json_t *attempt = json_array_get(attempts, i);
+        const char *begun = json_text(attempt, "started_at");
+        if (!*json_text(attempt, "ended_at") || strcmp(begun, w->newest) <= 0)
+            continue;
+        bool news = w->since_submit || i + 1 == count;
+        if (news && strcmp(json_text(attempt, "outcome"), "completed") != 0)
+            say_attempt(job, attempt, i + 1 == count);
+        (void)snprintf(w->newest, sizeof w->newest, "%s", begun);
+    }
+    w->since_submit = true; /* from now on, all attempts are new */
+    json_decref(attempts);
+}
+
+/* Draws a progress bar below the other output, if the run has reported any. */
+static void draw_progress(struct wait_display *w, struct slice job)
+{
+    char text[JOB_PROGRESS_TEXT_BYTES];
+    json_t *tree = msgpack_to_jansson(job);
+    job_progress_text(tree, clock_wall_ms(), text);
+    json_decref(tree);
+    if (*text && field_job_state(job) == JOB_RUNNING)
+        progress_line(&w->line, text, clock_ms());
+}
+
+static void look_at_one(struct wait_display *w, struct slice job)
+{
+    char text[160] = "", reason[140];
+    enum job_state state = field_job_state(job);
+    progress_clear(&w->line);
+    say_attempts(w, job);
+    put_reason(job, reason, sizeof reason);
+    if (state == JOB_RUNNING)
+        (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(field_text(job, "worker")));
+    else if (*reason && !waits_for_retry(job)) /* that was reported with the attempt */
+        (void)snprintf(text, sizeof text, "waits: %s", reason);
+    if (*text && strcmp(text, w->said) != 0)
+        say(job, text);
+    (void)snprintf(w->said, sizeof w->said, "%s", text);
+    draw_progress(w, job);
+}
+
+/* ---- several ---- */
+
+/* Its broker does not answer. */
+static bool is_away(struct slice job)
+{
+    return slice_is(field_text(field_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
+}
+
+/* It will not run unless somebody does something. */
+static bool is_stuck(struct slice job)
+{
+    struct slice reason = field_text(field_value(job, "waits"), "reason");
+    return slice_is(reason, "no_worker") || slice_is(reason, "paused");
+}
+
+void wait_display_put_obstacle(struct slice job, char *text, size_t size)
+{
+    char next[64];
+    *text = '\0';
+    if (is_stuck(job)) {
+        put_reason(job, text, size);
+    } else if (waits_for_retry(job)) {
+        put_next(job, next, sizeof next);
+        (void)snprintf(text, size, "%.*s failed%s", SLICE_FMT(field_text(job, "id")), next);
+    }
+}
+
+static void look_at_all(struct wait_display *w, struct field_list jobs)
+{
+    uint64_t ended = w->ended, running = 0, failed = 0, waiting = 0;
+    char line[400], why[160] = "";
+    struct slice job;
+    while (field_list_next(&jobs, &job)) {
+        enum job_state state = field_job_state(job);
+        bool retried = waits_for_retry(job);
+        ended += state >= JOB_COMPLETED && !is_away(job);
+        running += state == JOB_RUNNING;
+        failed += retried;
+        waiting += state < JOB_RUNNING && !retried;
+        if (!*why && is_stuck(job))
+            put_reason(job, why, sizeof why);
+    }
+    (void)snprintf(line, sizeof line,
+                   "%" PRIu64 " of %zu ended, %" PRIu64 " running, %" PRIu64
+                   " to be retried, %" PRIu64 " waiting%s%s",
+                   ended, w->total, running, failed, waiting, *why ? ": " : "", why);
+    progress_line(&w->line, line, clock_ms());
+}
+
+/* ---- for programs ---- */
+
+/* Prints {"id": ..., "progress": {...}} if it is later than `since`. */
+static void tell_progress(const json_t *job, const char *since, char newest[40])
+{
+    const json_t *progress = json_object_get(job, "progress");
+    const char *at = json_text(progress, "at");
+    json_t *event;
+    if (strcmp(at, since) <= 0)
+        return;
+    if (strcmp(at, newest) > 0)
+        (void)snprintf(newest, 40, "%s", at);
+    event = json_pack("{s:O,s:O}", "id", json_object_get(job, "id"), "progress", progress);
+    (void)json_dumpf(event, stderr, JSON_COMPACT);
+    (void)fputc('\n', stderr);
+    json_decref(event);
+}
+
+/* For jobs that have reported something since the last look. */
+static void tell_events(struct wait_display *w, struct field_list jobs)
+{
+    char since[sizeof w->newest];
+    struct slice job;
+    memcpy(since, w->newest, sizeof since);
+    while (field_list_next(&jobs, &job)) {
+        json_t *tree = msgpack_to_jansson(job);
+        tell_progress(tree, since, w->newest);
+        json_decref(tree);
+    }
+}
+
+/* ---- both ---- */
+
+static void say_absence(struct wait_display *w)
+{
+    char absence[CLI_ABSENCE_BYTES], text[sizeof w->said];
+    cli_put_absence(w->cli, w->cli->broker, absence);
+    (void)snprintf(text, sizeof text, "%.140s; waiting", absence);
+    if (w->total > 1)
+        progress_line(&w->line, text, clock_ms());
+    else if (strcmp(text, w->said) != 0) {
+        progress_clear(&w->line);
+        fprintf(stderr, "muster: %s\n", text);
+    }
+    (void)snprintf(w->said, sizeof w->said, "%s", text);
+}
+
+void wait_display_look(struct wait_display *w, const muster_reply_t *reply)
+{
+    if (!wait_display_looks(w))
+        return;
+    struct field_list jobs = field_list_of(reply);
+    w->pause_ms = WAIT_DISPLAY_LOOK_MS + jobs.left.len / BYTES_PER_MS;
+    if (!wait_display_shown(w))
+        tell_events(w, jobs);
+    else if (!reply)
+        say_absence(w);
+    else if (w->total > 1)
+        look_at_all(w, jobs);
+    else if (jobs.count)
+        look_at_one(w, field_first(reply));
+}
+
+int wait_display_for(struct wait_display *w, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    uint64_t begun_ms = clock_ms(), passed_ms = 0;
+    while (wait_display_looks(w) && timeout_ms - passed_ms > w->pause_ms) {
+        uint64_t look_ms = clock_ms() + w->pause_ms;
+        int error = muster_wait(w->cli->client, ids, count, w->pause_ms, ret_reply);
+        if (!error || clock_ms() < look_ms) { /* an error other than a timeout */
+            wait_display_end(w);
+            w->ended += count;
+            return error;
+        }
+        wait_display_look(w, *ret_reply);
+        muster_reply_destroy(ret_reply);
+        passed_ms = clock_ms() - begun_ms;
+        passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;
+    }
+    int error = muster_wait(w->cli->client, ids, count, timeout_ms - passed_ms, ret_reply);
+    progress_clear(&w->line);
+    w->ended += count;
+    return error;
+}

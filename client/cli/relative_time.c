@@ -1,0 +1,103 @@
+/* relative_time.c: the words of --since and --until. */
+#include "client/cli/relative_time.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cron/zone/zones.h"
+#include "muster/error.h"
+#include "proto/base/text/duration.h"
+
+/* Reads text that has exactly this form. */
+static bool has_form(const char *text, const char *format, struct tm *at)
+{
+    struct tm read = *at;
+    const char *end = strptime(text, format, &read);
+    if (!end || *end)
+        return false;
+    *at = read;
+    return true;
+}
+
+static bool has_date(const char *text, struct tm *at)
+{
+    return has_form(text, "%Y-%m-%d", at) || has_form(text, "%Y-%m-%dT%H:%M", at) ||
+           has_form(text, "%Y-%m-%dT%H:%M:%S", at) || has_form(text, "%Y-%m-%d %H:%M", at) ||
+           has_form(text, "%Y-%m-%d %H:%M:%S", at);
+}
+
+static int read_whole(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY_SIZE])
+{
+    int error = time_read(text, ret_unix_ms, why);
+    if (error && strstr(why, " is not a time such as "))
+        (void)snprintf(why, TIME_WHY_SIZE,
+                       "\"%.40s\" is not a time such as 13:00, yesterday, 90m or "
+                       "2030-01-31T09:00:00Z",
+                       text);
+    return error;
+}
+
+/* libc silently takes the time in UTC if it does not find the zone of TZ, which would select other
+ * jobs. Rules such as CET-1CEST and paths need no name. */
+static int check_zone(char why[TIME_WHY_SIZE])
+{
+    const char *name = getenv("TZ");
+    const struct zone *zone;
+    struct zones *zones;
+    if (name && *name == ':')
+        name++;
+    if (!name || !*name || *name == '/' || strpbrk(name, "0123456789<"))
+        return 0;
+    int error = zones_new(&zones, NULL);
+    if (error)
+        return error;
+    error = zones_find(zones, slice_str(name), &zone);
+    if (error)
+        (void)snprintf(why, TIME_WHY_SIZE, "TZ: %s", zones_error(zones));
+    zones_free(zones);
+    return error;
+}
+
+int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
+                       char why[TIME_WHY_SIZE])
+{
+    char ignored[DURATION_WHY_SIZE];
+    uint64_t ago_ms;
+    time_t now = (time_t)(now_ms / 1000);
+    struct tm at;
+    if (!duration_read(text, now_ms, &ago_ms, ignored)) {
+        *ret_unix_ms = now_ms - ago_ms;
+        return 0;
+    }
+    (void)localtime_r(&now, &at);
+    at.tm_hour = at.tm_min = at.tm_sec = 0;
+    bool clock = has_form(text, "%H:%M", &at) || has_form(text, "%H:%M:%S", &at);
+    bool date = !clock && has_date(text, &at);
+    if (strcmp(text, "yesterday") == 0)
+        at.tm_mday--;
+    else if (!clock && !date && strcmp(text, "today") != 0)
+        return read_whole(text, ret_unix_ms, why);
+    int error = check_zone(why);
+    if (error)
+        return error;
+    at.tm_isdst = -1;
+    struct tm asked = at;
+    time_t found = mktime(&at);
+    if (date && at.tm_mday != asked.tm_mday) {
+        (void)snprintf(why, TIME_WHY_SIZE, "\"%.60s\" is not a date: that month is shorter", text);
+        return MUSTER_EINVAL;
+    }
+    if (clock && found > now) { /* 23:00 in the morning was yesterday */
+        asked.tm_mday--;
+        found = mktime(&asked);
+    }
+    if (found >= 0) {
+        *ret_unix_ms = (uint64_t)found * 1000;
+        return 0;
+    }
+    (void)snprintf(why, TIME_WHY_SIZE, "\"%.60s\" is before 1970", text);
+    return MUSTER_EINVAL;
+}

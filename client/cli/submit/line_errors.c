@@ -1,0 +1,82 @@
+/* line_errors.c: reports a few errors for people, more for programs, and one line for the rest. */
+#include "client/cli/submit/line_errors.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+
+void line_errors_init(struct line_errors *r, const struct cli *cli, struct progress *progress)
+{
+    *r = (struct line_errors){.cli = cli, .progress = progress};
+}
+
+static void tell_json(uint64_t line, int error, const char *why)
+{
+    json_t *object = json_pack("{s:I, s:s, s:s}", "line", (json_int_t)line, "code", err_code(error),
+                               "error", why);
+    if (!object) /* not UTF-8 */
+        object = json_pack("{s:I, s:s, s:s}", "line", (json_int_t)line, "code", err_code(error),
+                           "error", err_text(error));
+    (void)json_dumpf(object, stderr, JSON_COMPACT);
+    (void)fputc('\n', stderr);
+    json_decref(object);
+}
+
+static void tell(struct line_errors *r, uint64_t line, int error, const char *why)
+{
+    progress_clear(r->progress);
+    r->told++;
+    if (r->cli->json) {
+        tell_json(line, error, why);
+        return;
+    }
+    fprintf(stderr, "line %" PRIu64 ": ", line);
+    cli_put(stderr, why, "");
+    (void)fputc('\n', stderr);
+}
+
+void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why)
+{
+    r->count++;
+    if (r->told < told_max(r->cli))
+        tell(r, line, error, why);
+}
+
+/* A single changed line looks the same as thousands that have moved, so people get one message for
+ * all of them at the end. */
+void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why)
+{
+    if (r->moved++ == 0)
+        r->first_moved = line;
+    if (r->cli->json)
+        line_errors_add(r, line, error, why);
+    else
+        r->count++;
+}
+
+static void tell_moved(const struct line_errors *r, const char *key, uint64_t submitted)
+{
+    char more[48] = "";
+    if (r->moved > 1)
+        (void)snprintf(more, sizeof more, " and %" PRIu64 " after it", r->moved - 1);
+    cli_remark(r->cli,
+               "line %" PRIu64 "%s: refused: the idempotency key for this line number, %s/%" PRIu64
+               ", already belongs to a different job. The file has changed since it was first "
+               "submitted: lines were "
+               "added, removed or edited.%s Put the lines back where they were, with an empty line "
+               "for each that is gone, and run it again. With --key-by content from the first run "
+               "on, lines may move.",
+               r->first_moved, more, key, r->first_moved,
+               submitted ? " What was submitted just now may be there twice." : "");
+}
+
+void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted)
+{
+    uint64_t silent = r->count - r->told - (r->cli->json ? 0 : r->moved);
+    if (silent)
+        cli_remark(r->cli, "%" PRIu64 " more lines were refused", silent);
+    if (r->moved)
+        tell_moved(r, key, submitted);
+    else if (key && r->count)
+        cli_remark(r->cli, "fix the refused lines in place and run the command again; do not add "
+                           "or remove lines, because idempotency keys depend on line numbers");
+}

@@ -1,0 +1,32 @@
+/* line_errors.h: errors in a file of jobs. The first ones are reported, and all are counted. The
+ * caller must hold a lock. */
+#ifndef CLIENT_CLI_SUBMIT_LINE_ERRORS_H
+#define CLIENT_CLI_SUBMIT_LINE_ERRORS_H
+
+#include "client/cli/cli.h"
+#include "client/cli/term/progress.h"
+
+struct line_errors {
+    const struct cli *cli;
+    struct progress *progress; /* cleared before anything is printed */
+    uint64_t count;            /* lines refused */
+    uint64_t told;
+    uint64_t moved, first_moved; /* lines whose number's key belongs to another job */
+};
+
+/* How many errors are reported one by one: programs can read more than people. */
+static inline uint64_t told_max(const struct cli *cli)
+{
+    return cli->json ? 10000 : 20;
+}
+
+void line_errors_init(struct line_errors *r, const struct cli *cli, struct progress *progress);
+/* A line that is not a valid job. */
+void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why);
+/* A line whose idempotency key, derived from its number, belongs to another job. */
+void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why);
+/* At the end, reports the rest. `key` is what the idempotency keys were derived from, or NULL;
+ * `submitted`: jobs of this run. */
+void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted);
+
+#endif

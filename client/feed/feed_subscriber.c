@@ -1,0 +1,86 @@
+/* feed_subscriber.c: frames of the feed: topic, NUL, message. */
+#include "client/feed/feed_subscriber.h"
+
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/conn/endpoint_parse.h"
+#include "proto/wire/wire.h"
+
+/* Returns the broker's addresses with another port. */
+static void with_port(const char *broker, const char *port, char *out, size_t out_size)
+{
+    char host[ONE_HOST_BYTES];
+    const char *rest = broker + strlen("tcp://"), *before = "tcp://";
+    for (size_t len = 0; hosts_next(&rest, host) && len < out_size; before = ",") {
+        *strrchr(host, ':') = '\0';
+        len += (size_t)snprintf(out + len, out_size - len, "%s%s:%s", before,
+                                host + strlen("tcp://"), port);
+    }
+}
+
+void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_size)
+{
+    static const char *const any[] = {"tcp://0.0.0.0:", "tcp://[::]:", "tcp://*:"};
+    for (size_t i = 0; i < sizeof any / sizeof any[0]; i++) {
+        size_t len = strlen(any[i]);
+        if (strncmp(feed, any[i], len) != 0 || strncmp(broker, "tcp://", strlen("tcp://")) != 0)
+            continue;
+        with_port(broker, feed + len, out, out_size);
+        return;
+    }
+    (void)snprintf(out, out_size, "%s", feed);
+}
+
+void feed_sync_topic(char out[FEED_SYNC_BYTES])
+{
+    uint64_t random = clock_ms();
+    (void)!getrandom(&random, sizeof random, 0);
+    (void)snprintf(out, FEED_SYNC_BYTES, "sync.%016llx", (unsigned long long)random);
+}
+
+static void set(struct conn *c, int option, const char *topic)
+{
+    if (c->up)
+        (void)zmq_setsockopt(c->socket, option, topic, strlen(topic));
+}
+
+void feed_subscribe(struct conn *c, const char *topic)
+{
+    set(c, ZMQ_SUBSCRIBE, topic);
+}
+
+void feed_unsubscribe(struct conn *c, const char *topic)
+{
+    set(c, ZMQ_UNSUBSCRIBE, topic);
+}
+
+/* Returns false to stop. */
+static bool take_frame(struct slice frame, feed_take_fn *take, void *user)
+{
+    char why[128];
+    struct msg message;
+    const uint8_t *nul = frame.len ? memchr(frame.data, 0, frame.len) : NULL;
+    if (!nul)
+        return true;
+    struct slice topic = slice_of(frame.data, (size_t)(nul - frame.data));
+    struct slice bytes = slice_of(nul + 1, frame.len - topic.len - 1);
+    return wire_decode(bytes, &message, why, sizeof why) || take(user, topic, &message);
+}
+
+int feed_receive(struct conn *c, int most, feed_take_fn *take, void *user)
+{
+    int count = 0;
+    for (bool more = true; more && count < most; count++) {
+        zmq_msg_t frame;
+        (void)zmq_msg_init(&frame);
+        bool got = c->socket && zmq_msg_recv(&frame, c->socket, ZMQ_DONTWAIT) >= 0;
+        if (got && !zmq_msg_more(&frame))
+            more = take_frame(slice_of(zmq_msg_data(&frame), zmq_msg_size(&frame)), take, user);
+        (void)zmq_msg_close(&frame);
+        if (!got)
+            break;
+    }
+    return count;
+}

@@ -1,0 +1,119 @@
+/* brokers_status.c: information about the brokers of a handle. */
+#include "client/lib/brokers_status.h"
+
+#include <stdio.h>
+
+#include "client/lib/client.h"
+#include "proto/base/os/clock.h"
+
+#define UNREADY_MS 10000 /* enough to try its other addresses and come back */
+
+const char *brokers_at(muster_client_t *handle, size_t index)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return NULL;
+    const char *endpoint = index < c->route_count ? c->routes[index].endpoint : NULL;
+    client_unlock(c);
+    return endpoint;
+}
+
+bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return false;
+    bool there = index < c->route_count && c->routes[index].connected;
+    if (there)
+        *ret_info = c->routes[index].broker;
+    client_unlock(c);
+    return there;
+}
+
+bool brokers_unready(muster_client_t *handle, size_t index)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return false;
+    uint64_t said_ms = index < c->route_count ? c->routes[index].unready_ms : 0;
+    client_unlock(c);
+    return said_ms && clock_ms() < said_ms + UNREADY_MS;
+}
+
+int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
+                muster_reply_t **ret_reply)
+{
+    struct client *c;
+    *ret_reply = NULL;
+    int error = client_begin(handle, &c);
+    if (error)
+        return error;
+    return client_finish(
+        c, call_ask(c, request, TO_ROUTE, index, client_until(timeout_ms), ret_reply));
+}
+
+const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size)
+{
+    const char *endpoint = NULL;
+    struct client *c;
+    if (client_enter(handle, &c))
+        return NULL;
+    while (client_connected(c) && !endpoint && *cursor < c->route_count) {
+        const struct route *r = &c->routes[(*cursor)++];
+        endpoint = r->connected ? NULL : r->endpoint;
+        (void)snprintf(why, why_size, "%s", r->why);
+    }
+    client_unlock(c);
+    return endpoint;
+}
+
+const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return NULL;
+    const char *endpoint = c->route_count > 1 ? c->routes[reply->route].endpoint : NULL;
+    client_unlock(c);
+    return endpoint;
+}
+
+const char *brokers_first(muster_client_t *handle, struct muster_broker_info *ret_info)
+{
+    const char *endpoint = NULL;
+    struct client *c;
+    if (client_enter(handle, &c))
+        return NULL;
+    for (size_t i = 0; c->route_count > 1 && i < c->route_count && !endpoint; i++) {
+        if (!c->routes[i].connected)
+            continue;
+        endpoint = c->routes[i].endpoint;
+        *ret_info = c->routes[i].broker;
+    }
+    client_unlock(c);
+    return endpoint;
+}
+
+bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32_t *ret_shard)
+{
+    const char *first[256] = {0}; /* by shard */
+    bool found = false;
+    struct client *c;
+    if (client_enter_to_wait(handle, &c))
+        return false;
+    client_await_all(c, UINT64_MAX);
+    for (size_t i = 0; i < c->route_count && !found; i++) {
+        const struct route *r = &c->routes[i];
+        const char **seen = &first[r->broker.shard & 0xff];
+        if (!r->welcomed)
+            continue;
+        found = *seen;
+        if (found) {
+            ret_endpoints[0] = *seen;
+            ret_endpoints[1] = r->endpoint;
+            *ret_shard = r->broker.shard;
+        }
+        *seen = r->endpoint;
+    }
+    client_leave(c);
+    return found;
+}

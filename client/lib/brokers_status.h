@@ -1,0 +1,32 @@
+/* brokers_status.h: for muster's own programs: the state of a handle's brokers, so that they know
+ * whether an answer is complete. Endpoints are valid as long as the handle. */
+#ifndef CLIENT_LIB_BROKERS_STATUS_H
+#define CLIENT_LIB_BROKERS_STATUS_H
+
+#include "muster/client.h"
+#include "proto/wire/msg.h"
+
+/* Returns the endpoint of each in turn; NULL: there are no more. */
+const char *brokers_at(muster_client_t *handle, size_t index);
+/* Fills in what that broker says about itself; returns false if it does not answer now. */
+bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
+/* Whether it has recently said that it accepts no clients now. It still answers STATS then. */
+bool brokers_unready(muster_client_t *handle, size_t index);
+/* Asks that broker, and waits. Returns 0 or the REPLY's error. *ret_reply may be NULL; the caller
+ * destroys it. */
+int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
+                muster_reply_t **ret_reply);
+
+/* Returns the next broker that does not answer although another one does, with the reason in `why`,
+ * or "" if it is unknown. NULL: there are no more. *cursor starts as 0. */
+const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size);
+/* With several brokers, returns the one that sent this reply; with one, NULL. */
+const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply);
+/* With several brokers, returns the first one that answers, and what it says about itself. Returns
+ * NULL and changes nothing if there is only one, or none answers. */
+const char *brokers_first(muster_client_t *handle, struct muster_broker_info *ret_info);
+/* Whether two have the same shard, so that the IDs of their jobs do not show which one has them.
+ * Waits up to a second for all to answer. */
+bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32_t *ret_shard);
+
+#endif

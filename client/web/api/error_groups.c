@@ -1,0 +1,378 @@
+/* error_groups.c: a table of groups, and 24 bytes per job, from which the time charts are made at
+ * the end. */
+#include "client/web/api/error_groups.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/api/error_normalize.h"
+#include "proto/base/map.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/map_writer.h"
+
+#define NAMES_MAX 100 /* of a group's kinds, queues or workers */
+#define NEWEST    10  /* listed per group */
+#define PARTS     120 /* maximum bars of a time chart */
+#define TEXT_MAX  4096
+
+struct tally {
+    struct {
+        const struct slice *name; /* of error_groups.names */
+        uint32_t count;
+    } * rows;
+    uint32_t count;
+};
+
+struct group {
+    uint64_t key;
+    char *code, *message;
+    uint32_t count, index;
+    uint64_t first_ms, last_ms;
+    uint64_t ids[NEWEST];
+    struct tally kinds, queues, workers;
+};
+
+struct seen {
+    uint64_t id, at_ms;
+    uint32_t group;
+};
+
+struct error_groups {
+    uint64_t only, others;
+    struct idmap by_key;
+    struct strmap names; /* each once: a struct slice followed by its bytes */
+    struct group *groups[ERROR_GROUPS_MAX];
+    uint32_t group_count;
+    struct seen *seen;
+    size_t seen_count, seen_cap;
+    struct buf jobs; /* if there is only one group: the newest jobs, unchanged */
+};
+
+struct error_groups *error_groups_new(uint64_t only)
+{
+    struct error_groups *g = calloc(1, sizeof *g);
+    if (!g)
+        return NULL;
+    g->only = only;
+    idmap_init(&g->by_key);
+    strmap_init(&g->names);
+    buf_init(&g->jobs, SIZE_MAX);
+    return g;
+}
+
+void error_groups_free(struct error_groups **g)
+{
+    struct error_groups *all = *g;
+    *g = NULL;
+    if (!all)
+        return;
+    for (uint32_t i = 0; i < all->group_count; i++) {
+        struct group *one = all->groups[i];
+        free(one->kinds.rows);
+        free(one->queues.rows);
+        free(one->workers.rows);
+        free(one->code);
+        free(one->message);
+        free(one);
+    }
+    size_t at = 0;
+    for (void *name; (name = strmap_next(&all->names, &at)) != NULL;)
+        free(name);
+    strmap_fini(&all->names);
+    idmap_fini(&all->by_key);
+    buf_fini(&all->jobs);
+    free(all->seen);
+    free(all);
+}
+
+/* ---- a job ---- */
+
+struct said {
+    struct slice kind, queue, worker, code, message;
+    uint64_t id, at_ms;
+};
+
+/* 0: there is none, or it is invalid. */
+static uint64_t time_in(struct slice job, const char *name)
+{
+    char text[TIME_TEXT_BYTES];
+    uint64_t ms;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(job, name)));
+    return time_parse(text, &ms) ? 0 : ms;
+}
+
+static struct said said_by(struct slice job)
+{
+    struct slice error = field_value(job, "error");
+    uint64_t finished_ms = time_in(job, "finished_at");
+    return (struct said){
+        .kind = field_text(job, "kind"),
+        .queue = field_text(job, "queue"),
+        .worker = field_text(job, "worker"),
+        .code = field_text(error, "code"),
+        .message = field_text(error, "message"),
+        .id = field_id(job),
+        .at_ms = finished_ms ? finished_ms : time_in(job, "created_at"),
+    };
+}
+
+/* Whether the message only says how a run ended. Then the reason may be different for each kind. */
+static bool says_nothing(const struct said *said)
+{
+    static const char *const codes[] = {"timeout", "stalled", "total_timeout", "lost"};
+    static const char *const messages[] = {"exit status ", "ended by "};
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+        if (slice_is(said->code, codes[i]))
+            return true;
+    for (size_t i = 0; i < sizeof messages / sizeof *messages; i++) {
+        size_t len = strlen(messages[i]);
+        if (said->message.len > len && memcmp(said->message.data, messages[i], len) == 0)
+            return true;
+    }
+    return said->message.len == 0;
+}
+
+static size_t put(char *to, struct slice text, size_t max)
+{
+    size_t len = text.len < max ? text.len : max;
+    if (len)
+        memcpy(to, text.data, len);
+    return len;
+}
+
+/* Never returns 0, which means none. */
+static uint64_t key_of(const struct said *said)
+{
+    char text[TEXT_MAX + NAME_MAX_BYTES + 1];
+    struct slice message = said->message;
+    size_t len = put(text, said->code, NAME_MAX_BYTES);
+    text[len++] = '\0';
+    message.len = message.len < TEXT_MAX ? message.len : TEXT_MAX;
+    len += says_nothing(said) ? put(text + len, said->kind, NAME_MAX_BYTES)
+                              : error_normalize(message, text + len);
+    uint64_t key = hash_bytes(slice_of(text, len));
+    return key + !key;
+}
+
+/* ---- groups ---- */
+
+static const struct slice *name_of(struct error_groups *g, struct slice text)
+{
+    struct slice *name = strmap_get(&g->names, text);
+    if (name)
+        return name;
+    name = malloc(sizeof *name + text.len);
+    if (!name)
+        return NULL;
+    memcpy(name + 1, text.data, text.len);
+    *name = slice_of(name + 1, text.len);
+    if (strmap_put(&g->names, *name, name)) {
+        free(name);
+        return NULL;
+    }
+    return name;
+}
+
+static int count_name(struct error_groups *g, struct tally *t, struct slice text)
+{
+    const struct slice *name = text.len ? name_of(g, text) : NULL;
+    if (!name)
+        return text.len ? MUSTER_ENOMEM : 0;
+    for (uint32_t i = 0; i < t->count; i++) {
+        if (t->rows[i].name == name) {
+            t->rows[i].count++;
+            return 0;
+        }
+    }
+    if (t->count == NAMES_MAX)
+        return 0;
+    if ((t->count & (t->count - 1)) == 0) { /* the table is full */
+        void *more = realloc(t->rows, (t->count ? t->count * 2 : 1) * sizeof *t->rows);
+        if (!more)
+            return MUSTER_ENOMEM;
+        t->rows = more;
+    }
+    t->rows[t->count].name = name;
+    t->rows[t->count++].count = 1;
+    return 0;
+}
+
+static struct group *group_new(struct error_groups *g, uint64_t key, const struct said *said)
+{
+    struct group *one = calloc(1, sizeof *one);
+    if (!one)
+        return NULL;
+    one->key = key;
+    one->first_ms = UINT64_MAX;
+    one->index = g->group_count;
+    one->code = slice_dup(said->code);
+    one->message = slice_dup(said->message);
+    if (!one->code || !one->message || idmap_put(&g->by_key, key, one)) {
+        free(one->code);
+        free(one->message);
+        free(one);
+        return NULL;
+    }
+    return g->groups[g->group_count++] = one;
+}
+
+static int remember(struct error_groups *g, const struct said *said, struct group *one)
+{
+    if (g->seen_count == g->seen_cap) {
+        size_t cap = g->seen_cap ? g->seen_cap * 2 : 256;
+        struct seen *more = realloc(g->seen, cap * sizeof *more);
+        if (!more)
+            return MUSTER_ENOMEM;
+        g->seen = more;
+        g->seen_cap = cap;
+    }
+    g->seen[g->seen_count++] = (struct seen){said->id, said->at_ms, one->index};
+    if (one->count < NEWEST)
+        one->ids[one->count] = said->id;
+    one->count++;
+    one->first_ms = said->at_ms < one->first_ms ? said->at_ms : one->first_ms;
+    one->last_ms = said->at_ms > one->last_ms ? said->at_ms : one->last_ms;
+    return 0;
+}
+
+int error_groups_add(struct error_groups *g, struct slice job)
+{
+    struct said said = said_by(job);
+    uint64_t key = key_of(&said);
+    if (!said.id || (g->only && key != g->only))
+        return 0;
+    struct group *one = idmap_get(&g->by_key, key);
+    if (!one && g->group_count == ERROR_GROUPS_MAX) {
+        g->others++;
+        return 0;
+    }
+    one = one ? one : group_new(g, key, &said);
+    if (!one)
+        return MUSTER_ENOMEM;
+    if (g->only && one->count < NEWEST)
+        wire_raw(&g->jobs, job);
+    int error = g->jobs.error;
+    error = error ? error : count_name(g, &one->kinds, said.kind);
+    error = error ? error : count_name(g, &one->queues, said.queue);
+    error = error ? error : count_name(g, &one->workers, said.worker);
+    return error ? error : remember(g, &said, one);
+}
+
+/* ---- the answer ---- */
+
+static void write_time(struct map_writer *map, const char *key, uint64_t ms)
+{
+    char text[TIME_TEXT_BYTES];
+    time_format(ms, text);
+    put_cstr(map, key, text);
+}
+
+static void write_tally(struct map_writer *map, const char *key, const struct tally *t)
+{
+    wire_array(put_key(map, key), t->count);
+    for (uint32_t i = 0; i < t->count; i++) {
+        struct map_writer row = wire_map_begin(map->out);
+        wire_str(put_key(&row, "name"), *t->rows[i].name);
+        put_number(&row, "count", t->rows[i].count);
+        wire_map_end(&row);
+    }
+}
+
+/* Time is divided into equal intervals, starting at `from_ms`. Their length (1 s, 2 s, 4 s ...) is
+ * chosen so that PARTS are enough. They start at multiples of it, so that the chart stays stable
+ * while new jobs are added. */
+struct times {
+    uint64_t from_ms, step_ms;
+    uint32_t parts;
+};
+
+static struct times times_of(const struct error_groups *g)
+{
+    uint64_t first = UINT64_MAX, last = 0;
+    for (uint32_t i = 0; i < g->group_count; i++) {
+        first = g->groups[i]->first_ms < first ? g->groups[i]->first_ms : first;
+        last = g->groups[i]->last_ms > last ? g->groups[i]->last_ms : last;
+    }
+    struct times t = {.step_ms = 1000};
+    if (!g->group_count)
+        return t;
+    while (last / t.step_ms - first / t.step_ms >= PARTS)
+        t.step_ms *= 2;
+    t.from_ms = first / t.step_ms * t.step_ms;
+    t.parts = (uint32_t)((last - t.from_ms) / t.step_ms) + 1;
+    return t;
+}
+
+/* Writes the IDs of the newest jobs. If there is only one group, writes all IDs, and the newest
+ * jobs in full. */
+static void write_jobs(const struct error_groups *g, const struct group *one,
+                       struct map_writer *map)
+{
+    char text[JOB_ID_TEXT_BYTES];
+    uint32_t count = g->only || one->count < NEWEST ? one->count : NEWEST;
+    wire_array(put_key(map, "ids"), count);
+    for (uint32_t i = 0; i < count; i++) {
+        job_id_format(g->only ? g->seen[i].id : one->ids[i], text);
+        wire_cstr(map->out, text);
+    }
+    wire_array(put_key(map, "jobs"), !g->only ? 0 : one->count < NEWEST ? one->count : NEWEST);
+    wire_raw(map->out, buf_slice(&g->jobs));
+}
+
+static void write_group(const struct error_groups *g, const struct group *one,
+                        const struct times *t, const uint32_t *counts, struct buf *out)
+{
+    char key[17];
+    (void)snprintf(key, sizeof key, "%016" PRIx64, one->key);
+    struct map_writer map = wire_map_begin(out);
+    put_cstr(&map, "group", key);
+    put_cstr(&map, "code", one->code);
+    put_cstr(&map, "message", one->message);
+    put_number(&map, "count", one->count);
+    write_time(&map, "first_at", one->first_ms);
+    write_time(&map, "last_at", one->last_ms);
+    write_tally(&map, "kinds", &one->kinds);
+    write_tally(&map, "queues", &one->queues);
+    write_tally(&map, "workers", &one->workers);
+    wire_array(put_key(&map, "times"), t->parts);
+    for (uint32_t i = 0; i < t->parts; i++)
+        wire_uint(out, counts[one->index * t->parts + i]);
+    write_jobs(g, one, &map);
+    wire_map_end(&map);
+}
+
+static int by_size(const void *a, const void *b)
+{
+    const struct group *x = *(struct group *const *)a, *y = *(struct group *const *)b;
+    if (x->count != y->count)
+        return x->count > y->count ? -1 : 1;
+    return (x->last_ms < y->last_ms) - (x->last_ms > y->last_ms);
+}
+
+void error_groups_write(const struct error_groups *g, struct map_writer *map)
+{
+    struct buf *out = map->out;
+    struct times t = times_of(g);
+    uint32_t *counts = calloc((size_t)g->group_count * t.parts + 1, sizeof *counts);
+    struct group *sorted[ERROR_GROUPS_MAX];
+    if (!counts) {
+        out->error = out->error ? out->error : MUSTER_ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < g->seen_count; i++)
+        counts[g->seen[i].group * t.parts + (g->seen[i].at_ms - t.from_ms) / t.step_ms]++;
+    memcpy(sorted, g->groups, g->group_count * sizeof(void *));
+    qsort(sorted, g->group_count, sizeof(void *), by_size);
+    wire_array(put_key(map, "groups"), g->group_count);
+    for (uint32_t i = 0; i < g->group_count; i++)
+        write_group(g, sorted[i], &t, counts, out);
+    free(counts);
+    put_number(map, "others", g->others);
+    if (g->group_count)
+        write_time(map, "times_from", t.from_ms);
+    else
+        wire_nil(put_key(map, "times_from"));
+    put_number(map, "times_step_s", t.step_ms / 1000);
+}

@@ -1,0 +1,11 @@
+/* error_normalize.h: reduces messages of the same fault to the same text. */
+#ifndef CLIENT_WEB_API_ERROR_NORMALIZE_H
+#define CLIENT_WEB_API_ERROR_NORMALIZE_H
+
+#include "proto/base/slice.h"
+
+/* Writes the message with # in place of numbers, IDs and quoted words, which differ from job to
+ * job. `out` needs message.len bytes. Returns the length. */
+size_t error_normalize(struct slice message, char *out);
+
+#endif

@@ -1,0 +1,138 @@
+/* error_summary.c: groups the newest parked jobs by their reasons. Reads them page by page, so that
+ * the brokers and this server can do other work in between. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/api/error_groups.h"
+#include "client/web/http/params.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/token_scope.h"
+#include "client/web/routes.h"
+#include "proto/wire/map_writer.h"
+
+#define LOOK_DEFAULT 10000
+#define LOOK_MAX     100000
+#define PAGE_JOBS    250 /* small, so that the store is soon free again */
+#define PAGES_MORE   50  /* with a filter, pages may have few jobs or none */
+
+struct look {
+    struct muster_filter filter; /* borrows from the request */
+    struct error_groups *groups;
+    struct client_search search;
+    uint64_t before, left, looked;
+    uint32_t pages; /* remaining */
+    bool begun;     /* there was at least one page */
+};
+
+static void look_free(struct request *r)
+{
+    struct look *l = r->state;
+    error_groups_free(&l->groups);
+    free(l);
+    r->state = NULL;
+}
+
+/* {"groups": [...], ..., "looked": 10000, "looked_to": TIME, "next": ID} */
+static void tell(struct request *r, bool more)
+{
+    const struct look *l = r->state;
+    char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
+    struct buf out;
+    muster_id_format(l->before, next);
+    time_format(job_id_time(l->before), time);
+    buf_init(&out, SIZE_MAX);
+    struct map_writer map = wire_map_begin(&out);
+    error_groups_write(l->groups, &map);
+    put_number(&map, "looked", l->looked);
+    put_cstr(&map, "looked_to", more ? time : NULL);
+    put_cstr(&map, "next", more ? next : NULL);
+    wire_map_end(&map);
+    if (out.error)
+        problem(r, out.error, "%s", "");
+    else
+        answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
+}
+
+static void ask_page(struct request *r);
+
+static void looked(struct request *r, int error, muster_reply_t *reply)
+{
+    struct look *l = r->state;
+    struct field_list jobs = field_list_of(reply);
+    struct slice job;
+    if (error && error != MUSTER_EDENIED && l->begun) { /* a partial result is better than none */
+        tell(r, true);
+        return;
+    }
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return;
+    }
+    l->begun = true;
+    while (!error && field_list_next(&jobs, &job)) {
+        l->left--;
+        if (!grant_reaches(&r->grant, field_text(job, "queue")))
+            continue;
+        l->looked++;
+        error = error_groups_add(l->groups, job);
+    }
+    if (error) {
+        problem(r, error, "%s", "");
+        return;
+    }
+    bool more = muster_reply_more(reply, &l->before);
+    if (more && l->left && l->pages)
+        ask_page(r);
+    else
+        tell(r, more);
+}
+
+static void ask_page(struct request *r)
+{
+    struct look *l = r->state;
+    l->pages--;
+    l->filter.limit = l->left < PAGE_JOBS ? (uint32_t)l->left : PAGE_JOBS;
+    struct ask a = ask_list(&l->filter, &l->search, l->before);
+    pending_ask(r, &a, looked);
+}
+
+/* 16 hexadecimal digits, as in the answer. */
+static bool param_group(struct request *r, uint64_t *ret)
+{
+    const char *text = http_param(r, "group");
+    if (!text)
+        return true;
+    *ret = strspn(text, "0123456789abcdef") == 16 && !text[16] ? strtoull(text, NULL, 16) : 0;
+    if (!*ret)
+        problem(r, MUSTER_EINVAL,
+                "group must be a group's name, 16 hexadecimal digits, not \"%.100s\"", text);
+    return *ret != 0;
+}
+
+void web_errors(struct request *r)
+{
+    struct look l = {.before = UINT64_MAX, .left = LOOK_DEFAULT};
+    uint64_t group = 0;
+    if (!param_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
+        !param_group(r, &group) || !param_number(r, "look", 1, LOOK_MAX, &l.left) ||
+        !param_before(r, &l.before))
+        return;
+    l.filter.state = "parked";
+    l.search.ended = l.search.since_ms > 0; /* when they were parked */
+    l.pages = (uint32_t)(l.left / PAGE_JOBS) + PAGES_MORE;
+    if (!grant_is_whole(&r->grant))
+        l.search.within = &r->grant.token->queues;
+    l.groups = error_groups_new(group);
+    struct look *kept = l.groups ? malloc(sizeof *kept) : NULL;
+    if (!kept) {
+        error_groups_free(&l.groups);
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    *kept = l;
+    r->state = kept;
+    r->on_end = look_free;
+    ask_page(r);
+}

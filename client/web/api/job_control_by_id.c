@@ -1,0 +1,323 @@
+/* job_control_by_id.c: orders for a list of jobs, and exporting these jobs as lines that can be
+ * submitted again. */
+#include "client/web/api/job_control_by_id.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/http/params.h"
+#include "client/web/request/audit.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
+#include "client/web/request/token_scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+#include "proto/base/limits.h"
+#include "proto/json/json.h"
+#include "proto/wire/map_writer.h"
+
+#define BODY     "{\"ids\": [\"6h8jeybb000r0\"]}, with 1 to 1000 ids"
+#define TEXT_MAX ((size_t)1 << 30) /* the reply is already in memory */
+
+struct chosen {
+    enum muster_parked_action action; /* 0: cancel */
+    uint64_t done, running;
+    uint32_t count, refused_count;
+    struct buf refused; /* msgpack maps */
+    uint64_t ids[IDS_PER_REQUEST];
+};
+
+static void chosen_free(struct request *r)
+{
+    struct chosen *c = r->state;
+    buf_fini(&c->refused);
+    free(c);
+    r->state = NULL;
+}
+
+/* ---- the body ---- */
+
+static bool named(const struct chosen *c, uint64_t id)
+{
+    for (uint32_t i = 0; i < c->count; i++)
+        if (c->ids[i] == id)
+            return true;
+    return false;
+}
+
+/* Returns false after answering. */
+static bool read_id(struct request *r, struct chosen *c, struct wire_reader *from)
+{
+    char text[256];
+    uint64_t id;
+    struct wire_token token;
+    if (wire_read(from, &token) || token.kind != WIRE_STR) {
+        problem(r, MUSTER_EINVAL, "the body must be " BODY);
+        return false;
+    }
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token.bytes));
+    if (!param_id(r, "each of ids", text, &id))
+        return false;
+    if (!named(c, id))
+        c->ids[c->count++] = id;
+    return true;
+}
+
+static bool read_ids(struct request *r, struct chosen *c, struct slice body)
+{
+    struct wire_reader from = {body};
+    struct wire_token map, key, ids;
+    if (wire_read(&from, &map) || map.kind != WIRE_MAP || map.count != 1 ||
+        wire_read(&from, &key) || key.kind != WIRE_STR || !slice_is(key.bytes, "ids") ||
+        wire_read(&from, &ids) || ids.kind != WIRE_ARRAY || !ids.count ||
+        ids.count > IDS_PER_REQUEST) {
+        problem(r, MUSTER_EINVAL, "the body must be " BODY);
+        return false;
+    }
+    for (uint32_t i = 0; i < ids.count; i++)
+        if (!read_id(r, c, &from))
+            return false;
+    return true;
+}
+
+/* Sets r->state, or answers the request. */
+static bool read_body(struct request *r)
+{
+    char why[256] = "";
+    struct buf body;
+    struct chosen *c = calloc(1, sizeof *c);
+    if (!c) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return false;
+    }
+    r->state = c;
+    r->on_end = chosen_free;
+    buf_init(&c->refused, TEXT_MAX);
+    buf_init(&body, r->body.len * 2 + 64);
+    int error = json_to_msgpack((const char *)r->body.data, r->body.len, &body, why, sizeof why);
+    if (error)
+        problem(r, error, "%s", why);
+    bool read = !error && read_ids(r, c, buf_slice(&body));
+    buf_fini(&body);
+    return read;
+}
+
+/* ---- the result for each job ---- */
+
+static void refuse(struct chosen *c, uint64_t id, int error, const char *text)
+{
+    char name[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(id, name);
+    struct map_writer job = wire_map_begin(&c->refused);
+    wire_cstr(put_key(&job, "id"), name);
+    struct map_writer why = wire_map_begin(put_key(&job, "error"));
+    wire_cstr(put_key(&why, "code"), err_code(error));
+    wire_cstr(put_key(&why, "message"), text);
+    wire_map_end(&why);
+    wire_map_end(&job);
+    c->refused_count++;
+}
+
+static void refuse_state(struct chosen *c, uint64_t id, struct slice job)
+{
+    char text[128];
+    (void)snprintf(text, sizeof text, "it is %.*s", SLICE_FMT(field_text(job, "state")));
+    refuse(c, id, MUSTER_ESTATE, text);
+}
+
+const char *order_count_name(enum muster_parked_action action)
+{
+    return !action ? "cancelled" : action == MUSTER_PARKED_DELETE ? "deleted" : "retried";
+}
+
+/* {"retried": 2, "refused": [{"id": ID, "error": {"code": "gone", "message": "..."}}]} */
+static void tell(struct request *r)
+{
+    struct chosen *c = r->state;
+    struct buf map;
+    buf_init(&map, TEXT_MAX);
+    struct map_writer answer = wire_map_begin(&map);
+    put_number(&answer, order_count_name(c->action), c->done);
+    if (!c->action)
+        put_number(&answer, "running", c->running);
+    wire_array(put_key(&answer, "refused"), c->refused_count);
+    wire_raw(&map, buf_slice(&c->refused));
+    wire_map_end(&answer);
+    if (map.error || c->refused.error)
+        problem(r, MUSTER_ENOMEM, "%s", "");
+    else
+        answer_value(r, 200, buf_slice(&map));
+    buf_fini(&map);
+}
+
+/* Deleted jobs are reported as no longer existing. */
+static void count(struct chosen *c, uint64_t id, struct slice job, const muster_reply_t *reply)
+{
+    int error;
+    bool there = field_job_check(job, reply, &error);
+    bool deletes = c->action == MUSTER_PARKED_DELETE;
+    if (!there && deletes && (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)) {
+        c->done++;
+    } else if (!there) {
+        refuse(c, id, error, problem_text(error));
+    } else if (deletes || (c->action && !field_bool(job, "changed", true)) ||
+               (!c->action && field_job_state(job) != JOB_CANCELLED)) {
+        refuse_state(c, id, job);
+    } else {
+        c->done++;
+        c->running += field_bool(job, "stopping", false);
+    }
+}
+
+static void ordered(struct request *r, int error, muster_reply_t *reply)
+{
+    struct chosen *c = r->state;
+    struct field_list jobs = field_list_of(reply);
+    struct slice job;
+    if (!jobs.count) {
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        return;
+    }
+    for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++)
+        count(c, c->ids[i], job, reply);
+    tell(r);
+}
+
+static void order(struct request *r)
+{
+    struct chosen *c = r->state;
+    struct ask a =
+        c->action ? ask_parked(c->action, c->ids, c->count) : ask_cancel(c->ids, c->count);
+    if (c->count)
+        pending_ask(r, &a, ordered);
+    else
+        tell(r);
+}
+
+/* Treats jobs in queues that the token cannot reach as nonexistent. */
+static bool is_there(const struct request *r, struct slice job, const muster_reply_t *reply,
+                     int *ret_error)
+{
+    if (!field_job_check(job, reply, ret_error))
+        return false;
+    *ret_error = MUSTER_EGONE;
+    return grant_reaches(&r->grant, field_text(job, "queue"));
+}
+
+/* Selects the jobs to which the order can apply. */
+static void looked(struct request *r, int error, muster_reply_t *reply)
+{
+    struct chosen *c = r->state;
+    struct field_list jobs = field_list_of(reply);
+    struct slice job;
+    uint32_t left = 0;
+    if (!jobs.count) {
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        return;
+    }
+    for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++) {
+        if (!is_there(r, job, reply, &error))
+            refuse(c, c->ids[i], error, problem_text(error));
+        else if (c->action == MUSTER_PARKED_DELETE && field_job_state(job) != JOB_PARKED)
+            refuse_state(c, c->ids[i], job);
+        else
+            c->ids[left++] = c->ids[i];
+    }
+    c->count = left;
+    order(r);
+}
+
+bool job_control_by_id(struct request *r, enum muster_parked_action action)
+{
+    if (!r->body.len)
+        return false;
+    if (r->param_count > (http_param(r, "from_start") != NULL)) {
+        problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
+        return true;
+    }
+    if (!read_body(r))
+        return true;
+    struct chosen *c = r->state;
+    audit_jobs(r, c->ids, c->count);
+    c->action = action;
+    struct ask a = ask_get(c->ids, c->count);
+    if (action == MUSTER_PARKED_DELETE || !grant_is_whole(&r->grant))
+        pending_ask(r, &a, looked);
+    else
+        order(r);
+    return true;
+}
+
+/* ---- export ---- */
+
+/* Writes the job as a line for `muster submit --file`, without defaults. */
+static void write_line(struct slice job, struct buf *map, struct buf *out)
+{
+    static const char *const keys[] = {"priority",      "max_attempts", "backoff", "run_timeout",
+                                       "total_timeout", "stall",        "meta"};
+    struct slice set_by = field_value(job, "set_by");
+    buf_reset(map);
+    struct map_writer line = wire_map_begin(map);
+    wire_raw(put_key(&line, "kind"), field_value(job, "kind"));
+    wire_raw(put_key(&line, "queue"), field_value(job, "queue"));
+    wire_raw(put_key(&line, "args"), field_value(job, "args"));
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        struct slice value = field_value(job, keys[i]);
+        if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
+            wire_raw(put_key(&line, keys[i]), value);
+    }
+    wire_map_end(&line);
+    if (redact_to_json(buf_slice(map), out) || buf_append(out, "\n", 1))
+        out->error = out->error ? out->error : MUSTER_EPROTO;
+}
+
+/* Whether the broker may have dropped the job's args when it ended. */
+static bool lacks_args(struct slice job)
+{
+    enum job_state state = field_job_state(job);
+    struct wire_reader args = {field_value(job, "args")};
+    struct wire_token token;
+    return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
+           (wire_read(&args, &token) || token.kind == WIRE_NIL);
+}
+
+static void tell_lines(struct request *r, int error, muster_reply_t *reply)
+{
+    struct field_list jobs = field_list_of(reply);
+    struct slice lacking = SLICE_EMPTY;
+    struct slice job;
+    struct buf map, lines;
+    if (!jobs.count) {
+        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        return;
+    }
+    buf_init(&map, TEXT_MAX);
+    buf_init(&lines, TEXT_MAX);
+    while (field_list_next(&jobs, &job)) {
+        if (!is_there(r, job, reply, &error))
+            continue;
+        if (lacks_args(job))
+            lacking = field_text(job, "id");
+        write_line(job, &map, &lines);
+    }
+    if (lacking.len)
+        problem(r, MUSTER_ESTATE,
+                "job %.*s has ended, and the broker has not kept its args (retain-args)",
+                SLICE_FMT(lacking));
+    else if (lines.error)
+        problem(r, lines.error, "%s", "");
+    else
+        http_answer(r, 200, "application/x-ndjson", &lines);
+    buf_fini(&map);
+    buf_fini(&lines);
+}
+
+void web_export(struct request *r)
+{
+    if (!read_body(r))
+        return;
+    struct chosen *c = r->state;
+    struct ask a = ask_get(c->ids, c->count);
+    pending_ask(r, &a, tell_lines);
+}

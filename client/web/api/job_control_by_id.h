@@ -1,0 +1,15 @@
+/* job_control_by_id.h: orders for jobs that are listed in the body: {"ids": [...]}. */
+#ifndef CLIENT_WEB_API_JOB_CONTROL_BY_ID_H
+#define CLIENT_WEB_API_JOB_CONTROL_BY_ID_H
+
+#include "client/web/http/http.h"
+#include "muster/client.h"
+
+/* Handles the request if it has a body. The answer has the number of jobs that were retried or
+ * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
+ * then the parameters select the jobs. */
+bool job_control_by_id(struct request *r, enum muster_parked_action action);
+/* The name of the count in the answer to an order; action 0: cancel. */
+const char *order_count_name(enum muster_parked_action action);
+
+#endif

@@ -1,0 +1,123 @@
+/* follow_auth_wait.c: the stream is silent until a broker answers. Then follow_job.c takes it over,
+ * or, for a job in another queue, it behaves as if the job did not exist. */
+#include "client/web/events/follow_auth_wait.h"
+
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/events/job_json.h"
+#include "client/web/request/pending.h"
+#include "proto/base/os/clock.h"
+
+#define AGAIN_MS 1000
+
+struct unknown {
+    struct stream stream;
+    struct list link; /* in events.unknown */
+    uint64_t id;
+    bool logs;
+    struct question *question;
+    uint64_t ask_ms; /* when to ask again; while asking, the deadline */
+    bool absent;     /* for this reader */
+};
+
+static struct unknown *unknown_of(struct stream *s)
+{
+    return CONTAINER_OF(s, struct unknown, stream);
+}
+
+static bool next(struct stream *s)
+{
+    const struct unknown *u = unknown_of(s);
+    struct buf text;
+    if (!u->absent)
+        return false;
+    buf_init(&text, JOB_JSON_MAX);
+    job_json_absent(u->id, "", &text);
+    stream_print(s, "event: state\ndata: %.*s\n\n", SLICE_FMT(buf_slice(&text)));
+    stream_print(s, "event: end\ndata: %.*s\n\n", SLICE_FMT(buf_slice(&text)));
+    buf_fini(&text);
+    s->ended = true;
+    return true;
+}
+
+static void stop_asking(struct unknown *u)
+{
+    if (u->question)
+        (void)client_stop_asking(u->stream.request->web->client, u->question);
+    u->question = NULL;
+}
+
+static void unknown_free(struct unknown *u)
+{
+    stop_asking(u);
+    list_remove(&u->link);
+    stream_fini(&u->stream);
+    free(u);
+}
+
+static void on_end(struct request *r)
+{
+    unknown_free(unknown_of(r->state));
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct unknown *u = user;
+    const struct grant *g = &u->stream.request->grant;
+    struct slice job = field_first(reply);
+    bool there = job.len && field_job_check(job, reply, &error);
+    bool known = there || (job.len && problem_status(error) < 503);
+    u->question = NULL;
+    u->ask_ms = clock_ms() + AGAIN_MS;
+    if (known && !(there && grant_reaches(g, field_text(job, "queue")))) {
+        u->absent = true;
+        list_remove(&u->link);
+        stream_wake(&u->stream);
+    } else if (known && follow_on(&u->stream, u->id, u->logs)) {
+        unknown_free(u);
+    }
+    muster_reply_destroy(&reply);
+}
+
+void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
+{
+    LIST_FOREACH_SAFE (it, &e->unknown) {
+        struct unknown *u = CONTAINER_OF(it, struct unknown, link);
+        if (now_ms < u->ask_ms)
+            continue;
+        stop_asking(u);
+        struct ask a = ask_get(&u->id, 1);
+        if (client_question(e->web->client, &a, on_answer, u, &u->question))
+            u->question = NULL;
+        u->ask_ms = now_ms + (u->question ? e->web->options.timeout_ms : AGAIN_MS);
+    }
+}
+
+void follow_auth_wait_end(struct events *e)
+{
+    LIST_FOREACH_SAFE (it, &e->unknown) {
+        stop_asking(CONTAINER_OF(it, struct unknown, link));
+        list_remove(it);
+    }
+}
+
+void follow_auth_wait(struct request *r)
+{
+    uint64_t id;
+    bool logs;
+    if (!follow_read(r, &id, &logs))
+        return;
+    struct unknown *u = calloc(1, sizeof *u);
+    if (!u) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    stream_init(&u->stream, r, next);
+    r->on_end = on_end;
+    u->id = id;
+    u->logs = logs;
+    u->ask_ms = clock_ms() + AGAIN_MS;
+    list_push_back(&r->web->events->unknown, &u->link);
+    stream_begin(&u->stream, &r->web->events->streams);
+}

@@ -1,0 +1,68 @@
+/* connections.c: finds clients that are too slow. */
+#include "client/web/http/connections.h"
+
+#include <sys/socket.h>
+
+#include "proto/base/os/clock.h"
+
+#define LEAST_PER_MS 1      /* minimum speed for sending a body; slower clients are disconnected */
+#define SEND_MS      120000 /* for reading an answer, except streams */
+
+void connection_enter(struct list *peers, struct connection *p, enum connection_phase phase)
+{
+    p->phase = phase;
+    p->since_ms = clock_ms();
+    p->received = 0;
+    list_remove(&p->link);
+    list_push_back(peers, &p->link);
+}
+
+void connection_hang_up(const struct connection *p)
+{
+    (void)shutdown(p->fd, SHUT_RDWR);
+}
+
+void connections_make_room(struct list *peers)
+{
+    LIST_FOREACH (it, peers) {
+        struct connection *p = CONTAINER_OF(it, struct connection, link);
+        if (p->phase != CONNECTION_WAITS)
+            continue;
+        connection_hang_up(p);
+        list_remove(&p->link);
+        list_push_back(peers, &p->link);
+        return;
+    }
+}
+
+static bool too_slow(const struct connection *p, uint64_t idle_ms, uint64_t now_ms)
+{
+    uint64_t passed_ms = now_ms > p->since_ms ? now_ms - p->since_ms : 0;
+    switch (p->phase) {
+    case CONNECTION_WAITS:
+        return passed_ms > idle_ms;
+    case CONNECTION_SENDS:
+        return passed_ms > idle_ms + p->received / LEAST_PER_MS;
+    case CONNECTION_SERVED:
+        return passed_ms > SEND_MS + idle_ms;
+    default:
+        return false;
+    }
+}
+
+/* The library may not notice that a client disconnects right after sending data. */
+static bool has_left(const struct connection *p)
+{
+    char byte;
+    return (p->phase == CONNECTION_WAITS || p->phase == CONNECTION_SENDS) &&
+           recv(p->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
+}
+
+void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms)
+{
+    LIST_FOREACH (it, peers) {
+        const struct connection *p = CONTAINER_OF(it, struct connection, link);
+        if (too_slow(p, idle_ms, now_ms) || has_left(p))
+            connection_hang_up(p);
+    }
+}

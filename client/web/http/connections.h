@@ -1,0 +1,33 @@
+/* connections.h: connections, and how long each has been waiting, sending or being served. */
+#ifndef CLIENT_WEB_HTTP_CONNECTIONS_H
+#define CLIENT_WEB_HTTP_CONNECTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/list.h"
+
+enum connection_phase {
+    CONNECTION_WAITS,
+    CONNECTION_SENDS,
+    CONNECTION_SERVED,
+    CONNECTION_OURS /* reads a stream, or waits for us */
+};
+
+struct connection {
+    struct list link; /* in the list of all; the one that has waited longest is first */
+    int fd;
+    enum connection_phase phase;
+    uint64_t since_ms, received; /* received: bytes of a body in this phase */
+    bool unread;                 /* it was answered before it had sent everything */
+};
+
+void connection_enter(struct list *peers, struct connection *p, enum connection_phase phase);
+/* Shuts the connection down. The owner of the descriptor notices and closes it. */
+void connection_hang_up(const struct connection *p);
+/* If there are too many connections, closes the one that has waited longest. */
+void connections_make_room(struct list *peers);
+/* Closes connections that are slow, gone, or silent for more than `idle_ms`. */
+void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms);
+
+#endif

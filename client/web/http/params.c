@@ -1,0 +1,110 @@
+/* params.c: parses values in paths and query strings. */
+#include "client/web/http/params.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/web/http/problem.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/words.h"
+#include "proto/model/job_state.h"
+#include "proto/settings/setting_table.h"
+
+#define DIGITS_MAX 19
+
+static bool refuse(struct request *r, const char *what, const char *text, const char *rule)
+{
+    problem(r, MUSTER_EINVAL, "%s is %s, not \"%.200s\"", what, rule, text);
+    return false;
+}
+
+bool param_id(struct request *r, const char *what, const char *text, uint64_t *ret)
+{
+    return !muster_id_parse(text, ret) ||
+           refuse(r, what, text, "a job's id: 13 letters and digits");
+}
+
+/* 0 would make the broker list the oldest first. */
+bool param_before(struct request *r, uint64_t *ret)
+{
+    const char *text = http_param(r, "before");
+    if (!text)
+        return true;
+    bool valid = param_id(r, "before", text, ret);
+    *ret += !*ret;
+    return valid;
+}
+
+bool param_path_id(struct request *r, uint64_t *ret)
+{
+    return param_id(r, "the path's ID", r->name, ret);
+}
+
+bool param_path_name(struct request *r, const char *what)
+{
+    return name_valid(slice_str(r->name)) || refuse(r, what, r->name, NAME_RULE);
+}
+
+bool param_number(struct request *r, const char *name, uint64_t least, uint64_t most, uint64_t *ret)
+{
+    const char *text = http_param(r, name);
+    if (!text)
+        return true;
+    size_t len = strlen(text);
+    bool digits = len && len <= DIGITS_MAX && strspn(text, "0123456789") == len;
+    uint64_t value = digits ? strtoull(text, NULL, 10) : 0;
+    if (digits && value >= least && value <= most) {
+        *ret = value;
+        return true;
+    }
+    problem(r, MUSTER_EINVAL, "%s is a number from %" PRIu64 " to %" PRIu64 ", not \"%.100s\"",
+            name, least, most, text);
+    return false;
+}
+
+bool param_flag(struct request *r, const char *name, bool *ret)
+{
+    const char *text = http_param(r, name);
+    if (!text)
+        return true;
+    if (switch_read(slice_str(text), ret))
+        return true;
+    *ret = strcmp(text, "1") == 0;
+    return *ret || strcmp(text, "0") == 0 || refuse(r, name, text, "true or false");
+}
+
+bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint64_t *ret_ms)
+{
+    const char *text = http_param(r, name);
+    char most[DURATION_TEXT_BYTES];
+    if (!text || (!duration_parse(text, ret_ms) && *ret_ms <= most_ms))
+        return true;
+    duration_format(most_ms, most);
+    problem(r, MUSTER_EINVAL, "%s is a duration such as 10s, at most %s, not \"%.100s\"", name,
+            most, text);
+    return false;
+}
+
+bool param_time(struct request *r, const char *name, uint64_t *ret_unix_ms)
+{
+    const char *text = http_param(r, name);
+    return !text || !time_parse(text, ret_unix_ms) ||
+           refuse(r, name, text, "a time such as 2026-11-22T09:15:00Z");
+}
+
+static bool is_name(struct request *r, const char *name, const char **ret)
+{
+    *ret = http_param(r, name);
+    return !*ret || name_valid(slice_str(*ret)) || refuse(r, name, *ret, NAME_RULE);
+}
+
+bool param_filter(struct request *r, struct muster_filter *ret)
+{
+    enum job_state state;
+    ret->state = http_param(r, "state");
+    if (ret->state && job_state_parse(slice_str(ret->state), &state))
+        return refuse(r, "state", ret->state,
+                      "scheduled, ready, running, completed, cancelled, expired or parked (failed "
+                      "for good)");
+    return is_name(r, "queue", &ret->queue) && is_name(r, "kind", &ret->kind);
+}

@@ -1,0 +1,116 @@
+/* redact.c: copies msgpack and replaces values. */
+#include "client/web/request/redact.h"
+
+#include <strings.h>
+
+#include "proto/base/text/words.h"
+#include "proto/wire/wire.h"
+
+static const char *all_keys; /* global, like the setting */
+
+void redact_keys(const char *keys)
+{
+    all_keys = keys;
+}
+
+struct copy {
+    struct wire_reader from;
+    struct buf *to;
+};
+
+static bool is_hidden(struct slice key)
+{
+    struct slice one;
+    for (const char *keys = all_keys; item_take(&keys, &one);)
+        if (one.len && one.len == key.len &&
+            strncasecmp((const char *)one.data, (const char *)key.data, one.len) == 0)
+            return true;
+    return false;
+}
+
+/* Other keys are muster's own. */
+static bool is_of_users(struct slice key)
+{
+    return slice_is(key, "args") || slice_is(key, "result") || slice_is(key, "checkpoint");
+}
+
+static int copy_value(struct copy *c, bool of_users);
+
+static int copy_pair(struct copy *c, bool of_users)
+{
+    struct wire_reader ahead = c->from;
+    struct wire_token key;
+    struct slice bytes;
+    if (wire_read(&ahead, &key) || wire_skip(&c->from, &bytes))
+        return MUSTER_EPROTO;
+    wire_raw(c->to, bytes);
+    if (key.kind != WIRE_STR)
+        return copy_value(c, of_users);
+    if (!of_users || !is_hidden(key.bytes))
+        return copy_value(c, of_users || is_of_users(key.bytes));
+    wire_cstr(c->to, REDACT_TEXT);
+    return wire_skip(&c->from, NULL);
+}
+
+static int copy_value(struct copy *c, bool of_users)
+{
+    struct wire_reader ahead = c->from;
+    struct wire_token token;
+    struct slice bytes;
+    int error = wire_read(&ahead, &token);
+    if (error)
+        return error;
+    if (token.kind != WIRE_ARRAY && token.kind != WIRE_MAP) {
+        error = wire_skip(&c->from, &bytes);
+        if (!error)
+            wire_raw(c->to, bytes);
+        return error;
+    }
+    c->from = ahead;
+    if (token.kind == WIRE_ARRAY)
+        wire_array(c->to, token.count);
+    else
+        wire_map(c->to, token.count);
+    for (uint32_t i = 0; i < token.count && !error; i++)
+        error = token.kind == WIRE_ARRAY ? copy_value(c, of_users) : copy_pair(c, of_users);
+    return error;
+}
+
+int redact_to_json(struct slice value, struct buf *out)
+{
+    struct buf shown;
+    if (!all_keys)
+        return msgpack_to_json(value, out);
+    int error = wire_answer_check(value); /* also limits its depth */
+    if (error)
+        return error;
+    buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */
+    struct copy copy = {{value}, &shown};
+    error = copy_value(&copy, false);
+    error = error ? error : shown.error;
+    error = error ? error : msgpack_to_json(buf_slice(&shown), out);
+    buf_fini(&shown);
+    return error;
+}
+
+int redact_in_args(json_t *args)
+{
+    const char *key;
+    json_t *value;
+    size_t index;
+    int error = 0;
+    if (!all_keys)
+        return 0;
+    json_object_foreach(args, key, value)
+    {
+        if (!is_hidden(slice_str(key)))
+            error = error ? error : redact_in_args(value);
+        else if (json_object_set_new(args, key, json_string(REDACT_TEXT)))
+            error = MUSTER_ENOMEM;
+    }
+    json_array_foreach(args, index, value)
+    {
+        error = error ? error : redact_in_args(value);
+    }
+    return error;
+}

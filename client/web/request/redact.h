@@ -1,0 +1,21 @@
+/* redact.h: hides secrets in users' data: the values of certain keys are never included in
+ * answers. */
+#ifndef CLIENT_WEB_REQUEST_REDACT_H
+#define CLIENT_WEB_REQUEST_REDACT_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/json/json.h"
+
+/* Replaces such a value. */
+#define REDACT_TEXT "[hidden]"
+
+/* Sets the keys from the setting `hide` at the start: "password,token", or NULL. The caller keeps
+ * ownership. They apply to args, results and checkpoints, at any depth, ignoring case. */
+void redact_keys(const char *keys);
+/* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
+int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
+/* Replaces the values of these keys in args. MUSTER_ENOMEM. */
+int redact_in_args(json_t *args) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,105 @@
+/* token_scope.c: applies the limits of tokens when that requires looking at an answer. */
+#include "client/web/request/token_scope.h"
+
+#include <stdio.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/pending.h"
+#include "proto/wire/map_writer.h"
+
+/* If not, logs it with `why`. */
+static bool check_queue(const struct request *r, struct slice queue, char *why, size_t why_size)
+{
+    if (grant_reaches(&r->grant, queue))
+        return true;
+    (void)snprintf(why, why_size, "the token %s is not for the queue %.*s", grant_name(&r->grant),
+                   SLICE_FMT(queue));
+    admission_refused(r, why);
+    return false;
+}
+
+bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply)
+{
+    char why[ACCESS_WHY_BYTES];
+    int error = 0;
+    if (field_job_check(job, reply, &error)) {
+        if (check_queue(r, field_text(job, "queue"), why, sizeof why))
+            return true;
+        error = MUSTER_EGONE; /* as the broker answers for keys of other queues */
+    }
+    tell_no_job(r, error);
+    return false;
+}
+
+/* ---- routes without a queue ---- */
+
+bool token_scope_all(struct request *r, const char *what)
+{
+    char why[ACCESS_WHY_BYTES];
+    if (grant_is_whole(&r->grant))
+        return true;
+    (void)snprintf(why, sizeof why, "%s of all queues, and the token %s is not", what,
+                   grant_name(&r->grant));
+    admission_refused(r, why);
+    problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
+bool token_scope_submit(const struct request *r, const struct new_job *job, char *why,
+                        size_t why_size)
+{
+    const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
+    return check_queue(r, slice_of(queue->text, queue->number), why, why_size);
+}
+
+/* ---- lists ---- */
+
+static bool next_in_scope(const struct request *r, struct wire_reader *from, uint32_t *left,
+                          struct slice *ret)
+{
+    while (*left) {
+        --*left;
+        if (wire_skip(from, ret))
+            return false;
+        if (grant_reaches(&r->grant, field_text(*ret, "queue")))
+            return true;
+    }
+    return false;
+}
+
+void token_scope_list(const struct request *r, struct slice array, struct buf *to)
+{
+    struct wire_reader begin = {array};
+    struct wire_token token;
+    struct slice entry;
+    if (grant_is_whole(&r->grant) || wire_read(&begin, &token) || token.kind != WIRE_ARRAY) {
+        wire_raw(to, array);
+        return;
+    }
+    struct wire_reader at = begin;
+    uint32_t count = 0, left = token.count;
+    while (next_in_scope(r, &at, &left, &entry))
+        count++;
+    wire_array(to, count);
+    for (left = token.count; next_in_scope(r, &begin, &left, &entry);)
+        wire_raw(to, entry);
+}
+
+/* ---- watch tokens ---- */
+
+void token_scope_watched(struct slice job, struct buf *to)
+{
+    static const char *const keys[] = {"id",         "kind",        "state",
+                                       "progress",   "created_at",  "run_at",
+                                       "started_at", "finished_at", "result"};
+    struct map_writer map = wire_map_begin(to);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        struct slice value = field_value(job, keys[i]);
+        if (value.len)
+            wire_raw(put_key(&map, keys[i]), value);
+        else
+            wire_nil(put_key(&map, keys[i]));
+    }
+    wire_map_end(&map);
+}

@@ -1,0 +1,23 @@
+/* token_scope.h: applies the limits of tokens to what a route deals with. If a function returns
+ * false, it has answered with a problem. */
+#ifndef CLIENT_WEB_REQUEST_TOKEN_SCOPE_H
+#define CLIENT_WEB_REQUEST_TOKEN_SCOPE_H
+
+#include "client/lib/new_job.h"
+#include "client/web/http/http.h"
+#include "muster/client.h"
+
+/* Whether a job from a reply exists and is in one of the token's queues. */
+bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply);
+/* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
+ * are". */
+bool token_scope_all(struct request *r, const char *what);
+/* Whether a job may be submitted to its queue. If not, sets `why`, but does not answer. */
+bool token_scope_submit(const struct request *r, const struct new_job *job, char *why,
+                        size_t why_size);
+/* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
+void token_scope_list(const struct request *r, struct slice array, struct buf *to);
+/* Appends what a watch token shows of its job: a map without details such as args and workers. */
+void token_scope_watched(struct slice job, struct buf *to);
+
+#endif

@@ -1,0 +1,209 @@
+/* dns_lookup.c: getaddrinfo() in detached threads. A thread only shares its lookup, which the last
+ * one frees. */
+#include "proto/conn/dns_lookup.h"
+
+#include <dlfcn.h>
+#include <netdb.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "proto/base/os/thread.h"
+
+#define ASKING_MAX       4  /* threads of one lookup */
+#define NI_NUMERIC_BYTES 80 /* "v6%interface" */
+
+/* ---- addresses ---- */
+
+static bool has(const struct addresses *a, const char *text)
+{
+    for (size_t i = 0; i < a->count; i++)
+        if (strcmp(a->text[i], text) == 0)
+            return true;
+    return false;
+}
+
+static void put_address(struct addresses *to, const struct addrinfo *from,
+                        const struct host_port *of)
+{
+    char host[NI_NUMERIC_BYTES];
+    if (to->count == ADDRESSES_MAX ||
+        getnameinfo(from->ai_addr, from->ai_addrlen, host, sizeof host, NULL, 0, NI_NUMERICHOST))
+        return;
+    bool v6 = from->ai_family == AF_INET6;
+    (void)snprintf(to->text[to->count], ADDRESS_BYTES, "tcp://%s%s%s%s:%s", of->source,
+                   v6 ? "[" : "", host, v6 ? "]" : "", of->port);
+    to->count += !has(to, to->text[to->count]);
+}
+
+/* Adds the addresses to `ret`. */
+static int ask(const struct host_port *of, int flags, struct addresses *ret)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
+    struct addrinfo *found = NULL;
+    int error = getaddrinfo(of->host, NULL, &hints, &found);
+    for (const struct addrinfo *it = error ? NULL : found; it; it = it->ai_next)
+        put_address(ret, it, of);
+    if (!error && found) {
+        freeaddrinfo(found);
+        return 0;
+    }
+    return !error || error == EAI_NONAME || error == EAI_NODATA || error == EAI_ADDRFAMILY
+               ? EAI_NONAME
+               : EAI_AGAIN;
+}
+
+bool addresses_of_number(const struct host_port *of, struct addresses *ret)
+{
+    ret->count = 0;
+    return ask(of, AI_NUMERICHOST, ret) == 0;
+}
+
+int addresses_of_name(const struct host_port *of, struct addresses *ret)
+{
+    ret->count = 0;
+    return ask(of, 0, ret);
+}
+
+bool addresses_of_numbers(const struct hosts *of, struct addresses *ret)
+{
+    ret->count = 0;
+    for (size_t i = 0; i < of->count; i++)
+        if (ask(&of->list[i], AI_NUMERICHOST, ret))
+            return false;
+    return true;
+}
+
+/* It is enough to find one of the hosts. */
+static int addresses_of_hosts(const struct hosts *of, struct addresses *ret)
+{
+    int worst = EAI_NONAME;
+    ret->count = 0;
+    for (size_t i = 0; i < of->count; i++)
+        if (ask(&of->list[i], 0, ret) == EAI_AGAIN)
+            worst = EAI_AGAIN;
+    return ret->count ? 0 : worst;
+}
+
+/* ---- lookups ---- */
+
+struct dns_lookup {
+    pthread_mutex_t lock;
+    struct hosts of;
+    int fd;
+    unsigned asking; /* number of threads */
+    bool wanted;     /* dns_lookup_end() has not been called */
+    bool answered;
+    int error;
+    struct addresses found;
+};
+
+/* Unlocks. */
+static void leave(struct dns_lookup *l)
+{
+    bool last = !l->wanted && l->asking == 0;
+    (void)pthread_mutex_unlock(&l->lock);
+    if (!last)
+        return;
+    (void)close(l->fd);
+    (void)pthread_mutex_destroy(&l->lock);
+    free(l);
+}
+
+static void *run(void *arg)
+{
+    struct dns_lookup *l = arg;
+    struct addresses found;
+    int error = addresses_of_hosts(&l->of, &found);
+    (void)pthread_mutex_lock(&l->lock);
+    l->asking--;
+    /* "no name server answered" is final only when no thread is asking any more */
+    if (!l->answered && (error != EAI_AGAIN || l->asking == 0)) {
+        l->answered = true;
+        l->error = error;
+        l->found = found;
+        (void)thread_wake(l->fd);
+    }
+    leave(l);
+    return NULL;
+}
+
+/* A thread may outlive its lookup, and the program may unload the library that contains this
+ * code. */
+static void stay_loaded(void)
+{
+    static const char here;
+    Dl_info us;
+    if (dladdr(&here, &us) && us.dli_fname)
+        (void)dlopen(us.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+}
+
+static int start_thread(struct dns_lookup *l)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_attr_t attributes;
+    pthread_t thread;
+    if (pthread_attr_init(&attributes))
+        return MUSTER_ENOMEM;
+    (void)pthread_once(&once, stay_loaded);
+    (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+    int error = thread_start(&thread, &attributes, run, l);
+    (void)pthread_attr_destroy(&attributes);
+    return error ? MUSTER_ENOMEM : 0;
+}
+
+int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of)
+{
+    struct dns_lookup *l = calloc(1, sizeof *l);
+    if (!l)
+        return MUSTER_ENOMEM;
+    *l = (struct dns_lookup){.of = *of, .asking = 1, .wanted = true};
+    (void)pthread_mutex_init(&l->lock, NULL);
+    l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (l->fd >= 0 && !start_thread(l)) {
+        *ret = l;
+        return 0;
+    }
+    l->asking = 0;
+    dns_lookup_end(&l);
+    return MUSTER_ENOMEM;
+}
+
+void dns_lookup_again(struct dns_lookup *l)
+{
+    (void)pthread_mutex_lock(&l->lock);
+    if (!l->answered && l->asking < ASKING_MAX && !start_thread(l))
+        l->asking++;
+    (void)pthread_mutex_unlock(&l->lock);
+}
+
+int dns_lookup_fd(const struct dns_lookup *l)
+{
+    return l->fd;
+}
+
+bool dns_lookup_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error)
+{
+    (void)pthread_mutex_lock(&l->lock);
+    bool answered = l->answered;
+    if (answered) {
+        *ret = l->found;
+        *ret_error = l->error;
+    }
+    (void)pthread_mutex_unlock(&l->lock);
+    return answered;
+}
+
+void dns_lookup_end(struct dns_lookup **lookup)
+{
+    struct dns_lookup *l = *lookup;
+    if (!l)
+        return;
+    *lookup = NULL;
+    (void)pthread_mutex_lock(&l->lock);
+    l->wanted = false;
+    leave(l);
+}

@@ -1,0 +1,125 @@
+/* endpoint_parse.c: takes endpoints apart, and checks them before libzmq sees them, since it does
+ * not say what is wrong. */
+#include "proto/conn/endpoint_parse.h"
+
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/un.h>
+
+#include "proto/base/text/words.h"
+
+bool host_port_split(const char *endpoint, struct host_port *ret)
+{
+    const char *source = endpoint + 6, *colon = strrchr(endpoint, ':'),
+               *end = strrchr(endpoint, ';');
+    const char *host = end ? end + 1 : source;
+    if (strncmp(endpoint, "tcp://", 6) != 0 || colon <= host)
+        return false;
+    size_t len = (size_t)(colon - host), source_len = (size_t)(host - source);
+    if (len > 2 && host[0] == '[' && host[len - 1] == ']') {
+        host++;
+        len -= 2;
+    }
+    if (len >= sizeof ret->host || source_len >= sizeof ret->source || !colon[1] ||
+        strlen(colon + 1) >= sizeof ret->port)
+        return false;
+    (void)snprintf(ret->source, sizeof ret->source, "%.*s", (int)source_len, source);
+    (void)snprintf(ret->host, sizeof ret->host, "%.*s", (int)len, host);
+    (void)snprintf(ret->port, sizeof ret->port, "%s", colon + 1);
+    return true;
+}
+
+bool hosts_next(const char **rest, char ret[ONE_HOST_BYTES])
+{
+    struct slice host;
+    if (!item_take(rest, &host))
+        return false;
+    (void)snprintf(ret, ONE_HOST_BYTES, "tcp://%.*s", SLICE_FMT(host));
+    return true;
+}
+
+bool hosts_split(const char *endpoint, struct hosts *ret)
+{
+    char host[ONE_HOST_BYTES];
+    ret->count = 0;
+    if (strncmp(endpoint, "tcp://", strlen("tcp://")) != 0)
+        return false;
+    for (const char *rest = endpoint + strlen("tcp://"); hosts_next(&rest, host); ret->count++)
+        if (ret->count == HOSTS_MAX || !host_port_split(host, &ret->list[ret->count]))
+            return false;
+    return ret->count;
+}
+
+static const char *fault_of_path(const char *path)
+{
+    size_t len = strlen(path);
+    return len && len < sizeof((struct sockaddr_un *)NULL)->sun_path
+               ? NULL
+               : "the path after ipc:// has 1 to 107 bytes";
+}
+
+static bool is_port(const char *text, unsigned long least)
+{
+    unsigned long port = strtoul(text, NULL, 10);
+    return !text[strspn(text, "0123456789")] && port >= least && port <= UINT16_MAX;
+}
+
+/* Returns NULL if nothing is wrong. */
+static const char *fault_of(const char *endpoint, bool bind)
+{
+    struct host_port of;
+    if (strncmp(endpoint, "ipc://", 6) == 0)
+        return fault_of_path(endpoint + 6);
+    if (strncmp(endpoint, "tcp://", 6) != 0)
+        return "it must begin with tcp:// or ipc://";
+    if (!strchr(endpoint + 6, ':'))
+        return "the port is missing; use tcp://HOST:PORT";
+    if (!host_port_split(endpoint, &of) || strpbrk(of.host, " \t\r\n/"))
+        return "use tcp://HOST:PORT";
+    if (bind)
+        return is_port(of.port, 0) || strcmp(of.port, "*") == 0
+                   ? NULL
+                   : "the port must be a number up to 65535, or * for any free one";
+    if (strcmp(of.host, "*") == 0)
+        return "* cannot be connected to; name a host";
+    return is_port(of.port, 1) ? NULL : "the port must be a number from 1 to 65535";
+}
+
+/* To connect, checks each part of "tcp://HOST:PORT,HOST:PORT". */
+static const char *fault_of_places(const char *endpoint, bool bind)
+{
+    char host[ONE_HOST_BYTES];
+    const char *fault = NULL, *rest = endpoint + strlen("tcp://");
+    if (bind || strncmp(endpoint, "tcp://", strlen("tcp://")) != 0 || !strchr(endpoint, ','))
+        return fault_of(endpoint, bind);
+    for (int count = 0; !fault && hosts_next(&rest, host); count++)
+        fault =
+            count == HOSTS_MAX ? "a broker can have 8 addresses at most" : fault_of(host, false);
+    return fault;
+}
+
+static int check(const char *endpoint, bool bind, char *why, size_t why_size)
+{
+    char whole[ONE_HOST_BYTES];
+    const char *fault = fault_of_places(endpoint, bind);
+    if (!fault)
+        return 0;
+    int len = snprintf(whole, sizeof whole, "tcp://%s", endpoint);
+    if (len > 0 && (size_t)len < sizeof whole && !fault_of_places(whole, bind))
+        (void)snprintf(why, why_size, "invalid endpoint \"%s\": write %s", endpoint, whole);
+    else
+        (void)snprintf(why, why_size, "invalid endpoint \"%s\": %s", endpoint, fault);
+    return MUSTER_EINVAL;
+}
+
+int endpoint_to_connect(const char *endpoint, char *why, size_t why_size)
+{
+    return check(endpoint, false, why, why_size);
+}
+
+int endpoint_to_bind(const char *endpoint, char *why, size_t why_size)
+{
+    return check(endpoint, true, why, why_size);
+}

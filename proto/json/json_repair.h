@@ -1,0 +1,24 @@
+/* json_repair.h: repairs JSON text that msgpack or the parser would refuse. Only for json*.c. */
+#ifndef PROTO_JSON_JSON_REPAIR_H
+#define PROTO_JSON_JSON_REPAIR_H
+
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+
+/* Copies the text. Incomplete characters (lone surrogates, invalid UTF-8) and NUL in keys become
+ * U+FFFD. Numbers beyond 64 bits, NaN, Infinity, and values that are nested too deep become strings
+ * with their own text. Nothing else changes, so text that is not JSON is still not JSON. Returns 0
+ * or the buffer's error. */
+int json_repair(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
+
+/* Copies the text, in which integers beyond 64 bits become floats. Returns 0 or the buffer's error.
+ */
+int json_widen(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
+
+/* Returns the position after the string that begins at `at`; past the end of the text if the string
+ * does not end. */
+size_t json_string_end(const char *text, size_t len, size_t at);
+/* Whether the digits are an integer from 2^63 to 2^64-1. */
+bool json_is_large(const char *digits, size_t len, uint64_t *ret);
+
+#endif

@@ -1,0 +1,197 @@
+/* The worker's session machine in virtual time: how it connects, greets, and notices that a broker
+ * is gone. Letters and numbers name the case of the design notes that a test plays. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/worker/lib/session/core_rig.h"
+
+static void greets_and_tells_its_credit(void **state)
+{
+    (void)state;
+    rig_tick(&rig);
+    rig_expect(&rig, "open\n");
+    worker_core_connected(&rig.core, rig.now);
+    rig_expect(&rig, "HELLO 1 next=1\n");
+    rig_welcome(&rig, 7, 0);
+    rig_expect(&rig, "ready\n");
+    rig_tick(&rig);
+    rig_expect(&rig, "CREDIT 2\n");
+    rig_wait(&rig, 999);
+    rig_expect(&rig, "");
+    rig_wait(&rig, 1);
+    rig_expect(&rig, "HEARTBEAT\n");
+}
+
+static void welcome_of_another_hello_is_dropped(void **state)
+{
+    (void)state;
+    rig_tick(&rig);
+    worker_core_connected(&rig.core, rig.now);
+    rig_forget_trace(&rig);
+    rig.last_hello = 99;
+    rig_welcome(&rig, 7, 0);
+    rig_tick(&rig);
+    rig_expect(&rig, "");
+}
+
+/* M5: three heartbeats of silence end the connection; with a job held, attempts are at most 2 s
+ * apart. */
+static void silence_reconnects_soon_while_holding(void **state)
+{
+    uint64_t last;
+
+    (void)state;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 1);
+    assert_true(rig_begin(&rig, 1));
+    rig_forget_trace(&rig);
+    for (int i = 0; i < 2; i++)
+        rig_wait(&rig, 1000);
+    rig_expect(&rig, "HEARTBEAT\nHEARTBEAT\n");
+    rig_wait(&rig, 1000);
+    rig_expect(&rig, "trouble: the broker does not respond\n"
+                     "close\n");
+    for (int attempt = 0; attempt < 20; attempt++) {
+        last = rig.now;
+        while (rig.core.state == LINK_CLOSED)
+            rig_wait(&rig, 10);
+        assert_true(rig.now - last <= 2010);
+        rig_expect(&rig, "open\n");
+        worker_core_lost(&rig.core, "refused", rig.now);
+        rig_expect(&rig, attempt ? "close\n" : "trouble: refused\nclose\n"); /* told once */
+    }
+}
+
+/* A connection that fails in many ways in turn does not fill a log. */
+static void troubles_are_told_once_until_a_session(void **state)
+{
+    char why[16];
+
+    (void)state;
+    rig_tick(&rig);
+    for (int round = 0; round < 3; round++) {
+        for (uint32_t i = 0; i < 2 * TROUBLES_TOLD; i++) {
+            rig.core.state = LINK_OPENING;
+            rig_forget_trace(&rig);
+            snprintf(why, sizeof why, "trouble %u", i);
+            worker_core_lost(&rig.core, why, rig.now);
+            assert_int_equal(strstr(rig.trace, why) != NULL, !round && i < TROUBLES_TOLD);
+        }
+    }
+    while (rig.core.state == LINK_CLOSED)
+        rig_wait(&rig, 10);
+    worker_core_connected(&rig.core, rig.now);
+    rig_forget_trace(&rig);
+    rig_welcome(&rig, 7, 0);
+    rig_expect(&rig, "fine: connected\nready\n");
+    worker_core_lost(&rig.core, "trouble 1", rig.now);
+    rig_expect(&rig, "trouble: trouble 1\nclose\n");
+}
+
+/* However long it has been away: what is asked next is a name server. */
+static void a_name_that_is_not_known_is_asked_for_soon(void **state)
+{
+    (void)state;
+    rig_tick(&rig);
+    for (int attempt = 0; attempt < 20; attempt++) {
+        worker_core_lost(&rig.core, "no such host", rig.now);
+        worker_core_hurry(&rig.core, rig.now);
+        rig_wait(&rig, HURRY_MS);
+        assert_int_equal(rig.core.state, LINK_OPENING);
+    }
+}
+
+/* With nothing held the attempts go up to 8 s apart. */
+static void idle_backs_off(void **state)
+{
+    uint64_t longest = 0, last;
+
+    (void)state;
+    rig_tick(&rig);
+    worker_core_lost(&rig.core, "refused", rig.now);
+    for (int attempt = 0; attempt < 20; attempt++) {
+        last = rig.now;
+        while (rig.core.state == LINK_CLOSED)
+            rig_wait(&rig, 10);
+        longest = rig.now - last > longest ? rig.now - last : longest;
+        worker_core_lost(&rig.core, "refused", rig.now);
+    }
+    assert_in_range(longest, 6000, 8010);
+}
+
+/* After SIGSTOP or a pause of the machine the broker's messages are still unread: that is no
+ * silence of the broker. */
+static void a_suspended_process_is_no_silence(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig_wait(&rig, 60000);
+    rig_expect(&rig, "HEARTBEAT\n");
+    for (int i = 0; i < 2; i++)
+        rig_wait(&rig, 1000);
+    rig_forget_trace(&rig);
+    rig_wait(&rig, 1000);
+    rig_expect(&rig, "trouble: the broker does not respond\n"
+                     "close\n");
+}
+
+static void silence_is_at_most_half_the_lease(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig.core.lease_ms = 4000;
+    rig_wait(&rig, 1999);
+    rig_forget_trace(&rig);
+    rig_wait(&rig, 1);
+    rig_expect(&rig, "trouble: the broker does not respond\n"
+                     "close\n");
+}
+
+static void no_answer_to_hello_is_a_loss(void **state)
+{
+    (void)state;
+    rig_tick(&rig);
+    rig_wait(&rig, 60000);
+    rig_expect(&rig, "open\n"); /* the connection says itself when it has failed */
+    worker_core_connected(&rig.core, rig.now);
+    rig_forget_trace(&rig);
+    rig_wait(&rig, 10000);
+    rig_expect(&rig, "trouble: no answer to HELLO\nclose\n");
+}
+
+static void goodbye_of_the_broker_is_a_loss(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig_send(&rig, MSG_GOODBYE);
+    rig_expect(&rig, "trouble: the broker is stopping\nclose\n");
+    while (rig.core.state == LINK_CLOSED)
+        rig_wait(&rig, 10);
+    worker_core_connected(&rig.core, rig.now);
+    rig_welcome(&rig, 8, 0);
+    rig_expect(&rig, "open\nHELLO 2 next=1\nfine: connected\nready\n");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(greets_and_tells_its_credit),
+        TEST(welcome_of_another_hello_is_dropped),
+        TEST(silence_reconnects_soon_while_holding),
+        TEST(troubles_are_told_once_until_a_session),
+        TEST(a_name_that_is_not_known_is_asked_for_soon),
+        TEST(idle_backs_off),
+        TEST(a_suspended_process_is_no_silence),
+        TEST(silence_is_at_most_half_the_lease),
+        TEST(no_answer_to_hello_is_a_loss),
+        TEST(goodbye_of_the_broker_is_a_loss),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,87 @@
+/* drain_status.c: logs a few lines, and sends EXTEND_TIMEOUT_USEC with each. */
+#include "worker/drain_status.h"
+
+#include <stdio.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/text/text.h"
+#include "worker/exec/log_out.h"
+
+#define LOG_MS    60000u
+#define LAST_MS   1000u               /* a line this close to the end would be pointless */
+#define EXTEND_MS (6 * DRAIN_TELL_MS) /* also enough for the end after the last line */
+
+static uint64_t logged_ms; /* the last line; 0: there was nothing to wait for */
+
+/* "2 running jobs to finish (mail.send, resize) and for a broker to take 1 result" */
+static void add_what(struct buf *text, const struct worker_wait *wait)
+{
+    if (wait->jobs)
+        (void)buf_printf(text, "%u running job%s to finish (", wait->jobs,
+                         wait->jobs == 1 ? "" : "s");
+    for (size_t i = 0; i < wait->kind_count; i++)
+        (void)buf_printf(text, "%s%.*s", i ? ", " : "", SLICE_FMT(wait->kinds[i]));
+    if (wait->jobs)
+        (void)buf_printf(text, "%s)", wait->kind_count == WAIT_KINDS ? " ..." : "");
+    if (wait->results)
+        (void)buf_printf(text, "%sa broker to take %u result%s", wait->jobs ? " and for " : "",
+                         wait->results, wait->results == 1 ? "" : "s");
+}
+
+/* After Ctrl-C, explains why the program is still running. */
+static void log_wait(const struct worker_wait *wait, const char *signal, const char *until)
+{
+    char most[DURATION_TEXT_BYTES];
+    struct buf text;
+
+    buf_init(&text, 2048);
+    duration_format(wait->left_ms, most);
+    if (!wait->left_ms)
+        (void)buf_printf(&text, "time is up; no longer waiting for ");
+    else if (logged_ms)
+        (void)buf_printf(&text, "still waiting, until %s, for ", until);
+    else
+        (void)buf_printf(&text, "waiting up to %s, until %s, for ", most, until);
+    add_what(&text, wait);
+    if (!wait->left_ms)
+        (void)buf_printf(&text, "; unfinished jobs run again later");
+    else if (!logged_ms)
+        (void)buf_printf(&text, "; %s again stops at once; unfinished jobs run again later",
+                         signal);
+    (void)buf_append(&text, "", 1);
+    log_out_line("info", (const char *)text.data);
+    buf_fini(&text);
+}
+
+static void extend(const struct worker_wait *wait, const char *until)
+{
+    char state[200];
+
+    (void)snprintf(state, sizeof state,
+                   "EXTEND_TIMEOUT_USEC=%u\nSTATUS=draining until %s, running jobs: %u",
+                   EXTEND_MS * 1000, until, wait->jobs);
+    notify_state(state);
+}
+
+void drain_tell(const struct worker_wait *wait, const char *signal)
+{
+    uint64_t now = clock_ms();
+    char until[TIME_TEXT_BYTES];
+
+    time_format(clock_wall_ms() + wait->left_ms, until);
+    extend(wait, until);
+    if (!wait->jobs && !wait->results)
+        return;
+    if (wait->left_ms && (wait->left_ms < LAST_MS || (logged_ms && now < logged_ms + LOG_MS)))
+        return;
+    log_wait(wait, signal, until);
+    logged_ms = now;
+}
+
+void drain_tell_end(void)
+{
+    if (logged_ms)
+        log_out_line("info", "no job is running any more, and every result is acknowledged");
+}

@@ -1,0 +1,74 @@
+/* live_log.c: a lock between the writer and the readers. */
+#include "worker/lib/handler/live_log.h"
+
+#include "worker/lib/handler/capture_buffer.h"
+
+void live_log_init(struct live_log *l, void (*news)(void *ctx), void *ctx)
+{
+    *l = (struct live_log){.news = news, .ctx = ctx};
+    pthread_mutex_init(&l->lock, NULL);
+}
+
+void live_log_fini(struct live_log *l)
+{
+    pthread_mutex_destroy(&l->lock);
+}
+
+void live_log_begin(struct live_log *l, const struct job *job, struct capture *log)
+{
+    log->live = l;
+    pthread_mutex_lock(&l->lock);
+    l->job = job;
+    l->log = log;
+    l->read = false;
+    pthread_mutex_unlock(&l->lock);
+}
+
+uint64_t live_log_end(struct capture *log)
+{
+    struct live_log *l = log->live;
+    bool read;
+
+    if (!l)
+        return 0;
+    log->live = NULL;
+    pthread_mutex_lock(&l->lock);
+    read = l->read;
+    l->job = NULL;
+    l->log = NULL;
+    pthread_mutex_unlock(&l->lock);
+    return read ? log->total : 0;
+}
+
+void live_log_lock(struct live_log *l)
+{
+    pthread_mutex_lock(&l->lock);
+}
+
+void live_log_unlock(struct live_log *l)
+{
+    bool awaited = l->awaited;
+
+    l->awaited = false;
+    pthread_mutex_unlock(&l->lock);
+    if (awaited)
+        l->news(l->ctx);
+}
+
+void live_log_read(struct live_log *l, const struct job *job, size_t max, uint64_t *offset,
+                   struct buf *out)
+{
+    pthread_mutex_lock(&l->lock);
+    if (l->job == job && l->log) {
+        struct slice kept = capture_slice(l->log);
+        uint64_t all = l->log->total, first = all - kept.len;
+        if (*offset < first || *offset > all)
+            *offset = first;
+        size_t more = (size_t)(all - *offset);
+        (void)buf_append(out, kept.data + (*offset - first), more < max ? more : max);
+        l->read = true;
+    }
+    if (!out->len)
+        l->awaited = true;
+    pthread_mutex_unlock(&l->lock);
+}

@@ -1,0 +1,36 @@
+/* held.h: the part of the session's state machine that handles jobs: it accepts, returns, stops and
+ * measures them, and calculates credit. */
+#ifndef WORKER_LIB_SESSION_HELD_H
+#define WORKER_LIB_SESSION_HELD_H
+
+#include "worker/lib/session/worker_core.h"
+
+/* Handles a JOBS message on the current route. Returns false if it could not be accepted, and the
+ * broker must be told with a new HELLO. */
+bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now);
+/* Returns jobs that have not started within RELEASE_AFTER_MS. */
+void held_review(struct worker_core *c, uint64_t now);
+/* Returns all jobs that have not started. */
+void held_release_waiting(struct worker_core *c);
+/* Stops jobs that can continue elsewhere. */
+void held_stop_resumable(struct worker_core *c);
+/* Returns the job with this ID and run, or NULL. */
+const struct job *held_find(const struct worker_core *c, uint64_t id, uint32_t run);
+void held_cancel(struct worker_core *c, const struct msg_cancel *m);
+void held_abandon(struct worker_core *c, const struct msg_abandon *m);
+/* Returns the credit that the session should have now. */
+uint32_t held_credit(const struct worker_core *c);
+/* Whether results should be sent at once instead of collecting them, because slots are free and
+ * jobs take long. */
+bool held_eager(const struct worker_core *c);
+
+/* Everything that HELLO must list: jobs that are held, and results that are not acknowledged. The
+ * arrays are in one allocation, freed by free(ret->ids). MUSTER_ENOMEM. */
+struct held_list {
+    uint64_t *ids;
+    uint32_t *runs, *ms; /* ms: running time, UINT32_MAX if not started */
+    uint32_t count;
+};
+int held_list_make(const struct worker_core *c, uint64_t now, struct held_list *ret);
+
+#endif

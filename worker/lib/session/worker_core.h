@@ -1,0 +1,138 @@
+/* worker_core.h: the session of a worker at one broker, as a pure state machine. Time, messages and
+ * events of jobs go in; through the callbacks, it sends messages and starts and stops jobs. It uses
+ * no clock, socket, thread or log.
+ *
+ * It implements heartbeats in both directions as in Paranoid Pirate, HELLO numbers, credit, results
+ * that are kept until they are acknowledged, and draining. Callbacks must not call the state
+ * machine. Times are monotonic milliseconds. */
+#ifndef WORKER_LIB_SESSION_WORKER_CORE_H
+#define WORKER_LIB_SESSION_WORKER_CORE_H
+
+#include "proto/base/rng.h"
+#include "worker/lib/session/report_sender.h"
+#include "worker/lib/session/results.h"
+
+#define TROUBLES_TOLD    8u /* number of different problems reported between two sessions */
+#define HURRY_MS         1000u
+#define RELEASE_AFTER_MS 200u /* a job that has not started by then is returned */
+/* Jobs listed in one part of a HELLO, so that it fits any broker's frame limit (at most
+ * HELLO_HELD_MAX). */
+#define HELLO_PART_JOBS 2048u
+
+/* The contents of HELLO, borrowed as long as the state machine exists. */
+struct worker_identity {
+    uint8_t session[SESSION_ID_BYTES];
+    struct slice name, host;
+    uint32_t pid, slots;
+    const struct slice *queues;
+    uint32_t queue_count;
+    const uint32_t *weights; /* one per queue, or NULL: all 1 */
+    bool strict;
+    const struct slice *kinds;
+    uint32_t kind_count;
+};
+
+struct worker_core_ops {
+    void (*open)(void *ctx); /* create a socket and connect; then call _connected or _lost */
+    void (*close)(void *ctx, bool linger); /* close it; linger: send pending messages first */
+    void (*send)(void *ctx, const struct msg *m);
+    /* Run all jobs in the batch; each is returned once through worker_core_finished, even if
+     * revoked. The current frame then belongs to the batch. */
+    void (*start)(void *ctx, struct job_batch *batch);
+    void (*stop)(void *ctx, struct job *job); /* job->stop has been set */
+    /* Read what the job has logged, if it is running; see live_log_read(). */
+    void (*read_log)(void *ctx, const struct job *job, size_t max, uint64_t *offset,
+                     struct buf *out);
+    void (*ready)(void *ctx); /* WELCOME came */
+    /* For people. If it is trouble while the state is LINK_SERVING, the connection stands. */
+    void (*note)(void *ctx, bool trouble, const char *text);
+};
+
+enum link_state {
+    LINK_CLOSED,   /* waits until open_ms */
+    LINK_OPENING,  /* not connected yet */
+    LINK_GREETING, /* HELLO sent, but no WELCOME yet */
+    LINK_SERVING,
+    LINK_ENDED /* drained, GOODBYE sent */
+};
+
+struct worker_core {
+    const struct worker_identity *who;
+    const struct worker_core_ops *ops;
+    void *ctx;
+    struct rng rng;
+
+    enum link_state state;
+    uint64_t open_ms;    /* when to open, if closed */
+    uint64_t opened_ms;  /* start of the latest attempt; whoever makes it reports its failure */
+    uint64_t greeted_ms; /* when HELLO was sent, then when WELCOME arrived */
+    uint64_t unknown_ms; /* when the last UNKNOWN was answered with HELLO; 0: never */
+    uint64_t heard_ms, sent_ms;
+    uint64_t ticked_ms;           /* a long gap means that this process was suspended */
+    uint32_t failures;            /* consecutive attempts without a lasting session */
+    uint64_t told[TROUBLES_TOLD]; /* hashes of problems reported since the last session */
+    uint32_t told_count;
+
+    uint64_t hello; /* number of the last HELLO */
+    uint64_t epoch; /* from the last WELCOME, like everything below */
+    uint32_t heartbeat_ms, lease_ms, spread_ms;
+    uint32_t max_payload;
+
+    struct list fresh;      /* latest batches, until RELEASE_AFTER_MS have passed */
+    struct list old;        /* older ones, whose unstarted jobs were returned */
+    uint32_t held_jobs;     /* number of jobs to be reported */
+    uint32_t abandoned;     /* number of running jobs that will not be reported */
+    uint32_t abandoned_now; /* of these, those stopped by the latest ABANDON */
+    struct results results;
+    struct report_sender reports;
+    bool takes_reports;       /* the broker accepts reports */
+    struct list log_requests; /* for log_requests.c */
+    uint32_t log_request_count;
+    struct buf log_part;
+
+    uint64_t run_ns;    /* moving average of the time that a job takes */
+    bool measured;      /* run_ns has a value */
+    bool gave_back;     /* jobs were returned for lack of time; no prefetch until a result */
+    uint32_t room;      /* the most jobs at once, at first CREDIT_MAX; see learn_room() */
+    uint32_t elsewhere; /* slots used by jobs of other brokers */
+    uint32_t share;     /* slots reserved for this broker */
+    bool credit_told;
+    uint32_t credit; /* the last one sent */
+    bool draining;
+    bool short_of_memory; /* something was not kept: HELLO will tell the broker */
+};
+
+/* `seed` is for random delays. The first attempt is made on the first tick. */
+void worker_core_init(struct worker_core *c, const struct worker_identity *who,
+                      const struct worker_core_ops *ops, void *ctx, uint64_t seed);
+/* Frees results and batches. No handler may be running a job. */
+void worker_core_fini(struct worker_core *c);
+
+/* Does what is due, and sends what has been collected. Call this after each round of messages and
+ * events. */
+void worker_core_tick(struct worker_core *c, uint64_t now);
+/* When tick has something to do, even if nothing else happens. UINT64_MAX: never. */
+uint64_t worker_core_deadline(const struct worker_core *c);
+
+void worker_core_connected(struct worker_core *c, uint64_t now);
+void worker_core_lost(struct worker_core *c, const char *why, uint64_t now);
+/* After worker_core_lost(): tries again soon, because the next attempt only asks name servers,
+ * which does not burden any broker. */
+void worker_core_hurry(struct worker_core *c, uint64_t now);
+void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t now);
+/* A job was returned, finished or revoked. It is freed. */
+void worker_core_finished(struct worker_core *c, struct job *job);
+/* A job has reported for the first time. */
+void worker_core_reported(struct worker_core *c, struct report *report);
+/* Number of slots that jobs of other brokers are using. */
+void worker_core_elsewhere(struct worker_core *c, uint32_t slots);
+/* Accepts no new jobs, returns those that have not started, and sends GOODBYE when everything is
+ * acknowledged. */
+void worker_core_drain(struct worker_core *c);
+
+static inline bool worker_core_ended(const struct worker_core *c)
+{
+    return c->state == LINK_ENDED;
+}
+
+#endif

@@ -1,0 +1,73 @@
+/* spawn_request.c: sends messages with descriptors. */
+#include "worker/process/spawn_request.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+
+union control_buffer {
+    struct cmsghdr align;
+    char bytes[CMSG_SPACE(sizeof(int) * SPAWN_REQUEST_FDS)];
+};
+
+_Static_assert(offsetof(struct spawn_request, job) == sizeof(uint32_t), "the parts are neighbours");
+
+int spawn_request_send(int socket, uint32_t command, const struct job_env *job, const int *fds,
+                       size_t count)
+{
+    union control_buffer control;
+    struct iovec parts[] = {{&command, sizeof command},
+                            {(void *)(uintptr_t)job, job_env_bytes(job)}};
+    struct msghdr m = {.msg_iov = parts,
+                       .msg_iovlen = 2,
+                       .msg_control = control.bytes,
+                       .msg_controllen = CMSG_SPACE(sizeof(int) * count)};
+    struct cmsghdr *c;
+    ssize_t n;
+
+    memset(&control, 0, sizeof control);
+    c = CMSG_FIRSTHDR(&m);
+    c->cmsg_level = SOL_SOCKET;
+    c->cmsg_type = SCM_RIGHTS;
+    c->cmsg_len = CMSG_LEN(sizeof(int) * count);
+    memcpy(CMSG_DATA(c), fds, sizeof(int) * count);
+    do {
+        n = sendmsg(socket, &m, MSG_NOSIGNAL);
+    } while (n < 0 && errno == EINTR);
+    if (n < 0)
+        return errno == EPIPE || errno == ECONNRESET ? MUSTER_ECLOSED : MUSTER_EIO;
+    return 0;
+}
+
+int spawn_request_receive(int socket, struct spawn_request *ret, int fds[SPAWN_REQUEST_FDS],
+                          size_t *ret_count)
+{
+    union control_buffer control;
+    struct iovec part = {ret, sizeof *ret};
+    struct msghdr m = {.msg_iov = &part,
+                       .msg_iovlen = 1,
+                       .msg_control = control.bytes,
+                       .msg_controllen = sizeof control.bytes};
+    ssize_t n = recvmsg(socket, &m, MSG_CMSG_CLOEXEC);
+    const struct cmsghdr *c = CMSG_FIRSTHDR(&m);
+
+    *ret_count = 0;
+    if (n == 0 || (n < 0 && errno != EINTR && errno != EAGAIN))
+        return 0;
+    if (n < (ssize_t)(offsetof(struct spawn_request, job) + JOB_ENV_LEAST))
+        return -1;
+    if (c && c->cmsg_type == SCM_RIGHTS) {
+        *ret_count = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+        memcpy(fds, CMSG_DATA(c), sizeof(int) * *ret_count);
+    }
+    return 1;
+}
+
+void spawn_request_close(const int *fds, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        close(fds[i]);
+}
