@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/jobs/inner.h"
+#include "broker/core/inspect/inner.h"
 #include "proto/base/text/text.h"
 
 #define DISPATCH_MS 5000  /* how long a job may wait for a suitable, free worker */

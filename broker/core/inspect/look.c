@@ -1,7 +1,7 @@
 /* look.c: what the caller may see of the core: workers, statistics, granted jobs, a digest. */
 #include <stdlib.h>
 
-#include "broker/core/workers/inner.h"
+#include "broker/core/inspect/inner.h"
 
 void core_job_grant(const struct core *core, const struct job *job, struct job_grant *ret)
 {

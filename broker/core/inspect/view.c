@@ -1,5 +1,5 @@
 /* view.c: what people see of a job: its stored record, and where it is right now. */
-#include "broker/core/jobs/inner.h"
+#include "broker/core/inspect/inner.h"
 #include "broker/core/jobs/start_failures.h"
 
 const char *waits_name(enum waits_reason reason)

@@ -5,9 +5,25 @@
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
+#include "proto/base/text/text.h"
 
 #define LAPSED_KEPT_MS  86400000u
 #define LAPSED_KEPT_MAX 100000u
+#define DIGITS_MIN      8 /* of a session; fewer might match another one */
+
+static bool is_session(const struct session *s, struct slice digits)
+{
+    char text[SESSION_ID_BYTES + 1];
+    if (digits.len < DIGITS_MIN || digits.len > SESSION_ID_BYTES)
+        return false;
+    hex_format(slice_of(s->id, SESSION_ID_BYTES / 2), text);
+    return memcmp(text, digits.data, digits.len) == 0;
+}
+
+bool session_meant(const struct session *s, struct slice who)
+{
+    return who.len == 0 || slice_eq(s->name, who) || is_session(s, who);
+}
 
 struct session *session_find(const struct core *core, const uint8_t id[SESSION_ID_BYTES])
 {

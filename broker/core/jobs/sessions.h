@@ -87,6 +87,9 @@ static inline void session_after(struct session *s, const struct job *job)
         s->batch = job->batch;
 }
 struct session *session_on(const struct core *core, route_t route);
+/* Whether a person means this session by `who`: its name, or at least 8 of the first digits that
+ * people see. Empty: all sessions. */
+bool session_meant(const struct session *s, struct slice who);
 /* Creates a session that counts as lapsed until its HELLO is complete; NULL when out of memory. */
 struct session *session_new(struct core *core, const uint8_t id[SESSION_ID_BYTES]);
 void session_free(struct core *core, struct session *s);

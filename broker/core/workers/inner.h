@@ -2,7 +2,7 @@
 #ifndef BROKER_CORE_WORKERS_INNER_H
 #define BROKER_CORE_WORKERS_INNER_H
 
-#include "broker/core/jobs/inner.h"
+#include "broker/core/inspect/inner.h"
 
 /* ---- reports.c: reports of running jobs ---- */
 /* Returns the session that uses the route. NULL: it has to send HELLO, and is told so. */
@@ -51,9 +51,6 @@ void results_acknowledge(struct core *core, struct session *s);
 void run_clock_tick(struct core *core);
 
 /* ---- drain.c ---- */
-/* Whether a person means this session by `who`: its name, or at least 8 of the first digits that
- * people see. Empty: all sessions. */
-bool session_meant(const struct session *s, struct slice who);
 void drain_set(struct core *core, struct session *s, bool drained);
 
 #endif
