@@ -2,18 +2,10 @@
 #include "client/lib/log_part.h"
 
 #include "client/lib/reply_fields.h"
-#include "proto/wire/wire.h"
-
-static struct wire_token token_of(struct slice body, const char *key)
-{
-    struct wire_reader r = {field_value(body, key)};
-    struct wire_token token;
-    return wire_read(&r, &token) ? (struct wire_token){.kind = WIRE_NIL} : token;
-}
 
 struct log_part log_part_of(struct slice body)
 {
-    struct wire_token log = token_of(body, "log");
+    struct wire_token log = field_token(body, "log");
     return (struct log_part){.state = field_job_state(body),
                              .attempt = (uint32_t)field_number(body, "attempt"),
                              .outcome = field_text(body, "outcome"),

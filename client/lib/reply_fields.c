@@ -6,13 +6,23 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 
+static struct field_list open_as(enum wire_kind kind, struct slice value)
+{
+    struct wire_reader r = {value};
+    struct wire_token head;
+    if (wire_read(&r, &head) || head.kind != kind)
+        return (struct field_list){SLICE_EMPTY, 0};
+    return (struct field_list){r.left, head.count};
+}
+
+struct field_list field_entries_of(struct slice array)
+{
+    return open_as(WIRE_ARRAY, array);
+}
+
 struct field_list field_list_of(const muster_reply_t *reply)
 {
-    struct wire_reader r = {reply_body(reply)};
-    struct wire_token array;
-    if (wire_read(&r, &array) || array.kind != WIRE_ARRAY)
-        return (struct field_list){SLICE_EMPTY, 0};
-    return (struct field_list){r.left, array.count};
+    return field_entries_of(reply_body(reply));
 }
 
 bool field_list_next(struct field_list *entries, struct slice *ret_entry)
@@ -34,11 +44,7 @@ struct slice field_first(const muster_reply_t *reply)
 
 struct field_list field_pairs_of(struct slice map)
 {
-    struct wire_reader r = {map};
-    struct wire_token head;
-    if (wire_read(&r, &head) || head.kind != WIRE_MAP)
-        return (struct field_list){SLICE_EMPTY, 0};
-    return (struct field_list){r.left, head.count};
+    return open_as(WIRE_MAP, map);
 }
 
 bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct slice *ret_value)
@@ -91,11 +97,17 @@ struct slice field_value(struct slice map, const char *name)
     return SLICE_EMPTY;
 }
 
+struct wire_token field_token(struct slice map, const char *name)
+{
+    struct wire_reader r = {field_value(map, name)};
+    struct wire_token token;
+    return wire_read(&r, &token) ? (struct wire_token){.kind = WIRE_NIL} : token;
+}
+
 struct slice field_text(struct slice entry, const char *name)
 {
-    struct wire_reader r = {field_value(entry, name)};
-    struct wire_token token;
-    return wire_read(&r, &token) || token.kind != WIRE_STR ? SLICE_EMPTY : token.bytes;
+    struct wire_token token = field_token(entry, name);
+    return token.kind == WIRE_STR ? token.bytes : SLICE_EMPTY;
 }
 
 uint64_t field_id(struct slice job)
@@ -110,16 +122,22 @@ uint64_t field_id(struct slice job)
 
 uint64_t field_number(struct slice map, const char *name)
 {
-    struct wire_reader r = {field_value(map, name)};
-    struct wire_token token;
-    return wire_read(&r, &token) || token.kind != WIRE_UINT ? 0 : token.uint;
+    struct wire_token token = field_token(map, name);
+    return token.kind == WIRE_UINT ? token.uint : 0;
+}
+
+double field_real(struct slice map, const char *name, double absent)
+{
+    struct wire_token token = field_token(map, name);
+    return token.kind == WIRE_FLOAT  ? token.real
+           : token.kind == WIRE_UINT ? (double)token.uint
+                                     : absent;
 }
 
 bool field_bool(struct slice entry, const char *name, bool absent)
 {
-    struct wire_reader r = {field_value(entry, name)};
-    struct wire_token token;
-    return wire_read(&r, &token) || token.kind != WIRE_BOOL ? absent : token.boolean;
+    struct wire_token token = field_token(entry, name);
+    return token.kind == WIRE_BOOL ? token.boolean : absent;
 }
 
 bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_error)

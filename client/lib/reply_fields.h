@@ -7,12 +7,13 @@
 #include "proto/base/wire_read.h"
 #include "proto/model/job_state.h"
 
-/* Iterates over the entries of an array. */
+/* Iterates over the entries of an array. `left.data` is NULL if the value was not one. */
 struct field_list {
     struct slice left;
     uint32_t count; /* left */
 };
 struct field_list field_list_of(const muster_reply_t *reply); /* none: not an array */
+struct field_list field_entries_of(struct slice array);       /* the same for any value */
 /* The next one, as bytes; false at the end. */
 bool field_list_next(struct field_list *list, struct slice *ret_entry);
 /* The same for the pairs of a map; none if it is not a map. */
@@ -22,12 +23,16 @@ bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct sli
 struct slice field_first(const muster_reply_t *reply);
 /* The value of a key, as bytes; empty if the map has none. */
 struct slice field_value(struct slice map, const char *name);
+/* The same, decoded; WIRE_NIL if the map has none. */
+struct wire_token field_token(struct slice map, const char *name);
 /* A text of the map, or empty. */
 struct slice field_text(struct slice entry, const char *name);
 /* The ID in a job's map, or 0. */
 uint64_t field_id(struct slice job);
 /* A number of the map, or 0. */
 uint64_t field_number(struct slice map, const char *name);
+/* The same for a number that may have a fraction, or `absent`. */
+double field_real(struct slice map, const char *name, double absent);
 /* A bool in the map; `absent` if it has none. */
 bool field_bool(struct slice entry, const char *name, bool absent);
 /* Whether the entry is a job. Otherwise sets the error that it contains instead: "not_found",

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +10,8 @@
 #include <unistd.h>
 
 #include "client/cli/bench/bench.h"
+#include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
-#include "proto/json/json.h"
 
 #define LATENCY_JOBS    400
 #define WARM_UP_JOBS    20
@@ -71,11 +70,6 @@ double bench_rates_max(const struct bench_rates *r)
 
 /* ---- counters ---- */
 
-static uint64_t counter(const json_t *queue, const char *name)
-{
-    return (uint64_t)json_integer_value(json_object_get(queue, name));
-}
-
 /* Attempts failed and lost; jobs parked, snoozed ... */
 static const char *const troubles[] = {"failed",    "lost",      "parked",
                                        "scheduled", "cancelled", "expired"};
@@ -90,25 +84,21 @@ struct counters {
 static int read_counters(struct cli *cli, struct counters *ret_counters)
 {
     muster_reply_t *reply;
-    size_t index;
-    json_t *queue;
     int error = muster_queues(cli->client, BENCH_PATIENCE_MS, &reply);
     if (error) {
         int status = cli_reply_error(cli, error, reply, "queues");
         muster_reply_destroy(&reply);
         return status;
     }
-    json_t *queues = msgpack_to_jansson(reply_body(reply));
+    struct field_list queues = field_list_of(reply);
     *ret_counters = (struct counters){0};
-    json_array_foreach(queues, index, queue)
-    {
-        ret_counters->ready += counter(queue, "ready");
-        ret_counters->running += counter(queue, "running");
-        ret_counters->completed += counter(queue, "completed");
+    for (struct slice queue; field_list_next(&queues, &queue);) {
+        ret_counters->ready += field_number(queue, "ready");
+        ret_counters->running += field_number(queue, "running");
+        ret_counters->completed += field_number(queue, "completed");
         for (size_t i = 0; i < TROUBLES; i++)
-            ret_counters->troubles[i] += counter(queue, troubles[i]);
+            ret_counters->troubles[i] += field_number(queue, troubles[i]);
     }
-    json_decref(queues);
     muster_reply_destroy(&reply);
     return 0;
 }
@@ -168,9 +158,7 @@ int bench_await_workers(struct cli *cli, uint32_t wanted)
     for (;;) {
         muster_reply_t *reply;
         int error = muster_workers(cli->client, BENCH_PATIENCE_MS, &reply);
-        json_t *workers = error ? NULL : msgpack_to_jansson(reply_body(reply));
-        size_t count = json_array_size(workers);
-        json_decref(workers);
+        uint32_t count = error ? 0 : field_list_of(reply).count;
         int status = error ? cli_reply_error(cli, error, reply, "workers") : 0;
         muster_reply_destroy(&reply);
         if (status || count >= wanted)
@@ -265,11 +253,9 @@ int bench_commits(struct cli *cli, struct bench_times *ret_commit)
     int error = muster_stats(cli->client, BENCH_PATIENCE_MS, &reply);
     int status = error ? cli_reply_error(cli, error, reply, "stats") : 0;
     if (!error) {
-        json_t *stats = msgpack_to_jansson(reply_body(reply));
-        const json_t *commit = json_object_get(stats, "commit_ms");
-        ret_commit->p50_ms = json_number_value(json_object_get(commit, "p50"));
-        ret_commit->p99_ms = json_number_value(json_object_get(commit, "p99"));
-        json_decref(stats);
+        struct slice commit = field_value(reply_body(reply), "commit_ms");
+        ret_commit->p50_ms = field_real(commit, "p50", 0);
+        ret_commit->p99_ms = field_real(commit, "p99", 0);
     }
     muster_reply_destroy(&reply);
     return status;

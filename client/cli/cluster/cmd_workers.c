@@ -1,4 +1,5 @@
 /* cmd_workers.c: workers and what they run; drain and resume. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
 #include "client/lib/client.h"
+#include "client/lib/reply_fields.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
@@ -204,16 +206,17 @@ static int tell_failed(const struct cli *cli, const char *who, int error,
     return cli_reply_error(cli, error, reply, who);
 }
 
-static void print_worker(const json_t *worker, bool drained)
+static void print_worker(struct slice worker, bool drained)
 {
-    json_int_t jobs = json_integer_value(json_object_get(worker, "running"));
-    printf("%s (session %s) ", json_text(worker, "name"), json_text(worker, "session"));
-    if (!drained && strcmp(json_text(worker, "state"), "draining") == 0)
+    uint64_t jobs = field_number(worker, "running");
+    printf("%.*s (session %.*s) ", SLICE_FMT(field_text(worker, "name")),
+           SLICE_FMT(field_text(worker, "session")));
+    if (!drained && slice_is(field_text(worker, "state"), "draining"))
         printf("resumed, but it is shutting down\n");
     else if (!drained)
         printf("resumed\n");
     else if (jobs)
-        printf("draining: %" JSON_INTEGER_FORMAT " job%s still run%s\n", jobs, jobs == 1 ? "" : "s",
+        printf("draining: %" PRIu64 " job%s still run%s\n", jobs, jobs == 1 ? "" : "s",
                jobs == 1 ? "s" : "");
     else
         printf("drained; nothing is running there\n");
@@ -221,17 +224,13 @@ static void print_worker(const json_t *worker, bool drained)
 
 static int print_told(const struct cli *cli, const muster_reply_t *reply, bool drained)
 {
-    size_t i;
-    json_t *worker, *workers = msgpack_to_jansson(reply_body(reply));
-    if (!json_is_array(workers)) {
-        json_decref(workers);
+    struct field_list workers = field_list_of(reply);
+    if (!workers.left.data)
         return cli_unreadable(cli);
-    }
     if (cli->json)
-        table_print_json(workers);
-    else
-        json_array_foreach(workers, i, worker) print_worker(worker, drained);
-    json_decref(workers);
+        cli_print_json(reply_body(reply));
+    for (struct slice worker; !cli->json && field_list_next(&workers, &worker);)
+        print_worker(worker, drained);
     return 0;
 }
 

@@ -9,6 +9,7 @@
 
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
@@ -114,18 +115,10 @@ uint64_t event_text_show(const struct cli *cli, struct slice topic, const struct
                    TOPIC_COLUMN, SLICE_FMT(topic), events->count);
         return events->count < max ? events->count : max;
     }
-    struct wire_reader r = {events->items};
-    struct wire_token array;
+    struct field_list items = field_entries_of(events->items);
     uint64_t shown = 0;
-    if (wire_read(&r, &array) || array.kind != WIRE_ARRAY)
-        return 0;
-    for (uint32_t i = 0; i < array.count && shown < max; i++) {
-        struct slice item;
-        if (wire_skip(&r, &item))
-            break;
+    for (struct slice item; shown < max && field_list_next(&items, &item); shown++)
         show_item(cli, item);
-        shown++;
-    }
     return shown;
 }
 

@@ -14,7 +14,6 @@
 #include "client/lib/client.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
-#include "proto/json/json.h"
 
 /* ---- show ---- */
 
@@ -213,16 +212,13 @@ struct cancelled { /* so far */
 
 static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t *reply)
 {
-    json_t *body = msgpack_to_jansson(reply_body(reply));
-    const json_t *count = body ? json_object_get(body, "cancelled") : NULL;
-    const json_t *running = body ? json_object_get(body, "running") : NULL;
-    bool good = json_is_integer(count) && json_is_integer(running);
-    if (good) {
-        c->count += (uint64_t)json_integer_value(count);
-        c->running += (uint64_t)json_integer_value(running);
-    }
-    json_decref(body);
-    return good ? EXIT_DONE : cli_unreadable(cli);
+    struct wire_token count = field_token(reply_body(reply), "cancelled");
+    struct wire_token running = field_token(reply_body(reply), "running");
+    if (count.kind != WIRE_UINT || running.kind != WIRE_UINT)
+        return cli_unreadable(cli);
+    c->count += count.uint;
+    c->running += running.uint;
+    return EXIT_DONE;
 }
 
 /* The broker cancels a limited slice at a time, and says where to continue. */

@@ -10,7 +10,6 @@
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
 
 static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},
@@ -99,10 +98,8 @@ static void print_set_by(const struct cli *cli, json_t *set_by)
 /* Prints a value of the submitter or the handler, as it was stored. */
 static void print_value(const struct cli *cli, struct slice entry, const char *key)
 {
-    struct wire_reader r = {field_value(entry, key)};
-    struct wire_token token;
     struct buf text;
-    if (wire_read(&r, &token) || token.kind == WIRE_NIL)
+    if (field_token(entry, key).kind == WIRE_NIL)
         return;
     buf_init(&text, SIZE_MAX / 2);
     if (!msgpack_to_json(field_value(entry, key), &text) && !buf_append(&text, "", 1)) {
@@ -261,14 +258,13 @@ void jobs_flush(struct jobs_out *out)
 
 int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *ids, size_t count)
 {
-    struct wire_reader r = {reply_body(reply)};
-    struct wire_token array;
-    if (wire_read(&r, &array) || array.kind != WIRE_ARRAY || (ids && array.count != count))
+    struct field_list jobs = field_list_of(reply);
+    if (!jobs.left.data || (ids && jobs.count != count))
         return cli_error(out->cli, MUSTER_EPROTO, "the broker's answer does not list these jobs");
-    for (uint32_t i = 0; i < array.count; i++) {
+    for (uint32_t i = 0; jobs.count; i++) {
         struct slice entry;
         int error;
-        if (wire_skip(&r, &entry))
+        if (!field_list_next(&jobs, &entry))
             return cli_unreadable(out->cli);
         if (!ids && !field_bool(entry, "changed", true))
             continue; /* an order for all matching jobs, which had nothing to do for this one */

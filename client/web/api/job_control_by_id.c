@@ -276,10 +276,8 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
 static bool lacks_args(struct slice job)
 {
     enum job_state state = field_job_state(job);
-    struct wire_reader args = {field_value(job, "args")};
-    struct wire_token token;
     return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
-           (wire_read(&args, &token) || token.kind == WIRE_NIL);
+           field_token(job, "args").kind == WIRE_NIL;
 }
 
 static void tell_lines(struct request *r, int error, muster_reply_t *reply)

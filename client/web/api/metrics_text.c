@@ -196,28 +196,17 @@ static void write_info(struct page *p, const struct metric *m, const struct grou
     end_line(p, 1);
 }
 
-/* Opens an array and returns how many entries it has. */
-static uint32_t open_array(struct slice array, struct wire_reader *ret)
-{
-    struct wire_token token;
-    *ret = (struct wire_reader){array};
-    return wire_read(ret, &token) || token.kind != WIRE_ARRAY ? 0 : token.count;
-}
-
 static void write_length(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct wire_reader r = {find(g->list->map, m->where)};
-    struct wire_token token;
-    if (!wire_read(&r, &token) && token.kind == WIRE_ARRAY)
-        put_line(p, m, g, token.count);
+    struct field_list entries = field_entries_of(find(g->list->map, m->where));
+    if (entries.left.data)
+        put_line(p, m, g, entries.count);
 }
 
 static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct wire_reader r;
-    struct slice reason;
-    for (uint32_t left = open_array(find(g->list->map, m->where), &r);
-         left > 0 && !wire_skip(&r, &reason); left--) {
+    struct field_list reasons = field_entries_of(find(g->list->map, m->where));
+    for (struct slice reason; field_list_next(&reasons, &reason);) {
         begin_line(p, m, "", g);
         put(p->out, ",");
         put_label(p->out, m->labels, field_text(reason, "code"));
@@ -228,12 +217,12 @@ static void write_reasons(struct page *p, const struct metric *m, const struct g
 /* {buckets: [[upper bound, cumulative count] ...], count, sum} */
 static void write_histogram(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct wire_reader r;
     struct slice told = find(g->list->map, m->where);
     double bound, count, sum;
     if (!number_at(told, "count", &count) || !number_at(told, "sum", &sum) || count == 0)
         return; /* there may be thousands of idle queues, with 20 lines each */
-    for (uint32_t left = open_array(find(told, "buckets"), &r); left > 0; left--) {
+    struct field_list buckets = field_entries_of(find(told, "buckets"));
+    for (struct wire_reader r; field_list_next(&buckets, &r.left);) {
         struct wire_token pair;
         double up_to;
         if (wire_read(&r, &pair) || pair.kind != WIRE_ARRAY || pair.count != 2 ||
@@ -256,11 +245,10 @@ static void write_histogram(struct page *p, const struct metric *m, const struct
 static void write_tally(struct page *p, const struct metric *m, const struct group *g)
 {
     size_t count = 0;
-    struct wire_reader r;
-    struct slice each;
+    struct field_list entries = field_entries_of(g->list->map);
     if (!g->list->map.len)
         return;
-    for (uint32_t left = open_array(g->list->map, &r); left > 0 && !wire_skip(&r, &each); left--)
+    for (struct slice each; field_list_next(&entries, &each);)
         count += slice_is(field_text(each, m->where), m->labels);
     begin_line(p, m, "", g);
     put(p->out, ",");
@@ -282,10 +270,8 @@ static void write_failing(struct page *p, const struct metric *m, const struct g
 {
     double count = 0;
     for (size_t i = 0; i < g->count; i++) {
-        struct wire_reader r;
-        struct slice kind;
-        for (uint32_t left = open_array(find(g->list[i].map, m->where), &r);
-             left > 0 && !wire_skip(&r, &kind); left--)
+        struct field_list kinds = field_entries_of(find(g->list[i].map, m->where));
+        for (struct slice kind; field_list_next(&kinds, &kind);)
             count += field_text(kind, "retry_at").len > 0;
     }
     put_line(p, m, g, count);
@@ -328,8 +314,8 @@ static int take_entries(struct page *p, const struct metrics_broker *b, enum of 
                         struct entries *ret)
 {
     struct slice body = b->bodies[ofs[of].ask];
-    struct wire_reader r = {body};
-    uint32_t count = ofs[of].key ? open_array(body, &r) : 1;
+    struct field_list all = field_entries_of(body);
+    uint32_t count = ofs[of].key ? all.count : 1;
     if (count > body.len) /* each has at least one byte */
         count = 1;
     ret->list = calloc((size_t)count + 1, sizeof *ret->list);
@@ -337,7 +323,7 @@ static int take_entries(struct page *p, const struct metrics_broker *b, enum of 
         return MUSTER_ENOMEM;
     if (!ofs[of].key)
         ret->list[ret->count++].map = body; /* also for unavailable brokers */
-    while (ofs[of].key && ret->count < count && !wire_skip(&r, &ret->list[ret->count].map)) {
+    while (ofs[of].key && ret->count < count && field_list_next(&all, &ret->list[ret->count].map)) {
         struct entry *e = &ret->list[ret->count++];
         e->name = field_text(e->map, ofs[of].key);
     }

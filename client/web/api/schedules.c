@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/lib/reply_fields.h"
 #include "client/schedules/trigger.h"
 #include "client/web/http/params.h"
 #include "client/web/request/redact.h"
@@ -365,11 +366,9 @@ void web_trigger(struct request *r)
 
 static void acted(struct request *r, int error, const muster_reply_t *reply, bool paused)
 {
-    json_t *list = error ? NULL : msgpack_to_jansson(reply_body(reply));
-    const char *code = json_string_value(json_object_get(json_array_get(list, 0), "code"));
-    if (code)
-        error = err_parse(slice_str(code));
-    json_decref(list);
+    struct slice code = field_text(field_first(reply), "code");
+    if (!error && code.len)
+        error = err_parse(code);
     if (error) {
         no_schedule(r, error, reply);
         return;

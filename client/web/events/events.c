@@ -136,9 +136,7 @@ static void tell_item(struct events *e, struct slice topic, struct slice item, s
 static void on_events(void *user, struct slice topic, const struct msg_events *events)
 {
     struct events *e = user;
-    struct wire_reader r = {events->items};
-    struct wire_token array;
-    struct slice item;
+    struct field_list items = field_entries_of(events->items);
     struct buf text;
     bool readers = feed_has_readers(e->feed);
     buf_init(&text, TEXT_MAX_BYTES);
@@ -148,8 +146,8 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
                          SLICE_FMT(topic), events->count);
         follows_look_at_all(e->follows);
         tell(e, topic, topics_queue(topic), &text);
-    } else if (!wire_read(&r, &array) && array.kind == WIRE_ARRAY)
-        for (uint32_t i = 0; i < array.count && !wire_skip(&r, &item); i++) {
+    } else
+        for (struct slice item; field_list_next(&items, &item);) {
             follows_told(e->follows, topic, item);
             if (readers)
                 tell_item(e, topic, item, &text);

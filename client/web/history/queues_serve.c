@@ -33,14 +33,9 @@ static const struct {
 
 static float read_figure(struct slice queue, enum queue_history_figure figure)
 {
-    struct slice value = field_value(queue, kept[figure].key);
-    struct wire_reader r = {*kept[figure].part ? field_value(value, kept[figure].part) : value};
-    struct wire_token token;
-    if (wire_read(&r, &token))
-        return NAN;
-    return token.kind == WIRE_FLOAT  ? (float)token.real
-           : token.kind == WIRE_UINT ? (float)token.uint
-                                     : NAN;
+    const char *key = kept[figure].key, *part = kept[figure].part;
+    return (float)(*part ? field_real(field_value(queue, key), part, NAN)
+                         : field_real(queue, key, NAN));
 }
 
 static void on_queues(void *state, int error, muster_reply_t *reply)

@@ -21,11 +21,8 @@ struct worker_sampler {
 
 static uint32_t number_in(struct slice map, const char *key)
 {
-    struct wire_reader r = {field_value(map, key)};
-    struct wire_token token;
-    bool number =
-        !wire_read(&r, &token) && token.kind == WIRE_UINT && token.uint < WORKER_HISTORY_ABSENT;
-    return number ? (uint32_t)token.uint : 0;
+    uint64_t number = field_number(map, key);
+    return number < WORKER_HISTORY_ABSENT ? (uint32_t)number : 0;
 }
 
 static void on_workers(void *state, int error, muster_reply_t *reply)

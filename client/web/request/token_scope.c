@@ -55,34 +55,27 @@ bool token_scope_submit(const struct request *r, const struct new_job *job, char
 
 /* ---- lists ---- */
 
-static bool next_in_scope(const struct request *r, struct wire_reader *from, uint32_t *left,
-                          struct slice *ret)
+static bool next_in_scope(const struct request *r, struct field_list *from, struct slice *ret)
 {
-    while (*left) {
-        --*left;
-        if (wire_skip(from, ret))
-            return false;
+    while (field_list_next(from, ret))
         if (grant_reaches(&r->grant, field_text(*ret, "queue")))
             return true;
-    }
     return false;
 }
 
 void token_scope_list(const struct request *r, struct slice array, struct buf *to)
 {
-    struct wire_reader begin = {array};
-    struct wire_token token;
+    struct field_list counted = field_entries_of(array), copied = counted;
+    uint32_t count = 0;
     struct slice entry;
-    if (grant_is_whole(&r->grant) || wire_read(&begin, &token) || token.kind != WIRE_ARRAY) {
+    if (grant_is_whole(&r->grant) || !counted.count) {
         wire_raw(to, array);
         return;
     }
-    struct wire_reader at = begin;
-    uint32_t count = 0, left = token.count;
-    while (next_in_scope(r, &at, &left, &entry))
+    while (next_in_scope(r, &counted, &entry))
         count++;
     wire_array(to, count);
-    for (left = token.count; next_in_scope(r, &begin, &left, &entry);)
+    while (next_in_scope(r, &copied, &entry))
         wire_raw(to, entry);
 }
 
