@@ -160,25 +160,24 @@ bool backfill_request(struct backfill_run *run, struct msg *ret)
 }
 
 /* Verdicts on times requested since `begun_ms` may be from answers that were lost. */
-static void settle_row(struct backfill *b, const json_t *row, uint64_t begun_ms)
+static void settle_row(struct backfill *b, struct slice row, uint64_t begun_ms)
 {
-    const char *verdict = json_string_value(json_object_get(row, "verdict"));
-    const char *reason = json_string_value(json_object_get(row, "reason"));
-    if (!verdict || !reason || strcmp(reason, fire_reason_name(REASON_BACKFILL)) != 0 ||
-        ledger_number(row, "judged") < begun_ms)
+    struct slice verdict = field_text(row, "verdict");
+    if (!slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)) ||
+        field_number(row, "judged") < begun_ms)
         return;
-    if (strcmp(verdict, fire_verdict_name(VERDICT_FIRED)) == 0)
-        backfill_settle(b, ledger_number(row, "nominal"), VERDICT_FIRED);
-    else if (strcmp(verdict, fire_verdict_name(VERDICT_WAITING)) == 0)
-        backfill_settle(b, ledger_number(row, "nominal"), VERDICT_WAITING);
+    if (slice_is(verdict, fire_verdict_name(VERDICT_FIRED)))
+        backfill_settle(b, field_number(row, "nominal"), VERDICT_FIRED);
+    else if (slice_is(verdict, fire_verdict_name(VERDICT_WAITING)))
+        backfill_settle(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
-static void note_row(struct backfill_run *run, const json_t *row)
+static void note_row(struct backfill_run *run, struct slice row)
 {
-    uint32_t at = backfill_find(&run->work, ledger_number(row, "nominal"));
-    const char *verdict = json_string_value(json_object_get(row, "verdict"));
-    if (at < FIRE_MAX && verdict)
-        (void)snprintf(run->was[at], sizeof run->was[at], "%s", verdict);
+    uint32_t at = backfill_find(&run->work, field_number(row, "nominal"));
+    struct slice verdict = field_text(row, "verdict");
+    if (at < FIRE_MAX && verdict.len)
+        (void)snprintf(run->was[at], sizeof run->was[at], "%.*s", SLICE_FMT(verdict));
 }
 
 static void report_times(struct backfill_run *run)
@@ -197,19 +196,16 @@ static void report_times(struct backfill_run *run)
 
 static int take_page(struct backfill_run *run, struct slice body, bool more)
 {
-    json_t *rows = ledger_page(body, &run->before_ms), *row;
-    size_t index;
-    if (!rows)
+    struct field_list rows;
+    if (ledger_page(body, &run->before_ms, &rows))
         return MUSTER_EPROTO;
-    json_array_foreach(rows, index, row)
-    {
+    run->paging = more && rows.count && ++run->pages != run->pages_max;
+    for (struct slice row; field_list_next(&rows, &row);) {
         if (run->dry_run)
             note_row(run, row);
         else
             settle_row(&run->work, row, run->begun_ms);
     }
-    run->paging = more && json_array_size(rows) && ++run->pages != run->pages_max;
-    json_decref(rows);
     if (!run->paging && run->dry_run)
         report_times(run);
     else if (!run->paging)

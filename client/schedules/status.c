@@ -88,22 +88,28 @@ static json_t *schedule_time(uint64_t unix_ms)
     return unix_ms ? json_string(text) : json_null();
 }
 
-json_t *schedule_time_of(const json_t *object, const char *key)
+json_t *schedule_time_of(struct slice map, const char *key)
 {
-    const json_t *value = json_object_get(object, key);
-    return schedule_time(json_is_integer(value) ? (uint64_t)json_integer_value(value) : 0);
+    return schedule_time(field_number(map, key));
+}
+
+json_t *schedule_value_of(struct slice map, const char *key)
+{
+    struct slice value = field_value(map, key);
+    return value.len ? msgpack_to_jansson(value) : json_null();
 }
 
 /* ---- JSON ---- */
 
-static json_t *last_json(const json_t *last)
+/* A row of the ledger, or the last verdict of a schedule. */
+static json_t *verdict_json(struct slice row)
 {
-    if (!json_is_object(last))
+    if (!field_pairs_of(row).left.data)
         return json_null();
-    return json_pack("{s:o, s:O?, s:O?, s:O?, s:o}", "nominal_time",
-                     schedule_time_of(last, "nominal"), "verdict", json_object_get(last, "verdict"),
-                     "reason", json_object_get(last, "reason"), "job", json_object_get(last, "job"),
-                     "judged_at", schedule_time_of(last, "judged"));
+    return json_pack("{s:o, s:o, s:o, s:o, s:o}", "nominal_time", schedule_time_of(row, "nominal"),
+                     "verdict", schedule_value_of(row, "verdict"), "reason",
+                     schedule_value_of(row, "reason"), "job", schedule_value_of(row, "job"),
+                     "judged_at", schedule_time_of(row, "judged"));
 }
 
 static json_t *next_json(const struct schedule_status *seen, unsigned count)
@@ -118,34 +124,26 @@ static json_t *next_json(const struct schedule_status *seen, unsigned count)
 
 json_t *schedule_json(const struct schedule_status *seen, unsigned count)
 {
-    json_t *state = msgpack_to_jansson(seen->raw);
-    if (!json_is_object(state)) {
-        json_decref(state);
-        return NULL;
-    }
-    json_t *runs = json_object_get(state, "runs");
-    json_t *object = json_pack(
-        "{s:O, s:O?, s:b, s:s, s:o, s:o, s:o, s:O, s:o, s:o, s:o, s:s?}", "name",
-        json_object_get(state, "name"), "source", json_object_get(state, "source"), "paused",
-        seen->told.paused, "state", schedule_state(seen), "through",
-        schedule_time(seen->told.through_ms), "owed_since", schedule_time(schedule_first_due(seen)),
-        "waiting", schedule_time_of(state, "waiting"), "runs",
-        json_is_array(runs) ? runs : json_null(), "last", last_json(json_object_get(state, "last")),
-        "next", next_json(seen, count), "entry",
-        seen->readable ? entry_view(&seen->definition) : json_null(), "error",
-        seen->planned ? NULL : seen->why);
-    json_decref(state);
-    return object;
+    struct slice state = seen->raw;
+    bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
+    return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
+                     schedule_value_of(state, "name"), "source", schedule_value_of(state, "source"),
+                     "paused", seen->told.paused, "state", schedule_state(seen), "through",
+                     schedule_time(seen->told.through_ms), "owed_since",
+                     schedule_time(schedule_first_due(seen)), "waiting",
+                     schedule_time_of(state, "waiting"), "runs",
+                     has_runs ? schedule_value_of(state, "runs") : json_null(), "last",
+                     verdict_json(field_value(state, "last")), "next", next_json(seen, count),
+                     "entry", seen->readable ? entry_view(&seen->definition) : json_null(), "error",
+                     seen->planned ? NULL : seen->why);
 }
 
-json_t *schedule_ledger_json(const json_t *row)
+json_t *schedule_ledger_json(struct slice row)
 {
-    json_t *count = json_object_get(row, "count");
-    return json_pack("{s:o, s:O?, s:O?, s:O?, s:o, s:o, s:O?}", "nominal_time",
-                     schedule_time_of(row, "nominal"), "verdict", json_object_get(row, "verdict"),
-                     "reason", json_object_get(row, "reason"), "job", json_object_get(row, "job"),
-                     "judged_at", schedule_time_of(row, "judged"), "first_time",
-                     schedule_time_of(row, "first"), "count", count);
+    json_t *object = verdict_json(row);
+    (void)json_object_set_new(object, "first_time", schedule_time_of(row, "first"));
+    (void)json_object_set_new(object, "count", schedule_value_of(row, "count"));
+    return object;
 }
 
 struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit)
@@ -158,22 +156,17 @@ struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms
     return m;
 }
 
-json_t *ledger_page(struct slice body, uint64_t *before_ms)
+int ledger_page(struct slice body, uint64_t *before_ms, struct field_list *ret_rows)
 {
-    json_t *rows = msgpack_to_jansson(body);
-    size_t count = json_array_size(rows);
-    uint64_t last_ms = count ? ledger_number(json_array_get(rows, count - 1), "nominal") : 0;
-    bool on = !count || (last_ms && (!*before_ms || last_ms < *before_ms));
-    if (!json_is_array(rows) || !on) {
-        json_decref(rows);
-        return NULL;
-    }
-    *before_ms = count ? last_ms : *before_ms;
-    return rows;
-}
-
-uint64_t ledger_number(const json_t *row, const char *key)
-{
-    json_int_t number = json_integer_value(json_object_get(row, key));
-    return number > 0 ? (uint64_t)number : 0;
+    struct field_list rows = field_entries_of(body), rest = rows;
+    uint64_t last_ms = *before_ms;
+    *ret_rows = (struct field_list){0};
+    for (struct slice row; field_list_next(&rest, &row);)
+        last_ms = field_number(row, "nominal");
+    bool advances = last_ms && (!*before_ms || last_ms < *before_ms);
+    if (!rows.left.data || rest.count || (rows.count && !advances))
+        return MUSTER_EPROTO;
+    *before_ms = last_ms;
+    *ret_rows = rows;
+    return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "client/cron/plan.h"
 #include "client/cron/zone/zones.h"
+#include "client/lib/reply_fields.h"
 #include "client/schedules/answers.h"
 #include "client/schedules/entry.h"
 #include "proto/json/json.h"
@@ -46,13 +47,15 @@ json_t *schedule_json(const struct schedule_status *seen, unsigned count);
  * Borrows the name. */
 struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit);
 /* Reads a page of LEDGER, newest first, and moves *before_ms to where the next one begins. Returns
- * the rows, which the caller releases. NULL: it cannot be read, or the pages would never end. */
-json_t *ledger_page(struct slice body, uint64_t *before_ms);
+ * 0, or MUSTER_EPROTO and no rows if it cannot be read or the pages would never end. The rows are
+ * borrowed from the body. */
+int ledger_page(struct slice body, uint64_t *before_ms,
+                struct field_list *ret_rows) MUSTER_MUSTCHECK;
 /* Returns a row as JSON for people and programs. */
-json_t *schedule_ledger_json(const json_t *row);
-/* Returns a number in such a row; 0: none, or nil. */
-uint64_t ledger_number(const json_t *row, const char *key);
-/* Converts Unix ms in a message to RFC 3339 with milliseconds, as for jobs; null for 0. */
-json_t *schedule_time_of(const json_t *object, const char *key);
+json_t *schedule_ledger_json(struct slice row);
+/* Converts Unix ms in a map to RFC 3339 with milliseconds, as for jobs; null for 0. */
+json_t *schedule_time_of(struct slice map, const char *key);
+/* Returns the value of a key as a new tree; null if the map has none. */
+json_t *schedule_value_of(struct slice map, const char *key);
 
 #endif

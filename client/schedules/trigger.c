@@ -41,11 +41,11 @@ enum trigger_step trigger_take(struct trigger *t, struct slice body)
     }
 }
 
-enum trigger_step trigger_look(struct trigger *t, const json_t *rows)
+enum trigger_step trigger_look(struct trigger *t, struct slice row)
 {
-    const char *job = json_string_value(json_object_get(json_array_get(rows, 0), "job"));
-    if (!job)
+    struct slice job = field_text(row, "job");
+    if (!job.len)
         return TRIGGER_AGAIN;
-    (void)snprintf(t->job, sizeof t->job, "%s", job);
+    (void)snprintf(t->job, sizeof t->job, "%.*s", SLICE_FMT(job));
     return TRIGGER_DONE;
 }

@@ -26,7 +26,7 @@ enum trigger_step {
 struct msg trigger_message(struct trigger *t, const struct schedule_status *seen);
 /* Handles the body of the answer. */
 enum trigger_step trigger_take(struct trigger *t, struct slice body);
-/* Handles the rows for its nominal time. If there is no job yet, try again. */
-enum trigger_step trigger_look(struct trigger *t, const json_t *rows);
+/* Handles the row for its nominal time, which may be empty. If there is no job yet, try again. */
+enum trigger_step trigger_look(struct trigger *t, struct slice row);
 
 #endif

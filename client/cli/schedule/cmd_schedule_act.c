@@ -3,6 +3,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/schedule/schedules.h"
+#include "client/cli/term/table.h"
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
 #include "proto/model/schedule.h"
@@ -78,9 +79,7 @@ static void tell_done(struct acting *a, const char *name, const struct before *b
     if (a->cli->json) {
         json_t *object = json_pack("{s:s, s:s, s:s*, s:o*}", "name", name, "done", a->act->done,
                                    "source", source, "changed", idle ? json_false() : NULL);
-        (void)putchar(a->told++ ? ',' : '[');
-        (void)json_dumpf(object, stdout, JSON_COMPACT);
-        json_decref(object);
+        table_print_entry(object, a->told++);
         return;
     }
     a->told++;

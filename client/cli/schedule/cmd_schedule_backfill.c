@@ -4,6 +4,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/schedule/schedule_view.h"
 #include "client/cli/term/progress.h"
+#include "client/cli/term/table.h"
 #include "client/cron/occurrence.h"
 #include "client/cron/zone/zones.h"
 #include "client/schedules/backfill.h"
@@ -184,10 +185,7 @@ static void tell_time(void *filling, const struct occurrence *o, const char *was
 {
     const struct filling *f = filling;
     if (f->cli->json) {
-        json_t *one = backfill_time_json(o, was);
-        (void)putchar(f->run.would_fire ? ',' : '[');
-        (void)json_dumpf(one, stdout, JSON_COMPACT);
-        json_decref(one);
+        table_print_entry(backfill_time_json(o, was), f->run.would_fire);
         return;
     }
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];

@@ -24,11 +24,11 @@ static const struct option_row rows[] = {
 /* ---- one row ---- */
 
 /* A row about several times has no job, but says how many there are. */
-static json_t *job_cell(const json_t *row)
+static json_t *job_cell(struct slice row)
 {
-    uint64_t count = ledger_number(row, "count"), first = ledger_number(row, "first");
+    uint64_t count = field_number(row, "count"), first = field_number(row, "first");
     if (!count)
-        return json_incref(json_object_get(row, "job"));
+        return schedule_value_of(row, "job");
     json_t *from = schedule_seconds(first);
     json_t *cell = first ? json_sprintf("%" PRIu64 " from %s", count, json_string_value(from))
                          : json_sprintf("%" PRIu64 " times", count);
@@ -36,52 +36,31 @@ static json_t *job_cell(const json_t *row)
     return cell;
 }
 
-static json_t *table_row(const json_t *row)
+static json_t *table_row(struct slice row)
 {
-    return json_pack(
-        "{s:o, s:O?, s:O?, s:o?, s:o}", "time", schedule_seconds(ledger_number(row, "nominal")),
-        "verdict", json_object_get(row, "verdict"), "reason", json_object_get(row, "reason"), "job",
-        job_cell(row), "judged", schedule_seconds(ledger_number(row, "judged")));
+    return json_pack("{s:o, s:o, s:o, s:o?, s:o}", "time",
+                     schedule_seconds(field_number(row, "nominal")), "verdict",
+                     schedule_value_of(row, "verdict"), "reason", schedule_value_of(row, "reason"),
+                     "job", job_cell(row), "judged", schedule_seconds(field_number(row, "judged")));
 }
 
 /* ---- all ---- */
 
-/* Adds a page to the table, or prints it as JSON. */
-static int tell_page(const struct cli *cli, const json_t *page, uint64_t told, json_t *table)
-{
-    size_t index;
-    json_t *row;
-    json_array_foreach(page, index, row)
-    {
-        if (!cli->json) {
-            if (json_array_append_new(table, table_row(row)))
-                return cli_error(cli, MUSTER_ENOMEM, "out of memory");
-            continue;
-        }
-        json_t *one = schedule_ledger_json(row);
-        (void)putchar(told + index ? ',' : '[');
-        (void)json_dumpf(one, stdout, JSON_COMPACT);
-        json_decref(one);
-    }
-    return 0;
-}
+struct history {
+    const struct cli *cli;
+    struct ledger_question question;
+    json_t *table;
+};
 
-static int read_all(struct cli *cli, struct ledger_question *q, uint64_t limit, json_t *table,
-                    uint64_t *ret_told)
+/* Adds a row to the table, or prints it as JSON. */
+static int take(void *history, struct slice row)
 {
-    bool more = true;
-    int status = 0;
-    while (!status && more && *ret_told < limit) {
-        json_t *page;
-        uint64_t left = limit - *ret_told;
-        q->limit = (uint32_t)(left < LEDGER_PAGE_ROWS ? left : LEDGER_PAGE_ROWS);
-        status = ledger_page_read(cli, q, &page, &more);
-        if (!status)
-            status = tell_page(cli, page, *ret_told, table);
-        *ret_told += json_array_size(page);
-        json_decref(page);
-    }
-    return status;
+    const struct history *h = history;
+    if (h->cli->json)
+        table_print_entry(schedule_ledger_json(row), h->question.taken);
+    else if (json_array_append_new(h->table, table_row(row)))
+        return cli_error(h->cli, MUSTER_ENOMEM, "out of memory");
+    return 0;
 }
 
 static void print_table(const struct cli *cli, const json_t *table, const char *name)
@@ -104,19 +83,22 @@ static void print_table(const struct cli *cli, const json_t *table, const char *
 static int run(struct cli *cli, const void *values, char **args, int count)
 {
     const struct history_values *v = values;
-    struct ledger_question q = {.name = args[0], .from_ms = v->from.given ? v->from.value : 0};
-    uint64_t told = 0;
+    struct history h = {.cli = cli,
+                        .question = {.name = args[0],
+                                     .from_ms = v->from.given ? v->from.value : 0,
+                                     .limit = v->limit.given ? v->limit.value : LIMIT_DEFAULT}};
     int status = schedules_check_names(cli, "schedule history", args, count);
     status = status ? status : cli_open(cli);
     if (status)
         return status;
-    json_t *table = json_array();
-    status = read_all(cli, &q, v->limit.given ? v->limit.value : LIMIT_DEFAULT, table, &told);
+    h.table = json_array();
+    status = ledger_read(cli, &h.question, take, &h);
+    uint64_t told = h.question.taken;
     if (cli->json && (!status || told))
         printf("%s]\n", told ? "" : "[");
     else if (!cli->json && (!status || told))
-        print_table(cli, table, args[0]);
-    json_decref(table);
+        print_table(cli, h.table, args[0]);
+    json_decref(h.table);
     return status;
 }
 

@@ -43,12 +43,8 @@ static const char *weekday_of(const struct occurrence *o)
 static void print_json(const struct plan *plan, struct occurrence next, uint64_t count)
 {
     bool more = true;
-    for (uint64_t i = 0; i < count && more; i++, more = plan_next(plan, next.utc, &next)) {
-        json_t *one = occurrence_json(&next);
-        (void)putchar(i ? ',' : '[');
-        (void)json_dumpf(one, stdout, JSON_COMPACT);
-        json_decref(one);
-    }
+    for (uint64_t i = 0; i < count && more; i++, more = plan_next(plan, next.utc, &next))
+        table_print_entry(occurrence_json(&next), i);
     printf("]\n");
 }
 

@@ -17,30 +17,26 @@ struct triggering {
     struct trigger trigger;
 };
 
-static int look(struct triggering *t, enum trigger_step *step)
+/* Without a job in the row, it is tried again. */
+static int look(void *trigger, struct slice row)
 {
-    uint64_t nominal_ms = t->trigger.nominal_ms;
-    struct ledger_question q = {
-        .name = t->name, .from_ms = nominal_ms, .before_ms = nominal_ms + 1, .limit = 1};
-    json_t *page;
-    bool more;
-    int status = ledger_page_read(t->cli, &q, &page, &more);
-    *step = trigger_look(&t->trigger, page);
-    json_decref(page);
-    return status;
+    (void)trigger_look(trigger, row);
+    return 0;
 }
 
 static int take(struct triggering *t, const muster_reply_t *reply)
 {
     enum trigger_step step = trigger_take(&t->trigger, reply_body(reply));
-    int status = step == TRIGGER_LOOK ? look(t, &step) : 0;
+    uint64_t nominal_ms = t->trigger.nominal_ms;
+    struct ledger_question q = {
+        .name = t->name, .from_ms = nominal_ms, .before_ms = nominal_ms + 1, .limit = 1};
     if (step == TRIGGER_UNREADABLE)
         return cli_unreadable(t->cli);
     if (step == TRIGGER_FULL)
         return cli_error(
             t->cli, MUSTER_EFULL,
             "%s: the broker has no room for the job; see disk and memory in muster stats", t->name);
-    return status;
+    return step == TRIGGER_LOOK ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
 }
 
 static int fire(struct triggering *t, const struct schedule_status *seen)

@@ -2,8 +2,6 @@
 #ifndef CLIENT_CLI_SCHEDULE_LEDGER_PAGE_H
 #define CLIENT_CLI_SCHEDULE_LEDGER_PAGE_H
 
-#include <jansson.h>
-
 #include "client/cli/cli.h"
 #include "client/schedules/status.h"
 
@@ -12,12 +10,14 @@
 struct ledger_question {
     const char *name;            /* of the schedule */
     uint64_t before_ms, from_ms; /* nominal times in [from, before); 0: no limit */
-    uint32_t limit;              /* rows of a page */
+    uint64_t limit;              /* rows of all pages together */
+    uint64_t taken;              /* rows so far */
 };
 
-/* Returns the next rows, newest first, as maps of the protocol, and sets `before_ms` for the next
- * page. Returns 0, or the exit status after printing the error. *ret_more: there are further rows.
- * The caller releases *ret_rows, which is NULL after an error. */
-int ledger_page_read(struct cli *cli, struct ledger_question *q, json_t **ret_rows, bool *ret_more);
+/* Gets a row as a map of the protocol, borrowed. Returns 0, or an exit status to stop. */
+typedef int ledger_row_fn(void *user, struct slice row);
+/* Passes the rows to `take`, newest first. Returns 0, or the exit status after printing the error.
+ */
+int ledger_read(struct cli *cli, struct ledger_question *q, ledger_row_fn *take, void *user);
 
 #endif

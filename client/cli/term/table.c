@@ -67,6 +67,13 @@ void table_print_json(const json_t *value)
     free(text);
 }
 
+void table_print_entry(json_t *value, uint64_t index)
+{
+    (void)putchar(index ? ',' : '[');
+    (void)json_dumpf(value, stdout, JSON_COMPACT);
+    json_decref(value);
+}
+
 char *table_cell(const json_t *value)
 {
     char number[64];

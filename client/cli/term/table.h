@@ -57,6 +57,8 @@ char *table_cell(const json_t *value);
 char *table_json(const json_t *value);
 /* The same as a line on stdout. */
 void table_print_json(const json_t *value);
+/* Prints entry number `index` of a JSON array after "[" or ",", and takes the reference to it. */
+void table_print_entry(json_t *value, uint64_t index);
 #define TABLE_FIELD_WIDTH 14 /* for the titles of a job's fields */
 /* Prints a line "title value", with the title padded to `width`; nothing without a value. */
 void table_print_field(const struct cli *cli, int width, const char *title, const json_t *value);

@@ -206,22 +206,17 @@ static void tell_runs(struct request *r, int error, muster_reply_t *reply)
         no_schedule(r, error, reply);
         return;
     }
-    json_t *rows = msgpack_to_jansson(reply_body(reply)), *told = json_array(), *row;
-    size_t index, count = json_array_size(rows);
-    if (!json_is_array(rows)) {
+    struct field_list rows = field_list_of(reply);
+    struct slice row = SLICE_EMPTY;
+    if (!rows.left.data) {
         pending_problem(r, MUSTER_EPROTO, NULL, "");
-    } else {
-        json_array_foreach(rows, index, row)
-        {
-            (void)json_array_append_new(told, schedule_ledger_json(row));
-        }
-        json_t *next = count && muster_reply_more(reply, NULL)
-                           ? schedule_time_of(json_array_get(rows, count - 1), "nominal")
-                           : json_null();
-        answer_tree(r, json_pack("{s:O, s:o}", "runs", told, "next", next));
+        return;
     }
-    json_decref(told);
-    json_decref(rows);
+    json_t *runs = json_array();
+    while (field_list_next(&rows, &row))
+        (void)json_array_append_new(runs, schedule_ledger_json(row));
+    json_t *next = muster_reply_more(reply, NULL) ? schedule_time_of(row, "nominal") : json_null();
+    answer_tree(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));
 }
 
 void web_runs(struct request *r)
@@ -253,13 +248,10 @@ static void go_on(struct request *r, enum trigger_step step);
 static void look(struct request *r, int error, muster_reply_t *reply)
 {
     struct triggering *t = r->state;
-    if (error) {
+    if (error)
         no_schedule(r, error, reply);
-        return;
-    }
-    json_t *rows = msgpack_to_jansson(reply_body(reply));
-    go_on(r, trigger_look(&t->trigger, rows));
-    json_decref(rows);
+    else
+        go_on(r, trigger_look(&t->trigger, field_first(reply)));
 }
 
 static void ask_ledger(struct request *r)

@@ -126,39 +126,38 @@ static void add(uint16_t *count, uint64_t many)
     *count = *count + many < UINT16_MAX ? (uint16_t)(*count + many) : UINT16_MAX;
 }
 
-static bool verdict_of(const json_t *row, enum fire_verdict *ret)
+static bool verdict_of(struct slice row, enum fire_verdict *ret)
 {
-    const char *name = json_string_value(json_object_get(row, "verdict"));
-    for (int i = 0; name && i < VERDICT_STORED_COUNT; i++)
-        if (strcmp(name, fire_verdict_name((enum fire_verdict)i)) == 0) {
+    struct slice name = field_text(row, "verdict");
+    for (int i = 0; i < VERDICT_STORED_COUNT; i++)
+        if (slice_is(name, fire_verdict_name((enum fire_verdict)i))) {
             *ret = (enum fire_verdict)i;
             return true;
         }
     return false;
 }
 
-static int add_single(struct calendar_entry *e, const json_t *row, enum fire_verdict verdict)
+static int add_single(struct calendar_entry *e, struct slice row, enum fire_verdict verdict)
 {
-    const char *reason = json_string_value(json_object_get(row, "reason"));
-    struct calendar_cell *cell = cell_at(e, ledger_number(row, "nominal"));
-    uint64_t many = ledger_number(row, "count");
+    struct calendar_cell *cell = cell_at(e, field_number(row, "nominal"));
+    uint64_t many = field_number(row, "count");
     if (!cell)
         return MUSTER_ENOMEM;
     add(&cell->counts[verdict], many ? many : 1);
-    if (cell->together && reason && strcmp(reason, fire_reason_name(REASON_BACKFILL)) == 0)
+    if (cell->together && slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)))
         cell->together--;
     return 0;
 }
 
 /* Counts a row that stands for several times. Rows come newest first, so this one comes before the
  * rows of runs that made up for its times. */
-static int add_together(struct calendar_entry *e, const json_t *row)
+static int add_together(struct calendar_entry *e, struct slice row)
 {
-    uint64_t from_ms = ledger_number(row, "judged") > e->read_ms ? 0 : e->begin_ms;
-    int64_t at = (int64_t)(ledger_number(row, "first") / 1000) - 1;
-    int64_t last = (int64_t)(ledger_number(row, "nominal") / 1000);
+    uint64_t from_ms = field_number(row, "judged") > e->read_ms ? 0 : e->begin_ms;
+    int64_t at = (int64_t)(field_number(row, "first") / 1000) - 1;
+    int64_t last = (int64_t)(field_number(row, "nominal") / 1000);
     struct occurrence o;
-    for (uint64_t i = ledger_number(row, "count"); i && plan_next(&e->plan, at, &o); i--) {
+    for (uint64_t i = field_number(row, "count"); i && plan_next(&e->plan, at, &o); i--) {
         at = o.utc;
         if (at > last)
             break;
@@ -172,14 +171,14 @@ static int add_together(struct calendar_entry *e, const json_t *row)
     return 0;
 }
 
-int calendar_row(struct calendar_entry *e, const json_t *row)
+int calendar_row(struct calendar_entry *e, struct slice row)
 {
-    uint64_t many = ledger_number(row, "count");
+    uint64_t many = field_number(row, "count");
     enum fire_verdict verdict;
     if (!verdict_of(row, &verdict))
         return 0;
     bool spread = verdict == VERDICT_MISSED && many && many <= MANY_MAX && e->planned &&
-                  ledger_number(row, "first");
+                  field_number(row, "first");
     return spread ? add_together(e, row) : add_single(e, row, verdict);
 }
 

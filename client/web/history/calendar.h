@@ -59,7 +59,7 @@ void calendar_cut(struct calendar_entry *e, uint64_t from_ms);
 void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
 /* Counts a row of the ledger, which was read from `begin_ms` on. A row for several times is counted
  * at each time when a run was due, unless that was already counted. Returns 0 or MUSTER_ENOMEM. */
-int calendar_row(struct calendar_entry *e, const json_t *row) MUSTER_MUSTCHECK;
+int calendar_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCHECK;
 
 /* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting"}],
  * "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left out. */

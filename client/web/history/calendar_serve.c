@@ -159,16 +159,11 @@ static void ledger_read(struct calendar_sampler *s)
 static void on_ledger(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
-    json_t *rows = error ? NULL : ledger_page(reply_body(reply), &s->before_ms), *row;
-    size_t index;
-    if (!error && !rows)
-        error = MUSTER_EPROTO;
-    json_array_foreach(rows, index, row)
-    {
-        error = error ? error : calendar_row(s->entry, row);
-    }
-    bool more = json_array_size(rows) && muster_reply_more(reply, NULL);
-    json_decref(rows);
+    struct field_list rows = {0};
+    error = error ? error : ledger_page(reply_body(reply), &s->before_ms, &rows);
+    bool more = rows.count && muster_reply_more(reply, NULL);
+    for (struct slice row; !error && field_list_next(&rows, &row);)
+        error = calendar_row(s->entry, row);
     if (error && error != MUSTER_ENOTFOUND) { /* deleted in the meantime */
         s->entry->whole_ms = 0;
         failed(s, error);

@@ -52,15 +52,16 @@ static void schedules_start_over(void **state)
     assert_in_range(restarts, 1, 100);
 }
 
-static json_t *ledger(const char *text, uint64_t *before_ms)
+static int ledger(const char *text, uint64_t *before_ms)
 {
     struct buf packed;
     char why[256];
     buf_init(&packed, 1024);
     assert_int_equal(json_to_msgpack(text, strlen(text), &packed, why, sizeof why), 0);
-    json_t *rows = ledger_page(buf_slice(&packed), before_ms);
+    struct field_list rows;
+    int error = ledger_page(buf_slice(&packed), before_ms, &rows);
     buf_fini(&packed);
-    return rows;
+    return error;
 }
 
 static void ledgers(void **state)
@@ -79,10 +80,9 @@ static void ledgers(void **state)
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         uint64_t before_ms = rows[i].before_ms;
-        json_t *page = ledger(rows[i].page, &before_ms);
-        assert_int_equal(page != NULL, rows[i].next_ms != 0);
-        assert_int_equal(before_ms, page ? rows[i].next_ms : rows[i].before_ms);
-        json_decref(page);
+        int error = ledger(rows[i].page, &before_ms);
+        assert_int_equal(error, rows[i].next_ms ? 0 : MUSTER_EPROTO);
+        assert_int_equal(before_ms, !error ? rows[i].next_ms : rows[i].before_ms);
     }
 }
 

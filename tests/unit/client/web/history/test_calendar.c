@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "client/web/history/calendar_file.h"
+#include "proto/wire/map_writer.h"
 
 #define MIDNIGHT INT64_C(1774656000) /* 2026-03-28T00:00:00Z, a Saturday */
 #define HOUR     3600
@@ -37,15 +38,18 @@ static int teardown(void **state)
 /* `first`: of a row for `count`. All from MIDNIGHT. */
 static void row(const char *verdict, const char *reason, int64_t at, int64_t first, int count)
 {
-    json_t *one = json_pack("{s:s, s:s, s:I, s:I}", "verdict", verdict, "reason", reason, "nominal",
-                            (json_int_t)(MIDNIGHT + at) * 1000 + (count != 0), "judged",
-                            (json_int_t)(MIDNIGHT + 100 * HOUR) * 1000);
-    if (count) {
-        (void)json_object_set_new(one, "first", json_integer((MIDNIGHT + first) * 1000));
-        (void)json_object_set_new(one, "count", json_integer(count));
-    }
-    assert_int_equal(calendar_row(entry, one), 0);
-    json_decref(one);
+    struct buf one;
+    buf_init(&one, 1024);
+    struct map_writer map = wire_map_begin(&one);
+    put_cstr(&map, "verdict", verdict);
+    put_cstr(&map, "reason", reason);
+    put_number(&map, "nominal", (uint64_t)(MIDNIGHT + at) * 1000 + (count != 0));
+    put_number(&map, "judged", (uint64_t)(MIDNIGHT + 100 * HOUR) * 1000);
+    put_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
+    put_some(&map, "count", (uint64_t)count);
+    wire_map_end(&map);
+    assert_int_equal(calendar_row(entry, buf_slice(&one)), 0);
+    buf_fini(&one);
 }
 
 static void assert_days(const char *days, const char *due)
