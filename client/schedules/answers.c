@@ -38,6 +38,7 @@ int schedules_cursor_advance(struct schedules_cursor *c, const struct schedules_
     bool restarted = page->reset && c->at.after;
     if (restarted ? ++c->restarts > RESTARTS_MAX : more && page->revision <= c->at.after)
         return MUSTER_EPROTO;
+    c->now_ms = page->now_ms;
     c->at.epoch = page->epoch;
     c->at.after = page->revision;
     if (page->reset || !c->at.since)

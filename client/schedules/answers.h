@@ -21,6 +21,7 @@ struct schedules_answer {
 /* Reads all schedules page by page. Start with zeros. */
 struct schedules_cursor {
     struct msg_schedules at; /* the next question */
+    uint64_t now_ms;         /* of the last page */
     unsigned restarts;
 };
 

@@ -5,6 +5,7 @@
 
 #include "client/cron/occurrence.h"
 #include "client/cron/plan_of.h"
+#include "client/lib/reply.h"
 #include "client/schedules/entry_view.h"
 #include "proto/base/text/text.h"
 #include "proto/model/schedule.h"
@@ -37,6 +38,21 @@ int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
     if (more == 1 && zones && !ret->told.deleted)
         read_definition(ret, zones);
     return more;
+}
+
+int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
+                        const struct schedules_reader *reader, struct schedules_cursor *cursor)
+{
+    struct schedules_answer answer;
+    struct schedule_status seen;
+    int more = 0, error = schedules_answer_read(reply_body(reply), &answer);
+    if (!error && answer.reset && reader->forget)
+        reader->forget(reader->user);
+    while (!error && (more = schedule_status_next(&answer, zones, &seen)) == 1)
+        error = reader->take(reader->user, &seen);
+    if (error || more < 0)
+        return error ? error : MUSTER_EPROTO;
+    return schedules_cursor_advance(cursor, &answer, muster_reply_more(reply, NULL));
 }
 
 /* ---- times ---- */

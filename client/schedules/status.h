@@ -27,6 +27,19 @@ struct schedule_status {
 int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
                          struct schedule_status *ret);
 
+/* Gets all schedules, by rising revision. One that is changed meanwhile may come twice, and one
+ * that is deleted meanwhile comes as deleted. */
+struct schedules_reader {
+    int (*take)(void *user, const struct schedule_status *seen); /* returns 0 or an error */
+    void (*forget)(void *user); /* may be NULL: the broker has restarted, earlier ones are void */
+    void *user;
+};
+/* Passes a page of SCHEDULES to the reader, and moves the cursor behind it. Returns 0,
+ * MUSTER_EPROTO or the error of `take`. */
+int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
+                        const struct schedules_reader *reader,
+                        struct schedules_cursor *cursor) MUSTER_MUSTCHECK;
+
 /* Returns the next run after the broker's current time and the judged times; false: none. */
 bool schedule_next(const struct schedule_status *seen, struct occurrence *ret);
 /* Returns the first nominal time that is due and not judged, Unix ms; 0: none. */

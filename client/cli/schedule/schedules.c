@@ -47,26 +47,6 @@ int schedules_find(struct cli *cli, struct zones *zones, const char *name,
     return ret->told.deleted ? schedules_not_found(cli, name) : 0;
 }
 
-/* Returns 0 or the exit status. */
-static int read_page(struct cli *cli, struct zones *zones, const struct schedules_reader *reader,
-                     struct schedules_cursor *cursor, const muster_reply_t *reply)
-{
-    struct schedules_answer answer;
-    struct schedule_status seen;
-    int more = 0, error = 0;
-    if (schedules_answer_read(reply_body(reply), &answer))
-        return cli_unreadable(cli);
-    if (answer.reset)
-        reader->forget(reader->user);
-    while (!error && (more = schedule_status_next(&answer, zones, &seen)) == 1)
-        error = reader->take(reader->user, &seen);
-    if (error)
-        return cli_error(cli, error, "%s", err_text(error));
-    if (more < 0 || schedules_cursor_advance(cursor, &answer, muster_reply_more(reply, NULL)))
-        return cli_unreadable(cli);
-    return 0;
-}
-
 int schedules_read_all(struct cli *cli, struct zones *zones, const struct schedules_reader *reader)
 {
     struct schedules_cursor cursor = {0};
@@ -76,8 +56,11 @@ int schedules_read_all(struct cli *cli, struct zones *zones, const struct schedu
         muster_reply_t *reply;
         struct msg m = {.type = MSG_SCHEDULES, .schedules = cursor.at};
         int error = schedules_ask(cli, &m, &reply);
-        status = error ? cli_reply_error(cli, error, reply, "")
-                       : read_page(cli, zones, reader, &cursor, reply);
+        if (error)
+            status = cli_reply_error(cli, error, reply, "");
+        else if ((error = schedules_page_read(reply, zones, reader, &cursor)))
+            status = error == MUSTER_EPROTO ? cli_unreadable(cli)
+                                            : cli_error(cli, error, "%s", err_text(error));
         more = !status && muster_reply_more(reply, NULL);
         muster_reply_destroy(&reply);
     }
@@ -105,16 +88,10 @@ static int offer(void *user, const struct schedule_status *seen)
     return 0;
 }
 
-/* Names from before a restart of the broker do no harm. */
-static void forget_none(void *user)
-{
-    (void)user;
-}
-
 int schedules_not_found(struct cli *cli, const char *name)
 {
     struct search s;
-    const struct schedules_reader reader = {.take = offer, .forget = forget_none, .user = &s};
+    const struct schedules_reader reader = {.take = offer, .user = &s};
     nearest_init(&s.nearest, slice_str(name));
     int status = schedules_read_all(cli, NULL, &reader);
     const char *near = nearest_close(&s.nearest);

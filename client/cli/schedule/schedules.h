@@ -27,15 +27,7 @@ int schedules_not_found(struct cli *cli, const char *name);
 int schedules_find(struct cli *cli, struct zones *zones, const char *name,
                    struct schedule_status *ret, muster_reply_t **ret_reply);
 
-/* Reads all schedules page by page, by rising revision. One that is changed meanwhile may be
- * returned twice, and one that is deleted meanwhile is returned as deleted. `forget`: the broker
- * has restarted, and earlier results are void. `take` returns 0 or an error. Returns the same as
- * above. */
-struct schedules_reader {
-    int (*take)(void *user, const struct schedule_status *seen);
-    void (*forget)(void *user);
-    void *user;
-};
+/* Reads all schedules page by page. Returns the same as above. */
 int schedules_read_all(struct cli *cli, struct zones *zones, const struct schedules_reader *reader);
 
 /* Returns the names of all schedules of a source, in order. Returns 0, or the exit status after

@@ -125,8 +125,9 @@ static void tell_all(struct request *r)
     answer_tree(r, list);
 }
 
-static int take(struct request *r, const struct schedule_status *seen)
+static int take(void *request, const struct schedule_status *seen)
 {
+    struct request *r = request;
     struct listing *l = r->state;
     const char *source = http_param(r, "source");
     char name[NAME_MAX_BYTES + 1];
@@ -138,33 +139,23 @@ static int take(struct request *r, const struct schedule_status *seen)
     return json_object_set_new(l->object, name, shown(seen, 1)) ? MUSTER_ENOMEM : 0;
 }
 
-/* Returns 0, MUSTER_EPROTO or MUSTER_ENOMEM. */
-static int take_page(struct request *r, const muster_reply_t *reply)
+static void forget(void *request)
 {
-    struct listing *l = r->state;
-    struct schedules_answer answer;
-    struct schedule_status seen;
-    int more = 0, error = 0;
-    if (schedules_answer_read(reply_body(reply), &answer))
-        return MUSTER_EPROTO;
-    if (answer.reset)
-        (void)json_object_clear(l->object);
-    while (!error && (more = schedule_status_next(&answer, r->web->zones, &seen)) == 1)
-        error = take(r, &seen);
-    if (error || more < 0)
-        return error ? error : MUSTER_EPROTO;
-    return schedules_cursor_advance(&l->cursor, &answer, muster_reply_more(reply, NULL));
+    const struct listing *l = ((struct request *)request)->state;
+    (void)json_object_clear(l->object);
 }
 
 static void ask_page(struct request *r);
 
 static void on_page(struct request *r, int error, muster_reply_t *reply)
 {
+    struct listing *l = r->state;
+    const struct schedules_reader reader = {.take = take, .forget = forget, .user = r};
     if (error) {
         pending_problem(r, error, reply, "");
         return;
     }
-    error = take_page(r, reply);
+    error = schedules_page_read(reply, r->web->zones, &reader, &l->cursor);
     if (error)
         pending_problem(r, error, NULL, "");
     else if (muster_reply_more(reply, NULL))

@@ -218,6 +218,13 @@ static void look_at(struct calendar_sampler *s, const struct schedule_status *se
     e->told = told;
 }
 
+static int take_schedule(void *state, const struct schedule_status *seen)
+{
+    if (!seen->told.deleted)
+        look_at(state, seen);
+    return 0;
+}
+
 static void on_schedules(void *state, int error, muster_reply_t *reply);
 
 static void ask_schedules(struct calendar_sampler *s)
@@ -229,22 +236,14 @@ static void ask_schedules(struct calendar_sampler *s)
 static void on_schedules(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
-    struct schedules_answer answer;
-    struct schedule_status seen;
-    int more = 0;
-    error = error ? error : schedules_answer_read(reply_body(reply), &answer);
-    while (!error && (more = schedule_status_next(&answer, s->sampler.web->zones, &seen)) == 1)
-        if (!seen.told.deleted)
-            look_at(s, &seen);
-    error = error ? error : more < 0 ? MUSTER_EPROTO : 0;
-    bool further = !error && muster_reply_more(reply, NULL);
-    error = error ? error : schedules_cursor_advance(&s->cursor, &answer, further);
+    const struct schedules_reader reader = {.take = take_schedule, .user = s};
+    error = error ? error : schedules_page_read(reply, s->sampler.web->zones, &reader, &s->cursor);
     if (error) {
         failed(s, error);
         return;
     }
-    s->now_ms = answer.now_ms;
-    if (further)
+    s->now_ms = s->cursor.now_ms;
+    if (muster_reply_more(reply, NULL))
         ask_schedules(s);
     else
         next_ledger(s);
