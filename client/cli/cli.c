@@ -2,7 +2,6 @@
 #include "client/cli/cli.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,8 +68,11 @@ void cli_put(FILE *out, const char *text, const char *kept)
 }
 
 /* Prints a line to standard error; as JSON, the text has this key. */
-static void tell(const struct cli *cli, const char *key, const char *text, const char *code)
+__attribute__((format(printf, 4, 0))) static void
+tell(const struct cli *cli, const char *key, const char *code, const char *format, va_list args)
 {
+    char text[TEXT_BYTES];
+    (void)vsnprintf(text, sizeof text, format, args);
     (void)fflush(stdout);
     if (!cli->json) {
         fputs("muster: ", stderr);
@@ -81,46 +83,33 @@ static void tell(const struct cli *cli, const char *key, const char *text, const
     json_t *object = json_pack("{s:s+, s:s*}", key, text, "", "code", code);
     if (!object) /* not UTF-8 */
         object = json_pack("{s:s, s:s*}", key, "?", "code", code);
-    (void)json_dumpf(object, stderr, JSON_COMPACT);
-    (void)fputc('\n', stderr);
-    json_decref(object);
-}
-
-static void tell_error(const struct cli *cli, const char *code, const char *text)
-{
-    tell(cli, "error", text, code);
+    cli_print_tree(stderr, object);
 }
 
 int cli_error_code(const struct cli *cli, int status, const char *code, const char *format, ...)
 {
-    char text[TEXT_BYTES];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    tell(cli, "error", code, format, args);
     va_end(args);
-    tell_error(cli, code, text);
     return status;
 }
 
 int cli_error(const struct cli *cli, int error, const char *format, ...)
 {
-    char text[TEXT_BYTES];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    tell(cli, "error", err_code(error), format, args);
     va_end(args);
-    tell_error(cli, err_code(error), text);
     return (int)cli_exit_of(error);
 }
 
 int cli_usage(const struct cli *cli, const char *command, const char *format, ...)
 {
-    char text[TEXT_BYTES];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    tell(cli, "error", "usage", format, args);
     va_end(args);
-    tell_error(cli, "usage", text);
     if (!cli->json)
         fprintf(stderr, "Try: muster %s%s--help\n", command, *command ? " " : "");
     return EXIT_USAGE;
@@ -128,24 +117,20 @@ int cli_usage(const struct cli *cli, const char *command, const char *format, ..
 
 void cli_remark(const struct cli *cli, const char *format, ...)
 {
-    char text[TEXT_BYTES];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    tell(cli, "note", NULL, format, args);
     va_end(args);
-    tell(cli, "note", text, NULL);
 }
 
 void cli_note(const struct cli *cli, const char *format, ...)
 {
-    char text[TEXT_BYTES];
     va_list args;
     if (cli->json || !cli->terminal)
         return;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    tell(cli, "note", NULL, format, args);
     va_end(args);
-    tell(cli, "note", text, NULL);
 }
 
 void cli_put_absence(const struct cli *cli, const char *endpoint, char ret[CLI_ABSENCE_BYTES])
@@ -309,6 +294,13 @@ void cli_print_json(struct slice value)
 {
     cli_print_json_raw(value);
     (void)putchar('\n');
+}
+
+void cli_print_tree(FILE *out, json_t *tree)
+{
+    (void)json_dumpf(tree, out, JSON_COMPACT);
+    (void)fputc('\n', out);
+    json_decref(tree);
 }
 
 const char *cli_colour(const struct cli *cli, const char *name)

@@ -3,6 +3,7 @@
 #ifndef CLIENT_CLI_CLI_H
 #define CLIENT_CLI_CLI_H
 
+#include <jansson.h>
 #include <stdio.h>
 
 #include "client/cli/options.h"
@@ -105,6 +106,8 @@ void cli_tell_one(const struct cli *cli, const char *endpoint);
 void cli_print_json(struct slice value);
 /* The same without the end of the line. */
 void cli_print_json_raw(struct slice value);
+/* Prints a tree as a line of JSON, and takes the reference to it. */
+void cli_print_tree(FILE *out, json_t *tree);
 
 /* Converts the words to IDs; the caller frees *ret_ids. Returns 0 or the exit status. */
 int cli_ids(const struct cli *cli, const char *command, char **words, int count,

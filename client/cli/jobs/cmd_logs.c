@@ -79,9 +79,7 @@ static void print_object(const struct reading *r, const struct log_part *p, stru
         (void)json_object_set_new(object, "attempt", json_null());
     if (!p->outcome.len)
         (void)json_object_set_new(object, "outcome", json_null());
-    (void)json_dumpf(object, stdout, JSON_COMPACT);
-    (void)putchar('\n');
-    json_decref(object);
+    cli_print_tree(stdout, object);
     buf_fini(&clean);
 }
 

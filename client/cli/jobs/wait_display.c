@@ -205,15 +205,12 @@ static void tell_progress(const json_t *job, const char *since, char newest[40])
 {
     const json_t *progress = json_object_get(job, "progress");
     const char *at = json_text(progress, "at");
-    json_t *event;
     if (strcmp(at, since) <= 0)
         return;
     if (strcmp(at, newest) > 0)
         (void)snprintf(newest, 40, "%s", at);
-    event = json_pack("{s:O,s:O}", "id", json_object_get(job, "id"), "progress", progress);
-    (void)json_dumpf(event, stderr, JSON_COMPACT);
-    (void)fputc('\n', stderr);
-    json_decref(event);
+    cli_print_tree(stderr,
+                   json_pack("{s:O,s:O}", "id", json_object_get(job, "id"), "progress", progress));
 }
 
 /* For jobs that have reported something since the last look. */

@@ -38,13 +38,9 @@ static const char *word_of(const struct holder *h)
 /* Adds the job's keys to those of the object, prints it, and frees it. */
 static void print_json(FILE *out, json_t *object, const struct holder *h)
 {
-    json_t *job =
-        json_pack("{s:s?, s:b}", "state", h->error ? NULL : h->state, "stopping", h->stopping);
-    (void)json_object_update(object, job);
-    (void)json_dumpf(object, out, JSON_COMPACT);
-    (void)fputc('\n', out);
-    json_decref(job);
-    json_decref(object);
+    (void)json_object_set_new(object, "state", h->error ? json_null() : json_string(h->state));
+    (void)json_object_set_new(object, "stopping", json_boolean(h->stopping));
+    cli_print_tree(out, object);
 }
 
 void duplicate_key_tell(const struct cli *cli, uint64_t id)

@@ -16,9 +16,7 @@ static void tell_json(uint64_t line, int error, const char *why)
     if (!object) /* not UTF-8 */
         object = json_pack("{s:I, s:s, s:s}", "line", (json_int_t)line, "code", err_code(error),
                            "error", err_text(error));
-    (void)json_dumpf(object, stderr, JSON_COMPACT);
-    (void)fputc('\n', stderr);
-    json_decref(object);
+    cli_print_tree(stderr, object);
 }
 
 static void tell(struct line_errors *r, uint64_t line, int error, const char *why)
