@@ -34,9 +34,12 @@ struct web {
     struct zones *zones;   /* for schedules */
     struct list pending;   /* requests that wait for a broker: pending.h */
     struct turns turns[TURNS_KINDS];
-    uint64_t triggered_ms;    /* nominal time of the last manual run of a schedule */
-    struct list queued;       /* jobs that wait for room in the client's handle: submit_queue.h */
-    unsigned bulks;           /* number of uploads in progress */
+    uint64_t triggered_ms; /* nominal time of the last manual run of a schedule */
+    struct list queued;    /* jobs that wait for room in the client's handle: submit_queue.h */
+    struct {               /* uploads of jobs in progress */
+        unsigned large;
+        size_t shares_bytes, texts_bytes;
+    } bulks;
     struct ndjson_line line;  /* temporary, for parsing a job */
     struct events *events;    /* events.h */
     void *samplers[SAMPLERS]; /* their states: sampler.h */

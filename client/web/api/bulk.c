@@ -1,7 +1,10 @@
 /* bulk.c: submits many jobs in one request, with one line for each job in the body and the answer.
  *
  * Lines are submitted as they arrive. Each job takes 16 bytes until the client has its answer. The
- * upload pauses while the brokers are busy. */
+ * upload pauses while the brokers are busy.
+ *
+ * Few large uploads may run at once. Small ones, which libraries send all the time, are limited by
+ * the sum of their sizes instead: none needs more memory than ten times its share. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,11 +25,15 @@
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
-#define BULKS_MAX    8
-#define LINES_MAX    1000000
-#define CHUNK_BYTES  65536
-#define TEXTS_BYTES  (1u << 20) /* of all error texts in a request; after that, only the codes */
-#define ANSWER_BYTES (JOB_OPTION_WHY_SIZE * 8 + 200)
+#define LARGE_MAX       8
+#define SMALL_BYTES     (1u << 20)  /* of a body, as announced */
+#define SHARES_BYTES    (32u << 20) /* of all small uploads */
+#define SHARE_EXTRA     8192        /* for the first chunk and struct bulk */
+#define LINES_MAX       1000000
+#define CHUNK_BYTES     65536
+#define TEXTS_BYTES     (1u << 20) /* of all error texts in a request; after that, only the codes */
+#define ALL_TEXTS_BYTES ((size_t)LARGE_MAX * TEXTS_BYTES) /* the same for all requests */
+#define ANSWER_BYTES    (JOB_OPTION_WHY_SIZE * 8 + 200)
 
 /* The result of a line. `at` is the job's ID, or the position in `texts` of the reason for an
  * error. */
@@ -52,6 +59,7 @@ struct bulk {
     struct request *request; /* NULL: the request has ended */
     struct pending pending;  /* detects silent brokers */
     struct queued_submit queued;
+    size_t share;                      /* of SHARES_BYTES; 0: it counts as large */
     struct chunk *first, *last, *told; /* told: where the answer continues */
     uint32_t count, cap, told_count;   /* entries */
     uint32_t number;                   /* of the current line */
@@ -76,7 +84,9 @@ static void bulk_free(struct bulk *b)
         next = c->next;
         free(c);
     }
-    b->web->bulks--;
+    b->web->bulks.large -= !b->share;
+    b->web->bulks.shares_bytes -= b->share;
+    b->web->bulks.texts_bytes -= b->texts.len;
     buf_fini(&b->line);
     buf_fini(&b->texts);
     idempotency_keys_fini(&b->keys);
@@ -112,18 +122,23 @@ static void answer(struct bulk *b, struct entry *e, int error, const char *text)
     e->answered = 1;
     e->error = (int16_t)error;
     e->at = 0;
-    if (len > 1 && b->texts.len + len <= TEXTS_BYTES && !buf_append(&b->texts, text, len))
-        e->at = b->texts.len - len;
+    if (len <= 1 || b->texts.len + len > TEXTS_BYTES ||
+        b->web->bulks.texts_bytes + len > ALL_TEXTS_BYTES || buf_append(&b->texts, text, len))
+        return;
+    e->at = b->texts.len - len;
+    b->web->bulks.texts_bytes += len;
 }
 
 static size_t write_entry(const struct bulk *b, const struct entry *e, char to[ANSWER_BYTES])
 {
-    char id[MUSTER_ID_TEXT_BYTES];
+    char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
     if (!e->error) {
         muster_id_format(e->at, id);
+        submit_watch_token(b->request, e->at, watch);
         return (size_t)snprintf(to, ANSWER_BYTES,
-                                "{\"line\":%" PRIu32 ",\"id\":\"%s\",\"duplicate\":%s}\n", e->line,
-                                id, e->duplicate ? "true" : "false");
+                                "{\"line\":%" PRIu32 ",\"id\":\"%s\",\"duplicate\":%s,"
+                                "\"watch_token\":\"%s\"}\n",
+                                e->line, id, e->duplicate ? "true" : "false", watch);
     }
     struct buf text, json;
     buf_init(&text, ANSWER_BYTES);
@@ -397,11 +412,21 @@ static void on_end(struct request *r)
         bulk_free(b);
 }
 
+/* Returns 0 if the upload is large, has no announced size, or finds no room among the small. */
+static size_t share_of(const struct request *r)
+{
+    if (r->body_size > SMALL_BYTES)
+        return 0;
+    size_t share = (size_t)r->body_size + SHARE_EXTRA;
+    return r->web->bulks.shares_bytes + share <= SHARES_BYTES ? share : 0;
+}
+
 void web_bulk(struct request *r)
 {
-    struct bulk *b = r->web->bulks < BULKS_MAX ? calloc(1, sizeof *b) : NULL;
+    size_t share = share_of(r);
+    struct bulk *b = share || r->web->bulks.large < LARGE_MAX ? calloc(1, sizeof *b) : NULL;
     if (!b) {
-        problem(r, MUSTER_EBUSY, "%d uploads of jobs are under way", BULKS_MAX);
+        problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
         return;
     }
     if (!submit_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
@@ -411,7 +436,9 @@ void web_bulk(struct request *r)
     }
     /* the key in the header is extended for each line, as in submit --file */
     idempotency_keys_init(&b->keys, *b->key ? b->key : NULL, false);
-    r->web->bulks++;
+    r->web->bulks.large += !share;
+    r->web->bulks.shares_bytes += share;
+    b->share = share;
     b->web = r->web;
     b->request = r;
     b->pending.late = late;
@@ -420,6 +447,7 @@ void web_bulk(struct request *r)
     buf_init(&b->line, r->web->options.max_body);
     buf_init(&b->texts, TEXTS_BYTES);
     (void)buf_append(&b->texts, "", 1);
+    r->web->bulks.texts_bytes += b->texts.len;
     r->state = b;
     r->on_end = on_end;
     r->on_body = on_body;

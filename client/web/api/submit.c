@@ -42,13 +42,18 @@ static void tell_refused(struct request *r, const struct muster_ack *ack)
         add_location(r, ack->id);
 }
 
+void submit_watch_token(const struct request *r, uint64_t job, char ret[SIGNED_TOKEN_TEXT_BYTES])
+{
+    grant_watch(&r->grant, job, (clock_wall_ms() + r->web->options.watch_ms) / 1000, ret);
+}
+
 /* Names contain no characters that need escaping in JSON. */
 static void tell_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
 {
     char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
     struct buf text;
     muster_id_format(ack->id, id);
-    grant_watch(&r->grant, ack->id, (clock_wall_ms() + r->web->options.watch_ms) / 1000, watch);
+    submit_watch_token(r, ack->id, watch);
     buf_init(&text, 1024);
     (void)buf_printf(&text,
                      "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s,"

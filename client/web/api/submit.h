@@ -3,6 +3,7 @@
 #define CLIENT_WEB_API_SUBMIT_H
 
 #include "client/lib/new_job.h"
+#include "client/web/auth/signed_token.h"
 #include "proto/base/limits.h"
 
 struct request;
@@ -24,5 +25,7 @@ bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
 /* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
  * W3C Trace Context. Borrows from the request. */
 struct new_job submit_template(const struct request *r);
+/* The watch token for a job that this request has submitted. */
+void submit_watch_token(const struct request *r, uint64_t job, char ret[SIGNED_TOKEN_TEXT_BYTES]);
 
 #endif

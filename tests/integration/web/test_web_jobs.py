@@ -180,7 +180,40 @@ class Bulk(WebCase):
         self.assertEqual([one["line"] for one in first], list(range(1, count + 1)))
         self.assertEqual(len({one["id"] for one in first}), count)
         again = self.bulk(text, Idempotency_Key='"import"')
-        self.assertEqual(again, [{**one, "duplicate": True} for one in first])
+        self.assertEqual([(one["line"], one["id"], one["duplicate"]) for one in again],
+                         [(one["line"], one["id"], True) for one in first])
+
+    def test_watch_tokens(self):
+        first, second = self.bulk('{"kind":"none"}\n' * 2)
+        for one in first, second:
+            self.get(f"/v1/jobs/{one['id']}?token={one['watch_token']}")
+        self.get(f"/v1/jobs/{first['id']}?token={second['watch_token']}", 403)
+
+    def begin(self, size):
+        """Announces an upload, and returns its connection if it is let in."""
+        peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
+                        b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % size)
+        status = int(peer.recv(4096).split()[1])
+        self.assertIn(status, (100, 503))
+        return peer if status == 100 else None
+
+    def test_uploads_at_once(self):
+        """Eight large ones, and beside them as many small ones as fit into 32 MiB."""
+        job, mib = b'{"kind":"none"}\n', 1 << 20
+        large = [self.begin(mib + 1) for _ in range(9)]
+        self.assertEqual([bool(peer) for peer in large], [True] * 8 + [False])
+        callers = [self.begin(len(job)) for _ in range(200)]
+        self.assertNotIn(None, callers)
+        small = [self.begin(mib) for _ in range(31)]
+        self.assertEqual([bool(peer) for peer in small], [True] * 30 + [False])
+        for peer in callers:
+            peer.sendall(job)
+        for peer in callers:
+            self.assertIn(b" 200 ", peer.recv(4096))
+        wait_for(lambda: self.begin(mib), "the room of the finished ones")
+        self.assertIsNone(self.begin(mib + 1))
+        large[0].close()
+        wait_for(lambda: self.begin(mib + 1), "the place of a large one")
 
     def test_client_leaves(self):
         """In the middle of its upload: whole lines are jobs, and others are served."""
