@@ -55,7 +55,7 @@ class Moving(unittest.TestCase):
         return self.done(job["id"])
 
     def test_bullmq(self):
-        job = self.handler("bullmq", "node", "js",
+        job = self.handler("bullmq", "node", "mjs",
                            "const sendWelcome = async user => `welcome ${user}`;")
         self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
                          ("welcome 42", "mail", 5))

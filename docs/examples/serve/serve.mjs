@@ -2,8 +2,11 @@
 // Persistent handlers, in JavaScript for Node. Copy everything above "your handlers", then write
 // your own. They may be async.
 //
-//     muster-worker --serve 'file.gzip=exec ./serve.js'
-"use strict";
+//     muster-worker --serve 'file.gzip=exec ./serve.mjs'
+
+// Standard output carries the answers, so all else that is printed goes to the job's log.
+const write = process.stdout.write.bind(process.stdout);
+process.stdout.write = process.stderr.write.bind(process.stderr);
 
 class Park extends Error {}   // retrying cannot help: park the job until somebody looks at it
 class Snooze extends Error {} // throw new Snooze("10s"): run it again later; this is no failure
@@ -12,7 +15,7 @@ class Snooze extends Error {} // throw new Snooze("10s"): run it again later; th
 // tell(job, { checkpoint: VALUE }), which the next attempt finds in job.checkpoint.
 function tell(job, what) {
   if (!job.reports) return; // older workers do not accept reports
-  process.stdout.write(`${JSON.stringify({ id: job.id, ...what })}\n`);
+  write(`${JSON.stringify({ id: job.id, ...what })}\n`);
 }
 
 async function answerTo(job, handlers) {
@@ -33,26 +36,27 @@ async function answerTo(job, handlers) {
 
 // Reads jobs and writes answers, one per line, until there are no more jobs.
 async function serve(handlers) {
-  console.log = console.info = console.error; // to the job's log, not into the answers
   let text = "";
   for await (const chunk of process.stdin.setEncoding("utf8")) {
     text += chunk;
     for (let end; (end = text.indexOf("\n")) >= 0; text = text.slice(end + 1)) {
-      process.stdout.write(`${await answerTo(JSON.parse(text.slice(0, end)), handlers)}\n`);
+      write(`${await answerTo(JSON.parse(text.slice(0, end)), handlers)}\n`);
     }
   }
 }
 
 // ---- your handlers: they return the job's result ----
 
-const fs = require("node:fs");
-const { pipeline } = require("node:stream/promises");
-const zlib = require("node:zlib");
+// `import ... from` runs before the lines above. So load what may print while it loads, such as
+// dotenv, with `await import("dotenv/config")`.
+import fs from "node:fs";
+import { pipeline } from "node:stream/promises";
+import zlib from "node:zlib";
 
 // Writes path.gz, and returns both sizes. Args: {"path"}
 async function gzip({ path }, job) {
   if (path.endsWith(".gz")) throw new Park(`${path} is packed already`);
-  console.log(`attempt ${job.attempt} at ${path}`);
+  console.debug(`attempt ${job.attempt} at ${path}`);
   const total = fs.statSync(path).size;
   const source = fs.createReadStream(path, { highWaterMark: 1 << 24 });
   source.on("data", () => tell(job, { progress: { done: source.bytesRead, total } }));
