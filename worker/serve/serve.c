@@ -67,6 +67,16 @@ static void fault(struct serving *s, const char *code, const char *what, struct 
 
 /* ---- the answer ---- */
 
+/* After a valid checkpoint, new code can continue the job. */
+static void hand_over_if_outdated(struct serving *s)
+{
+    struct job *job = run_current();
+
+    if (s->answer.checkpoint.len && serve_child_outdated(s->child) && job->report &&
+        job->report->number && job_ask_stop(job, STOP_RESUMABLE))
+        (void)thread_wake(s->cancel);
+}
+
 /* Returns NULL if the line is the job's answer or a report. Otherwise returns the code of the
  * error, with details in `why`. */
 static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTES])
@@ -83,8 +93,10 @@ static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTE
         return "bad_output";
     if (s->answer.progress.len || s->answer.checkpoint.len)
         report_lines_report(&s->reports, &s->answer, line);
-    if (s->answer.verdict == SERVE_NOTHING)
+    if (s->answer.verdict == SERVE_NOTHING) {
+        hand_over_if_outdated(s);
         return NULL;
+    }
     if (!slice_is(s->answer.id, muster_run_id(s->run, id))) {
         snprintf(why, WHY_BYTES, "the answer is for another job");
         return "wrong_id";
@@ -344,8 +356,9 @@ static bool await_up(struct serving *s, uint64_t until)
         p[ON_CANCEL] = (struct pollfd){s->cancel, POLLIN, 0};
         if (poll(p, SERVE_FDS + 1, wait_ms(due < until ? due : until, now)) < 0 && errno != EINTR)
             return false;
-        quiet = c->up && !c->ending && !p[SERVE_OUT].revents && !p[SERVE_CONTROL].revents;
+        quiet = c->up && !p[SERVE_OUT].revents && !p[SERVE_CONTROL].revents;
         serve_child_tend(c, p, clock_ms());
+        quiet = quiet && !c->ending;
     }
     return true;
 }

@@ -38,11 +38,13 @@ static void close_all(struct serve_child *c)
         close_fd(&c->fds[i]);
 }
 
-int serve_child_init(struct serve_child *c, struct command *command, uint32_t number)
+int serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
+                     const atomic_uint *reloads)
 {
     memset(c, 0, sizeof *c);
     c->command = command;
     c->number = number;
+    c->reloads = reloads;
     c->in = c->fds[SERVE_CONTROL] = c->fds[SERVE_OUT] = c->fds[SERVE_ERR] = -1;
     c->kill_ms = c->closed_ms = UINT64_MAX;
     buf_init(&c->input, INPUT_MAX);
@@ -106,6 +108,18 @@ void serve_child_wanted(struct serve_child *c, uint64_t now)
         c->start_ms = now;
 }
 
+bool serve_child_outdated(const struct serve_child *c)
+{
+    return c->generation != atomic_load(c->reloads);
+}
+
+/* Whether new code is a reason to end it, or to start it without the delay of the old code. */
+static bool is_to_be_replaced(const struct serve_child *c)
+{
+    return serve_child_outdated(c) && !c->leaving &&
+           (c->up ? !c->in_job && !c->ending : c->start_ms != WHEN_WANTED);
+}
+
 /* Creates the pipes and has it started. Returns 0, MUSTER_ECLOSED, or MUSTER_EIO with errno. */
 static int spawn(struct serve_child *c)
 {
@@ -134,8 +148,11 @@ bool serve_child_start(struct serve_child *c, uint64_t now)
 
     if (c->up)
         return true;
+    if (is_to_be_replaced(c))
+        serve_child_wanted(c, now);
     if (c->leaving || now < c->start_ms)
         return false;
+    c->generation = atomic_load(c->reloads);
     capture_reset(&c->opening);
     err = spawn(c);
     if (err == MUSTER_ECLOSED) {
@@ -185,6 +202,14 @@ void serve_child_leave(struct serve_child *c)
     c->leaving = true;
 }
 
+/* It learns that there are no more jobs, as when the worker stops. */
+static void retire(struct serve_child *c, uint64_t now)
+{
+    close_fd(&c->in);
+    c->ending = true;
+    c->kill_ms = now + c->command->host->grace.drain_ms;
+}
+
 bool serve_child_settled(struct serve_child *c)
 {
     struct pollfd p = {c->fds[SERVE_CONTROL], POLLIN, 0};
@@ -205,6 +230,8 @@ bool serve_child_settled(struct serve_child *c)
 
 uint64_t serve_child_due(const struct serve_child *c)
 {
+    if (is_to_be_replaced(c))
+        return 0;
     if (!c->up)
         return c->start_ms;
     return c->kill_ms < c->closed_ms ? c->kill_ms : c->closed_ms;
@@ -374,6 +401,8 @@ void serve_child_stray(struct serve_child *c, uint64_t now)
 
 void serve_child_tend(struct serve_child *c, const struct pollfd items[SERVE_FDS], uint64_t now)
 {
+    if (c->up && is_to_be_replaced(c))
+        retire(c, now);
     if (c->up && items[SERVE_ERR].revents)
         read_log_chunk(c);
     if (c->up && items[SERVE_OUT].revents && serve_child_read_output(c, now))

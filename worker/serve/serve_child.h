@@ -20,10 +20,12 @@ enum { SERVE_CONTROL, SERVE_OUT, SERVE_ERR, SERVE_FDS };
 struct serve_child {
     struct command *command;
     struct serve_program *program;
-    uint32_t number;        /* its number for this command, from 1 */
-    bool up;                /* there is a process, which may be ending */
-    bool ending;            /* it was told to end */
-    bool leaving;           /* the worker is stopping, so it is neither restarted nor logged */
+    const atomic_uint *reloads; /* counts requests for new code */
+    unsigned generation;        /* that count when it was last started */
+    uint32_t number;            /* its number for this command, from 1 */
+    bool up;                    /* there is a process, which may be ending */
+    bool ending;                /* it was told to end */
+    bool leaving;               /* the worker is stopping, so it is neither restarted nor logged */
     bool in_job;            /* its log belongs to a job; otherwise it goes to our standard error */
     int in, fds[SERVE_FDS]; /* -1: closed */
     uint64_t kill_ms;       /* ending: when to send SIGKILL; UINT64_MAX: never, or done */
@@ -43,7 +45,8 @@ struct serve_child {
 };
 
 /* Initializes it as down, to be started at once. Returns 0 or MUSTER_ENOMEM. */
-int serve_child_init(struct serve_child *c, struct command *command, uint32_t number);
+int serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
+                     const atomic_uint *reloads);
 void serve_child_fini(struct serve_child *c);
 
 /* Starts it if that is due; returns true if it is running. Errors are logged, and it is tried again
@@ -53,6 +56,8 @@ bool serve_child_start(struct serve_child *c, uint64_t now_ms);
 void serve_child_wanted(struct serve_child *c, uint64_t now_ms);
 /* Whether it clearly cannot be started. */
 bool serve_child_hopeless(const struct serve_child *c);
+/* Whether new code was asked for since it was started. Without a job, it is then replaced. */
+bool serve_child_outdated(const struct serve_child *c);
 /* Sends SIGTERM to its group, if that was not done yet, and SIGKILL to everything after
  * grace_ms. */
 void serve_child_end(struct serve_child *c, uint64_t now_ms, uint64_t grace_ms);
@@ -64,7 +69,7 @@ bool serve_child_settled(struct serve_child *c);
 
 /* Fills in its descriptors for poll(), with revents 0. */
 void serve_child_items(const struct serve_child *c, struct pollfd items[SERVE_FDS]);
-/* When serve_child_tick() has something to do; UINT64_MAX: never. */
+/* When serve_child_tick() or serve_child_tend() has something to do; UINT64_MAX: never. */
 uint64_t serve_child_due(const struct serve_child *c);
 /* Sends SIGKILL if it is due, and ends a process that closed its standard output and continues. */
 void serve_child_tick(struct serve_child *c, uint64_t now_ms);

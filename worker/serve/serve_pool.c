@@ -42,6 +42,7 @@ struct serve_pool {
     pthread_t keeper;
     bool has_keeper, closing, asleep; /* asleep: the keeper would check too late by itself */
     bool complained;                  /* of poll() */
+    atomic_uint reloads;
     int wake_fd;
     struct pollfd *items; /* for the keeper: the wake_fd, and SERVE_FDS for each running process */
     struct watched *watched;
@@ -256,7 +257,7 @@ static int make_program(struct serve_pool *p, struct command *command, uint64_t 
     p->program_count++;
     for (uint32_t i = 0; i < p->slots; i++) {
         struct serve_child *c = &program->children[i];
-        int failed = serve_child_init(c, command, i + 1);
+        int failed = serve_child_init(c, command, i + 1, &p->reloads);
         err = err ? err : failed; /* continue, so that all can be freed */
         c->program = program;
         if (i >= room)
@@ -299,6 +300,12 @@ int serve_pool_new(struct command *const *commands, size_t count, uint32_t slots
 struct serve_program *serve_pool_program(struct serve_pool *p, size_t index)
 {
     return &p->programs[index];
+}
+
+void serve_pool_reload(struct serve_pool *p)
+{
+    atomic_fetch_add(&p->reloads, 1);
+    (void)thread_wake(p->wake_fd);
 }
 
 /* Closes the input of the processes, and kills them after grace_ms. Returns the number of those

@@ -17,6 +17,10 @@ int serve_pool_new(struct command *const *commands, size_t count, uint32_t slots
  * grace_ms. No handler may be running. NULL is allowed. */
 void serve_pool_free(struct serve_pool *p, uint32_t grace_ms);
 
+/* Has all processes replaced: idle ones now, others after their job's answer or next checkpoint.
+ * For any thread; does not wait. */
+void serve_pool_reload(struct serve_pool *p);
+
 /* Returns command `index` of serve_pool_new(), which serve_run() needs as `user`. */
 struct serve_program *serve_pool_program(struct serve_pool *p, size_t index);
 

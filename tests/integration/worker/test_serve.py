@@ -486,7 +486,7 @@ class Examples(Served):
                          ("parked", 1, "Park"))
 
     def test_node(self):
-        self.example("serve.js", "node", "*")
+        self.example("serve.mjs", "node", "*")
         path = self.file("a\u2028.txt", "text " * 1000)
         job = self.done("file.gzip", {"path": path})
         packed = pathlib.Path(path + ".gz")
