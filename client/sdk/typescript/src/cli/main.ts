@@ -1,0 +1,92 @@
+#!/usr/bin/env node
+// The package's `muster`: dev, work and up for a file of jobs. The rest is the C program's.
+import { statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { type Mode, readEnvFiles } from "./env.js";
+import { fail } from "./fail.js";
+import { runProgram } from "./programs.js";
+
+const USAGE = `With a TypeScript or JavaScript file that exports jobs:
+  muster dev FILE [options]    run everything, and reload the jobs when a file is saved
+  muster up FILE [options]     run everything, in production
+  muster work FILE [options]   run only a worker, with the options of muster-worker
+`;
+const SOURCE = /\.[cm]?[jt]sx?$/;
+const TYPESCRIPT = /\.([cm]?ts|[jt]sx)$/;
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** FILE comes first, or is a source file among the options. -1 if there is none. */
+function fileIndex(args: string[]): number {
+  if (args.includes("--")) return -1;
+  if (args[0] !== undefined && !args[0].startsWith("-")) return 0;
+  return args.findIndex((arg) => SOURCE.test(arg) && isFile(arg));
+}
+
+/** The options with which Node.js can import the file. */
+function loaderOptions(file: string): string[] {
+  try {
+    return ["--import", pathToFileURL(createRequire(resolve(file)).resolve("tsx")).href];
+  } catch {
+    if (!TYPESCRIPT.test(file)) return [];
+  }
+  const strip = "--experimental-strip-types";
+  if (file.endsWith("x") || !process.allowedNodeEnvironmentFlags.has(strip)) {
+    fail(`Node.js ${process.versions.node} needs tsx to run ${file}; install it: npm install tsx`);
+  }
+  return [strip, "--disable-warning=ExperimentalWarning"];
+}
+
+function shellWord(word: string): string {
+  return `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+async function runFile(command: string, file: string, options: string[]): Promise<void> {
+  if (!isFile(file))
+    fail(`there is no file ${resolve(file)}; name the file that exports your jobs`);
+  const mode: Mode = command === "dev" ? "development" : "production";
+  // The runner reads the other variables itself, so that a reload sees their new values.
+  for (const [name, value] of Object.entries(readEnvFiles(mode))) {
+    if (/^MUSTERD?_/.test(name)) process.env[name] = value;
+  }
+  const runner = fileURLToPath(new URL("runner.js", import.meta.url));
+  const args = [...loaderOptions(file), runner, mode, file];
+  if (command === "dev" && process.env.MUSTER_CHANNEL?.startsWith("tcp://")) {
+    if (options.length > 0) {
+      fail(`with MUSTER_CHANNEL set, only the handlers run here; give ${options[0]} to the server`);
+    }
+    (await import("./remote.js")).runHandlers(args);
+  } else if (command === "work") {
+    const app = `exec ${[process.execPath, ...args].map(shellWord).join(" ")}`;
+    runProgram("muster-worker", [...options, "--app", app]);
+  } else {
+    runProgram("muster", [command, ...options, "--", process.execPath, ...args]);
+  }
+}
+
+const words = process.argv.slice(2);
+const [command = "help", ...args] = words;
+const takesFile = ["dev", "up", "work"].includes(command);
+const isHelp = (word: string): boolean => word === "--help" || word === "-h";
+const at = takesFile ? fileIndex(args) : -1;
+const file = args[at];
+if (takesFile && args.some(isHelp) && !args.includes("--")) {
+  console.log(USAGE);
+  if (command === "work") runProgram("muster-worker", ["--help"]);
+  else runProgram("muster", [command, "--help"]);
+} else if (file !== undefined) {
+  await runFile(command, file, args.toSpliced(at, 1));
+} else if (command === "work") {
+  fail("name the file that exports your jobs: muster work FILE [options]");
+} else {
+  if (args.length === 0 && (command === "help" || isHelp(command))) console.log(USAGE);
+  runProgram("muster", words);
+}

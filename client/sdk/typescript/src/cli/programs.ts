@@ -1,0 +1,112 @@
+// Finds the C programs, and runs one as if it were this process.
+import { spawn } from "node:child_process";
+import * as fs from "node:fs";
+import { createRequire } from "node:module";
+import { constants } from "node:os";
+import { basename, delimiter, dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { fail } from "./fail.js";
+
+const PACKAGE = `muster-jobs-linux-${process.arch}`;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
+/** Under `npm run`, Ctrl-C arrives twice, and a second signal would cut the running jobs short. */
+const ECHO_MS = 250;
+
+function fromPackage(name: string): string | undefined {
+  let folder: string;
+  try {
+    const paths = [dirname(fileURLToPath(import.meta.url)), process.cwd()];
+    folder = dirname(createRequire(import.meta.url).resolve(`${PACKAGE}/package.json`, { paths }));
+  } catch {
+    return undefined;
+  }
+  // Some package managers and archives drop the executable bits.
+  for (const program of fs.readdirSync(join(folder, "bin"))) {
+    const path = join(folder, "bin", program);
+    try {
+      if (!(fs.statSync(path).mode & 0o100)) fs.chmodSync(path, 0o755);
+    } catch {
+      fail(`${path} is not executable; as its owner, run chmod +x on the files in that folder`);
+    }
+  }
+  if (!fs.existsSync("/usr/share/zoneinfo/UTC")) process.env.TZDIR ||= join(folder, "zoneinfo");
+  return join(folder, "bin", name);
+}
+
+/** This command is on PATH too: as a script, or as a link to a version manager. */
+function isCompiled(path: string): boolean {
+  try {
+    fs.accessSync(path, fs.constants.X_OK);
+    const isItself = basename(fs.realpathSync(path)) === basename(path);
+    return isItself && fs.readFileSync(path).toString("latin1", 0, 4) === "\x7fELF";
+  } catch {
+    return false;
+  }
+}
+
+function find(name: string): string {
+  const { MUSTER_BIN, PATH = "" } = process.env;
+  if (MUSTER_BIN) {
+    const path = resolve(MUSTER_BIN, name);
+    if (isCompiled(path)) return path;
+    fail(`MUSTER_BIN is ${MUSTER_BIN}, which is not a folder with the compiled program ${name}`);
+  }
+  if (process.platform !== "linux") {
+    fail(
+      "muster's programs need Linux. Run `muster dev --app-listen` in a container, and set " +
+        "MUSTER_CHANNEL=tcp://HOST:PORT and MUSTER_CHANNEL_TOKEN here; see docs/typescript.md",
+    );
+  }
+  const onPath = PATH.split(delimiter).map((folder) => resolve(folder, name));
+  return (
+    fromPackage(name) ??
+    onPath.find(isCompiled) ??
+    fail(
+      `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
+        "`./run package` builds in muster's source, or set MUSTER_BIN to their folder",
+    )
+  );
+}
+
+/** Kills the process if this one is killed. Returns the function that calls that off. */
+function guard(pid: number): () => void {
+  const { stdin } = spawn("/bin/sh", ["-c", `read -r _ || kill -KILL ${pid}`], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+  });
+  stdin.on("error", () => {});
+  return () => stdin.write("\n");
+}
+
+/** Passes signals on to the program, and ends as it does. */
+export function runProgram(name: string, args: string[]): void {
+  const path = find(name);
+  const last = new Map<string, number>();
+  for (const signal of SIGNALS) {
+    process.on(signal, () => {
+      if (performance.now() - (last.get(signal) ?? -ECHO_MS) < ECHO_MS) return;
+      last.set(signal, performance.now());
+      child.kill(signal);
+    });
+  }
+  // Detached, so that the terminal's signals reach it only once, from here.
+  const child = spawn(path, args, { stdio: "inherit", detached: true });
+  child.on("error", (error: NodeJS.ErrnoException) => {
+    const why =
+      error.code === "ENOENT" ? "it needs a Linux with glibc, such as Debian" : error.code;
+    fail(`cannot start ${path}: ${why}`);
+  });
+  if (child.pid === undefined) return;
+  const dismiss = guard(child.pid);
+  process.on("SIGTSTP", () => child.kill("SIGSTOP") && process.kill(process.pid, "SIGSTOP"));
+  for (const signal of ["SIGCONT", "SIGWINCH"] as const) {
+    process.on(signal, () => child.kill(signal));
+  }
+  child.on("exit", (status, signal) => {
+    dismiss();
+    if (!signal) process.exit(status ?? 1);
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+    process.exit(128 + constants.signals[signal]); // Node.js ignores SIGPIPE
+  });
+}

@@ -1,0 +1,66 @@
+// The process of the handlers: imports the user's file, and works on the jobs that it exports.
+// usage: node runner.js development|production FILE
+import Module from "node:module";
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { isJob, type WorkOptions, work } from "../worker.js";
+import { type Mode, readEnvFiles } from "./env.js";
+
+type Exports = Record<string, unknown>;
+type Resolved = { url: string; format?: string };
+type ResolveHook = (name: string, context: object, next: (name: string) => Resolved) => Resolved;
+
+const [mode, file] = process.argv.slice(2) as [Mode, string];
+const stripsTypes = process.execArgv.includes("--experimental-strip-types");
+const NOT_THE_USERS = /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/runner\.js).*\n?/gm;
+const NEEDS_TSX = /^ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR_IMPORT|TYPESCRIPT_SYNTAX))$/;
+
+/** `npm init` writes "type": "commonjs", under which Node.js refuses `import` in a .ts file. */
+function treatTypeScriptAsModules(): void {
+  const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: ResolveHook }) => void };
+  registerHooks?.({
+    resolve(name, _context, next) {
+      const found = next(name);
+      return found.url.endsWith(".ts") ? { ...found, format: "module-typescript" } : found;
+    },
+  });
+}
+
+function stop(message: string): never {
+  console.error(message);
+  process.exit(1);
+}
+
+function cannotLoad(error: unknown): never {
+  if (!(error instanceof Error)) stop(`${file} threw: ${String(error)}`);
+  error.stack = (error.stack ?? String(error)).replace(NOT_THE_USERS, "").trimEnd();
+  if (stripsTypes && NEEDS_TSX.test((error as NodeJS.ErrnoException).code ?? "")) {
+    stop(
+      `${error.stack}\nFor \`@/\` paths, imports without .ts, and enums, install tsx ` +
+        "(npm install tsx) and start muster again.",
+    );
+  }
+  // Node.js names the file and line of its own syntax errors only if nobody catches them.
+  if (error instanceof SyntaxError || error.cause) throw error;
+  stop(error.stack);
+}
+
+Object.assign(process.env, readEnvFiles(mode));
+process.env.NODE_ENV ??= mode;
+if (stripsTypes) treatTypeScriptAsModules();
+// Only remote.ts connects to this process, which must not outlive it.
+process.on("disconnect", () => process.exit(1));
+
+const named: Exports = await import(pathToFileURL(resolve(file)).href).catch(cannotLoad);
+// What CommonJS exports arrives as the default export.
+const exported: Exports = { ...named, ...(isJob(named.default) ? {} : (named.default as object)) };
+const jobs = [...new Set(Object.values(exported).flat().filter(isJob))];
+if (jobs.length === 0) {
+  stop(`${file} exports no job; write: export const hello = job("hello", { run: async () => {} })`);
+}
+try {
+  work(jobs, exported.workOptions as WorkOptions | undefined);
+} catch (error) {
+  stop(`${file}: ${(error as Error).message}`);
+}
+process.send?.("loaded");
