@@ -1,0 +1,78 @@
+// The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+import net from "node:net";
+import { invalid } from "./errors.js";
+import { decode } from "./json.js";
+
+const BACKLOG_MAX_BYTES = 8 << 20;
+
+function connect(address: string | undefined): net.Socket {
+  if (!address)
+    throw invalid("work() needs a worker: use `muster work FILE` or `muster-worker --app COMMAND`");
+  if (/^\d+$/.test(address)) return new net.Socket({ fd: Number(address) });
+  const [, host, port] = /^tcp:\/\/\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
+  if (host) return net.connect({ host, port: Number(port), noDelay: true });
+  throw invalid(`MUSTER_CHANNEL is "${address}"; use tcp://HOST:PORT`);
+}
+
+function die(message: string): never {
+  process.stderr.write(`muster: ${message}\n`);
+  process.exit(1);
+}
+
+/** The process exits when the channel closes. */
+export class Channel {
+  readonly #socket: net.Socket;
+  #unsent = "";
+
+  constructor(hello: object, receive: (message: object) => void) {
+    const { MUSTER_CHANNEL: address, MUSTER_CHANNEL_TOKEN: token } = process.env;
+    this.#socket = connect(address);
+    delete process.env.MUSTER_CHANNEL; // programs that a job starts do not have the channel
+    let rest = "";
+    this.#socket.setEncoding("utf8").on("data", (part: string) => {
+      const lines = part.split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() as string;
+      for (const line of lines) {
+        if (!line.trim()) continue;
+        const message = parse(line);
+        if ("refused" in message) die(`the worker refused this process: ${message.refused}`);
+        receive(message);
+      }
+    });
+    this.#socket.on("end", () => process.exit());
+    this.#socket.on("error", (error) => die(`no connection to the worker: ${error.message}`));
+    process.on("exit", this.#flush);
+    this.sendNow(JSON.stringify(address?.startsWith("tcp:") ? { ...hello, token } : hello));
+  }
+
+  /** The process writes faster than the worker reads, or does not let the event loop turn. */
+  get congested(): boolean {
+    return this.#socket.writableLength > BACKLOG_MAX_BYTES;
+  }
+
+  /** Lines of one turn of the event loop share a system call. */
+  send(line: string): void {
+    if (!this.#unsent) setImmediate(this.#flush);
+    this.#unsent += `${line}\n`;
+  }
+
+  /** For what must arrive even if the job then blocks or crashes the process. */
+  sendNow(line: string): void {
+    this.#unsent += `${line}\n`;
+    this.#flush();
+  }
+
+  readonly #flush = (): void => {
+    if (this.#unsent && this.#socket.writable) this.#socket.write(this.#unsent);
+    this.#unsent = "";
+  };
+}
+
+function parse(line: string): object {
+  try {
+    const message = decode(line);
+    if (typeof message === "object" && message) return message;
+  } catch {} // not JSON
+  return die(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
+}

@@ -1,0 +1,99 @@
+// The errors that the library throws, and those with which a handler ends its job.
+import type { Duration } from "./duration.js";
+import type { JobInfo } from "./info.js";
+
+/** Names a class, and lets `instanceof` accept its twin from another copy of this package. */
+function share(type: abstract new (...args: never[]) => Error, name: string): void {
+  const brand = Symbol.for(`muster.${name}`);
+  Object.defineProperty(type.prototype, "name", { value: name, writable: true });
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      if (this === type) return brand in Object(value);
+      return Function.prototype[Symbol.hasInstance].call(this, value); // the user's subclass
+    },
+  });
+}
+
+/** Something was refused or did not work. `code` is one of muster's error codes. */
+export class MusterError extends Error {
+  readonly code: string;
+
+  constructor(code: string, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+share(MusterError, "MusterError");
+
+/** A submit was not confirmed. */
+export class SubmitError extends MusterError {
+  /** False: the job was certainly not stored. True: it may have been, but the answer was lost. */
+  readonly mayExist: boolean;
+  /** If the job exists, `muster show --idempotency-key` finds it by this. */
+  readonly idempotencyKey: string;
+
+  constructor(reason: MusterError, mayExist: boolean, idempotencyKey: string) {
+    const fate = mayExist ? "the job may have been stored" : "the job was not stored";
+    super(reason.code, `${fate}: ${reason.message}`, reason.cause ? { cause: reason.cause } : {});
+    this.mayExist = mayExist;
+    this.idempotencyKey = idempotencyKey;
+  }
+}
+share(SubmitError, "SubmitError");
+
+/** Some jobs of `submitMany()` were not confirmed. */
+export class SubmitManyError extends MusterError {
+  /** For each job, in order: the stored job, or what went wrong. */
+  readonly results: readonly ({ id: string } | SubmitError)[];
+
+  constructor(results: SubmitManyError["results"], first: SubmitError) {
+    const failed = results.filter((result) => result instanceof SubmitError).length;
+    const place = `the first at index ${results.indexOf(first)}`;
+    super(first.code, `${failed} of ${results.length} submits failed, ${place}: ${first.message}`);
+    this.results = results;
+  }
+}
+share(SubmitManyError, "SubmitManyError");
+
+/** A job has no result. `code` is its state: parked, cancelled or expired. */
+export class JobFailedError extends MusterError {
+  readonly job: JobInfo;
+
+  constructor(job: JobInfo) {
+    const why = job.error ? `: ${job.error.message ?? job.error.code}` : "";
+    super(job.state, `job ${job.id} (${job.kind}) is ${job.state}${why}`);
+    this.job = job;
+  }
+}
+share(JobFailedError, "JobFailedError");
+
+/** Throw this if retrying cannot help: the job is kept until somebody retries or deletes it. */
+export class Park extends Error {
+  readonly code: string;
+
+  constructor(message: string, options?: ErrorOptions & { code?: string }) {
+    super(message, options);
+    this.code = options?.code ?? "parked";
+  }
+}
+share(Park, "Park");
+
+/** Throw this to run again after `delay`, or the backoff's base delay. It is not a failure. */
+export class Snooze extends Error {
+  readonly delay: Duration | undefined;
+
+  constructor(delay?: Duration) {
+    super(`run again ${delay === undefined ? "later" : `in ${delay}`}`);
+    this.delay = delay;
+  }
+}
+share(Snooze, "Snooze");
+
+/** Throw this if the job is no longer wanted: it ends as cancelled. */
+export class Discard extends Error {}
+share(Discard, "Discard");
+
+export function invalid(message: string): MusterError {
+  return new MusterError("invalid", message);
+}

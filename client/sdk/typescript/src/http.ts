@@ -1,0 +1,160 @@
+// Requests to `muster web`: its addresses, its errors, and retries.
+import { invalid, MusterError } from "./errors.js";
+import { environment, state, timeoutMs } from "./state.js";
+
+export interface Request {
+  method: "GET" | "POST";
+  url: string;
+  headers: Record<string, string>;
+  body?: string | undefined;
+  timeoutMs: number;
+  signal?: AbortSignal | undefined;
+}
+
+/** What came back. Without a complete answer, `sent` says whether the request may have arrived. */
+export type Response = { status: number; text: string } | { error: unknown; sent: boolean };
+
+/** Never rejects. */
+export type Transport = (request: Request) => Promise<Response>;
+
+export interface Failure {
+  error: MusterError;
+  /** Trying again may help. */
+  temporary: boolean;
+  /** The request may have had its effect. */
+  unsure: boolean;
+}
+
+const DEFAULT_URL = "http://127.0.0.1:7680";
+const PERMANENT_CODES = ["invalid", "too_big", "denied", "key_conflict", "too_many_lanes"];
+const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/;
+
+const fetchTransport: Transport = async ({ url, timeoutMs, signal, ...init }) => {
+  const controller = new AbortController();
+  const abort = () => controller.abort(new Error("no answer in time"));
+  const timer = setTimeout(abort, timeoutMs);
+  signal?.addEventListener("abort", abort);
+  try {
+    const options = { ...init, signal: controller.signal, cache: "no-store", redirect: "manual" };
+    const response = await fetch(url, options as RequestInit);
+    return { status: response.status, text: await response.text() };
+  } catch (thrown) {
+    const error = Object(thrown).cause ?? thrown;
+    return { error, sent: !NOT_CONNECTED.test(Object(error).code) };
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", abort);
+  }
+};
+
+function baseUrls(): string[] {
+  const setting = state.config.url ?? environment("MUSTER_URL") ?? DEFAULT_URL;
+  return String(setting)
+    .split(",")
+    .map((part) => {
+      const url = part.trim().replace(/\/+$/, "");
+      if (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(url) && URL.canParse?.(url) !== false)
+        return url;
+      const shown = url.replace(/\/\/.*@/, "//...@");
+      throw invalid(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
+    });
+}
+
+function headers(body: string | undefined): Record<string, string> {
+  const token = state.config.token ?? environment("MUSTER_TOKEN");
+  if (token && !/^[!-~]+$/.test(token))
+    throw invalid("MUSTER_TOKEN or token has a space or a character that no token has");
+  return {
+    ...(token && { authorization: `Bearer ${token}` }),
+    ...(body && { "content-type": "application/json" }),
+  };
+}
+
+/** For an error that muster has reported. */
+export function failureOf(code: string, message: string): Failure {
+  const temporary = !PERMANENT_CODES.includes(code);
+  return { error: new MusterError(code, message), temporary, unsure: code === "timeout" };
+}
+
+/** For an answer that muster would not give: from a proxy, or from another program. */
+export function foreignFailure(url: string, status: number): Failure {
+  const message = `${url} answered with status ${status}, but not as muster web does`;
+  const unsure = status < 300 || status >= 500;
+  const temporary = unsure || status === 408 || status === 429;
+  return { error: new MusterError("bad_answer", message), temporary, unsure };
+}
+
+function failureOfResponse(url: string, response: Response): Failure {
+  if ("error" in response) {
+    const { message, code } = Object(response.error);
+    const hint = url === DEFAULT_URL ? "; start `muster dev`, or set MUSTER_URL" : "";
+    const text = `no answer from ${url} (${message || code})${hint}`;
+    const error = new MusterError("unreachable", text, { cause: response.error });
+    return { error, temporary: true, unsure: response.sent };
+  }
+  try {
+    const { code, detail } = JSON.parse(response.text);
+    if (typeof code === "string" && typeof detail === "string")
+      return { ...failureOf(code, detail), temporary: response.status >= 500 };
+  } catch {} // not JSON
+  return foreignFailure(url, response.status);
+}
+
+/** The requests of one call, which are repeated until the configured timeout. */
+export class Call {
+  readonly #urls = baseUrls();
+  readonly #limitMs: number;
+  readonly #waitMs: number;
+  readonly #signal: AbortSignal | undefined;
+  readonly #began = { wall: Date.now(), steady: performance.now() };
+  #failovers = state.failovers;
+  #failures = 0;
+
+  /** `waitMs` is how long the server may take on purpose. */
+  constructor(waitMs = 0, signal?: AbortSignal) {
+    this.#limitMs = timeoutMs() + waitMs;
+    this.#waitMs = waitMs;
+    this.#signal = signal;
+  }
+
+  get url(): string {
+    return this.#urls[this.#failovers % this.#urls.length] as string;
+  }
+
+  /** The wall clock may be set back, and the steady one stops while the machine is suspended. */
+  get #leftMs(): number {
+    const { wall, steady } = this.#began;
+    return this.#limitMs - Math.max(Date.now() - wall, performance.now() - steady);
+  }
+
+  /** Returns the text of a successful answer. */
+  async send(method: Request["method"], path: string, body?: string): Promise<string | Failure> {
+    // A silent server must leave time for the others.
+    const shareMs = this.#waitMs + (this.#limitMs - this.#waitMs) / this.#urls.length;
+    const response = await (state.transport ?? fetchTransport)({
+      method,
+      url: this.url + path,
+      headers: headers(body),
+      body,
+      timeoutMs: Math.max(1, Math.min(shareMs, this.#leftMs)),
+      signal: this.#signal,
+    });
+    this.#signal?.throwIfAborted();
+    if ("status" in response && response.status >= 200 && response.status < 300)
+      return response.text;
+    return failureOfResponse(this.url, response);
+  }
+
+  /** Goes on to the next URL, and pauses when all have failed. Returns false if the time is up. */
+  async retry(): Promise<boolean> {
+    state.failovers = ++this.#failovers;
+    const rounds = ++this.#failures / this.#urls.length;
+    if (Number.isInteger(rounds)) {
+      const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
+      await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
+    }
+    this.#signal?.throwIfAborted();
+    // A request without time for its answer would only leave its outcome in doubt.
+    return this.#leftMs > Math.min(250, this.#limitMs / 4);
+  }
+}

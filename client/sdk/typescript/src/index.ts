@@ -1,0 +1,27 @@
+// Defining and submitting jobs. It imports nothing of Node's, so it runs wherever fetch does.
+export { cancel, getJob, type Submitted, type WaitOptions, waitFor } from "./client.js";
+export type { Duration } from "./duration.js";
+export {
+  Discard,
+  JobFailedError,
+  MusterError,
+  Park,
+  Snooze,
+  SubmitError,
+  SubmitManyError,
+} from "./errors.js";
+export type { Hooks, Submission } from "./hooks.js";
+export type { Attempt, JobInfo, JobState, Progress } from "./info.js";
+export {
+  type AnyJob,
+  type Handler,
+  type Job,
+  type JobSpec,
+  job,
+  type ProgressReport,
+  type Run,
+} from "./job.js";
+export type { JobOptions, SubmitOptions } from "./options.js";
+export type { Schema } from "./schema.js";
+export type { Sql, SubmittedInSql } from "./sql.js";
+export { type Config, configure } from "./state.js";

@@ -1,0 +1,44 @@
+// What muster tells about a job. Times are in RFC 3339, so that all of it can be sent on as JSON.
+
+export type JobState =
+  "scheduled" | "ready" | "running" | "completed" | "cancelled" | "expired" | "parked";
+
+export interface Progress {
+  done: number | null;
+  total: number | null;
+  /** 0 to 100; null for a count without a total. */
+  percent: number | null;
+  text: string | null;
+}
+
+export interface Attempt {
+  attempt: number;
+  outcome: "completed" | "failed" | "lost" | "timeout" | "snoozed" | "released" | "cancelled";
+  code: string | null;
+  message: string | null;
+  /** The end of its log. */
+  log: string | null;
+}
+
+export interface JobInfo<Result = unknown> {
+  id: string;
+  kind: string;
+  queue: string;
+  state: JobState;
+  /** Null after the job has ended, unless the broker has `retain-args`. */
+  args: unknown;
+  result: Result | null;
+  error: { code: string; message: string | null } | null;
+  progress: Progress | null;
+  checkpoint: unknown;
+  failures: number;
+  attempts: Attempt[];
+  createdAt: string;
+  startedAt: string | null;
+  finishedAt: string | null;
+}
+
+/** A parked job counts as ended: nothing happens to it until somebody retries it. */
+export function hasEnded(state: JobState): boolean {
+  return state !== "scheduled" && state !== "ready" && state !== "running";
+}

@@ -1,0 +1,163 @@
+// The definition of a kind of job: its args, its options and its handler.
+import { backend, Submitted } from "./client.js";
+import { invalid, SubmitError, SubmitManyError } from "./errors.js";
+import { around } from "./hooks.js";
+import { encode } from "./json.js";
+import {
+  checkName,
+  checkOptions,
+  type JobOptions,
+  mergeOptions,
+  type SubmitOptions,
+} from "./options.js";
+import { encodeChecked, type Schema } from "./schema.js";
+import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
+import { state } from "./state.js";
+import { keyOf, type NewJobs } from "./submit.js";
+
+/** One attempt of a job, as its handler sees it. All members may be destructured. */
+export interface Run {
+  /** The same in every attempt: use it as the idempotency key for other systems. */
+  readonly id: string;
+  readonly kind: string;
+  readonly queue: string;
+  /** Failures so far + 1. */
+  readonly attempt: number;
+  /** ID.RUN, where RUN grows with each run: for systems that must refuse outdated runs. */
+  readonly token: string;
+  readonly meta: string | undefined;
+  readonly traceparent: string | undefined;
+  /** The schedule that started the job, and the time for which it was planned. */
+  readonly schedule: string | undefined;
+  readonly nominalTime: Date | undefined;
+  /** Aborted at a time limit, when the job is cancelled, and when the worker stops. */
+  readonly signal: AbortSignal;
+  /** What an earlier attempt has saved last, or undefined. */
+  readonly checkpoint: unknown;
+  /** Says that everything up to here is done. The value has up to 64 KiB. */
+  readonly saveCheckpoint: (value: NonNullable<unknown>) => void;
+  readonly progress: (report: ProgressReport) => void;
+  /** Writes a line to the job's log, as `console.log` does while the job runs. */
+  readonly log: (...values: unknown[]) => void;
+}
+
+export type ProgressReport = (
+  | { done: number; total?: number | undefined }
+  | { percent: number }
+) & {
+  text?: string | undefined;
+};
+
+export type Handler<Args, Result> = (args: Args, run: Run) => Result | PromiseLike<Result>;
+
+export interface JobSpec<Args, Result, Input> extends JobOptions {
+  /** Checks the args at the submit, and again before the run. */
+  args?: Schema<Input, Args> | Schema<unknown, Args>;
+  /** Or set it later with `handle()`, in a file that only the worker imports. */
+  run?: Handler<Args, Result>;
+}
+
+/** A handler that returns nothing has the result null. */
+type StoredResult<Result> = Result extends void ? null : Result;
+
+type InSql = SubmitOptions & { sql: Sql };
+
+const BRAND = Symbol.for("muster.Job");
+
+/** `Input` is what is submitted, and `Args` what the schema makes of it for the handler. */
+export class Job<Args = unknown, Result = unknown, Input = Args> {
+  readonly kind: string;
+  readonly options: Readonly<JobOptions>;
+  readonly schema: Schema<unknown, Args> | undefined;
+  /** Undefined until `run` or `handle()` sets it. */
+  handler: Handler<Args, Result> | undefined;
+
+  constructor(kind: string, { args, run, ...options }: JobSpec<Args, Result, Input>) {
+    checkName(kind, "the kind");
+    checkOptions(kind, options);
+    if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
+      throw invalid(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
+    this.kind = kind;
+    this.options = options;
+    this.schema = args;
+    if (run !== undefined) this.handle(run);
+    Object.defineProperty(this, BRAND, { value: true });
+  }
+
+  /** Sets the handler, and returns this job. */
+  handle(handler: Handler<Args, Result>): this {
+    if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
+    this.handler = handler;
+    return this;
+  }
+
+  /** Resolves when the job is stored; with `sql`, it is stored if the transaction commits. */
+  submit(args: Input, options: InSql): Promise<SubmittedInSql>;
+  submit(args: Input, options?: SubmitOptions): Promise<Submitted<StoredResult<Result>>>;
+  async submit(args: Input, options: Partial<InSql> = {}): Promise<unknown> {
+    return (await this.#submit([args], options, false))[0];
+  }
+
+  /** Submits a job for each element, or none if any args are wrong. */
+  submitMany(args: Iterable<Input>, options: InSql): Promise<SubmittedInSql[]>;
+  submitMany(
+    args: Iterable<Input>,
+    options?: SubmitOptions,
+  ): Promise<Submitted<StoredResult<Result>>[]>;
+  async submitMany(args: Iterable<Input>, options: Partial<InSql> = {}): Promise<unknown> {
+    if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
+      throw invalid(`${this.kind}: submitMany() needs an array with the args of each job`);
+    return this.#submit([...args], options, true);
+  }
+
+  #submit(all: Input[], { sql, ...own }: Partial<InSql>, many: boolean): Promise<unknown[]> {
+    const { kind, schema } = this;
+    const submission = { kind, args: all, options: mergeOptions(this.options, own) };
+    const hooks = state.config.hooks?.map((hook) => hook.submit?.bind(hook));
+    return around(hooks, submission, async () => {
+      const options = checkOptions(kind, submission.options);
+      const jsonb = sql !== undefined;
+      const args: string[] = [];
+      for (const [i, value = {}] of all.entries()) {
+        const root = many ? `${kind}: args[${i}]` : `${kind}: args`;
+        args.push(
+          schema ? await encodeChecked(schema, value, root, jsonb) : encode(value, root, { jsonb }),
+        );
+      }
+      const jobs = { definition: this, args, options, many };
+      if (!jsonb) return store(jobs);
+      if (typeof sql !== "function")
+        throw invalid(`${kind}: sql must be a function (text, values)`);
+      if (!state.fake) return submitInSql(sql, jobs);
+      return (await store(jobs)).map(({ id }, i) => ({ idempotencyKey: keyOf(jobs, i) ?? id }));
+    });
+  }
+}
+
+async function store(jobs: NewJobs): Promise<Submitted[]> {
+  const outcomes = await backend().submit(jobs);
+  const results = outcomes.map((outcome) => ("id" in outcome ? new Submitted(outcome) : outcome));
+  const first = results.find((result) => result instanceof SubmitError);
+  if (first) throw jobs.many ? new SubmitManyError(results, first) : first;
+  return results as Submitted[];
+}
+
+/** Defines a kind of job. The types come from `args` and `run`, or are given as parameters. */
+export function job<Args = void, Result = unknown, Input = Args>(
+  kind: string,
+  spec: JobSpec<Args, Result, Input> = {},
+): Job<Args, Result, Input> {
+  return new Job(kind, spec);
+}
+
+/** A job with any types. Unlike the class, it also fits a job from another copy of the package. */
+export interface AnyJob {
+  readonly kind: string;
+  readonly options: Readonly<JobOptions>;
+  readonly schema: Schema | undefined;
+  readonly handler: Handler<never, unknown> | undefined;
+}
+
+export function isJob(value: unknown): value is AnyJob {
+  return BRAND in Object(value);
+}

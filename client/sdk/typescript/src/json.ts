@@ -1,0 +1,142 @@
+// JSON that changes no value: what it cannot carry is refused, and big integers keep their digits.
+import { invalid } from "./errors.js";
+
+export type Path = readonly PropertyKey[];
+
+/** A value that arrives as something else, such as a Date as a string. A schema can restore it. */
+export interface Converted {
+  path: Path;
+  what: string;
+  arrivesAs: string | number;
+}
+
+export interface EncodeOptions {
+  /** Collects such values. Without it, they are refused. */
+  converted?: Converted[] | undefined;
+  /** For PostgreSQL, which turns whole floats into integers and has no NUL. */
+  jsonb?: boolean;
+}
+
+const DEPTH_MAX = 32;
+const INTEGER_MIN = -(2n ** 63n);
+const INTEGER_MAX = 2n ** 64n - 1n;
+const HALF_SURROGATE = /\p{Surrogate}/u;
+
+/** "args", ["users", 0, "first name"] → args.users[0]["first name"] */
+export function formatPath(root: string, path: Path): string {
+  return path.reduce<string>((text, key) => {
+    if (typeof key !== "string") return `${text}[${String(key)}]`;
+    return /^[A-Za-z_$][\w$]*$/.test(key) ? `${text}.${key}` : `${text}[${JSON.stringify(key)}]`;
+  }, root);
+}
+
+class Encoder {
+  readonly #path: PropertyKey[] = [];
+  readonly #root: string;
+  readonly #options: EncodeOptions;
+
+  constructor(root: string, options: EncodeOptions) {
+    this.#root = root;
+    this.#options = options;
+  }
+
+  value(value: unknown): string {
+    if (typeof value === "string") return this.#string(value);
+    if (typeof value === "number") return this.#number(value);
+    if (typeof value === "bigint") return this.#bigint(value);
+    if (typeof value === "boolean" || value === null) return String(value);
+    if (value === undefined) return this.#refuse("is undefined; use null");
+    if (typeof value !== "object") return this.#refuse(`is a ${typeof value}, which JSON lacks`);
+    if (this.#path.length === DEPTH_MAX)
+      return this.#refuse(`is circular, or nested more than ${DEPTH_MAX} deep`);
+    if (Array.isArray(value)) return this.#array(value);
+    // Not compared with Object.prototype: test runners and edge runtimes have several.
+    const prototype: unknown = Object.getPrototypeOf(value);
+    if (prototype === null || Object.getPrototypeOf(prototype) === null) return this.#object(value);
+    return this.#instance(value);
+  }
+
+  #string(text: string): string {
+    if (HALF_SURROGATE.test(text)) this.#refuse("has half of a surrogate pair; was it cut off?");
+    if (this.#options.jsonb && text.includes("\0")) this.#refuse("has a NUL, which jsonb lacks");
+    return JSON.stringify(text);
+  }
+
+  #number(value: number): string {
+    if (!Number.isFinite(value)) this.#refuse(`is ${value}, which JSON lacks`);
+    if (Object.is(value, -0)) return "-0.0";
+    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
+    if (this.#options.jsonb && Math.abs(value) <= INTEGER_MAX)
+      this.#refuse("is a number beyond 2^53, which jsonb makes an integer; use a BigInt");
+    return value.toExponential(); // its plain digits would be read as an exact integer
+  }
+
+  #bigint(value: bigint): string {
+    if (value < INTEGER_MIN || value > INTEGER_MAX) this.#refuse("exceeds 64 bits; use a string");
+    if (Number.isSafeInteger(Number(value))) this.#convert("a BigInt below 2^53", Number(value));
+    return String(value);
+  }
+
+  #array(items: readonly unknown[]): string {
+    let text = "";
+    for (let i = 0; i < items.length; i++) {
+      this.#path.push(i);
+      text += `${i ? "," : ""}${this.value(items[i])}`;
+      this.#path.pop();
+    }
+    return `[${text}]`;
+  }
+
+  #object(object: object): string {
+    let text = "";
+    for (const key of Object.keys(object)) {
+      const value = (object as Record<string, unknown>)[key];
+      if (value === undefined) continue; // reading the missing property gives undefined again
+      this.#path.push(key);
+      if (key.includes("\0")) this.#refuse("has a NUL in its name");
+      text += `${text ? "," : ""}${this.#string(key)}:${this.value(value)}`;
+      this.#path.pop();
+    }
+    return `{${text}}`;
+  }
+
+  #instance(value: { toJSON?: unknown; constructor?: { name: string } }): string {
+    const what = `an instance of ${value.constructor?.name || "a class"}`;
+    const text: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
+    if (text === null) return this.#refuse(`is ${what} without a valid value`);
+    if (typeof text !== "string") return this.#refuse(`is ${what}; use plain objects and arrays`);
+    this.#convert(what, text);
+    return this.#string(text);
+  }
+
+  #convert(what: string, arrivesAs: string | number): void {
+    const { converted } = this.#options;
+    if (!converted)
+      this.#refuse(`is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`);
+    converted.push({ path: [...this.#path], what, arrivesAs });
+  }
+
+  #refuse(why: string): never {
+    throw invalid(`${formatPath(this.#root, this.#path)} ${why}`);
+  }
+}
+
+/** Returns JSON on one line, or throws an error that names the wrong value, beginning with `root`. */
+export function encode(value: unknown, root: string, options: EncodeOptions = {}): string {
+  return new Encoder(root, options).value(value);
+}
+
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** As JSON.parse, but integers beyond 2^53 become BigInts instead of being rounded. */
+export function decode(text: string): unknown {
+  if (!/(?:^|[\s:,[-])\d{16}/.test(text)) return JSON.parse(text);
+  // Node 20 does not show a reviver the source text, so the digits pass as marked strings.
+  const mark = `${Math.random()}n`;
+  const marked = text.replace(STRING_OR_NUMBER, (token) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token,
+  );
+  return JSON.parse(marked, (_key, value: unknown) =>
+    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value,
+  );
+}

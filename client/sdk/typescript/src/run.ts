@@ -1,0 +1,203 @@
+// Runs one attempt of a job, for the worker and for the fake.
+import { format, inspect } from "node:util";
+import { parseDuration } from "./duration.js";
+import { Discard, invalid, MusterError, Park, Snooze } from "./errors.js";
+import { around } from "./hooks.js";
+import type { AnyJob, ProgressReport, Run } from "./job.js";
+import { encode } from "./json.js";
+import { validate } from "./schema.js";
+import { state } from "./state.js";
+
+/** A job as the worker hands it out. */
+export interface JobLine {
+  id: string;
+  kind: string;
+  queue: string;
+  attempt: number;
+  token: string;
+  args: unknown;
+  meta?: string | undefined;
+  traceparent?: string | undefined;
+  schedule?: string;
+  nominal_time?: string;
+  checkpoint?: unknown;
+}
+
+/** The key of a line to the worker, and its value as JSON. */
+export type Report = [type: "progress" | "checkpoint" | "log", json: string];
+export type Answer = [
+  type: "ok" | "error" | "park" | "snooze" | "discard" | "release",
+  json: string,
+];
+
+const PROGRESS_EVERY_MS = 100;
+const TEXT_MAX = 65_536; // muster keeps no more of a log
+const STOP_MESSAGES: Record<string, string> = {
+  timeout: "the job has reached its time limit",
+  cancel: "the job was cancelled",
+  abandon: "the job runs elsewhere now",
+  drain: "the worker is stopping",
+};
+
+function fault(type: "error" | "park", error: unknown, code?: string): Answer {
+  const { code: own, name, message } = Object(error);
+  const text = typeof message === "string" && message ? message : format("%s", error);
+  code ??= [own, name].find((word) => typeof word === "string" && word.trim()) ?? "Error";
+  return [type, JSON.stringify({ code, message: text.slice(0, TEXT_MAX) })];
+}
+
+export class JobRun implements Run {
+  readonly id: string;
+  readonly kind: string;
+  readonly queue: string;
+  readonly attempt: number;
+  readonly token: string;
+  readonly meta: string | undefined;
+  readonly traceparent: string | undefined;
+  readonly schedule: string | undefined;
+  readonly nominalTime: Date | undefined;
+  readonly checkpoint: unknown;
+  ended = false;
+
+  readonly #args: unknown;
+  readonly #report: (token: string, report: Report) => void;
+  #controller: AbortController | undefined;
+  #stopped: string | undefined;
+  #unhandled: { error: unknown } | undefined;
+  #progressAt = -Infinity;
+  #heldProgress: string | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
+
+  constructor(line: JobLine, report: (token: string, report: Report) => void) {
+    this.id = line.id;
+    this.kind = line.kind;
+    this.queue = line.queue;
+    this.attempt = line.attempt;
+    this.token = line.token;
+    this.meta = line.meta;
+    this.traceparent = line.traceparent;
+    this.schedule = line.schedule;
+    this.nominalTime = line.nominal_time ? new Date(line.nominal_time) : undefined;
+    this.checkpoint = line.checkpoint;
+    this.#args = line.args;
+    this.#report = report;
+  }
+
+  /** Made on first use, because it costs more than all the rest of an empty job. */
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  readonly log = (...values: unknown[]): void => this.write(`${format(...values)}\n`);
+
+  readonly saveCheckpoint = (value: unknown): void => {
+    if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
+    const json = encode(value, "checkpoint");
+    if (!this.ended) this.#report(this.token, ["checkpoint", json]);
+  };
+
+  /** May be called for every row: of reports in quick succession, only the last is sent. */
+  readonly progress = (report: ProgressReport): void => {
+    if (typeof report !== "object" || !report)
+      throw invalid("progress() needs { done, total, text } or { percent, text }");
+    this.#heldProgress = JSON.stringify(report);
+    const waitMs = this.#progressAt + PROGRESS_EVERY_MS - performance.now();
+    if (waitMs <= 0) this.#sendProgress();
+    else this.#progressTimer ??= setTimeout(() => this.#sendProgress(), waitMs);
+  };
+
+  #sendProgress(): void {
+    if (this.#heldProgress === undefined) return;
+    clearTimeout(this.#progressTimer);
+    if (!this.ended) this.#report(this.token, ["progress", this.#heldProgress]);
+    this.#heldProgress = this.#progressTimer = undefined;
+    this.#progressAt = performance.now();
+  }
+
+  write(text: string): void {
+    if (!this.ended) this.#report(this.token, ["log", JSON.stringify(text.slice(-TEXT_MAX))]);
+  }
+
+  /** Aborts the signal. Its reason is an AbortError whose `code` is the worker's word. */
+  stop(code: string): void {
+    this.#stopped = code;
+    const error = new Error(STOP_MESSAGES[code] ?? `the job was stopped: ${code}`);
+    this.#abort(Object.assign(error, { name: "AbortError", code }));
+  }
+
+  /** A promise that the job made was rejected, and nobody handles that: the attempt fails. */
+  reject(error: unknown): void {
+    this.#unhandled ??= { error };
+    this.#abort(error);
+  }
+
+  #abort(reason: unknown): void {
+    this.#controller ??= new AbortController();
+    this.#controller.abort(reason);
+  }
+
+  /** Never rejects. */
+  async perform(job: AnyJob | undefined): Promise<Answer> {
+    let answer: Answer;
+    try {
+      const hooks = state.config.hooks?.map((hook) => hook.run?.bind(hook));
+      const result = await around<Run, unknown>(hooks, this, () => this.#call(job));
+      if (this.#unhandled) throw this.#unhandled.error;
+      answer = this.#answerToResult(result);
+    } catch (error) {
+      answer = this.#answerToError(this.#unhandled ? this.#unhandled.error : error);
+    }
+    this.#sendProgress();
+    this.ended = true;
+    return answer;
+  }
+
+  async #call(job: AnyJob | undefined): Promise<unknown> {
+    if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
+    let args = this.#args;
+    try {
+      if (job.schema) args = await validate(job.schema, args, "args");
+    } catch (error) {
+      if (error instanceof MusterError) throw new Park(error.message, { code: "invalid_args" });
+      throw error; // the schema itself has failed, as when it asks a database
+    }
+    return await job.handler(args as never, this);
+  }
+
+  /** The work is done, so a result that cannot be stored must not make it run again. */
+  #answerToResult(result: unknown): Answer {
+    try {
+      return ["ok", encode(result ?? null, "result")];
+    } catch (error) {
+      return fault("park", error, "invalid_result");
+    }
+  }
+
+  #answerToError(error: unknown): Answer {
+    try {
+      if (error instanceof Discard) return ["discard", "true"];
+      if (error instanceof Snooze) {
+        if (error.delay === undefined) return ["snooze", "true"];
+        return ["snooze", `"${parseDuration(error.delay, "the delay of Snooze")}ms"`];
+      }
+      if (this.#stopped === "drain" && !(error instanceof Park)) return ["release", "true"];
+      this.write(`${inspect(error)}\n`);
+      return fault(error instanceof Park ? "park" : "error", error);
+    } catch (second) {
+      return fault("error", second);
+    }
+  }
+}
+
+/** The jobs that have a handler, by kind. */
+export function byKind(jobs: Iterable<AnyJob>): Map<string, AnyJob> {
+  const kinds = new Map<string, AnyJob>();
+  for (const job of jobs) {
+    if (!job.handler) continue;
+    const other = kinds.get(job.kind);
+    if (other && other.handler !== job.handler) throw invalid(`${job.kind} has two handlers`);
+    kinds.set(job.kind, job);
+  }
+  return kinds;
+}

@@ -1,0 +1,62 @@
+// Checks args with a Standard Schema (https://standardschema.dev): Zod, Valibot, ArkType and others.
+import { invalid } from "./errors.js";
+import { type Converted, decode, encode, formatPath } from "./json.js";
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+type Checked<Output> =
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+
+export interface Schema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly validate: (value: unknown) => Checked<Output> | Promise<Checked<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+const ISSUES_SHOWN = 5;
+
+function notRestored(root: string, { path, what, arrivesAs }: Converted): string {
+  const fate = `is ${what}, and would arrive as a ${typeof arrivesAs}`;
+  return `${formatPath(root, path)} ${fate}; convert it, or let the schema coerce it`;
+}
+
+function explain(root: string, issue: Issue, converted: readonly Converted[]): string {
+  const keys = Array.from(issue.path ?? [], (part) => (typeof part === "object" ? part.key : part));
+  const place = formatPath(root, keys);
+  const cause = converted.find(({ path }) => formatPath(root, path) === place);
+  return `${cause ? notRestored(root, cause) : place}: ${issue.message}`;
+}
+
+/** Returns the schema's output, or throws an error that names the wrong fields. */
+export async function validate<Output>(
+  schema: Schema<unknown, Output>,
+  value: unknown,
+  root: string,
+  converted: readonly Converted[] = [],
+): Promise<Output> {
+  const checked = await schema["~standard"].validate(value);
+  if (!checked.issues) return checked.value;
+  const shown = Array.from(checked.issues).slice(0, ISSUES_SHOWN);
+  throw invalid(shown.map((issue) => explain(root, issue, converted)).join("; "));
+}
+
+/** Returns the args as JSON. The schema checks what the worker will get, not what was passed. */
+export async function encodeChecked(
+  schema: Schema,
+  args: unknown,
+  root: string,
+  jsonb: boolean,
+): Promise<string> {
+  const converted: Converted[] = [];
+  const text = encode(args, root, { converted, jsonb });
+  const output = await validate(schema, decode(text), root, converted);
+  for (const value of converted) {
+    const arrived = value.path.reduce((parent, key) => Object(parent)[key], output);
+    if (arrived === value.arrivesAs) throw invalid(notRestored(root, value));
+  }
+  return text;
+}

@@ -1,0 +1,54 @@
+// Settings and other state. It is kept on globalThis, because an application may load the package
+// several times: as an ES module and as CommonJS, or once in each bundle.
+import { type Duration, parseDuration } from "./duration.js";
+import { invalid } from "./errors.js";
+import type { Hooks } from "./hooks.js";
+import type { Transport } from "./http.js";
+import type { Backend } from "./client.js";
+
+export interface Config {
+  /** Of `muster web`; several are tried in turn. Default: MUSTER_URL, or http://127.0.0.1:7680. */
+  url?: string | readonly string[] | undefined;
+  /** Default: MUSTER_TOKEN. */
+  token?: string | undefined;
+  /** How long a call is retried while muster is away. Default: "10s"; at most "5m". */
+  timeout?: Duration | undefined;
+  /** The first is the outermost. */
+  hooks?: readonly Hooks[] | undefined;
+}
+
+interface State {
+  config: Config;
+  transport?: Transport;
+  fake?: Backend | undefined;
+  /** The number of times that a URL has failed, which selects the one in use. */
+  failovers: number;
+}
+
+const KEY: unique symbol = Symbol.for("muster.state.1");
+const shared = globalThis as { [KEY]?: State };
+shared[KEY] ??= { config: {}, failovers: 0 };
+export const state: State = shared[KEY];
+
+const SETTINGS = ["url", "token", "timeout", "hooks"];
+// Half of the time for which muster keeps a temporary key, so that no retry comes after it.
+const TIMEOUT_MAX_MS = 5 * 60_000;
+
+export function timeoutMs(config: Config = state.config): number {
+  const ms = parseDuration(config.timeout ?? "10s", "timeout");
+  if (ms > 0 && ms <= TIMEOUT_MAX_MS) return ms;
+  throw invalid(`timeout is "${config.timeout}"; use "1ms" to "5m"`);
+}
+
+/** Changes the given settings for the whole process. `undefined` restores the default. */
+export function configure(config: Config): void {
+  const unknown = Object.keys(config).find((name) => !SETTINGS.includes(name));
+  if (unknown) throw invalid(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
+  timeoutMs(config);
+  state.config = { ...state.config, ...config };
+}
+
+/** Read at each use, so that it does not matter when the application loads its .env file. */
+export function environment(name: string): string | undefined {
+  return globalThis.process?.env?.[name]?.trim() || undefined;
+}

@@ -1,0 +1,174 @@
+// Sends submits: many in one request, and again with the same keys until they are confirmed.
+import { MusterError, SubmitError } from "./errors.js";
+import { Call, type Failure, failureOf, foreignFailure } from "./http.js";
+import type { AnyJob } from "./job.js";
+import { encode } from "./json.js";
+import { type CheckedOptions, OPTIONS } from "./options.js";
+import { state } from "./state.js";
+
+/** Jobs of one kind. `args` has the JSON of each. */
+export interface NewJobs {
+  definition: AnyJob;
+  args: readonly string[];
+  options: CheckedOptions;
+  /** From `submitMany()`: each job's number is appended to the idempotency key. */
+  many: boolean;
+}
+
+export interface Stored {
+  id: string;
+  watchToken: string;
+  duplicate: boolean;
+}
+
+interface Entry {
+  key: string;
+  line: string;
+  mayExist: boolean;
+  settle(outcome: Stored | SubmitError): void;
+}
+
+const LINES_MAX = 1000;
+const CHARACTERS_MAX = 2 ** 20 / 3; // at most 1 MiB: small for muster web, and for nginx's default
+const COLLECT_MAX_MS = 20;
+
+let keys: { pid: number | undefined; prefix: string; count: number } | undefined;
+
+/** Keys that follow each other are cheaper for the broker than random ones. */
+function generateKey(): string {
+  const pid = globalThis.process?.pid; // a copy of this process needs a prefix of its own
+  if (!keys || keys.pid !== pid) {
+    const prefix = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(16))));
+    keys = { pid, prefix: prefix.slice(0, 22), count: 0 };
+  }
+  return keys.prefix + (keys.count++).toString(36).padStart(7, "0");
+}
+
+function readAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
+  try {
+    const lines = text.trimEnd().split("\n");
+    const answers = lines.map((line): Stored | Failure => {
+      const { id, watch_token: watchToken, duplicate, error } = JSON.parse(line);
+      if (typeof id === "string") return { id, watchToken, duplicate };
+      return failureOf(error.code, error.message);
+    });
+    // muster ends its answer early only with an error, which then holds for the rest.
+    const complete = lines.length === count || "error" in (answers.at(-1) as object);
+    if (complete && lines.length <= count) return answers;
+  } catch {} // not muster's JSON
+  return [foreignFailure(url, 200)];
+}
+
+/** Settles all entries. Returns the last error if the time ran out. */
+async function deliver(entries: Entry[], temporary: boolean): Promise<MusterError | undefined> {
+  const call = new Call();
+  for (let open = entries; ; ) {
+    const path = `/v1/jobs${open.length > 1 ? "/bulk" : ""}?temporary_key=${temporary}`;
+    const reply = await call.send("POST", path, open.map(({ line }) => line).join("\n"));
+    const answers = typeof reply === "string" ? readAnswers(reply, open.length, call.url) : [reply];
+    let trouble: MusterError | undefined;
+    open = open.filter((entry, i) => {
+      const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
+      if ("id" in answer) {
+        if (temporary) answer.duplicate = false; // of our own earlier try
+        entry.settle(answer);
+        return false;
+      }
+      entry.mayExist ||= answer.unsure;
+      if (answer.temporary) trouble ??= answer.error;
+      else fail([entry], answer.error);
+      return answer.temporary;
+    });
+    if (!trouble) return undefined;
+    if (await call.retry()) continue;
+    fail(open, trouble);
+    return trouble;
+  }
+}
+
+function fail(entries: readonly Entry[], error: MusterError): void {
+  for (const entry of entries) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
+}
+
+/** Sends one request after the other, which keeps the jobs in order. */
+async function deliverAll(entries: readonly Entry[], temporary: boolean): Promise<void> {
+  for (let begin = 0, end = 0; begin < entries.length; begin = end) {
+    for (let size = 0; end < entries.length && end - begin < LINES_MAX; end++) {
+      size += (entries[end] as Entry).line.length + 1;
+      if (size > CHARACTERS_MAX && end > begin) break;
+    }
+    const trouble = await deliver(entries.slice(begin, end), temporary).catch((error) => {
+      const known = error instanceof MusterError ? error : new MusterError("io", String(error));
+      fail(entries.slice(begin, end), known);
+      return known;
+    });
+    if (trouble) return fail(entries.slice(end), trouble);
+  }
+}
+
+/** Collects the submits that are made together, or while a request is under way. */
+class Outbox {
+  readonly #temporary: boolean;
+  #waiting: Entry[] = [];
+  #underWay = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(temporary: boolean) {
+    this.#temporary = temporary;
+  }
+
+  add(entry: Entry): void {
+    if (this.#waiting.push(entry) > 1) return;
+    // Edge runtimes end a request's work with its response, so there nobody waits for another.
+    if (this.#underWay && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
+    else void Promise.resolve().then(this.#flush);
+  }
+
+  readonly #flush = async (): Promise<void> => {
+    clearTimeout(this.#timer);
+    const entries = this.#waiting;
+    if (!entries.length) return;
+    this.#waiting = [];
+    this.#underWay++;
+    await deliverAll(entries, this.#temporary);
+    this.#underWay--;
+    if (state.transport) void this.#flush();
+  };
+}
+
+// A request's keys are all temporary, or none is.
+const withGeneratedKeys = new Outbox(true);
+const withOwnKeys = new Outbox(false);
+
+export function keyOf({ options, many }: NewJobs, index: number): string | undefined {
+  if (options.idempotencyKey === undefined) return undefined;
+  return `${options.idempotencyKey}${many ? `/${index + 1}` : ""}`;
+}
+
+/** Resolves when each job is stored or has failed. */
+export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
+  let head = `{"kind":"${jobs.definition.kind}"`;
+  for (const [name, value] of Object.entries(jobs.options))
+    if (name !== "idempotencyKey")
+      head += `,"${OPTIONS[name as keyof CheckedOptions][0]}":${encode(value, name)}`;
+  return new Promise((resolve) => {
+    const outcomes = new Array<Stored | SubmitError>(jobs.args.length);
+    let open = outcomes.length;
+    if (!open) resolve(outcomes);
+    jobs.args.forEach((args, i) => {
+      const own = keyOf(jobs, i);
+      const key = own ?? generateKey();
+      const quoted = own === undefined ? `"${key}"` : encode(own, "idempotencyKey");
+      (own === undefined ? withGeneratedKeys : withOwnKeys).add({
+        key,
+        line: `${head},"idempotency_key":${quoted},"args":${args}}`,
+        mayExist: false,
+        settle(outcome) {
+          if (outcomes[i]) return;
+          outcomes[i] = outcome;
+          if (--open === 0) resolve(outcomes);
+        },
+      });
+    });
+  });
+}

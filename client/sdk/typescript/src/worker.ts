@@ -1,0 +1,66 @@
+// Runs jobs as a child of muster-worker, which takes care of leases, time limits and reconnects.
+import { Channel } from "./channel.js";
+import { catchStrayErrors, currentRun, redirectConsole } from "./context.js";
+import { invalid } from "./errors.js";
+import { type AnyJob, isJob } from "./job.js";
+import { checkName } from "./options.js";
+import { byKind, type JobLine, JobRun, type Report } from "./run.js";
+
+export { isJob };
+
+export interface WorkOptions {
+  /** How many jobs this process runs at once. Default: 10. The worker's `--slots` wins. */
+  slots?: number | undefined;
+  /** Default: the queues of the definitions. The worker's `--queue` wins. */
+  queues?: readonly string[] | undefined;
+}
+
+type Message = Partial<JobLine> & { stop?: string };
+
+function hello(kinds: Map<string, AnyJob>, { slots = 10, queues }: WorkOptions): object {
+  if (!kinds.size) throw invalid("no job has a handler; give it `run`, or call its handle()");
+  if (!Number.isInteger(slots) || slots < 1) throw invalid("slots must be a whole number from 1");
+  queues ??= Array.from(kinds.values(), (job) => job.options.queue ?? "default");
+  if (!Array.isArray(queues) || !queues.length) throw invalid("queues must be an array of names");
+  for (const queue of queues) checkName(queue, "the queue");
+  return { hello: 1, slots, kinds: [...kinds.keys()], queues: [...new Set(queues)] };
+}
+
+/**
+ * Runs those of the jobs that have a handler. Call it once. It returns at once, and the process
+ * exits when the worker is done with it.
+ */
+export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
+  if (!Array.isArray(jobs) || !jobs.every(isJob))
+    throw invalid("work() needs an array of jobs that were made by job()");
+  const kinds = byKind(jobs);
+  const running = new Map<string, JobRun>();
+  const lineOf = (token: string, type: string, json: string) =>
+    `{"token":${JSON.stringify(token)},"${type}":${json}}`;
+
+  function report(token: string, [type, json]: Report): void {
+    if (type === "checkpoint" || !channel.congested) channel.sendNow(lineOf(token, type, json));
+  }
+
+  function start(line: JobLine): void {
+    const run = new JobRun(line, report);
+    running.set(run.token, run);
+    void currentRun
+      .run(run, () => run.perform(kinds.get(run.kind)))
+      .then(([type, json]) => {
+        running.delete(run.token);
+        channel.send(lineOf(run.token, type, json));
+      });
+  }
+
+  // `draining` needs no action: the worker sends no more jobs, and then closes the channel.
+  const channel = new Channel(hello(kinds, options), (message: Message) => {
+    const { token, stop, kind } = message;
+    if (token === undefined) return;
+    const run = stop ? running.get(token) : undefined;
+    if (stop && run) currentRun.run(run, () => run.stop(stop));
+    else if (!stop && kind) start(message as JobLine);
+  });
+  redirectConsole();
+  catchStrayErrors();
+}
