@@ -13,6 +13,10 @@ endif()
 # Assertions stay enabled: they cost little and stop a broker before it writes wrong data.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
 set(CMAKE_C_FLAGS_RELEASE "-O2")
+if(MUSTER_SANITIZE)
+  # Compiles in under half the time, and reports still name files and lines. For a debugger, use Debug.
+  set(CMAKE_C_FLAGS_RELWITHDEBINFO "-Og -g1")
+endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -81,9 +85,15 @@ install(
         endif()"
   COMPONENT libmuster-dev)
 
-foreach(folder proto broker worker client)
-  add_subdirectory(${folder})
-endforeach()
+block()
+  # This warning needs the ranges of values that only -O2 finds: the build without sanitizers gives it.
+  if(MUSTER_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+    string(APPEND CMAKE_C_FLAGS_RELWITHDEBINFO " -Wno-format-truncation")
+  endif()
+  foreach(folder proto broker worker client)
+    add_subdirectory(${folder})
+  endforeach()
+endblock()
 include(client/package/library.cmake)
 add_subdirectory(docs/completion)
 add_subdirectory(docs/man)

@@ -129,7 +129,7 @@ static void test_each_set_of_options_has_its_own_batch(void **state)
 static void test_more_options_than_open_batches_close_the_oldest(void **state)
 {
     (void)state;
-    char kind[8];
+    char kind[16];
     box.taken = 1; /* something is on its way */
     for (int i = 0; i <= OUTBOX_OPEN_MAX; i++) {
         snprintf(kind, sizeof kind, "k%d", i);

@@ -234,7 +234,7 @@ static void adding_at_once(void **state)
     struct tokens *tokens;
     (void)unlink(path);
     for (int i = 0; i < 16; i++) {
-        char name[8];
+        char name[16];
         (void)snprintf(name, sizeof name, "n%d", i);
         if (fork() == 0)
             _exit(add(name, NULL) ? 1 : 0);
