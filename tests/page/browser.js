@@ -5,7 +5,9 @@ import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 
-const BROWSERS = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
+// The first has no windows or toolbars, and needs about half the processor time.
+const BROWSERS = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium",
+    "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
 // Other tests set up networks, and then Chromium drops what it was loading: but not if this one has
@@ -78,7 +80,9 @@ export async function faults(page) {
         const { readFileSync } = await import("node:fs");
         await page.evaluate(readFileSync(AXE, "utf8"));
     }
-    const { violations } = await page.evaluate(() => window.axe.run());
+    // Describing all that passed, and sending it here, would take longer than the checks.
+    const violations = await page.evaluate(async () =>
+        (await window.axe.run({ resultTypes: ["violations"] })).violations);
     return violations.filter(({ impact }) => ["serious", "critical"].includes(impact))
         .map(({ id, help, nodes }) => `${id}: ${help}: ${nodes.slice(0, 3)
             .map(node => `${node.target} ${node.failureSummary}`).join("; ")}`);

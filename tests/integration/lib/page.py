@@ -7,7 +7,7 @@ import unittest
 from lib.web import WebCase
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "page"
-BROWSERS = ("chromium", "chromium-browser", "google-chrome")
+BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
 
 class PageCase(WebCase):

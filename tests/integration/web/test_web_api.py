@@ -13,10 +13,10 @@ from http.client import HTTPResponse
 import jsonschema
 
 from lib.main import main
+from lib.page import BROWSERS
 from lib.web import SOURCE, Answer, WebCase, routes
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
-BROWSERS = ("chromium", "chromium-browser", "google-chrome")
 API = json.loads((SOURCE / "openapi.json").read_text(encoding="utf-8"))
 
 

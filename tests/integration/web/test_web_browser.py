@@ -9,12 +9,12 @@ import subprocess
 import unittest
 
 from lib.main import main
+from lib.page import BROWSERS
 from lib.web import WebCase
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
 SOURCE = PAGE.parents[1] / "client/web/page"
 POLICY = "Content-Security-Policy"
-BROWSERS = ("chromium", "chromium-browser", "google-chrome")
 MESSAGE = "connection refused: <img src=x onerror=hacked=1>"
 
 
