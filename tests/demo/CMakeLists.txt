@@ -3,6 +3,4 @@ add_test(NAME demo.verify COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR
 set_tests_properties(demo.verify PROPERTIES LABELS demo SKIP_RETURN_CODE 77)
 add_test(NAME demo.whole COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_demo.py
                                  ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-# It measures time, so no other test runs at the same time.
-set_tests_properties(demo.whole PROPERTIES LABELS demo SKIP_RETURN_CODE 77
-                                           RUN_SERIAL ON)
+set_tests_properties(demo.whole PROPERTIES LABELS demo SKIP_RETURN_CODE 77 COST 50)

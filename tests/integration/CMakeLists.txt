@@ -1,5 +1,10 @@
 # Real processes, killed and restarted, with the programs of this build.
 
+# These take a minute or more. Tests start in the order of their COST, so that short ones end the run
+# and no core is idle.
+set(long data_sync key_args package postgres postgres_away released sql_views waiting web_events
+         web_history web_lost web_views)
+
 # muster_integration(NAME...): a test for each test_NAME.py, with its folder's name as a label.
 function(muster_integration)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME subject)
@@ -9,8 +14,11 @@ function(muster_integration)
                      ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
     set_tests_properties(
       integration.${name}
-      PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77
+      PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77 COST 10
                  ENVIRONMENT_MODIFICATION PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR})
+    if(name IN_LIST long)
+      set_tests_properties(integration.${name} PROPERTIES COST 50)
+    endif()
     muster_test_threads(integration.${name})
   endforeach()
 endfunction()
