@@ -13,9 +13,9 @@
 
 #include "client/web/http/connections.h"
 #include "client/web/http/linger.h"
-#include "client/web/http/listen.h"
 #include "client/web/http/query.h"
 #include "proto/base/text/words.h"
+#include "proto/conn/listen.h"
 
 #define READ_BYTES     8192
 #define POOL_BYTES     32768        /* per connection: headers, cookies twice, part of a body */
@@ -461,8 +461,9 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     h->options = *options;
     list_init(&h->peers);
     list_init(&h->exchanges);
-    int error = listen_at(options->listen, options->may_listen, options->web, &h->listener, h->url,
-                          sizeof h->url, why, why_size);
+    struct listen_options where = {options->listen, "--listen", "http", options->may_listen,
+                                   options->web};
+    int error = listen_at(&where, &h->listener, h->url, sizeof h->url, why, why_size);
     if (!error && (error = start(h))) {
         (void)snprintf(why, why_size, "the HTTP server cannot be started: %s", strerror(errno));
         (void)close(h->listener);

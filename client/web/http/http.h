@@ -6,10 +6,10 @@
 #define CLIENT_WEB_HTTP_HTTP_H
 
 #include "client/web/auth/grant.h"
-#include "client/web/http/listen.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/base/list.h"
+#include "proto/conn/listen.h"
 
 #define HTTP_PARAMS_MAX   16
 #define HTTP_UNKNOWN_SIZE UINT64_MAX /* a chunked body */

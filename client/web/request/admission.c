@@ -60,8 +60,9 @@ void admission_review(struct web *w)
     pending_review(w);
 }
 
-int admission_may_listen(struct web *w, const struct sockaddr *address, char *why, size_t why_size)
+int admission_may_listen(void *web, const struct sockaddr *address, char *why, size_t why_size)
 {
+    struct web *w = web;
     return access_check_start(&w->rules, address, why, why_size);
 }
 

@@ -1,5 +1,5 @@
 /* listen.c: creates a listening socket from an address. */
-#include "client/web/http/listen.h"
+#include "proto/conn/listen.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -55,7 +55,7 @@ static int open_at(const struct addrinfo *a)
     return fd;
 }
 
-static void write_url(int fd, const char *host, char *ret, size_t size)
+static void write_url(int fd, const char *scheme, const char *host, char *ret, size_t size)
 {
     struct sockaddr_storage where = {0};
     socklen_t len = sizeof where;
@@ -63,13 +63,14 @@ static void write_url(int fd, const char *host, char *ret, size_t size)
     (void)getsockname(fd, (struct sockaddr *)&where, &len);
     (void)getnameinfo((struct sockaddr *)&where, len, NULL, 0, port, sizeof port, NI_NUMERICSERV);
     bool bare = strchr(host, ':') != NULL;
-    (void)snprintf(ret, size, "http://%s%s%s:%s", bare ? "[" : "",
+    (void)snprintf(ret, size, "%s://%s%s%s:%s", scheme, bare ? "[" : "",
                    strcmp(host, "*") == 0 ? "0.0.0.0" : host, bare ? "]" : "", port);
 }
 
-int listen_at(const char *address, listen_check_fn *may, struct web *w, int *ret_fd, char *ret_url,
-              size_t url_size, char *why, size_t why_size)
+int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
+              char *why, size_t why_size)
 {
+    const char *address = o->address;
     struct place place;
     struct addrinfo *found,
         wish = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
@@ -86,14 +87,17 @@ int listen_at(const char *address, listen_check_fn *may, struct web *w, int *ret
         (void)snprintf(why, why_size, "listen %.200s: %s", address, gai_strerror(error));
         return error == EAI_AGAIN ? MUSTER_EIO : MUSTER_EINVAL; /* no name server answers yet */
     }
-    error = may(w, found->ai_addr, why, why_size);
+    error = o->may ? o->may(o->user, found->ai_addr, why, why_size) : 0;
     *ret_fd = error ? -1 : open_at(found);
-    if (!error && *ret_fd < 0)
+    if (!error && *ret_fd < 0 && errno == EADDRINUSE)
         (void)snprintf(
-            why, why_size, "cannot listen at %.200s: %s%s", address, strerror(errno),
-            errno == EADDRINUSE ? "; choose another port with --listen, such as 127.0.0.1:*" : "");
+            why, why_size,
+            "cannot listen at %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
+            address, strerror(errno), o->flag);
+    else if (!error && *ret_fd < 0)
+        (void)snprintf(why, why_size, "cannot listen at %.200s: %s", address, strerror(errno));
     else if (!error)
-        write_url(*ret_fd, place.host, ret_url, url_size);
+        write_url(*ret_fd, o->scheme, place.host, ret_url, url_size);
     freeaddrinfo(found);
     return error || *ret_fd >= 0 ? error : MUSTER_EIO;
 }
