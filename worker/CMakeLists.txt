@@ -1,5 +1,5 @@
 # muster-worker.
-foreach(folder lib process exec serve)
+foreach(folder lib process exec serve app)
   add_subdirectory(${folder})
 endforeach()
 

@@ -22,6 +22,9 @@ struct config {
     uint64_t strict;
     uint64_t slots; /* 0: the number of usable cores */
     uint64_t drain_ms;
+    char *app, *app_listen; /* NULL: none */
+    uint64_t processes;     /* 0: one */
+    uint64_t max_memory;    /* 0: no limit */
     char *name;             /* NULL: made of host name and process ID */
     char *key, *server_key; /* NULL: none */
 };

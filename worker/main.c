@@ -11,6 +11,7 @@
 #include "proto/base/os/signals.h"
 #include "proto/base/os/writable.h"
 #include "proto/conn/transport.h"
+#include "worker/app/app.h"
 #include "worker/drain_status.h"
 #include "worker/exec/log_out.h"
 #include "worker/handlers.h"
@@ -21,6 +22,14 @@
 #define STATUS_ERROR 1
 #define LEAVE_MS     2000u /* time for processes that stay to end when there are no more jobs */
 
+/* What runs the jobs: handlers, or an application. */
+struct runners {
+    struct command_host host;
+    struct handlers handlers;
+    struct app *app;
+};
+
+static bool has_terminal;                     /* then SIGHUP means that it was closed */
 static _Atomic(muster_worker_t *) the_worker; /* for signal handlers */
 static atomic_int signals_taken, last_signal;
 static atomic_bool orphaned; /* the supervisor has died */
@@ -72,6 +81,27 @@ static void on_signal(int sig)
         muster_worker_stop(w);
 }
 
+/* A closed terminal may cause several. */
+static void on_hangup(int sig)
+{
+    muster_worker_t *w = atomic_load(&the_worker);
+
+    (void)sig;
+    if (w && !has_terminal)
+        (void)worker_reload(w);
+    else if (!atomic_load(&signals_taken))
+        on_signal(SIGHUP);
+}
+
+static void block_hangup(int how)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGHUP);
+    pthread_sigmask(how, &set, NULL);
+}
+
 static void take_signals(void)
 {
     struct sigaction action = {.sa_handler = on_signal};
@@ -79,6 +109,22 @@ static void take_signals(void)
     sigemptyset(&action.sa_mask);
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGINT, &action, NULL);
+    sigaction(SIGHUP, NULL, &action);
+    if (!has_terminal || action.sa_handler != SIG_IGN) {
+        action = (struct sigaction){.sa_handler = on_hangup, .sa_flags = SA_RESTART};
+        sigaction(SIGHUP, &action, NULL);
+    }
+    block_hangup(SIG_UNBLOCK);
+}
+
+static void on_reload(void *user)
+{
+    struct runners *r = user;
+
+    if (r->app)
+        app_reload(r->app);
+    else
+        handlers_reload(&r->handlers, &r->host);
 }
 
 /* ---- commands ---- */
@@ -99,14 +145,15 @@ static void on_orphaned(void *user)
 /* Starts the supervisor with all commands. Call this before there is any thread. */
 static int start_supervisor(const struct config *config, struct supervisor *ret)
 {
-    const char **commands = calloc(config->exec_count, sizeof *commands);
+    const char **commands = calloc(config->exec_count + 1, sizeof *commands);
     int err;
 
     if (!commands)
         return MUSTER_ENOMEM;
+    commands[0] = config->app;
     for (size_t i = 0; i < config->exec_count; i++)
         commands[i] = config->execs[i].command;
-    err = supervisor_start(commands, config->exec_count, ret);
+    err = supervisor_start(commands, config->app ? 1 : config->exec_count, ret);
     free(commands); /* the child has a copy */
     return err;
 }
@@ -137,6 +184,46 @@ static void check_descriptors(unsigned slots, size_t served)
     log_out_line("warn", text);
 }
 
+static int start_app(const struct config *config, const struct command_host *host, struct app **ret,
+                     char *why, size_t why_size)
+{
+    struct app_options options = {
+        .host = host,
+        .command = config->app,
+        .listen = config->app_listen,
+        .token = getenv(APP_TOKEN_VARIABLE),
+        .processes = config->processes ? (uint32_t)config->processes : 1,
+        .slots = (uint32_t)config->slots,
+        .has_queues = config->queue_count > 0,
+        .max_memory = config->max_memory,
+    };
+    int err = app_new(&options, ret, why, why_size);
+
+    if (!err && config->app_listen) {
+        printf("muster-worker: listening channel=%s\n", app_address(*ret));
+        fflush(stdout);
+        notify_state("READY=1");
+    }
+    return err;
+}
+
+static int start_runners(struct runners *r, const struct config *config, muster_worker_t *worker,
+                         char *why, size_t why_size)
+{
+    struct worker_extras extras = {on_drain, on_reload, NULL};
+    uint32_t slots = (uint32_t)muster_worker_slots(worker);
+    int err = config->exec_count ? handlers_init(&r->handlers, config, &r->host, slots, worker)
+                                 : start_app(config, &r->host, &r->app, why, why_size);
+
+    if (err)
+        return err;
+    if (r->app)
+        extras.pool = app_pool(r->app);
+    else
+        check_descriptors(slots, r->handlers.served);
+    return worker_extend(worker, &extras);
+}
+
 /* Runs the worker until it ends. */
 static int work(muster_worker_t *worker)
 {
@@ -154,6 +241,8 @@ static int work(muster_worker_t *worker)
 
 static int run(const struct config *config, const struct supervisor *supervisor)
 {
+    struct runners runners = {
+        .host = {supervisor, COMMAND_GRACE_DEFAULT, on_log, on_orphaned, NULL}};
     struct muster_worker_options options = {
         .brokers = (const char *const *)config->brokers.list,
         .broker_count = config->brokers.count,
@@ -167,11 +256,11 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         .server_key = config->server_key,
         .on_ready = on_ready,
         .on_log = on_connection,
+        .user = &runners,
     };
-    struct command_host host = {supervisor, COMMAND_GRACE_DEFAULT, on_log, on_orphaned, NULL};
-    struct handlers handlers = {0};
     muster_worker_t *worker = NULL;
-    char why[256] = "";
+    char why[400] = "";
+    uint32_t leave_ms;
     int err;
 
     signal(SIGPIPE, SIG_IGN);
@@ -179,12 +268,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         prctl(PR_SET_DUMPABLE, 0); /* the secret key must not get into core dumps */
     err = muster_worker_new(&options, &worker, why, sizeof why);
     if (!err)
-        err =
-            handlers_init(&handlers, config, &host, (uint32_t)muster_worker_slots(worker), worker);
-    if (!err)
-        check_descriptors((unsigned)muster_worker_slots(worker), handlers.served);
-    if (!err)
-        err = worker_on_drain(worker, on_drain);
+        err = start_runners(&runners, config, worker, why, sizeof why);
     if (!err)
         err = work(worker);
     if (err && err != MUSTER_ETIMEOUT)
@@ -192,8 +276,11 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
+    leave_ms = err || atomic_load(&signals_taken) > 1 ? 0 : LEAVE_MS;
+    if (runners.app)
+        app_leave(runners.app, leave_ms);
     muster_worker_destroy(&worker);
-    handlers_fini(&handlers, err || atomic_load(&signals_taken) > 1 ? 0 : LEAVE_MS);
+    handlers_fini(&runners.handlers, leave_ms);
     return err;
 }
 
@@ -204,6 +291,8 @@ int main(int argc, char **argv)
     int err;
 
     signals_begin();
+    block_hangup(SIG_BLOCK); /* until it can be handled */
+    has_terminal = isatty(STDIN_FILENO);
     notify_open();
     options_read(argc, argv, &config);
     if (start_supervisor(&config, &supervisor)) {

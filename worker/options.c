@@ -8,6 +8,7 @@
 #include "proto/base/limits.h"
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
+#include "worker/app/app.h"
 
 /* libc looks for this name. */
 __attribute__((visibility("default"))) const char *argp_program_version =
@@ -23,10 +24,13 @@ static const char about[] =
     "retried.\n"
     "With --serve, the command is started once for each slot and keeps running. It reads one job "
     "per line, {\"id\", \"kind\", \"queue\", \"attempt\", \"token\", \"args\"}, and writes one "
-    "answer per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n\n"
+    "answer per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n"
+    "With --app, one process runs many jobs at once, with a library such as the one for "
+    "TypeScript.\n\n"
     "Example: muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
     "After SIGTERM, running commands may finish within the drain timeout, and other jobs are "
-    "returned; a second SIGTERM stops at once.\n\nExit status: 0 drained, 1 error, 2 usage.";
+    "returned; a second SIGTERM stops at once. SIGHUP replaces the processes of --app and --serve "
+    "with new code.\n\nExit status: 0 drained, 1 error, 2 usage.";
 
 static const struct program program = {"muster-worker", about, &config_settings, config_take};
 
@@ -62,6 +66,22 @@ static void check_keys(const struct config *c)
     explicit_bzero(&curve, sizeof curve);
 }
 
+static void check_app(const struct config *c)
+{
+    const char *token = getenv(APP_TOKEN_VARIABLE);
+
+    if (!!c->exec_count + !!c->app + !!c->app_listen > 1)
+        program_refuse(&program, "a worker has either --app, or --app-listen, or commands of "
+                                 "--exec and --serve; start a worker for each");
+    if (c->processes && c->exec_count)
+        program_refuse(&program, "--processes is for --app; use --slots with --exec and --serve");
+    if (c->max_memory && !c->app)
+        program_refuse(&program, "--max-memory is only for --app");
+    if (c->app_listen && (!token || !*token))
+        program_refuse(&program, "--app-listen needs a secret in " APP_TOKEN_VARIABLE
+                                 ", such as the output of `openssl rand -hex 16`");
+}
+
 void options_read(int argc, char **argv, struct config *ret)
 {
     struct config checked = {0};
@@ -70,6 +90,7 @@ void options_read(int argc, char **argv, struct config *ret)
     const char *file = program_options_read(&program, argc, argv, ret, &checked);
     config_fini(&checked);
     check_keys(ret);
-    if (!ret->exec_count)
+    check_app(ret);
+    if (!ret->exec_count && !ret->app && !ret->app_listen)
         complain_of_no_command(file);
 }

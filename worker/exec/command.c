@@ -42,7 +42,8 @@ void command_say(const struct command *c, bool trouble, const char *format, ...)
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     clean_line(slice_str(c->text), name, sizeof name);
-    snprintf(line, sizeof line, "%s \"%s=%s\"%s", c->option, c->kind, name, text);
+    snprintf(line, sizeof line, "%s \"%s%s%s\"%s", c->option, c->kind ? c->kind : "",
+             c->kind ? "=" : "", name, text);
     clean_line(slice_str(line), clean, sizeof clean); /* it may quote output of a command */
     c->host->on_log(c->host->user, trouble, clean);
 }

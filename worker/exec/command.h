@@ -29,8 +29,8 @@ struct command_host {
 
 struct command {
     const struct command_host *host;
-    const char *option;          /* "--exec" or "--serve" */
-    const char *kind;            /* the first kind that uses it */
+    const char *option;          /* such as "--exec" */
+    const char *kind;            /* the first kind that uses it; NULL: --app */
     const char *text;            /* passed to the shell */
     size_t number;               /* its index at the supervisor */
     atomic_uint failures;        /* failed starts since it last worked */

@@ -153,18 +153,22 @@ static const struct said_row {
     {"again", take_again},
 };
 
-void report_lines_report(struct report_lines *h, const struct serve_answer *said, struct slice line)
+void report_lines_take(struct report_lines *h, const struct serve_answer *said)
 {
-    char id[MUSTER_RUN_ID_BYTES];
-
-    if (!slice_is(said->id, muster_run_id(h->run, id))) {
-        complain(h, other_rule, line);
-        return;
-    }
     if (said->progress.len)
         take_progress_value(h, said->progress);
     if (said->checkpoint.len)
         take_checkpoint(h, said->checkpoint);
+}
+
+void report_lines_report(struct report_lines *h, const struct serve_answer *said, struct slice line)
+{
+    char id[MUSTER_RUN_ID_BYTES];
+
+    if (slice_is(said->id, muster_run_id(h->run, id)))
+        report_lines_take(h, said);
+    else
+        complain(h, other_rule, line);
 }
 
 static void take_object(struct report_lines *h, struct slice line)

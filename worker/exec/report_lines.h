@@ -33,6 +33,8 @@ void report_lines_end(struct report_lines *h);
 /* Handles reports in a JSON object, with or without an answer; `line` is all of it. */
 void report_lines_report(struct report_lines *h, const struct serve_answer *said,
                          struct slice line);
+/* The same, if it is known that they are this job's. */
+void report_lines_take(struct report_lines *h, const struct serve_answer *said);
 /* Call this before the job's log is set. Repeats complaints that the log no longer contains because
  * much was logged after them. */
 void report_lines_repeat(const struct report_lines *h);

@@ -57,14 +57,14 @@ static void on_start(void *ctx, struct job_batch *batch)
     l->frame = NULL;
     for (uint32_t i = 0; i < batch->lane_count; i++)
         batch->lanes[i].handler = worker_handler(l->worker, batch->lanes[i].kind);
-    pool_submit(l->worker->pool, batch);
+    l->worker->pool->ops->submit(l->worker->pool, batch);
 }
 
 static void on_stop(void *ctx, struct job *job)
 {
     struct link *l = ctx;
 
-    pool_stop(l->worker->pool, job);
+    l->worker->pool->ops->stop(l->worker->pool, job);
 }
 
 static void on_read_log(void *ctx, const struct job *job, size_t max, uint64_t *offset,

@@ -123,7 +123,7 @@ static int take_options(struct worker *w, const struct muster_worker_options *o,
 static void free_inside(struct worker *w)
 {
     if (w->pool)
-        pool_free(w->pool);
+        w->pool->ops->free(w->pool);
     for (size_t i = 0; i < w->link_count; i++)
         link_fini(&w->links[i]);
     for (size_t i = 0; i < w->handler_count; i++)
@@ -200,7 +200,7 @@ int worker_begin(muster_worker_t *worker, struct worker **ret)
         return err;
     if (w->has_run)
         err = MUSTER_ESTATE;
-    else if (!w->handler_count)
+    else if (!w->handler_count && !w->pool)
         err = MUSTER_EINVAL;
     else
         w->has_run = w->running = true;
@@ -215,15 +215,16 @@ void worker_end(struct worker *w)
     leave(w);
 }
 
-int worker_on_drain(muster_worker_t *worker,
-                    void (*on_drain)(void *user, const struct worker_wait *wait))
+int worker_extend(muster_worker_t *worker, const struct worker_extras *extras)
 {
     struct worker *w;
     int err = enter(worker, &w);
 
     if (err)
         return err;
-    w->on_drain = on_drain;
+    w->on_drain = extras->on_drain;
+    w->on_reload = extras->on_reload;
+    w->pool = extras->pool;
     leave(w);
     return 0;
 }
@@ -354,6 +355,11 @@ static int order(muster_worker_t *worker, enum worker_order what)
     handle_drop(h);
     errno = saved;
     return 0;
+}
+
+int worker_reload(muster_worker_t *worker)
+{
+    return order(worker, ORDER_RELOAD);
 }
 
 int muster_worker_drain(muster_worker_t *worker)

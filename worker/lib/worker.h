@@ -18,7 +18,7 @@ struct handler {
 };
 
 /* What another thread or a signal handler has requested. A higher order replaces a lower one. */
-enum worker_order { ORDER_NONE, ORDER_DRAIN, ORDER_STOP };
+enum worker_order { ORDER_NONE, ORDER_RELOAD, ORDER_DRAIN, ORDER_STOP };
 
 #define WAIT_KINDS 5u
 
@@ -48,6 +48,7 @@ struct worker {
     void (*on_ready)(void *user, const char *name, const char *session, uint32_t slots);
     void (*on_log)(void *user, bool trouble, const char *text);
     void (*on_drain)(void *user, const struct worker_wait *wait);
+    void (*on_reload)(void *user);
     void *user;
 
     _Atomic int order; /* enum worker_order */
@@ -60,6 +61,7 @@ struct worker {
     struct link *links;
     size_t link_count;
     int order_seen;
+    uint32_t offer_seen; /* the version of the pool's offer that the links have */
     uint64_t stop_ms;    /* draining: when to stop handlers; UINT64_MAX: not draining */
     uint64_t tell_ms;    /* when to call on_drain next; UINT64_MAX: never */
     uint64_t give_up_ms; /* when to give up on whatever is left */
@@ -73,11 +75,19 @@ void worker_end(struct worker *w);
 
 #define DRAIN_TELL_MS 5000u
 
-/* For the program: calls a function in the thread that runs the worker when a drain begins, every
- * DRAIN_TELL_MS during it, and when its time is over, but not after an order to stop. Call this
- * before muster_worker_run(). */
-int worker_on_drain(muster_worker_t *worker,
-                    void (*on_drain)(void *user, const struct worker_wait *wait));
+/* What only the program needs. The functions are called in the thread that runs the worker. */
+struct worker_extras {
+    /* When a drain begins, every DRAIN_TELL_MS during it, and when its time is over, but not after
+     * an order to stop. */
+    void (*on_drain)(void *user, const struct worker_wait *wait);
+    void (*on_reload)(void *user); /* after worker_reload(), unless the worker drains */
+    struct pool *pool;             /* instead of handlers, or NULL; the worker frees it */
+};
+
+/* Call this before muster_worker_run(). */
+int worker_extend(muster_worker_t *worker, const struct worker_extras *extras);
+/* Has on_reload called. Safe in signal handlers. */
+int worker_reload(muster_worker_t *worker);
 
 /* Returns the handler for a kind, or the one for "*", or NULL. */
 const struct handler *worker_handler(const struct worker *w, struct slice kind);

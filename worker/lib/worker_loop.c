@@ -33,6 +33,14 @@ static int make_kinds(struct worker *w)
     return 0;
 }
 
+/* The slots that are reserved for each broker. */
+static uint32_t share_of(const struct worker *w)
+{
+    uint32_t count = (uint32_t)w->brokers.count;
+
+    return (w->who.slots + count - 1) / count;
+}
+
 static int make_links(struct worker *w)
 {
     uint32_t count = (uint32_t)w->brokers.count;
@@ -45,7 +53,9 @@ static int make_links(struct worker *w)
         if (getrandom(&seed, sizeof seed, 0) < 0)
             seed ^= (uint64_t)getpid() << 32;
         link_init(&w->links[i], w, w->zmq, i, seed);
-        w->links[i].core.share = (w->who.slots + count - 1) / count;
+        w->links[i].core.share = share_of(w);
+        if (w->pool->ops->offer)
+            worker_core_postpone(&w->links[i].core);
     }
     w->link_count = count;
     return 0;
@@ -59,7 +69,8 @@ static int begin(struct worker *w)
     w->zmq = transport_context();
     if (!w->zmq)
         return MUSTER_EIO;
-    if ((err = make_kinds(w)) || (err = pool_new(w->who.slots, worker_run_job, &w->pool)))
+    if (!w->pool &&
+        ((err = make_kinds(w)) || (err = pool_new(w->who.slots, worker_run_job, &w->pool))))
         return err;
     return make_links(w);
 }
@@ -82,14 +93,14 @@ static uint64_t later(uint64_t now, uint64_t ms)
 
 static void tell_wait(struct worker *w, uint64_t now)
 {
-    struct worker_wait wait = {.jobs = pool_running(w->pool)};
+    struct worker_wait wait = {.jobs = w->pool->ops->running(w->pool)};
 
     w->tell_ms = UINT64_MAX;
     if (now < w->stop_ms) {
         wait.left_ms = w->stop_ms - now;
         w->tell_ms = wait.left_ms < DRAIN_TELL_MS ? w->stop_ms : now + DRAIN_TELL_MS;
     }
-    wait.kind_count = pool_kinds(w->pool, wait.kinds, WAIT_KINDS);
+    wait.kind_count = w->pool->ops->kinds(w->pool, wait.kinds, WAIT_KINDS);
     for (size_t i = 0; i < w->link_count; i++)
         if (w->links[i].core.state != LINK_SERVING)
             wait.results += w->links[i].core.results.jobs;
@@ -104,14 +115,21 @@ static void drain(struct worker *w, uint64_t now)
     w->tell_ms = now;
     for (size_t i = 0; i < w->link_count; i++)
         worker_core_drain(&w->links[i].core);
-    pool_purge(w->pool);
+    w->pool->ops->purge(w->pool);
+    if (w->pool->ops->drain)
+        w->pool->ops->drain(w->pool);
 }
 
-static void handle_order(struct worker *w, uint64_t now)
+static void handle_order(struct worker *w, bool readable, uint64_t now)
 {
-    int wanted = atomic_load(&w->order);
+    int wanted = ORDER_RELOAD;
 
-    (void)thread_woken(w->order_fd);
+    if (readable)
+        (void)thread_woken(w->order_fd); /* first, so that a later order wakes us again */
+    if (atomic_compare_exchange_strong(&w->order, &wanted, ORDER_NONE)) {
+        w->on_reload(w->user);
+        return;
+    }
     if (wanted == w->order_seen)
         return;
     if (w->order_seen < ORDER_DRAIN)
@@ -126,7 +144,7 @@ static void handle_order(struct worker *w, uint64_t now)
 
 static void take_reports(struct worker *w)
 {
-    struct report *r = pool_reports(w->pool);
+    struct report *r = w->pool->ops->reports(w->pool);
 
     while (r) {
         struct report *next = r->next;
@@ -137,7 +155,7 @@ static void take_reports(struct worker *w)
 
 static void take_finished(struct worker *w, bool readable)
 {
-    struct job *job = pool_take(w->pool, readable);
+    struct job *job = w->pool->ops->take(w->pool, readable);
 
     take_reports(w);
     while (job) {
@@ -145,6 +163,35 @@ static void take_finished(struct worker *w, bool readable)
         struct link *l = job->batch->owner;
         worker_core_finished(&l->core, job);
         job = next;
+    }
+}
+
+static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t now)
+{
+    l->who.slots = offer->slots;
+    l->who.kinds = offer->kinds;
+    l->who.kind_count = offer->kind_count;
+    if (offer->queue_count) {
+        l->who.queues = offer->queues;
+        l->who.queue_count = offer->queue_count;
+        l->who.weights = NULL;
+    }
+    l->core.share = share_of(l->worker);
+    worker_core_changed(&l->core, now);
+}
+
+static void follow_offer(struct worker *w, uint64_t now)
+{
+    const struct pool_offer *offer = w->pool->ops->offer(w->pool);
+    bool changed = offer->version != w->offer_seen;
+
+    w->offer_seen = offer->version;
+    if (changed)
+        w->who.slots = offer->slots;
+    for (size_t i = 0; i < w->link_count; i++) {
+        w->links[i].core.usable = offer->usable;
+        if (changed)
+            tell_offer(&w->links[i], offer, now);
     }
 }
 
@@ -176,18 +223,18 @@ static void tick(struct worker *w, uint64_t now)
         gave_back = gave_back || (c->gave_back && !before);
     }
     if (gave_back)
-        pool_purge(w->pool);
+        w->pool->ops->purge(w->pool);
     if (now >= w->tell_ms)
         tell_wait(w, now);
     if (now >= w->stop_ms)
-        pool_stop_all(w->pool, w->order_seen == ORDER_STOP ? STOP_NOW : STOP_DRAIN);
+        w->pool->ops->stop_all(w->pool, w->order_seen == ORDER_STOP ? STOP_NOW : STOP_DRAIN);
 }
 
 /* Milliseconds until something is due. */
 static long wait_ms(struct worker *w, uint64_t now_us)
 {
     uint64_t now = now_us / 1000, at = now + POLL_MAX_MS;
-    uint64_t expire = pool_expire(w->pool, now_us), look = pool_look_us(w->pool);
+    uint64_t expire = w->pool->ops->expire(w->pool, now_us), look = w->pool->ops->look_us(w->pool);
     uint64_t due_us = expire < look ? expire : look;
     uint64_t stop = now >= w->stop_ms ? now + STOP_RETRY_MS : w->stop_ms;
 
@@ -209,7 +256,7 @@ static int fill_items(struct worker *w, zmq_pollitem_t *items)
     int n = 0;
 
     items[n++] = (zmq_pollitem_t){.fd = w->order_fd, .events = ZMQ_POLLIN};
-    items[n++] = (zmq_pollitem_t){.fd = pool_fd(w->pool), .events = ZMQ_POLLIN};
+    items[n++] = (zmq_pollitem_t){.fd = w->pool->fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < w->link_count; i++)
         n += conn_items(&w->links[i].conn, items + n);
     return n;
@@ -224,11 +271,13 @@ static int turn(struct worker *w, zmq_pollitem_t *items, bool *more)
     if (zmq_poll(items, n, wait) < 0 && errno != EINTR)
         return MUSTER_EIO;
     now = clock_ms();
-    handle_order(w, now);
+    handle_order(w, (items[0].revents & ZMQ_POLLIN) != 0, now);
     *more = false;
     for (size_t i = 0; i < w->link_count; i++)
         *more = link_read(&w->links[i], now) || *more;
     take_finished(w, (items[1].revents & ZMQ_POLLIN) != 0);
+    if (w->pool->ops->offer)
+        follow_offer(w, now);
     tick(w, now);
     notify_alive(now);
     return 0;

@@ -20,6 +20,7 @@ static const struct {
     size_t at; /* in struct job_env */
 } rows[] = {
     ROW("MUSTER_SERVE", serve),
+    ROW("MUSTER_CHANNEL", channel),
     ROW("MUSTER_JOB_ID", job_id),
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),
@@ -59,18 +60,23 @@ static void name_folder(void)
 
 int environment_init(struct environment *e)
 {
+    static const char token[] = "MUSTER_TOKEN=";
     size_t count = 0;
 
     name_folder();
     while (environ[count])
         count++;
     e->inherited = 0;
+    e->token = NULL;
     e->variables = calloc(count + ROWS + 1, sizeof *e->variables);
     if (!e->variables)
         return MUSTER_ENOMEM;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         if (!is_job_variable(environ[i]))
             e->variables[e->inherited++] = environ[i];
+        else if (!strncmp(environ[i], token, sizeof token - 1))
+            e->token = environ[i];
+    }
     return 0;
 }
 
@@ -86,6 +92,8 @@ char **environment_for(struct environment *e, const struct job_env *job)
         at +=
             1 + snprintf(at, (size_t)(e->told + sizeof e->told - at), "%s=%s", rows[i].name, value);
     }
+    if (*job->channel && e->token)
+        *next++ = e->token;
     *next = NULL;
     return e->variables;
 }

@@ -3,6 +3,7 @@
 #ifndef WORKER_PROCESS_ENVIRONMENT_H
 #define WORKER_PROCESS_ENVIRONMENT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -15,6 +16,7 @@
 /* Variables for a command. Empty ones are left out. */
 struct job_env {
     char serve[4];                  /* with --serve: version of the line format */
+    char channel[4];                /* with --app: the descriptor of the channel */
     char job_id[JOB_ID_TEXT_BYTES]; /* the rest is for a single job */
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];
@@ -33,6 +35,12 @@ struct job_env {
 
 #define JOB_ENV_LEAST (offsetof(struct job_env, checkpoint) + 1)
 
+/* Whether the process stays for many jobs. */
+static inline bool job_env_stays(const struct job_env *job)
+{
+    return *job->serve || *job->channel;
+}
+
 static inline size_t job_env_bytes(const struct job_env *job)
 {
     return JOB_ENV_LEAST + strlen(job->checkpoint);
@@ -41,6 +49,7 @@ static inline size_t job_env_bytes(const struct job_env *job)
 struct environment {
     char **variables; /* the inherited ones, with room for those of a command */
     size_t inherited;
+    char *token; /* the inherited MUSTER_TOKEN, with which an application submits jobs; or NULL */
     char told[sizeof(struct job_env) + 256]; /* including the names */
 };
 

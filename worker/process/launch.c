@@ -84,8 +84,7 @@ static int become_command(void *arg)
 
 /* ---- in the reaper ---- */
 
-pid_t launch(struct launcher *l, size_t index, const struct job_env *job,
-             const int streams[LAUNCH_STREAMS])
+pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const int *streams)
 {
     static _Alignas(16) char stack[STACK_BYTES];
     static struct start start; /* read after we have returned */
@@ -99,6 +98,8 @@ pid_t launch(struct launcher *l, size_t index, const struct job_env *job,
     start.words = l->words[index];
     start.environment = environment_for(&l->environment, job);
     start.said = *job->serve ? -1 : l->said;
+    if (*job->channel)
+        start.said = streams[LAUNCH_CHANNEL];
     start.parent = getpid();
     memcpy(start.streams, streams, sizeof start.streams);
     pid = clone(become_command, stack + sizeof stack, RAW_SYSCALL_MEMORY | SIGCHLD, &start);

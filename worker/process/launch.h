@@ -8,8 +8,8 @@
 
 #include "worker/process/environment.h"
 
-/* Standard input, output and error, and optionally a file with the checkpoint. */
-enum { LAUNCH_STREAMS = 3, LAUNCH_CHECKPOINT = LAUNCH_STREAMS, LAUNCH_FDS };
+/* Standard input, output and error, and optionally a file with the checkpoint or a channel. */
+enum { LAUNCH_STREAMS = 3, LAUNCH_CHECKPOINT = 3, LAUNCH_CHANNEL = 3, LAUNCH_FDS };
 
 struct launcher {
     const char *const *commands;
@@ -24,7 +24,6 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 /* Starts command `index` with these streams, in a process group of its own. All signals must be
  * blocked here and have their default handling; the command gets them unblocked. The previous
  * command must have ended. Returns its process, or -1 with errno. */
-pid_t launch(struct launcher *l, size_t index, const struct job_env *job,
-             const int streams[LAUNCH_STREAMS]);
+pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const int *streams);
 
 #endif

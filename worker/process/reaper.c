@@ -140,7 +140,7 @@ static void watch(struct reaper *r)
 /* Programs do not always pass on descriptors, so these can also be opened by their path. */
 static void name_paths(const struct reaper *r, struct job_env *job, const int *streams)
 {
-    if (!*job->serve)
+    if (!job_env_stays(job))
         snprintf(job->control, sizeof job->control, "/proc/%ld/fd/%d", (long)getpid(),
                  r->launcher->said);
     if (*job->checkpoint_file)
@@ -152,7 +152,7 @@ static void name_paths(const struct reaper *r, struct job_env *job, const int *s
 static void run(struct reaper *r, struct spawn_request *request, const int *streams)
 {
     size_t count = spawn_request_streams(&request->job);
-    bool serves = *request->job.serve, gone;
+    bool serves = job_env_stays(&request->job), gone;
 
     name_paths(r, &request->job, streams);
 

@@ -11,8 +11,8 @@ struct spawn_request {
     struct job_env job;
 };
 
-/* The supervisor gets all of these, and a reaper those for the command. The file with the
- * checkpoint is included only if job.checkpoint_file is not empty. */
+/* The supervisor gets all of these, and a reaper those for the command. The last one is
+ * included only if job.checkpoint_file or job.channel is not empty. */
 enum {
     SPAWN_REQUEST_CONTROL,
     SPAWN_REQUEST_SAID, /* descriptor 3 of its commands */
@@ -23,7 +23,7 @@ enum {
 /* Returns how many descriptors a command needs. */
 static inline size_t spawn_request_streams(const struct job_env *job)
 {
-    return *job->checkpoint_file ? LAUNCH_FDS : LAUNCH_STREAMS;
+    return *job->checkpoint_file || *job->channel ? LAUNCH_FDS : LAUNCH_STREAMS;
 }
 
 /* Returns 0; MUSTER_ECLOSED if nobody reads there any more; MUSTER_EIO. */

@@ -107,6 +107,7 @@ int serve_line_job(muster_run_t *run, struct buf *out)
 struct complaint {
     char *text;
     size_t size;
+    bool channel; /* the rules are those of docs/channel.md */
 };
 
 static int complain(const struct complaint *c, const char *what)
@@ -169,15 +170,24 @@ static bool skip_null(struct wire_reader *r)
     return true;
 }
 
+static bool is_fault_key(const struct serve_answer *a, struct slice key)
+{
+    return slice_is(key, "code") || slice_is(key, "message") ||
+           (a->verdict == SERVE_ERROR && slice_is(key, "retry_after"));
+}
+
 /* Reads one pair of {"code", "message", "retry_after"}. */
 static int read_fault_pair(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
     struct wire_token key, value;
+    struct slice ignored;
 
     if (wire_read(r, &key))
         return complain(c, "no key");
     if (skip_null(r))
         return 0;
+    if (c->channel && !is_fault_key(a, key.bytes))
+        return wire_skip(r, &ignored);
     if (wire_read(r, &value))
         return complain(c, "no value");
     if (slice_is(key.bytes, "code")) {
@@ -192,7 +202,7 @@ static int read_fault_pair(struct wire_reader *r, struct serve_answer *a, const 
         clean_line(value.bytes, a->message, sizeof a->message);
         return 0;
     }
-    if (a->verdict == SERVE_ERROR && slice_is(key.bytes, "retry_after"))
+    if (is_fault_key(a, key.bytes))
         return delay_of(&value, &a->delay_ms) ? 0
                                               : complain(c, "\"retry_after\" is a duration such "
                                                             "as \"90s\"");
@@ -250,13 +260,14 @@ static const struct verdict_row {
     [SERVE_RELEASE] = {"release", read_true},
 };
 
-static int read_id(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+static int read_string(struct wire_reader *r, struct slice *ret, const struct complaint *c,
+                       const char *rule)
 {
     struct wire_token value;
 
     if (wire_read(r, &value) || value.kind != WIRE_STR)
-        return complain(c, "\"id\" is the job's id, a string");
-    a->id = value.bytes;
+        return complain(c, rule);
+    *ret = value.bytes;
     return 0;
 }
 
@@ -264,6 +275,7 @@ static int read_id(struct wire_reader *r, struct serve_answer *a, const struct c
 static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
     struct wire_token key;
+    struct slice ignored;
 
     if (wire_read(r, &key))
         return complain(c, "no key");
@@ -271,8 +283,12 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         a->result = slice_of(r->left.data, 1); /* null, unless there is another outcome */
     if (skip_null(r))
         return 0;
-    if (slice_is(key.bytes, "id"))
-        return read_id(r, a, c);
+    if (!c->channel && slice_is(key.bytes, "id"))
+        return read_string(r, &a->id, c, "\"id\" is the job's id, a string");
+    if (c->channel && slice_is(key.bytes, "token"))
+        return read_string(r, &a->id, c, "\"token\" is the job's token, a string");
+    if (c->channel && slice_is(key.bytes, "log"))
+        return read_string(r, &a->log, c, "\"log\" is a string");
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))
@@ -285,13 +301,14 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         a->verdict = (enum serve_verdict)i;
         return verdict_rows[i].read(r, a, c);
     }
-    return complain_of(c, "unknown key", key.bytes);
+    return c->channel ? wire_skip(r, &ignored) : complain_of(c, "unknown key", key.bytes);
 }
 
-int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
-                      size_t why_size)
+/* Reads the pairs of the line's object, and counts them. */
+static int read_object(struct slice line, struct buf *scratch, struct serve_answer *a,
+                       const struct complaint *c, uint32_t *ret_count)
 {
-    struct complaint c = {why, why_size};
+    const char *no_object = c->channel ? "a line is one JSON object" : SERVE_STDOUT_RULE;
     struct wire_reader r;
     struct wire_token map;
     const char *other;
@@ -299,30 +316,62 @@ int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answe
 
     buf_reset(scratch);
     if ((other = encoding_begin(&line)))
-        return complain_is(&c, other);
-    err = json_to_msgpack_near((const char *)line.data, line.len, scratch, why, why_size);
+        return complain_is(c, other);
+    err = json_to_msgpack_near((const char *)line.data, line.len, scratch, c->text, c->size);
     if (err == MUSTER_EINVAL && json_is_open(line))
-        return complain(&c,
+        return complain(c,
                         SERVE_LINE_RULE " without line breaks, and this line ends in the middle");
     if (err == MUSTER_EINVAL && line.len && *line.data != '{')
-        return complain(&c, SERVE_STDOUT_RULE);
+        return complain(c, no_object);
     if (err)
         return err;
     r.left = buf_slice(scratch);
-    *ret = (struct serve_answer){.verdict = SERVE_NOTHING};
+    *a = (struct serve_answer){.verdict = SERVE_NOTHING};
     if (wire_read(&r, &map) || map.kind != WIRE_MAP)
-        return complain(&c, SERVE_STDOUT_RULE);
+        return complain(c, no_object);
     for (uint32_t i = 0; i < map.count; i++)
-        if ((err = read_pair(&r, ret, &c)))
+        if ((err = read_pair(&r, a, c)))
             return err;
+    if (a->verdict == SERVE_NOTHING && a->result.len)
+        a->verdict = SERVE_OK;
+    *ret_count = map.count;
+    return 0;
+}
+
+static const char no_outcome[] =
+    "no outcome: \"ok\", \"error\", \"snooze\", \"park\", \"discard\" or \"release\"";
+
+static bool says_nothing(const struct serve_answer *a)
+{
+    return a->verdict == SERVE_NOTHING && !a->progress.len && !a->checkpoint.len && !a->log.len;
+}
+
+int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
+                      size_t why_size)
+{
+    struct complaint c = {why, why_size, false};
+    uint32_t count;
+    int err = read_object(line, scratch, ret, &c, &count);
+
+    if (err)
+        return err;
     if (!ret->id.data)
         return complain(&c, "no \"id\"");
-    if (ret->verdict == SERVE_NOTHING && ret->result.len)
-        ret->verdict = SERVE_OK;
-    if (ret->verdict == SERVE_NOTHING && !ret->progress.len && !ret->checkpoint.len)
-        return complain(&c, "no outcome: \"ok\", \"error\", \"snooze\", \"park\", \"discard\" or "
-                            "\"release\"");
-    return 0;
+    return says_nothing(ret) ? complain(&c, no_outcome) : 0;
+}
+
+int serve_line_channel(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
+                       size_t why_size)
+{
+    struct complaint c = {why, why_size, true};
+    uint32_t count = 0;
+    int err = read_object(line, scratch, ret, &c, &count);
+
+    if (err)
+        return err;
+    if (!ret->id.data)
+        return says_nothing(ret) ? 0 : complain(&c, "no \"token\"");
+    return count == 1 ? complain(&c, no_outcome) : 0;
 }
 
 void serve_line_unended(struct slice line, char *out, size_t out_size)

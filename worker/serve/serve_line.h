@@ -1,5 +1,5 @@
-/* serve_line.h: the lines between the worker and a process of --serve, jobs and answers, as
- * described in docs/exec.md. Knows nothing about processes. */
+/* serve_line.h: the lines between the worker and a process of --serve or --app, jobs and answers,
+ * as described in docs/exec.md and docs/channel.md. Knows nothing about processes. */
 #ifndef WORKER_SERVE_SERVE_LINE_H
 #define WORKER_SERVE_SERVE_LINE_H
 
@@ -34,6 +34,7 @@ struct serve_answer {
     struct slice result;                                       /* SERVE_OK: one msgpack value */
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
+    struct slice log;                  /* on a channel: text for the job's log */
     uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE: delay; 0: the job's own */
 };
 
@@ -46,6 +47,10 @@ int serve_line_job(muster_run_t *run, struct buf *out) MUSTER_MUSTCHECK;
  * with the reason in `why`; MUSTER_ETOOBIG if it does not fit into `scratch`; MUSTER_ENOMEM. */
 int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
                       size_t why_size) MUSTER_MUSTCHECK;
+/* The same for a line on a channel. `id` is the token, and unknown keys are ignored, so the line
+ * may say nothing at all. */
+int serve_line_channel(struct slice line, struct buf *scratch, struct serve_answer *ret, char *why,
+                       size_t why_size) MUSTER_MUSTCHECK;
 
 /* Explains what is wrong with a line that has not ended. */
 void serve_line_unended(struct slice line, char *out, size_t out_size);

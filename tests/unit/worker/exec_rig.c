@@ -54,7 +54,7 @@ void exec_rig_init(struct exec_rig *r, const char *const *commands, size_t count
 
 void exec_rig_fini(struct exec_rig *r)
 {
-    pool_free(r->pool);
+    r->pool->ops->free(r->pool);
     if (r->batch)
         job_batch_free(r->batch);
     supervisor_stop(&r->supervisor);
@@ -86,7 +86,7 @@ struct job *exec_rig_start(struct exec_rig *r, size_t index, struct slice args, 
     assert_non_null(r->batch);
     r->batch->result_max = MAX_PAYLOAD_DEFAULT;
     r->batch->lanes[0].handler = &r->commands[index];
-    pool_submit(r->pool, r->batch);
+    r->pool->ops->submit(r->pool, r->batch);
     return &r->batch->jobs[0];
 }
 
@@ -95,13 +95,13 @@ void exec_rig_wait(struct exec_rig *r, struct job *job)
     uint64_t until = clock_ms() + DEADLINE_MS;
 
     for (;;) {
-        uint64_t expire = pool_expire(r->pool, clock_us()), now = clock_us();
+        uint64_t expire = r->pool->ops->expire(r->pool, clock_us()), now = clock_us();
         uint64_t wait = expire <= now ? 0 : (expire - now) / 1000 + 1;
-        struct pollfd p = {pool_fd(r->pool), POLLIN, 0};
+        struct pollfd p = {r->pool->fd, POLLIN, 0};
 
         assert_true(clock_ms() < until);
         poll(&p, 1, (int)(wait < DEADLINE_MS ? wait : DEADLINE_MS));
-        struct job *back = pool_take(r->pool, p.revents != 0);
+        struct job *back = r->pool->ops->take(r->pool, p.revents != 0);
         if (back) {
             assert_ptr_equal(back, job);
             return;
@@ -120,7 +120,7 @@ struct job *exec_rig_run(struct exec_rig *r, size_t index)
 void exec_rig_stop(struct exec_rig *r, struct job *job, enum job_stop why)
 {
     assert_true(job_ask_stop(job, why));
-    pool_stop(r->pool, job);
+    r->pool->ops->stop(r->pool, job);
 }
 
 void exec_rig_end_idle(const struct exec_rig *r)

@@ -164,6 +164,14 @@ bool job_ask_stop(struct job *job, enum job_stop why)
     return false;
 }
 
+/* Only the first reason counts, because a stopping job may well be silent. */
+bool job_expire(struct job *job, uint64_t now_us)
+{
+    if (job_stall_us(job) <= now_us && atomic_load(&job->stop) < STOP_TIMEOUT)
+        atomic_store(&job->stalled, true);
+    return job_ask_stop(job, STOP_TIMEOUT);
+}
+
 struct job_note *job_note(struct job *job)
 {
     if (!job->note) {

@@ -69,7 +69,7 @@ struct job {
     struct job_batch *batch;
     struct slice args, meta;
     struct job *next;      /* in the list of finished jobs */
-    _Atomic(void *) place; /* the thread that runs it */
+    _Atomic(void *) place; /* where it runs: see struct pool_place */
     uintptr_t value;       /* its handler's handle; set before the job is published */
     /* written by the handler's thread, and read after the job has come back */
     bool decided;
@@ -134,6 +134,25 @@ static inline bool job_claim(struct job *job, enum job_stage stage)
 
 /* Asks a running job to stop; returns true if this reason is new. */
 bool job_ask_stop(struct job *job, enum job_stop why);
+
+/* When it will have been silent for too long, in microseconds; UINT64_MAX: never. */
+static inline uint64_t job_stall_us(const struct job *job)
+{
+    return job->stall_ms ? atomic_load(&job->alive_us) + (uint64_t)job->stall_ms * 1000u
+                         : UINT64_MAX;
+}
+
+/* When a running job reaches one of its time limits. */
+static inline uint64_t job_deadline_us(const struct job *job)
+{
+    uint64_t run = atomic_load(&job->started_us) + (uint64_t)job->run_timeout_ms * 1000u;
+    uint64_t stall = job_stall_us(job);
+
+    return run < stall ? run : stall;
+}
+
+/* Like job_ask_stop(), because of a time limit. */
+bool job_expire(struct job *job, uint64_t now_us);
 /* Returns the details, and creates them if necessary; NULL when out of memory. */
 struct job_note *job_note(struct job *job);
 /* Frees result, note and report. */

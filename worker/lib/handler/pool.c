@@ -11,8 +11,6 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/handle.h"
 #include "proto/base/os/thread.h"
-#include "worker/lib/handler/live_log.h"
-#include "worker/lib/handler/report.h"
 #include "worker/lib/handler/run.h"
 
 #define CHAIN_MAX 512u
@@ -22,19 +20,19 @@
 
 /* A thread. */
 struct seat {
-    struct pool *pool;
+    struct pool_place place;
+    struct threads *pool;
     pthread_t thread;
     _Atomic(struct job *) current;
     _Atomic(void *) owner; /* of its batch */
     struct handle *handle; /* its value is the handle that the current handler has */
     int cancel_fd;         /* -1 until a handler asks for it; protected by the pool's lock */
-    struct live_log log;   /* of the job that runs */
 };
 
-struct pool {
+struct threads {
+    struct pool pool;
     pool_run_fn *run;
     uint32_t slots;
-    int fd;
     pthread_mutex_t lock;
     pthread_cond_t work;
     struct job *head, **tail; /* waiting jobs */
@@ -49,9 +47,9 @@ struct pool {
     uint64_t look_us;             /* only for the I/O thread */
 };
 
-static void wake(struct pool *p)
+static void wake(struct threads *p)
 {
-    if (!atomic_exchange(&p->notified, true) && !thread_wake(p->fd))
+    if (!atomic_exchange(&p->notified, true) && !thread_wake(p->pool.fd))
         atomic_store(&p->notified, false);
 }
 
@@ -60,7 +58,7 @@ static void on_log_news(void *pool)
     wake(pool);
 }
 
-static void push_done(struct pool *p, struct job *job)
+static void push_done(struct threads *p, struct job *job)
 {
     struct job *head = atomic_load_explicit(&p->done, memory_order_relaxed);
 
@@ -71,7 +69,7 @@ static void push_done(struct pool *p, struct job *job)
 
 /* ---- a thread ---- */
 
-static void lower_deadline(struct pool *p, uint64_t at)
+static void lower_deadline(struct threads *p, uint64_t at)
 {
     uint64_t old = atomic_load_explicit(&p->deadline_us, memory_order_relaxed);
 
@@ -83,34 +81,10 @@ static void lower_deadline(struct pool *p, uint64_t at)
     }
 }
 
-/* When it will have been silent for too long; UINT64_MAX: never. */
-static uint64_t stall_of(const struct job *job)
-{
-    return job->stall_ms ? atomic_load(&job->alive_us) + (uint64_t)job->stall_ms * 1000u
-                         : UINT64_MAX;
-}
-
-static uint64_t deadline_of(const struct job *job)
-{
-    uint64_t run = atomic_load(&job->started_us) + (uint64_t)job->run_timeout_ms * 1000u;
-    uint64_t stall = stall_of(job);
-
-    return run < stall ? run : stall;
-}
-
-/* Stops the job because of a time limit. Only the first reason counts, because a stopping job may
- * well be silent. */
-static bool end_time(struct job *job, uint64_t now_us)
-{
-    if (stall_of(job) <= now_us && atomic_load(&job->stop) < STOP_TIMEOUT)
-        atomic_store(&job->stalled, true);
-    return job_ask_stop(job, STOP_TIMEOUT);
-}
-
 /* Runs the job unless it was revoked, and returns the time afterwards. */
 static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
 {
-    struct pool *p = seat->pool;
+    struct threads *p = seat->pool;
     uint64_t end;
 
     if (atomic_load(&p->closing) || !job_claim(job, STAGE_RUNNING))
@@ -123,7 +97,7 @@ static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
     atomic_store(&seat->current, job);
     if (atomic_load(&job->stop)) /* an earlier request to stop did not find it here */
         handle_raise(seat->handle, job->value);
-    lower_deadline(p, deadline_of(job));
+    lower_deadline(p, job_deadline_us(job));
     run_enter(job);
     p->run(job);
     run_leave();
@@ -138,7 +112,7 @@ static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
  * itself, it is only woken at the end, or after QUIET_US. */
 static void seat_run_chain(struct seat *seat, struct job *job, uint32_t count)
 {
-    struct pool *p = seat->pool;
+    struct threads *p = seat->pool;
     uint64_t began = clock_us(), told = began, now = began;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -158,10 +132,10 @@ static void seat_run_chain(struct seat *seat, struct job *job, uint32_t count)
     }
 }
 
-static void call_hand(struct pool *p);
+static void call_hand(struct threads *p);
 
 /* Takes jobs from the beginning of the queue, linked by `next`. Call with the lock held. */
-static struct job *take_chain(struct pool *p, uint32_t *ret_count)
+static struct job *take_chain(struct threads *p, uint32_t *ret_count)
 {
     struct job *first = p->head, *last = first;
     uint64_t most = p->mean_ns ? CHAIN_NS / p->mean_ns : 1;
@@ -188,7 +162,7 @@ static struct job *take_chain(struct pool *p, uint32_t *ret_count)
 static void *seat_main(void *arg)
 {
     struct seat *seat = arg;
-    struct pool *p = seat->pool;
+    struct threads *p = seat->pool;
     uint32_t count;
 
     pthread_mutex_lock(&p->lock);
@@ -213,12 +187,12 @@ static void seat_free(struct seat *seat)
     handle_free(seat->handle);
     if (seat->cancel_fd >= 0)
         close(seat->cancel_fd);
-    live_log_fini(&seat->log);
+    live_log_fini(&seat->place.log);
     free(seat);
 }
 
 /* Starts another thread. Call with the lock held. */
-static int seat_new(struct pool *p)
+static int seat_new(struct threads *p)
 {
     struct seat *seat = calloc(1, sizeof *seat);
     int err;
@@ -226,11 +200,12 @@ static int seat_new(struct pool *p)
     if (!seat)
         return MUSTER_ENOMEM;
     seat->pool = p;
+    seat->place.pool = &p->pool;
     seat->cancel_fd = -1;
-    live_log_init(&seat->log, on_log_news, p);
+    live_log_init(&seat->place.log, on_log_news, p);
     err = handle_new(HANDLE_RUN, NULL, &seat->handle);
     if (err) {
-        live_log_fini(&seat->log);
+        live_log_fini(&seat->place.log);
         free(seat);
         return err;
     }
@@ -244,7 +219,7 @@ static int seat_new(struct pool *p)
 
 /* There is work: wakes a thread, or starts one. One call is enough, since a thread that leaves work
  * in the queue wakes the next one. */
-static void call_hand(struct pool *p)
+static void call_hand(struct threads *p)
 {
     if (p->idle)
         pthread_cond_signal(&p->work);
@@ -254,37 +229,14 @@ static void call_hand(struct pool *p)
 
 /* ---- the I/O thread ---- */
 
-int pool_new(uint32_t slots, pool_run_fn *run, struct pool **ret)
+static struct threads *threads_of(struct pool *pool)
 {
-    struct pool *p = calloc(1, sizeof *p);
-    int err = MUSTER_ENOMEM;
-
-    *ret = NULL;
-    if (!p)
-        return err;
-    p->run = run;
-    p->slots = slots;
-    p->tail = &p->head;
-    p->look_us = UINT64_MAX;
-    atomic_init(&p->deadline_us, UINT64_MAX);
-    p->seats = calloc(slots, sizeof *p->seats);
-    p->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    pthread_mutex_init(&p->lock, NULL);
-    pthread_cond_init(&p->work, NULL);
-    pthread_mutex_lock(&p->lock);
-    if (p->seats)
-        err = p->fd < 0 ? MUSTER_EIO : seat_new(p);
-    pthread_mutex_unlock(&p->lock);
-    if (err) {
-        pool_free(p);
-        return err;
-    }
-    *ret = p;
-    return 0;
+    return CONTAINER_OF(pool, struct threads, pool);
 }
 
-void pool_free(struct pool *p)
+static void threads_free(struct pool *pool)
 {
+    struct threads *p = threads_of(pool);
     uint32_t count;
 
     pthread_mutex_lock(&p->lock);
@@ -296,16 +248,18 @@ void pool_free(struct pool *p)
         pthread_join(p->seats[i]->thread, NULL);
         seat_free(p->seats[i]);
     }
-    if (p->fd >= 0)
-        close(p->fd);
+    if (p->pool.fd >= 0)
+        close(p->pool.fd);
     pthread_cond_destroy(&p->work);
     pthread_mutex_destroy(&p->lock);
     free(p->seats);
     free(p);
 }
 
-void pool_submit(struct pool *p, struct job_batch *b)
+static void threads_submit(struct pool *pool, struct job_batch *b)
 {
+    struct threads *p = threads_of(pool);
+
     for (uint32_t i = 0; i + 1 < b->count; i++)
         b->jobs[i].next = &b->jobs[i + 1];
     b->jobs[b->count - 1].next = NULL;
@@ -318,11 +272,12 @@ void pool_submit(struct pool *p, struct job_batch *b)
     p->look_us = clock_us() + LOOK_US;
 }
 
-struct job *pool_take(struct pool *p, bool readable)
+static struct job *threads_take(struct pool *pool, bool readable)
 {
+    struct threads *p = threads_of(pool);
     struct job *newest, *oldest = NULL;
 
-    if (readable && thread_woken(p->fd))
+    if (readable && thread_woken(p->pool.fd))
         atomic_store(&p->notified, false); /* before taking, so that later jobs write again */
     newest = atomic_exchange(&p->done, NULL);
     if (newest)
@@ -338,16 +293,18 @@ struct job *pool_take(struct pool *p, bool readable)
     return oldest;
 }
 
-struct report *pool_reports(struct pool *p)
+static struct report *threads_reports(struct pool *pool)
 {
+    struct threads *p = threads_of(pool);
+
     if (!atomic_load_explicit(&p->reports, memory_order_relaxed))
         return NULL;
     return atomic_exchange(&p->reports, NULL);
 }
 
-void pool_reported(struct report *r)
+static void threads_reported(struct pool *pool, struct report *r)
 {
-    struct pool *p = ((struct seat *)atomic_load(&r->job->place))->pool;
+    struct threads *p = threads_of(pool);
     struct report *head = atomic_load(&p->reports);
 
     do {
@@ -356,8 +313,9 @@ void pool_reported(struct report *r)
     wake(p);
 }
 
-uint64_t pool_look_us(struct pool *p)
+static uint64_t threads_look_us(struct pool *pool)
 {
+    struct threads *p = threads_of(pool);
     uint64_t at = atomic_load(&p->chained) ? p->look_us : UINT64_MAX;
 
     atomic_store(&p->looks, at != UINT64_MAX);
@@ -366,8 +324,9 @@ uint64_t pool_look_us(struct pool *p)
     return at == UINT64_MAX && atomic_load(&p->done) ? 0 : at;
 }
 
-void pool_purge(struct pool *p)
+static void threads_purge(struct pool *pool)
 {
+    struct threads *p = threads_of(pool);
     struct job **at = &p->head;
 
     pthread_mutex_lock(&p->lock);
@@ -386,11 +345,6 @@ void pool_purge(struct pool *p)
     wake(p);
 }
 
-int pool_fd(const struct pool *p)
-{
-    return p->fd;
-}
-
 /* ---- stopping ---- */
 
 /* Informs whoever checks the handle or waits for the descriptor. */
@@ -401,8 +355,9 @@ static void tell_stop(struct seat *seat, const struct job *job)
         (void)thread_wake(seat->cancel_fd);
 }
 
-void pool_stop(struct pool *p, struct job *job)
+static void threads_stop(struct pool *pool, struct job *job)
 {
+    struct threads *p = threads_of(pool);
     struct seat *seat;
 
     pthread_mutex_lock(&p->lock);
@@ -414,8 +369,10 @@ void pool_stop(struct pool *p, struct job *job)
 
 /* The current job of a seat cannot be freed in the meantime, because only the I/O thread frees
  * jobs, after pool_take(). */
-void pool_stop_all(struct pool *p, enum job_stop why)
+static void threads_stop_all(struct pool *pool, enum job_stop why)
 {
+    struct threads *p = threads_of(pool);
+
     pthread_mutex_lock(&p->lock);
     for (uint32_t i = 0; i < p->seat_count; i++) {
         struct job *job = atomic_load(&p->seats[i]->current);
@@ -425,8 +382,9 @@ void pool_stop_all(struct pool *p, enum job_stop why)
     pthread_mutex_unlock(&p->lock);
 }
 
-uint64_t pool_expire(struct pool *p, uint64_t now_us)
+static uint64_t threads_expire(struct pool *pool, uint64_t now_us)
 {
+    struct threads *p = threads_of(pool);
     uint64_t next = UINT64_MAX;
 
     if (atomic_load(&p->deadline_us) > now_us)
@@ -435,10 +393,10 @@ uint64_t pool_expire(struct pool *p, uint64_t now_us)
     pthread_mutex_lock(&p->lock);
     for (uint32_t i = 0; i < p->seat_count; i++) {
         struct job *job = atomic_load(&p->seats[i]->current);
-        uint64_t at = job ? deadline_of(job) : UINT64_MAX;
+        uint64_t at = job ? job_deadline_us(job) : UINT64_MAX;
         if (at > now_us)
             next = at < next ? at : next;
-        else if (end_time(job, now_us))
+        else if (job_expire(job, now_us))
             tell_stop(p->seats[i], job);
     }
     pthread_mutex_unlock(&p->lock);
@@ -446,8 +404,9 @@ uint64_t pool_expire(struct pool *p, uint64_t now_us)
     return atomic_load(&p->deadline_us);
 }
 
-uint32_t pool_running(struct pool *p)
+static uint32_t threads_running(struct pool *pool)
 {
+    struct threads *p = threads_of(pool);
     uint32_t n = 0;
 
     pthread_mutex_lock(&p->lock);
@@ -457,41 +416,79 @@ uint32_t pool_running(struct pool *p)
     return n;
 }
 
-static size_t add_kind(struct slice *kinds, size_t count, size_t max, struct slice kind)
+static size_t threads_kinds(struct pool *pool, struct slice *ret, size_t max)
 {
-    for (size_t i = 0; i < count; i++)
-        if (slice_eq(kinds[i], kind))
-            return count;
-    if (count < max)
-        kinds[count++] = kind;
-    return count;
-}
-
-size_t pool_kinds(struct pool *p, struct slice *ret, size_t max)
-{
+    struct threads *p = threads_of(pool);
     size_t count = 0;
 
     pthread_mutex_lock(&p->lock);
     for (uint32_t i = 0; i < p->seat_count; i++) {
         const struct job *job = atomic_load(&p->seats[i]->current);
         if (job)
-            count = add_kind(ret, count, max, job->lane->kind);
+            count = pool_add_kind(ret, count, max, job->lane->kind);
     }
     pthread_mutex_unlock(&p->lock);
     return count;
 }
 
-struct live_log *pool_log(const struct job *job)
-{
-    struct seat *seat = atomic_load(&job->place);
+static const struct pool_ops ops = {
+    .free = threads_free,
+    .submit = threads_submit,
+    .take = threads_take,
+    .reports = threads_reports,
+    .reported = threads_reported,
+    .look_us = threads_look_us,
+    .purge = threads_purge,
+    .stop = threads_stop,
+    .stop_all = threads_stop_all,
+    .expire = threads_expire,
+    .running = threads_running,
+    .kinds = threads_kinds,
+};
 
-    return seat ? &seat->log : NULL;
+int pool_new(uint32_t slots, pool_run_fn *run, struct pool **ret)
+{
+    struct threads *p = calloc(1, sizeof *p);
+    int err = MUSTER_ENOMEM;
+
+    *ret = NULL;
+    if (!p)
+        return err;
+    p->pool.ops = &ops;
+    p->run = run;
+    p->slots = slots;
+    p->tail = &p->head;
+    p->look_us = UINT64_MAX;
+    atomic_init(&p->deadline_us, UINT64_MAX);
+    p->seats = calloc(slots, sizeof *p->seats);
+    p->pool.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    pthread_mutex_init(&p->lock, NULL);
+    pthread_cond_init(&p->work, NULL);
+    pthread_mutex_lock(&p->lock);
+    if (p->seats)
+        err = p->pool.fd < 0 ? MUSTER_EIO : seat_new(p);
+    pthread_mutex_unlock(&p->lock);
+    if (err) {
+        threads_free(&p->pool);
+        return err;
+    }
+    *ret = &p->pool;
+    return 0;
+}
+
+/* ---- a handler's thread ---- */
+
+void pool_reported(struct report *r)
+{
+    const struct pool_place *place = atomic_load(&r->job->place);
+
+    place->pool->ops->reported(place->pool, r);
 }
 
 int pool_cancel_fd(struct job *job)
 {
     struct seat *seat = atomic_load(&job->place);
-    struct pool *p = seat->pool;
+    struct threads *p = seat->pool;
 
     pthread_mutex_lock(&p->lock);
     if (seat->cancel_fd < 0)
@@ -519,7 +516,7 @@ void pool_close_cancel_fd(struct job *job)
 bool pool_no_room(struct job *job)
 {
     struct seat *seat = atomic_load(&job->place);
-    struct pool *p = seat->pool;
+    struct threads *p = seat->pool;
     bool others = false;
 
     job->no_room = true;

@@ -308,18 +308,19 @@ static uint64_t prefetch(const struct worker_core *c)
 
 uint32_t held_credit(const struct worker_core *c)
 {
-    uint32_t slots = c->who->slots;
+    uint32_t slots = c->usable == UINT32_MAX ? c->who->slots : c->usable;
+    uint32_t share = c->share < slots ? c->share : slots;
     uint64_t mine = slots > c->elsewhere ? slots - c->elsewhere : 0;
     uint32_t room = c->room > c->abandoned ? c->room - c->abandoned : 0;
 
-    if (c->draining)
+    if (c->draining || !slots)
         return 0;
     /* not 0, because that would mean that the worker is draining */
     if (c->results.bytes + c->reports.over_bytes > c->results.window + BACKLOG_BYTES_MAX ||
         c->results.jobs > BACKLOG_JOBS_MAX)
         return 1;
-    if (mine < c->share && !c->gave_back)
-        mine = c->share;
+    if (mine < share && !c->gave_back)
+        mine = share;
     mine = mine > c->abandoned ? mine - c->abandoned : 0;
     mine += prefetch(c);
     return mine < room ? (uint32_t)mine : room;

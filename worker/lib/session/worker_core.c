@@ -32,6 +32,7 @@ void worker_core_init(struct worker_core *c, const struct worker_identity *who,
     c->max_payload = MAX_PAYLOAD_DEFAULT;
     c->share = who->slots;
     c->room = CREDIT_MAX;
+    c->usable = UINT32_MAX;
     list_init(&c->fresh);
     list_init(&c->old);
     results_init(&c->results);
@@ -525,6 +526,19 @@ void worker_core_elsewhere(struct worker_core *c, uint32_t slots)
     if (slots < c->elsewhere)
         c->gave_back = false;
     c->elsewhere = slots;
+}
+
+void worker_core_postpone(struct worker_core *c)
+{
+    c->open_ms = UINT64_MAX;
+}
+
+void worker_core_changed(struct worker_core *c, uint64_t now)
+{
+    if (c->state == LINK_GREETING || c->state == LINK_SERVING)
+        greet(c, now);
+    else if (c->open_ms == UINT64_MAX)
+        c->open_ms = now;
 }
 
 void worker_core_drain(struct worker_core *c)

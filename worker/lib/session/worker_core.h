@@ -96,6 +96,7 @@ struct worker_core {
     uint32_t room;      /* the most jobs at once, at first CREDIT_MAX; see learn_room() */
     uint32_t elsewhere; /* slots used by jobs of other brokers */
     uint32_t share;     /* slots reserved for this broker */
+    uint32_t usable;    /* replaces who->slots in the credit; UINT32_MAX: it does not */
     bool credit_told;
     uint32_t credit; /* the last one sent */
     bool draining;
@@ -126,6 +127,10 @@ void worker_core_finished(struct worker_core *c, struct job *job);
 void worker_core_reported(struct worker_core *c, struct report *report);
 /* Number of slots that jobs of other brokers are using. */
 void worker_core_elsewhere(struct worker_core *c, uint32_t slots);
+/* Does not connect before worker_core_changed(). Call this before the first tick. */
+void worker_core_postpone(struct worker_core *c);
+/* The worker has other slots, kinds or queues now. */
+void worker_core_changed(struct worker_core *c, uint64_t now);
 /* Accepts no new jobs, returns those that have not started, and sends GOODBYE when everything is
  * acknowledged. */
 void worker_core_drain(struct worker_core *c);

@@ -63,15 +63,15 @@ static uint32_t take(struct pool *p, uint32_t count)
     uint32_t came = 0, run_count = 0;
 
     while (came < count) {
-        struct pollfd fd = {pool_fd(p), POLLIN, 0};
-        uint64_t look = pool_look_us(p), now = clock_us();
+        struct pollfd fd = {p->fd, POLLIN, 0};
+        uint64_t look = p->ops->look_us(p), now = clock_us();
         int wait = look == UINT64_MAX ? (int)DEADLINE_MS
                    : look > now       ? (int)((look - now) / 1000 + 1)
                                       : 0;
 
         assert_true(clock_ms() < until);
         poll(&fd, 1, wait);
-        for (struct job *job = pool_take(p, fd.revents != 0); job; job = job->next) {
+        for (struct job *job = p->ops->take(p, fd.revents != 0); job; job = job->next) {
             came++;
             run_count += atomic_load(&job->stage) == STAGE_RUNNING;
         }
@@ -107,11 +107,11 @@ static void each_job_comes_back_once(void **state)
     (void)state;
     for (uint64_t i = 0; i < BATCHES; i++) {
         b[i] = batch_of(NOTHING, i * 512, 512);
-        pool_submit(p, b[i]);
+        p->ops->submit(p, b[i]);
     }
     assert_int_equal(take(p, BATCHES * 512), BATCHES * 512);
     assert_int_equal(atomic_load(&ran), BATCHES * 512);
-    pool_free(p);
+    p->ops->free(p);
     for (int i = 0; i < BATCHES; i++)
         job_batch_free(b[i]);
 }
@@ -124,18 +124,18 @@ static void without_room_a_job_is_told_of_others(void **state)
                      *second = batch_of(FIND_NO_ROOM, 3, 1);
 
     (void)state;
-    pool_submit(p, runs);
-    while (!pool_running(p))
+    p->ops->submit(p, runs);
+    while (!p->ops->running(p))
         continue;
-    pool_submit(p, first);
+    p->ops->submit(p, first);
     take(p, 1);
     assert_true(atomic_load(&others));
     open_gate();
     take(p, 1);
-    pool_submit(p, second);
+    p->ops->submit(p, second);
     take(p, 1);
     assert_false(atomic_load(&others));
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(runs);
     job_batch_free(first);
     job_batch_free(second);
@@ -148,12 +148,12 @@ static void all_slots_work(void **state)
     struct job_batch *b = batch_of(WAIT_FOR_GATE, 1, 8);
 
     (void)state;
-    pool_submit(p, b);
-    for (uint64_t until = clock_ms() + DEADLINE_MS; pool_running(p) < 8;)
+    p->ops->submit(p, b);
+    for (uint64_t until = clock_ms() + DEADLINE_MS; p->ops->running(p) < 8;)
         assert_true(clock_ms() < until);
     open_gate();
     assert_int_equal(take(p, 8), 8);
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(b);
 }
 
@@ -167,18 +167,18 @@ static void a_long_job_does_not_hide_finished_ones(void **state)
                      *more = batch_of(NOTHING, 3000, 20);
 
     (void)state;
-    pool_submit(p, warm);
+    p->ops->submit(p, warm);
     take(p, 512);
-    pool_submit(p, some);
-    pool_submit(p, long_one);
-    pool_submit(p, more);
+    p->ops->submit(p, some);
+    p->ops->submit(p, long_one);
+    p->ops->submit(p, more);
     assert_int_equal(take(p, 20), 20);
-    while (!pool_running(p))
+    while (!p->ops->running(p))
         continue;
     assert_true(job_ask_stop(&long_one->jobs[0], STOP_CANCEL));
-    pool_stop(p, &long_one->jobs[0]);
+    p->ops->stop(p, &long_one->jobs[0]);
     assert_int_equal(take(p, 21), 21);
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(warm);
     job_batch_free(some);
     job_batch_free(long_one);
@@ -191,18 +191,18 @@ static void revoked_jobs_come_back_unrun(void **state)
     struct job_batch *busy = batch_of(WAIT_FOR_GATE, 1, 1), *b = batch_of(NOTHING, 10, 30);
 
     (void)state;
-    pool_submit(p, busy);
-    while (!pool_running(p))
+    p->ops->submit(p, busy);
+    while (!p->ops->running(p))
         continue;
-    pool_submit(p, b);
+    p->ops->submit(p, b);
     for (int i = 0; i < 30; i += 2)
         assert_true(job_claim(&b->jobs[i], STAGE_REVOKED));
-    pool_purge(p);
+    p->ops->purge(p);
     assert_int_equal(take(p, 15), 0); /* while the thread is still busy */
     assert_true(job_claim(&b->jobs[1], STAGE_REVOKED));
     open_gate();
     assert_int_equal(take(p, 16), 15); /* the busy one and 14 of 15 */
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(busy);
     job_batch_free(b);
 }
@@ -216,22 +216,22 @@ static void run_timeout_reaches_the_handler(void **state)
     (void)state;
     b->jobs[0].run_timeout_ms = 20;
     b->jobs[1].run_timeout_ms = 1000000;
-    pool_submit(p, b);
-    while (pool_running(p) < 2)
+    p->ops->submit(p, b);
+    while (p->ops->running(p) < 2)
         continue;
     for (uint64_t until = clock_ms() + DEADLINE_MS; !atomic_load(&b->jobs[0].stop);) {
-        next = pool_expire(p, clock_us());
+        next = p->ops->expire(p, clock_us());
         assert_true(clock_ms() < until);
     }
     assert_int_equal(atomic_load(&b->jobs[0].stop), STOP_TIMEOUT);
     assert_int_equal(take(p, 1), 1);
     assert_true(b->jobs[0].run_us >= 20000);
-    next = pool_expire(p, clock_us());
+    next = p->ops->expire(p, clock_us());
     assert_true(next > clock_us() + 500000000);
-    pool_stop_all(p, STOP_DRAIN);
+    p->ops->stop_all(p, STOP_DRAIN);
     assert_int_equal(take(p, 1), 1);
     assert_int_equal(atomic_load(&b->jobs[1].stop), STOP_DRAIN);
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(b);
 }
 
@@ -246,17 +246,17 @@ static void a_timeout_stays_one_when_the_handler_is_silent(void **state)
     b->jobs[0].run_timeout_ms = 100000;
     b->jobs[0].stall_ms = 200000;
     b->jobs[1].run_timeout_ms = 300000;
-    pool_submit(p, b);
-    while (pool_running(p) < 2)
+    p->ops->submit(p, b);
+    while (p->ops->running(p) < 2)
         continue;
-    pool_expire(p, now + 150000000);
+    p->ops->expire(p, now + 150000000);
     assert_int_equal(atomic_load(&b->jobs[0].stop), STOP_TIMEOUT);
-    pool_expire(p, now + 400000000);
+    p->ops->expire(p, now + 400000000);
     assert_int_equal(atomic_load(&b->jobs[1].stop), STOP_TIMEOUT);
     assert_false(atomic_load(&b->jobs[0].stalled));
     open_gate();
     assert_int_equal(take(p, 2), 2);
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(b);
 }
 
@@ -267,16 +267,16 @@ static void a_stop_is_for_one_job(void **state)
     struct job_batch *b = batch_of(WAIT_FOR_STOP, 1, 2);
 
     (void)state;
-    pool_submit(p, b);
+    p->ops->submit(p, b);
     for (int i = 0; i < 2; i++) {
-        while (!atomic_load(&b->jobs[i].place) || pool_running(p) == 0)
+        while (!atomic_load(&b->jobs[i].place) || p->ops->running(p) == 0)
             continue;
         assert_int_equal(atomic_load(&ran), (unsigned)i);
         assert_true(job_ask_stop(&b->jobs[i], STOP_CANCEL));
-        pool_stop(p, &b->jobs[i]);
+        p->ops->stop(p, &b->jobs[i]);
         assert_int_equal(take(p, 1), 1);
     }
-    pool_free(p);
+    p->ops->free(p);
     job_batch_free(b);
 }
 
@@ -286,11 +286,11 @@ static void ending_the_pool_starts_nothing_new(void **state)
     struct job_batch *b = batch_of(WAIT_FOR_GATE, 1, 100);
 
     (void)state;
-    pool_submit(p, b);
-    while (!pool_running(p))
+    p->ops->submit(p, b);
+    while (!p->ops->running(p))
         continue;
     open_gate();
-    pool_free(p);
+    p->ops->free(p);
     assert_true(atomic_load(&ran) >= 1);
     job_batch_free(b);
 }

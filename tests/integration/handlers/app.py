@@ -1,0 +1,84 @@
+"""An application for --app, with a thread for each job. It reads hello.json when it starts, and
+notes what happens in $HANDLER_LOG. The args say what a job does."""
+import json
+import os
+import signal
+import socket
+import subprocess
+import threading
+
+LOG = os.open(os.environ["HANDLER_LOG"], os.O_WRONLY | os.O_APPEND)
+PLACE = os.environ["MUSTER_CHANNEL"]
+WRITING = threading.Lock()
+STOPS = {}
+KEPT = []
+
+
+def note(*words):
+    os.write(LOG, (" ".join(map(str, words)) + "\n").encode())
+
+
+def write(data):
+    with WRITING:
+        CHANNEL.sendall(data)
+
+
+def send(**line):
+    write(json.dumps(line).encode() + b"\n")
+
+
+def is_open(gate):
+    return os.path.exists(os.path.join(os.environ["GATES"], gate))
+
+
+def run(job, args):
+    token = job["token"]
+    for line in args.get("say", ()):
+        send(token=token, **line)
+    while "gate" in args and not is_open(args["gate"]):
+        if STOPS[token].wait(0.02):
+            send(token=token, release=True)
+            return
+    if "keep" in args:
+        KEPT.append(b"x" * args["keep"])
+    if "daemon" in args:
+        subprocess.Popen(["sleep", "600"], start_new_session=True)
+    if "crash" in args:
+        os.kill(os.getpid(), signal.SIGKILL)
+    if "write" in args:
+        write(args["write"].replace("TOKEN", token).encode() * args.get("times", 1))
+        return
+    result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN")}
+    send(token=token, **args.get("answer", {"ok": result}))
+
+
+def take(line):
+    if "stop" in line:
+        note("stop", line["token"].split(".")[0], line["stop"])
+        STOPS[line["token"]].set()
+    elif "draining" in line:
+        note("draining", os.getpid())
+    elif "refused" in line:
+        note("refused", line["refused"])
+    else:
+        note("job", line["id"], os.getpid())
+        STOPS[line["token"]] = threading.Event()
+        args = line["args"] or {}
+        while "block" in args and not is_open(args["block"]):
+            STOPS[line["token"]].wait(0.02)
+        threading.Thread(target=run, args=(line, args), daemon=True).start()
+
+
+note("start", os.getpid())
+with open("hello.json", encoding="utf-8") as file:
+    HELLO = json.load(file)
+if PLACE.startswith("tcp://"):
+    CHANNEL = socket.create_connection(PLACE[6:].rsplit(":", 1))
+    HELLO["token"] = os.environ["MUSTER_CHANNEL_TOKEN"]
+else:
+    CHANNEL = socket.socket(fileno=int(PLACE))
+print("a banner", flush=True)
+send(**HELLO)
+for text in CHANNEL.makefile("rb"):
+    take(json.loads(text))
+note("end", os.getpid())

@@ -1,0 +1,249 @@
+"""--app: many jobs in one process, and what becomes of them when it misbehaves or is replaced."""
+import json
+import os
+import pty
+import signal
+
+from lib.cluster import HANDLERS, WORKER_READY, Case
+from lib.main import main
+from lib.programs import bin_folder, marked, wait_for
+
+PYTHON = ["/usr/bin/python3", "-IS", str(HANDLERS / "app.py")]
+APP = '--app=/usr/bin/python3 -IS "$HANDLERS/app.py"; exit $?'  # a shell stays in between
+
+
+class App(Case):
+    def hello(self, text=None, **more):
+        line = {"hello": 1, "slots": 10, "kinds": ["a"], "later": True, **more}
+        (self.cluster.folder / "hello.json").write_text(text or json.dumps(line))
+
+    def launch(self, *flags, **more):
+        command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
+        return self.cluster.start("worker", [*command, *flags], **more)
+
+    def start(self, *flags, hello=None, **more):
+        self.hello(**hello or {})
+        worker = self.launch(APP, *flags, **more)
+        worker.wait_ready(WORKER_READY)
+        return worker
+
+    def put(self, *words, kind="a", **args):
+        return self.submit(kind, json.dumps(args), *words)
+
+    def running(self, *words, **args):
+        """Submits a job, and waits until a process has it: (ID, process)."""
+        job = self.put(*words, **args)
+        return job, int(self.wait_handled("job", job)[0][2])
+
+    def result(self, *words, kind="a", **args):
+        return self.json("submit", kind, json.dumps(args), *words, "--wait")["result"]
+
+    def logged(self, worker, text):
+        wait_for(lambda: text in worker.log(), lambda: f"{text!r} in {worker.log()}")
+
+    def completed_at_no_cost(self, *jobs):
+        for job in jobs:
+            self.assertEqual(self.wait_state(job, "completed", "parked")["failures"], 0)
+            self.assertEqual(self.show(job)["state"], "completed")
+
+    def error(self, job):
+        error = self.wait_state(job, "parked")["error"]
+        return error["code"], error["message"]
+
+
+class Jobs(App):
+    def test_lines(self):
+        worker = self.start(hello={"queues": ["default", "mail"]},
+                            environment={"MUSTER_TOKEN": "for submits"})
+        result = self.result("--queue=mail", "--run-timeout=9s", text="é")
+        job = result["job"]
+        self.assertEqual(job, {"id": job["id"], "kind": "a", "queue": "mail", "attempt": 1,
+                               "token": f"{job['id']}.1", "run_timeout_ms": 9000, "reports": 1,
+                               "args": {"text": "é"}})
+        self.assertEqual(result["secret"], "for submits")
+        fault = {"code": "Oops", "message": "it is so", "later": [1]}
+        for answer, state in (({"error": fault}, "scheduled"), ({"park": fault}, "parked"),
+                              ({"discard": True, "later": {}}, "cancelled")):
+            self.wait_state(self.put(answer=answer), state)
+        harmless = '\r\n{"later":1}\n{"token":"0000000000000.1","log":"late"}\n'
+        self.assertEqual(self.result(write=harmless + '{"token":"TOKEN","ok":7}\r\n'), 7)
+        self.assertEqual(worker.stop(), 0)
+        self.assertIn("a banner\n", worker.out())
+        self.assertEqual([words[0] for words in self.cluster.handled() if words[0] != "job"],
+                         ["start", "draining", "end"])
+
+    def test_slots_and_processes(self):
+        worker = self.start("--slots=20", "--processes=2", "--queue=mail")
+        self.assertIn("slots=40", worker.out())
+        self.cluster.client().submit("a", [{"gate": "gate"}] * 50, queue="mail")
+        pids = [words[2] for words in self.wait_handled("job", count=40)]
+        self.assertEqual([pids.count(pid) for pid in set(pids)], [20, 20])
+        self.cluster.open_gate()
+        self.wait_handled("job", count=50)
+
+    def test_reports_and_stops(self):
+        worker = self.start("--drain-timeout=100ms")
+        job, pid = self.running(gate="gate", say=[
+            {"progress": {"done": 3, "total": 4}}, {"log": "so far\n"}, {"progress": "wrong"}])
+        wait_for(lambda: "so far\nmuster: " in self.muster("logs", job).out, "the live log")
+        wait_for(lambda: (self.show(job)["progress"] or {}).get("done") == 3, "progress")
+        for limit, code in (("--run-timeout=200ms", "timeout"), ("--stall=1s", "stalled")):
+            told, message = self.error(self.put(limit, "--max-attempts=1", gate="gate"))
+            self.assertEqual(told, code)
+            self.assertIn(f"which also ran {job} (a)", message)
+        self.json("cancel", job)
+        self.wait_handled("stop", job, "cancel")
+        self.wait_state(job, "cancelled")
+        self.assertIn("so far\n", self.muster("logs", job).out)
+        job, same = self.running(gate="gate")
+        self.assertEqual(same, pid)
+        self.assertEqual(worker.stop(), 0)
+        self.wait_handled("stop", job, "drain")
+        self.assertEqual(self.wait_state(job, "ready")["failures"], 0)
+
+
+class Trouble(App):
+    def test_a_job_that_blocks_its_process(self):
+        """For longer than the lease, and than the time limit of a neighbour."""
+        worker = self.start()
+        first, _ = self.running(gate="gate")
+        stuck, pid = self.running("--run-timeout=200ms", "--max-attempts=1", block="never")
+        late = self.put("--run-timeout=2s", "--max-attempts=1")
+        code, message = self.error(stuck)
+        self.assertFalse(os.path.exists(f"/proc/{pid}"))
+        self.assertEqual(code, "timeout")
+        self.assertIn("did not stop when it was told to, so its process was killed", message)
+        self.assertIn(f"which also ran {first} (a)", message)
+        self.cluster.open_gate()
+        self.completed_at_no_cost(first, late)
+        self.assertEqual([one["outcome"] for one in self.show(first)["attempts"]],
+                         ["released", "completed"])
+        self.assertIn(f"was killed because job {stuck} (a) did not stop", worker.log())
+
+    def test_a_crash_is_found_out(self):
+        self.start()
+        others = [self.running("--max-attempts=1", gate="gate")[0]]
+        culprit = self.put("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
+        self.assertEqual(self.error(culprit),
+                         ("process_died", "its process ended (exit status 137)"))
+        self.assertEqual(len(self.wait_handled("job", culprit)), 3)
+        self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
+        self.result()  # while a suspect is still running
+        self.cluster.open_gate()
+        self.completed_at_no_cost(*others)
+        wait_for(lambda: sum(command.startswith(PYTHON[0])
+                             for _, command in marked(self.cluster.marker)) == 1, "one process")
+
+    def test_invalid_lines(self):
+        worker = self.start("--slots=1")
+        for line, times, told in (
+                ("hello there\n", 1, "(a line is one JSON object): hello there"),
+                ('{"ok":1}\n', 1, 'no "token"'),
+                ('{"token":"TOKEN"}\n', 1, "no outcome"),
+                ('{"token":"TOKEN7","ok":1}\n', 1, "no running job has this token"),
+                ('{"token":"TOKEN","log":5}\n', 1, '"log" is a string'),
+                ("x" * 1000, 17000, "the line is too long")):
+            with self.subTest(told):
+                code, message = self.error(self.put("--max-attempts=1", write=line, times=times))
+                self.assertEqual(code, "bad_output")
+                self.assertIn(told, message)
+                self.assertIn(told, worker.log())
+
+    def test_nothing_is_left_after_kill(self):
+        worker = self.start()
+        self.result(daemon=True)
+        self.running(block="never")
+        worker.kill()
+        wait_for(lambda: [pid for pid, _ in marked(self.cluster.marker)]
+                 == [self.cluster.broker.pid], "only the broker")
+
+
+class Replacing(App):
+    def test_new_code(self):
+        self.hello("a syntax error")
+        worker = self.launch(APP)
+        waiting = self.put()
+        self.logged(worker, "cannot be started: it ended (exit status 1) before it said hello")
+        self.hello(kinds=[])
+        self.logged(worker, "cannot be started")
+        self.hello()
+        worker.signal(signal.SIGHUP)
+        self.completed_at_no_cost(waiting)
+
+        plain, old = self.running(gate="gate")
+        saved, _ = self.running(gate="gate", say=[{"checkpoint": {"page": 7}}])
+        self.hello(slots=0)
+        worker.signal(signal.SIGHUP)
+        self.logged(worker, '"slots" is a number from 1 to 65536')
+        self.logged(worker, "the old code keeps running")
+        self.assertEqual(self.result()["pid"], old)
+
+        self.hello(slots=3, kinds=["b", "a"], queues=["default", "mail"])
+        worker.signal(signal.SIGHUP)
+        self.assertNotEqual(self.result("--queue=mail", kind="b")["pid"], old)
+        self.assertEqual(worker.wait_ready(WORKER_READY, count=2).group(3), "3")
+        self.wait_handled("job", saved, count=2)
+        self.cluster.open_gate()
+        self.completed_at_no_cost(plain, saved)
+        self.assertEqual(self.show(plain)["result"]["pid"], old)
+        self.assertEqual(self.show(saved)["result"]["job"]["checkpoint"], {"page": 7})
+        self.wait_handled("end", str(old))
+
+    def test_max_memory(self):
+        worker = self.start("--max-memory=40MiB")
+        job, old = self.running(gate="gate")
+        self.assertEqual(self.result(keep=50 << 20)["pid"], old)
+        self.logged(worker, "MiB, more than --max-memory 40MiB")
+        self.assertNotEqual(self.result()["pid"], old)
+        self.cluster.open_gate()
+        self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], old)
+        self.wait_handled("end", str(old))
+
+    def test_a_closed_terminal_stops_the_worker(self):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        worker = self.start(stdin=theirs)
+        worker.signal(signal.SIGHUP)
+        self.assertEqual(worker.wait(), 0)
+
+    def test_over_tcp(self):
+        self.hello()
+        worker = self.launch("--app-listen=127.0.0.1:0", environment={"MUSTER_CHANNEL_TOKEN": "ab"})
+        place = worker.wait_ready(r"^muster-worker: listening channel=(tcp://\S+)$").group(1)
+
+        def connect(token):
+            return self.cluster.start("app", PYTHON, {"MUSTER_CHANNEL": place,
+                                                      "MUSTER_CHANNEL_TOKEN": token})
+        job = self.put(gate="gate")
+        self.assertEqual(connect("abab").wait(), 0)
+        self.wait_handled("refused", "the", "token")
+        self.assertNotIn("abab", worker.log())
+        first = connect("ab")
+        self.assertEqual(int(self.wait_handled("job", job)[0][2]), first.pid)
+        first.kill()
+        second = connect("ab")
+        self.wait_handled("job", job, str(second.pid))
+        third = connect("ab")
+        self.wait_handled("draining", str(second.pid))
+        self.assertEqual(self.result()["pid"], third.pid)
+        self.cluster.open_gate()
+        self.completed_at_no_cost(job)
+        self.assertEqual(second.wait(), 0)
+
+
+class Usage(App):
+    broker_first = False
+
+    def test_refused(self):
+        for flags, told in ((["--app=x", "--exec=a=x"], "either --app"),
+                            (["--exec=a=x", "--processes=2"], "--processes is for --app"),
+                            (["--exec=a=x", "--max-memory=1GiB"], "only for --app"),
+                            (["--app-listen=127.0.0.1:0"], "needs a secret")):
+            worker = self.launch(*flags, environment={"MUSTER_CHANNEL_TOKEN": ""})
+            self.assertEqual(worker.wait(), 2)
+            self.assertIn(told, worker.log())
+
+
+if __name__ == "__main__":
+    main()

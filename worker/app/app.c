@@ -1,0 +1,291 @@
+/* app.c: the functions of pool.h. One call of take() reads all answers that have come, fills the
+ * free slots, and writes once to each process. */
+#include "worker/app/app.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+#include "proto/base/os/clock.h"
+#include "proto/base/os/handle.h"
+#include "proto/conn/listen.h"
+#include "worker/app/app_state.h"
+#include "worker/process/pipes.h"
+
+#define EVENTS_MAX  64
+#define SCRATCH_MAX (128u << 20)
+
+static struct app *app_of(struct pool *pool)
+{
+    return CONTAINER_OF(pool, struct app, pool);
+}
+
+/* ---- jobs ---- */
+
+static void app_submit(struct pool *pool, struct job_batch *b)
+{
+    struct app *a = app_of(pool);
+    size_t line_max = serve_line_max(b->result_max);
+
+    a->line_max = line_max > a->line_max ? line_max : a->line_max;
+    for (uint32_t i = 0; i < b->count; i++) {
+        *a->queue_end = &b->jobs[i];
+        a->queue_end = &b->jobs[i].next;
+    }
+    *a->queue_end = NULL;
+}
+
+static void note_events(const struct app *a)
+{
+    struct epoll_event events[EVENTS_MAX];
+    int count = epoll_wait(a->pool.fd, events, EVENTS_MAX, 0);
+
+    for (int i = 0; i < count; i++)
+        *(uint32_t *)events[i].data.ptr = events[i].events;
+}
+
+static struct job *app_take(struct pool *pool, bool readable)
+{
+    struct app *a = app_of(pool);
+    struct job *done;
+
+    a->pending = false;
+    a->now_us = clock_us();
+    if (readable)
+        note_events(a);
+    processes_read(a);
+    runs_expire(a);
+    dispatch(a);
+    processes_tend(a);
+    done = a->done;
+    a->done = NULL;
+    a->done_end = &a->done;
+    return done;
+}
+
+static struct report *app_reports(struct pool *pool)
+{
+    struct app *a = app_of(pool);
+    struct report *reports = a->reports;
+
+    a->reports = NULL;
+    return reports;
+}
+
+static void app_reported(struct pool *pool, struct report *r)
+{
+    struct app *a = app_of(pool);
+
+    r->next = a->reports;
+    a->reports = r;
+}
+
+/* Jobs are revoked in the order in which they came, so dispatch() finds them first. */
+static void app_purge(struct pool *pool)
+{
+    app_of(pool)->pending = true;
+}
+
+static uint64_t app_look_us(struct pool *pool)
+{
+    const struct app *a = app_of(pool);
+
+    if (a->pending)
+        return 0;
+    return earlier(processes_due(a), a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
+}
+
+/* take() does it, after it has read the answers that came in time. */
+static uint64_t app_expire(struct pool *pool, uint64_t now_us)
+{
+    (void)now_us;
+    return app_of(pool)->deadline_us;
+}
+
+static uint32_t app_running(struct pool *pool)
+{
+    return (uint32_t)app_of(pool)->runs.count;
+}
+
+static size_t app_kinds(struct pool *pool, struct slice *ret, size_t max)
+{
+    size_t count = 0;
+
+    LIST_FOREACH (at, &app_of(pool)->processes)
+        LIST_FOREACH (it, &process_at(at)->runs)
+            count = pool_add_kind(ret, count, max, run_at(it)->job->lane->kind);
+    return count;
+}
+
+static const struct pool_offer *app_offer(struct pool *pool)
+{
+    struct app *a = app_of(pool);
+
+    a->offer.usable = dispatch_capacity(a);
+    return &a->offer;
+}
+
+/* ---- stopping ---- */
+
+static void app_stop(struct pool *pool, struct job *job)
+{
+    struct app *a = app_of(pool);
+    struct app_run *r = atomic_load(&job->place);
+
+    a->now_us = clock_us();
+    if (r)
+        run_tell_stop(a, r);
+}
+
+static void app_stop_all(struct pool *pool, enum job_stop why)
+{
+    LIST_FOREACH (at, &app_of(pool)->processes)
+        LIST_FOREACH (it, &process_at(at)->runs)
+            if (job_ask_stop(run_at(it)->job, why))
+                app_stop(pool, run_at(it)->job);
+}
+
+static void app_drain(struct pool *pool)
+{
+    struct app *a = app_of(pool);
+
+    a->now_us = clock_us();
+    a->draining = a->pending = true;
+    LIST_FOREACH_SAFE (it, &a->waiting)
+        run_give_back(a, run_at(it));
+    LIST_FOREACH (it, &a->processes)
+        process_retire(process_at(it));
+}
+
+void app_reload(struct app *a)
+{
+    if (!a->options.command) {
+        command_say(&a->command, false, ": SIGHUP changes nothing; restart the application");
+        return;
+    }
+    command_say(&a->command, false, ": reloading");
+    a->now_us = clock_us();
+    a->start_us = a->failures = 0;
+    a->broken = false;
+    LIST_FOREACH (it, &a->processes) {
+        struct app_process *p = process_at(it);
+        if (p->stage == APP_SERVING && !p->extra)
+            p->outdated = true;
+        else
+            process_retire(p);
+    }
+}
+
+void app_leave(struct app *a, uint32_t grace_ms)
+{
+    uint64_t until = clock_ms() + grace_ms;
+
+    LIST_FOREACH (it, &a->processes) {
+        struct app_process *p = process_at(it);
+        channel_close(p, CAUSE_UNNEEDED, "", 0);
+        if (!p->greeted && p->control >= 0)
+            channel_kill(p);
+    }
+    LIST_FOREACH (it, &a->processes) {
+        struct pollfd end = {process_at(it)->control, POLLIN, 0};
+        if (end.fd >= 0)
+            (void)poll(&end, 1, wait_ms(until, clock_ms()));
+    }
+}
+
+/* ---- the pool ---- */
+
+/* A reaper kills its process when its socket is closed. */
+static void app_free(struct pool *pool)
+{
+    struct app *a = app_of(pool);
+
+    LIST_FOREACH_SAFE (it, &a->waiting)
+        run_free(run_at(it));
+    LIST_FOREACH_SAFE (at, &a->processes) {
+        LIST_FOREACH_SAFE (it, &process_at(at)->runs)
+            run_free(run_at(it));
+        channel_free(process_at(at));
+    }
+    command_sum_up(&a->command);
+    if (a->handle) {
+        handle_retire(a->handle);
+        handle_free(a->handle);
+    }
+    app_hello_fini(&a->hello);
+    idmap_fini(&a->runs);
+    idmap_fini(&a->suspects);
+    buf_fini(&a->scratch);
+    close_fd(&a->listener);
+    close_fd(&a->pool.fd);
+    free(a);
+}
+
+static const struct pool_ops ops = {
+    .free = app_free,
+    .submit = app_submit,
+    .take = app_take,
+    .reports = app_reports,
+    .reported = app_reported,
+    .purge = app_purge,
+    .look_us = app_look_us,
+    .stop = app_stop,
+    .stop_all = app_stop_all,
+    .expire = app_expire,
+    .running = app_running,
+    .kinds = app_kinds,
+    .drain = app_drain,
+    .offer = app_offer,
+};
+
+static int start_listening(struct app *a, char *why, size_t why_size)
+{
+    struct listen_options where = {a->options.listen, "--app-listen", "tcp", NULL, NULL};
+    int err = listen_at(&where, &a->listener, a->address, sizeof a->address, why, why_size);
+
+    return err || channel_watch(a, a->listener, &a->listener_events) ? err : MUSTER_EIO;
+}
+
+int app_new(const struct app_options *options, struct app **ret, char *why, size_t why_size)
+{
+    struct app *a = calloc(1, sizeof *a);
+    int err;
+
+    if (!a)
+        return MUSTER_ENOMEM;
+    a->pool = (struct pool){&ops, epoll_create1(EPOLL_CLOEXEC)};
+    a->options = *options;
+    a->command.host = options->host;
+    a->command.option = options->command ? "--app" : "--app-listen";
+    a->command.text = options->command ? options->command : a->address;
+    a->listener = -1;
+    a->memory_us = options->max_memory ? 0 : NEVER;
+    a->deadline_us = NEVER;
+    a->queue_end = &a->queue;
+    a->done_end = &a->done;
+    a->line_max = serve_line_max(0);
+    list_init(&a->processes);
+    list_init(&a->waiting);
+    idmap_init(&a->runs);
+    idmap_init(&a->suspects);
+    buf_init(&a->scratch, SCRATCH_MAX);
+    err = a->pool.fd < 0 ? MUSTER_EIO : handle_new(HANDLE_RUN, NULL, &a->handle);
+    if (!err && options->listen)
+        err = start_listening(a, why, why_size);
+    if (err) {
+        app_free(&a->pool);
+        return err;
+    }
+    *ret = a;
+    return 0;
+}
+
+struct pool *app_pool(struct app *a)
+{
+    return &a->pool;
+}
+
+const char *app_address(const struct app *a)
+{
+    return a->address;
+}

@@ -1,0 +1,310 @@
+/* app_channel.c: the channel of a process, and the socket to its reaper. */
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proto/base/text/clean.h"
+#include "worker/app/app_state.h"
+#include "worker/exec/exit_status.h"
+#include "worker/process/pipes.h"
+
+#define READ_BYTES    65536u
+#define KEEP_BYTES    262144u /* larger buffers are freed when they are empty */
+#define EXCERPT_BYTES 80u
+#define CLOSED_US     SECOND_US /* from the end of its channel to its own */
+
+/* ---- start ---- */
+
+bool channel_watch(struct app *a, int fd, uint32_t *events)
+{
+    struct epoll_event wish = {.events = EPOLLIN, .data.ptr = events};
+
+    return epoll_ctl(a->pool.fd, EPOLL_CTL_ADD, fd, &wish) == 0;
+}
+
+/* Takes the descriptors, even if it fails. */
+static struct app_process *process_new(struct app *a, int channel, int control)
+{
+    struct app_process *p = calloc(1, sizeof *p);
+    int saved;
+
+    if (!p || !channel_watch(a, channel, &p->channel_events) ||
+        (control >= 0 && !channel_watch(a, control, &p->control_events))) {
+        saved = errno;
+        close_fd(&channel);
+        close_fd(&control);
+        free(p);
+        errno = saved;
+        return NULL;
+    }
+    p->app = a;
+    p->channel = channel;
+    p->control = control;
+    p->started_us = a->now_us;
+    p->due_us = NEVER;
+    list_init(&p->runs);
+    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_read() */
+    buf_init(&p->out, SIZE_MAX / 2); /* see app_dispatch.c */
+    list_push_back(&a->processes, &p->link);
+    return p;
+}
+
+static void set_option(int fd, int level, int name, int value)
+{
+    (void)setsockopt(fd, level, name, &value, sizeof value);
+}
+
+struct app_process *channel_spawn(struct app *a)
+{
+    static const struct job_env env = {.channel = "3"};
+    int streams[LAUNCH_FDS] = {open("/dev/null", O_RDONLY | O_CLOEXEC), STDOUT_FILENO,
+                               STDERR_FILENO, -1};
+    int pair[2] = {-1, -1}, err = MUSTER_EIO, saved;
+    struct reaper_ends reaper = {-1, -1};
+
+    if (streams[0] >= 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0) {
+        set_option(pair[0], SOL_SOCKET, SO_PASSCRED, 1);
+        streams[LAUNCH_CHANNEL] = pair[1];
+        err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
+    }
+    saved = err == MUSTER_ECLOSED ? ESRCH : errno;
+    close_fd(&streams[0]);
+    close_fd(&pair[1]);
+    close_fd(&reaper.said);
+    if (!err)
+        return process_new(a, pair[0], reaper.control);
+    close_fd(&pair[0]);
+    errno = saved;
+    return NULL;
+}
+
+struct app_process *channel_accept(struct app *a)
+{
+    int fd = accept4(a->listener, NULL, NULL, SOCK_CLOEXEC);
+
+    if (fd < 0)
+        return NULL;
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    return process_new(a, fd, -1);
+}
+
+/* ---- end ---- */
+
+static void unwatch(const struct app_process *p, int *fd)
+{
+    if (*fd >= 0)
+        (void)epoll_ctl(p->app->pool.fd, EPOLL_CTL_DEL, *fd, NULL);
+    close_fd(fd);
+}
+
+void channel_free(struct app_process *p)
+{
+    unwatch(p, &p->channel);
+    unwatch(p, &p->control);
+    buf_fini(&p->in);
+    buf_fini(&p->out);
+    list_remove(&p->link);
+    free(p);
+}
+
+void channel_close(struct app_process *p, enum app_cause cause, const char *why, uint64_t grace_us)
+{
+    if (p->stage >= APP_ENDING)
+        return;
+    channel_flush(p);
+    unwatch(p, &p->channel);
+    p->stage = p->control < 0 ? APP_ENDED : APP_ENDING;
+    p->cause = cause;
+    p->closed_us = p->app->now_us;
+    p->due_us = p->closed_us + grace_us;
+    p->app->pending = true;
+    snprintf(p->why, sizeof p->why, "%s", why);
+}
+
+void channel_refuse(struct app_process *p, const char *rule, struct slice line)
+{
+    char excerpt[EXCERPT_BYTES + 1], why[APP_WHY_BYTES];
+    bool stranger = !p->greeted && !p->app->options.command; /* its line may contain a token */
+
+    line.len = stranger ? 0 : earlier(line.len, 2 * EXCERPT_BYTES);
+    clean_line(line, excerpt, sizeof excerpt);
+    snprintf(why, sizeof why, "wrote an invalid line on the channel (%.250s)%s%s", rule,
+             *excerpt ? ": " : "", excerpt);
+    if (stranger) {
+        json_t *refusal = json_pack("{ss}", "refused", rule);
+        if (refusal && !json_print(refusal, &p->out))
+            (void)buf_append(&p->out, "\n", 1);
+        json_decref(refusal);
+    }
+    channel_close(p, CAUSE_BAD_LINE, why, CLOSED_US);
+}
+
+void channel_kill(struct app_process *p)
+{
+    int32_t sig = SIGKILL;
+
+    p->due_us = NEVER;
+    (void)!send(p->control, &sig, sizeof sig, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+bool channel_ended(struct app_process *p)
+{
+    char words[EXIT_TEXT_BYTES];
+    bool killed = p->stage == APP_ENDING && p->due_us == NEVER;
+    ssize_t n = recv(p->control, &p->end, sizeof p->end, MSG_DONTWAIT);
+
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return false;
+    unwatch(p, &p->control);
+    if (p->cause != CAUSE_ITSELF || killed)
+        return true;
+    p->has_status = n == (ssize_t)sizeof p->end && !p->end.error;
+    if (p->has_status)
+        snprintf(p->why, sizeof p->why, "ended (%s)", exit_status_words(p->end.status, words));
+    else if (n == (ssize_t)sizeof p->end)
+        snprintf(p->why, sizeof p->why, "could not be created (%s)", strerror(p->end.error));
+    else
+        snprintf(p->why, sizeof p->why, "ended because the process that watched it was killed");
+    return true;
+}
+
+/* ---- reading ---- */
+
+/* The command may be a shell or a launcher; what counts is the process that writes. */
+static ssize_t receive_first(struct app_process *p, void *room)
+{
+    union {
+        struct cmsghdr align;
+        char bytes[CMSG_SPACE(sizeof(struct ucred))];
+    } control;
+    struct iovec part = {room, READ_BYTES};
+    struct msghdr m = {.msg_iov = &part,
+                       .msg_iovlen = 1,
+                       .msg_control = control.bytes,
+                       .msg_controllen = sizeof control.bytes};
+    ssize_t n = recvmsg(p->channel, &m, MSG_DONTWAIT);
+    const struct cmsghdr *c = n > 0 ? CMSG_FIRSTHDR(&m) : NULL;
+    struct ucred who;
+
+    if (c && c->cmsg_type == SCM_CREDENTIALS) {
+        memcpy(&who, CMSG_DATA(c), sizeof who);
+        p->pid = who.pid;
+        set_option(p->channel, SOL_SOCKET, SO_PASSCRED, 0);
+    }
+    return n;
+}
+
+static void drop_taken(struct app_process *p)
+{
+    if (!p->taken)
+        return;
+    p->in.len -= p->taken;
+    p->searched -= p->taken;
+    memmove(p->in.data, p->in.data + p->taken, p->in.len);
+    p->taken = 0;
+    if (!p->in.len)
+        buf_clear(&p->in, KEEP_BYTES);
+}
+
+bool channel_read(struct app_process *p)
+{
+    size_t most = p->greeted ? p->app->line_max : HELLO_LINE_MAX;
+    uint8_t *room;
+    ssize_t n;
+
+    if (p->channel < 0)
+        return false;
+    drop_taken(p);
+    room = p->in.len > most ? NULL : buf_reserve(&p->in, READ_BYTES);
+    if (!room) {
+        channel_refuse(p, "the line is too long", buf_slice(&p->in));
+        return false;
+    }
+    n = p->pid || p->greeted ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT)
+                             : receive_first(p, room);
+    if (n > 0) {
+        p->in.len += (size_t)n;
+    } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
+        p->unread = p->unread || (n < 0 && errno == ECONNRESET);
+        channel_close(p, CAUSE_ITSELF, "closed its channel", CLOSED_US);
+    }
+    return n > 0;
+}
+
+bool channel_line(struct app_process *p, struct slice *ret)
+{
+    const uint8_t *end = NULL;
+
+    if (p->channel >= 0 && p->searched < p->in.len)
+        end = memchr(p->in.data + p->searched, '\n', p->in.len - p->searched);
+    if (!end) {
+        p->searched = p->in.len;
+        return false;
+    }
+    *ret = slice_of(p->in.data + p->taken, (size_t)(end - p->in.data) - p->taken);
+    p->taken = p->searched = (size_t)(end - p->in.data) + 1;
+    return true;
+}
+
+/* ---- writing ---- */
+
+static void set_blocked(struct app_process *p, bool blocked)
+{
+    struct epoll_event wish = {.events = EPOLLIN | (blocked ? EPOLLOUT : 0),
+                               .data.ptr = &p->channel_events};
+
+    if (blocked != p->blocked)
+        (void)epoll_ctl(p->app->pool.fd, EPOLL_CTL_MOD, p->channel, &wish);
+    p->blocked = blocked;
+}
+
+void channel_flush(struct app_process *p)
+{
+    size_t left = p->out.len - p->written;
+    ssize_t n;
+
+    if (p->channel < 0 || !left)
+        return;
+    n = send(p->channel, p->out.data + p->written, left, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n < 0 && errno != EAGAIN && errno != EINTR) {
+        p->unread = true;
+        n = (ssize_t)left;
+        shutdown(p->channel, SHUT_RD); /* its last lines are still read, and then the end */
+    }
+    p->written += n > 0 ? (size_t)n : 0;
+    left = p->out.len - p->written;
+    if (left <= p->written) {
+        memmove(p->out.data, p->out.data + p->written, left);
+        p->out.len = left;
+        p->written = 0;
+    }
+    if (!left)
+        buf_clear(&p->out, KEEP_BYTES);
+    set_blocked(p, left > 0);
+}
+
+/* ---- memory ---- */
+
+uint64_t channel_memory(const struct app_process *p)
+{
+    char text[128];
+    const char *resident;
+    ssize_t n;
+    int fd;
+
+    snprintf(text, sizeof text, "/proc/%ld/statm", (long)p->pid);
+    fd = open(text, O_RDONLY | O_CLOEXEC);
+    n = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
+    close_fd(&fd);
+    text[n > 0 ? n : 0] = '\0';
+    resident = strchr(text, ' ');
+    return resident ? strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
+}

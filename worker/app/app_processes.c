@@ -1,0 +1,347 @@
+/* app_processes.c: keeps as many processes as are wanted, and replaces those that have ended, have
+ * old code, or have grown too large. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/wait.h>
+
+#include "proto/base/text/text.h"
+#include "worker/app/app_state.h"
+#include "worker/exec/exec_outcome.h"
+#include "worker/exec/script_hints.h"
+
+#define READS         4u  /* chunks from one process in a turn */
+#define REST_READS    64u /* after its end; a socket holds less */
+#define HELLO_US      (10 * SECOND_US)
+#define LEAVE_US      (5 * SECOND_US)  /* for a process that is no longer needed to exit */
+#define STEADY_US     (10 * SECOND_US) /* a process that lived this long did not end early */
+#define RESTART_US    (SECOND_US / 10) /* the first delay after an early end */
+#define RETRY_US      SECOND_US        /* the same if it did not even say hello */
+#define DELAY_MAX_US  (30 * SECOND_US)
+#define MEMORY_US     (SECOND_US / 4)
+#define REFUSAL_US    (10 * SECOND_US)
+#define EXTRAS_LEAST  2u  /* so that one long suspect does not hold up the others */
+#define STRANGERS_MAX 16u /* connections without a hello */
+
+/* Processes that run jobs or soon will. */
+struct census {
+    uint32_t starting, serving, outdated; /* outdated ones are also serving */
+    uint32_t extras, idle_extras;         /* not counted above */
+};
+
+static struct census count(const struct app *a)
+{
+    struct census c = {0};
+
+    LIST_FOREACH (it, &a->processes) {
+        const struct app_process *p = process_at(it);
+        if (p->stage > APP_SERVING)
+            continue;
+        c.extras += p->extra;
+        c.idle_extras += p->extra && !p->run_count;
+        c.starting += !p->extra && p->stage == APP_STARTING;
+        c.serving += !p->extra && p->stage == APP_SERVING;
+        c.outdated += p->outdated;
+    }
+    return c;
+}
+
+void process_retire(struct app_process *p)
+{
+    if (p->stage == APP_STARTING)
+        channel_close(p, CAUSE_UNNEEDED, "", 0);
+    if (p->stage != APP_SERVING)
+        return;
+    p->stage = APP_DRAINING;
+    p->app->pending = true;
+    (void)buf_printf(&p->out, "{\"draining\":true}\n");
+    if (p->app->draining)
+        return; /* the session stops the jobs */
+    LIST_FOREACH (it, &p->runs)
+        run_stop_resumable(p->app, run_at(it));
+}
+
+/* ---- hello ---- */
+
+static void make_offer(struct app *a, struct app_hello *hello)
+{
+    app_hello_fini(&a->hello);
+    a->hello = *hello;
+    a->slots = a->options.slots ? a->options.slots : hello->slots;
+    a->offer = (struct pool_offer){
+        .version = a->offer.version + 1,
+        .slots = (uint32_t)earlier((uint64_t)a->slots * a->options.processes, SLOTS_MAX),
+        .kinds = hello->kinds,
+        .kind_count = hello->kind_count,
+        .queues = hello->queues,
+        .queue_count = a->options.has_queues ? 0 : hello->queue_count,
+    };
+}
+
+/* The newest code counts: retires processes that offer something else, and the oldest if there are
+ * too many. */
+static void make_way(struct app *a)
+{
+    uint32_t serving = count(a).serving;
+
+    LIST_FOREACH (it, &a->processes) {
+        struct app_process *p = process_at(it);
+        if (p->stage != APP_SERVING)
+            continue;
+        if (p->hello_hash != a->hello.hash || (!p->extra && serving > a->options.processes)) {
+            serving -= !p->extra;
+            process_retire(p);
+        }
+    }
+}
+
+static void take_hello(struct app_process *p, struct slice line)
+{
+    struct app *a = p->app;
+    struct app_hello hello;
+    const char *rule = app_hello_read(line, a->options.command ? NULL : a->options.token, &hello);
+
+    if (rule) {
+        channel_refuse(p, rule, line);
+        return;
+    }
+    p->stage = APP_SERVING;
+    p->greeted = true;
+    p->due_us = NEVER;
+    p->hello_hash = hello.hash;
+    if (a->offer.version && hello.hash == a->hello.hash)
+        app_hello_fini(&hello);
+    else
+        make_offer(a, &hello);
+    make_way(a);
+    if (a->broken)
+        command_say(&a->command, false, " can be started again");
+    a->broken = false;
+}
+
+/* ---- ends ---- */
+
+static void start_later(struct app *a, uint64_t first_us)
+{
+    if (a->now_us < a->start_us)
+        return; /* it was started together with one that has failed */
+    a->start_us = a->now_us + earlier(first_us << earlier(a->failures, 10), DELAY_MAX_US);
+    a->failures++;
+}
+
+static void start_failed(struct app *a, const char *why)
+{
+    start_later(a, RETRY_US);
+    if (!a->broken)
+        command_say(&a->command, true, " cannot be started: %s; %s", why,
+                    count(a).outdated ? "the old code keeps running until the next reload"
+                                      : "trying again, while its jobs wait");
+    a->broken = true;
+}
+
+static void ended_without_hello(const struct app_process *p)
+{
+    struct app *a = p->app;
+    char why[MESSAGE_MAX_BYTES];
+
+    if (a->options.command) {
+        snprintf(why, sizeof why, "it %s%s", p->why,
+                 p->cause == CAUSE_ITSELF ? " before it said hello on the channel" : "");
+        if (p->has_status && WIFEXITED(p->end.status))
+            script_hint(a->command.text, exec_not_executable(p->end.status), why, sizeof why);
+        start_failed(a, why);
+    } else if (p->cause == CAUSE_BAD_LINE && a->now_us >= a->refusal_us) {
+        a->refusal_us = a->now_us + REFUSAL_US;
+        command_say(&a->command, true, ": refused a process that %s", p->why);
+    }
+}
+
+static void tell_end(const struct app_process *p)
+{
+    bool planned = p->cause == CAUSE_ITSELF &&
+                   (!p->app->options.command || (p->has_status && !p->end.status && p->had_job));
+
+    if (p->run_count)
+        command_say(&p->app->command, true, ": a process with %u running job%s %s", p->run_count,
+                    p->run_count == 1 ? "" : "s", p->why);
+    else if (!planned && !p->app->draining)
+        command_say(&p->app->command, true, ": a process without jobs %s", p->why);
+}
+
+static void bury(struct app_process *p)
+{
+    struct app *a = p->app;
+
+    if (p->had_job || (p->greeted && a->now_us - p->started_us >= STEADY_US))
+        a->failures = 0;
+    if (p->cause != CAUSE_UNNEEDED && !p->greeted) {
+        ended_without_hello(p);
+    } else if (p->cause != CAUSE_UNNEEDED) {
+        tell_end(p);
+        if (!p->had_job && a->options.command)
+            start_later(a, RESTART_US);
+    }
+    runs_orphan(p);
+    channel_free(p);
+}
+
+/* ---- reading ---- */
+
+static void read_lines(struct app_process *p, unsigned reads)
+{
+    struct slice line;
+
+    for (unsigned i = 0; i < reads && channel_read(p); i++) {
+        while (channel_line(p, &line)) {
+            if (serve_line_blank(line))
+                continue;
+            if (p->greeted)
+                runs_take_line(p, line);
+            else
+                take_hello(p, line);
+        }
+        if (p->taken == p->in.len && reads == READS)
+            return; /* there is hardly more, and epoll would say so */
+    }
+}
+
+static void take_end(struct app_process *p)
+{
+    read_lines(p, REST_READS);
+    channel_close(p, CAUSE_ITSELF, "", 0);
+    if (channel_ended(p))
+        p->stage = APP_ENDED;
+}
+
+static void accept_one(struct app *a)
+{
+    struct app_process *p = channel_accept(a);
+    uint32_t strangers = count(a).starting;
+
+    if (p)
+        p->due_us = a->now_us + HELLO_US;
+    if (p && a->draining)
+        process_retire(p);
+    LIST_FOREACH (it, &a->processes)
+        if (process_at(it)->stage == APP_STARTING && strangers-- > STRANGERS_MAX)
+            process_retire(process_at(it));
+}
+
+void processes_read(struct app *a)
+{
+    if (a->listener_events)
+        accept_one(a);
+    a->listener_events = 0;
+    LIST_FOREACH_SAFE (it, &a->processes) {
+        struct app_process *p = process_at(it);
+        if (p->control_events)
+            take_end(p);
+        else if (p->channel_events)
+            read_lines(p, READS);
+        p->channel_events = p->control_events = 0;
+        if (p->stage == APP_ENDED)
+            bury(p);
+        else
+            channel_flush(p);
+    }
+}
+
+/* ---- starting and replacing ---- */
+
+/* Returns whether another process is wanted, and whether it is for suspects. */
+static bool is_short(const struct app *a, bool *ret_extra)
+{
+    uint32_t wanted = a->options.processes;
+    struct census c;
+
+    if (!a->options.command || a->draining)
+        return false;
+    c = count(a);
+    *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
+    return !*ret_extra || (needs_extras(a) && c.idle_extras < a->waiting_count &&
+                           c.extras < (wanted > EXTRAS_LEAST ? wanted : EXTRAS_LEAST));
+}
+
+static void start_wanted(struct app *a)
+{
+    bool extra;
+
+    while (a->now_us >= a->start_us && is_short(a, &extra)) {
+        struct app_process *p = channel_spawn(a);
+        if (p) {
+            p->extra = extra;
+            p->due_us = a->now_us + HELLO_US;
+        } else if (errno == ESRCH) {
+            a->start_us = NEVER;
+            a->options.host->on_orphaned(a->options.host->user);
+        } else {
+            start_failed(a, strerror(errno));
+        }
+    }
+}
+
+/* A process that is too large from its start still gets some work done. */
+static void check_memory(struct app_process *p)
+{
+    uint64_t most = p->app->options.max_memory;
+    uint64_t used = p->stage == APP_SERVING && p->had_job ? channel_memory(p) : 0;
+    char limit[32];
+
+    if (used <= most)
+        return;
+    size_format(most, limit, sizeof limit);
+    command_say(&p->app->command, false,
+                ": replacing a process that uses %llu MiB, more than --max-memory %s",
+                (unsigned long long)(used >> 20), limit);
+    process_retire(p);
+}
+
+static void hello_is_late(struct app_process *p)
+{
+    p->due_us = NEVER;
+    if (p->app->options.command)
+        command_say(&p->app->command, true,
+                    " has not said hello on the channel after 10 s, and gets no jobs until it "
+                    "does; it must call its library's function that runs jobs, such as work()");
+    else
+        process_retire(p);
+}
+
+static void tend(struct app_process *p)
+{
+    const struct app *a = p->app;
+
+    if (p->stage == APP_STARTING && a->now_us >= p->due_us)
+        hello_is_late(p);
+    if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
+        process_retire(p);
+    if (p->stage == APP_DRAINING && !p->run_count)
+        channel_close(p, CAUSE_UNNEEDED, "", LEAVE_US);
+    if (p->stage == APP_ENDING && a->now_us >= p->due_us)
+        channel_kill(p);
+    if (!p->blocked)
+        channel_flush(p);
+}
+
+void processes_tend(struct app *a)
+{
+    bool weighs = a->now_us >= a->memory_us;
+
+    if (weighs)
+        a->memory_us = a->now_us + MEMORY_US;
+    LIST_FOREACH (it, &a->processes) {
+        if (weighs)
+            check_memory(process_at(it));
+        tend(process_at(it));
+    }
+    start_wanted(a);
+}
+
+uint64_t processes_due(const struct app *a)
+{
+    bool extra;
+    uint64_t due = earlier(a->memory_us, is_short(a, &extra) ? a->start_us : NEVER);
+
+    LIST_FOREACH (it, &a->processes)
+        due = earlier(due, process_at(it)->due_us);
+    return due;
+}

@@ -1,0 +1,404 @@
+/* app_run.c: a job in a process: its line, its reports, stopping it, and its outcome.
+ *
+ * If a process ends with jobs, nobody knows which of them was the cause. They all go back to the
+ * broker, and are remembered as suspects, which run alone when they come again. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/os/handle.h"
+#include "proto/base/text/clean.h"
+#include "proto/base/text/text.h"
+#include "worker/app/app_state.h"
+#include "worker/exec/exec_outcome.h"
+#include "worker/exec/exit_status.h"
+#include "worker/lib/handler/run.h"
+#include "worker/serve/serve_outcome.h"
+
+/* A suspect's time in the worker must stay below the 30 s that the broker adds to its limit. */
+#define WAIT_US      (15 * SECOND_US)
+#define SUSPECTS_MAX (2 * SLOTS_MAX) /* some never come again, since other workers run them */
+#define OTHERS_NAMED 3u
+#define OTHERS_BYTES 640u
+#define KEEP_BYTES   262144u
+
+/* Two runs of a job can meet in a process. */
+static uint64_t key_of(uint64_t id, uint32_t run)
+{
+    return id + (uint64_t)(run - 1) * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* Lets the muster_run_* functions refer to this job, until run_leave(). */
+static muster_run_t *enter(const struct app_run *r)
+{
+    run_enter(r->job);
+    return run_of(r->job);
+}
+
+/* ---- beginning and end ---- */
+
+void run_return(struct app *a, struct job *job)
+{
+    if (!job->decided)
+        job->outcome = OUTCOME_RELEASED;
+    job->next = NULL;
+    *a->done_end = job;
+    a->done_end = &job->next;
+}
+
+/* Followers of a log get an answer in every turn of the I/O thread. */
+static void on_log_news(void *unused)
+{
+    (void)unused;
+}
+
+struct app_run *run_new(struct app *a, struct job *job)
+{
+    struct app_run *r = calloc(1, sizeof *r);
+
+    if (!r) {
+        run_return(a, job);
+        return NULL;
+    }
+    r->place.pool = &a->pool;
+    live_log_init(&r->place.log, on_log_news, NULL);
+    list_init(&r->link);
+    r->job = job;
+    job->value = atomic_load(&a->handle->value);
+    atomic_store(&job->place, r);
+    return r;
+}
+
+void run_free(struct app_run *r)
+{
+    atomic_store(&r->job->place, NULL);
+    list_remove(&r->link);
+    if (r->log.bytes)
+        report_lines_fini(&r->reports);
+    capture_fini(&r->log);
+    live_log_fini(&r->place.log);
+    free(r->others);
+    free(r);
+}
+
+static void keep_log(struct app_run *r)
+{
+    struct slice log;
+
+    report_lines_repeat(&r->reports);
+    log = capture_slice(&r->log);
+    if (log.len)
+        muster_run_set_log(run_of(r->job), log.data, log.len);
+    run_hide_log(&r->log);
+}
+
+static void name_others(struct job_note *note, const char *others)
+{
+    char own[MESSAGE_MAX_BYTES - OTHERS_BYTES];
+
+    clean_line(slice_str(note->message), own, sizeof own);
+    snprintf(note->message, sizeof note->message, "%s%.*s", own, (int)OTHERS_BYTES, others);
+}
+
+/* Call this after enter(), when the job has its outcome. */
+static void finish(struct app *a, struct app_run *r)
+{
+    struct app_process *p = r->process;
+    struct job *job = r->job;
+
+    if (r->log.bytes)
+        keep_log(r);
+    run_leave();
+    if (r->others && job->outcome == OUTCOME_TIMEOUT && job->note)
+        name_others(job->note, r->others);
+    if (job->decided && job->outcome != OUTCOME_COMPLETED)
+        command_attempted(&a->command, job);
+    if (p) {
+        job->run_us = (uint32_t)earlier(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
+        idmap_remove(&a->runs, key_of(job->id, job->run));
+        p->run_count--;
+        p->isolating = false;
+    }
+    run_free(r);
+    run_return(a, job);
+}
+
+static void stop_waiting(struct app *a, struct app_run *r)
+{
+    if (!list_empty(&r->link))
+        a->waiting_count--;
+    list_remove(&r->link);
+}
+
+void run_wait(struct app *a, struct app_run *r)
+{
+    r->due_us = a->now_us + WAIT_US;
+    list_push_back(&a->waiting, &r->link);
+    a->waiting_count++;
+}
+
+void run_give_back(struct app *a, struct app_run *r)
+{
+    muster_run_t *run = enter(r);
+
+    stop_waiting(a, r);
+    if (run_stop(run) == STOP_CANCEL)
+        run_stopped(run, OUTCOME_CANCELLED, "cancelled", "");
+    finish(a, r);
+}
+
+void run_start(struct app_run *r, struct app_process *p)
+{
+    struct app *a = p->app;
+    struct job *job = r->job;
+    uint64_t key = key_of(job->id, job->run);
+    size_t before = p->out.len;
+    muster_run_t *run = enter(r);
+    int err = idmap_get(&a->runs, key) ? MUSTER_ESTATE : serve_line_job(run, &p->out);
+
+    stop_waiting(a, r);
+    if (err == MUSTER_EPROTO)
+        muster_run_fail(run, "invalid_args", "the args could not be written as JSON", 0);
+    if (err || idmap_put(&a->runs, key, r)) {
+        p->out.len = before;
+        p->out.error = 0;
+        finish(a, r);
+        return;
+    }
+    run_leave();
+    atomic_store_explicit(&job->started_us, a->now_us, memory_order_relaxed);
+    atomic_store_explicit(&job->alive_us, a->now_us, memory_order_relaxed);
+    a->deadline_us = earlier(a->deadline_us, job_deadline_us(job));
+    r->due_us = NEVER;
+    r->process = p;
+    list_push_back(&p->runs, &r->link);
+    p->run_count++;
+    p->had_job = true;
+}
+
+/* ---- stopping ---- */
+
+void run_tell_stop(struct app *a, struct app_run *r)
+{
+    static const char *const words[] = {
+        [STOP_RESUMABLE] = "drain", [STOP_DRAIN] = "drain",     [STOP_TIMEOUT] = "timeout",
+        [STOP_CANCEL] = "cancel",   [STOP_ABANDON] = "abandon", [STOP_NOW] = "drain",
+    };
+    enum job_stop stop = (enum job_stop)atomic_load(&r->job->stop);
+    char token[MUSTER_RUN_TOKEN_BYTES];
+
+    a->pending = true;
+    if (!r->process) {
+        run_give_back(a, r);
+        return;
+    }
+    (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", words[stop],
+                     muster_run_token(enter(r), token));
+    run_leave();
+    r->due_us = earlier(r->due_us, a->now_us + command_grace_ms(&a->command, stop) * 1000);
+    a->deadline_us = earlier(a->deadline_us, r->due_us);
+}
+
+void run_stop_resumable(struct app *a, struct app_run *r)
+{
+    const struct report *report = r->job->report;
+
+    if (report && atomic_load(&report->number) && job_ask_stop(r->job, STOP_RESUMABLE))
+        run_tell_stop(a, r);
+}
+
+/* One of them may have kept the process busy. The text fits into OTHERS_BYTES. */
+static char *list_others(const struct app_run *r)
+{
+    const struct app_process *p = r->process;
+    char id[JOB_ID_TEXT_BYTES];
+    uint32_t named = 0;
+    struct buf text;
+
+    buf_init(&text, OTHERS_BYTES);
+    (void)buf_printf(&text, "; another job may have blocked its process, which also ran");
+    for (struct list *it = p->runs.next; it != &p->runs && named < OTHERS_NAMED; it = it->next) {
+        const struct job *other = run_at(it)->job;
+        if (other == r->job)
+            continue;
+        job_id_format(other->id, id);
+        (void)buf_printf(&text, "%s %s (%.*s)", named++ ? "," : "", id,
+                         SLICE_FMT(other->lane->kind));
+    }
+    if (p->run_count - 1 > named)
+        (void)buf_printf(&text, " and %u more", p->run_count - 1 - named);
+    if (buf_append(&text, "", 1) == 0)
+        return (char *)text.data;
+    buf_fini(&text);
+    return NULL;
+}
+
+static void end_stuck(const struct app_run *r)
+{
+    char id[JOB_ID_TEXT_BYTES], why[APP_WHY_BYTES];
+
+    job_id_format(r->job->id, id);
+    snprintf(why, sizeof why, "was %s because job %s (%.*s) did not stop when it was told to",
+             r->process->control < 0 ? "disconnected" : "killed", id,
+             SLICE_FMT(r->job->lane->kind));
+    channel_close(r->process, CAUSE_STUCK, why, 0);
+}
+
+static void expire_run(struct app *a, struct app_run *r)
+{
+    struct job *job = r->job;
+
+    if (job_deadline_us(job) <= a->now_us && job_expire(job, a->now_us)) {
+        if (r->process->run_count > 1)
+            r->others = list_others(r);
+        run_tell_stop(a, r);
+    }
+    if (r->due_us <= a->now_us)
+        end_stuck(r);
+    a->deadline_us = earlier(a->deadline_us, r->due_us);
+    if (atomic_load(&job->stop) < STOP_TIMEOUT)
+        a->deadline_us = earlier(a->deadline_us, job_deadline_us(job));
+}
+
+void runs_expire(struct app *a)
+{
+    if (a->now_us < a->deadline_us)
+        return;
+    a->deadline_us = NEVER;
+    LIST_FOREACH (at, &a->processes) {
+        struct app_process *p = process_at(at);
+        for (struct list *it = p->runs.next; it != &p->runs && p->stage < APP_ENDING; it = it->next)
+            expire_run(a, run_at(it));
+    }
+}
+
+/* ---- lines ---- */
+
+/* Returns the process's run with the token "ID.RUN", or NULL. */
+static struct app_run *find_run(const struct app_process *p, struct slice token)
+{
+    char text[MUSTER_RUN_TOKEN_BYTES], *end;
+    struct app_run *r;
+    unsigned long run;
+    uint64_t id;
+
+    if (token.len <= JOB_ID_TEXT_BYTES || token.len >= sizeof text ||
+        token.data[JOB_ID_TEXT_BYTES - 1] != '.')
+        return NULL;
+    memcpy(text, token.data, token.len);
+    text[JOB_ID_TEXT_BYTES - 1] = text[token.len] = '\0';
+    run = strtoul(text + JOB_ID_TEXT_BYTES, &end, 10);
+    if (*end || job_id_parse(text, &id))
+        return NULL;
+    r = idmap_get(&p->app->runs, key_of(id, (uint32_t)run));
+    return r && r->process == p && r->job->id == id && r->job->run == run ? r : NULL;
+}
+
+static void take_reports(struct app_run *r, const struct serve_answer *said)
+{
+    if (!r->log.bytes) {
+        if (capture_init(&r->log, LOG_LAST_BYTES, true))
+            return;
+        report_lines_init(&r->reports, run_of(r->job), &r->log);
+        run_show_log(&r->log);
+    }
+    if (said->log.len) {
+        capture_add(&r->log, said->log.data, said->log.len);
+        report_alive(r->job);
+    }
+    report_lines_take(&r->reports, said);
+}
+
+static void take_said(struct app_run *r, const struct serve_answer *said, const char *inexact)
+{
+    struct app_process *p = r->process;
+    struct app *a = p->app;
+    muster_run_t *run = enter(r);
+
+    if (said->log.len || said->progress.len || said->checkpoint.len)
+        take_reports(r, said);
+    if (said->verdict == SERVE_NOTHING) {
+        run_leave();
+        if (p->stage == APP_DRAINING && !a->draining) /* then the session does it */
+            run_stop_resumable(a, r);
+        return;
+    }
+    exec_tell_near(run, &a->command, inexact);
+    serve_outcome_answer(run, &a->command, said);
+    if (a->suspects.count)
+        idmap_remove(&a->suspects, r->job->id);
+    finish(a, r);
+}
+
+void runs_take_line(struct app_process *p, struct slice line)
+{
+    struct app *a = p->app;
+    struct serve_answer said;
+    char why[200] = "";
+    int err = serve_line_channel(line, &a->scratch, &said, why, sizeof why);
+    struct app_run *r = err ? NULL : find_run(p, said.id);
+
+    if (err)
+        channel_refuse(p, *why ? why : err_text(err), line);
+    else if (r)
+        take_said(r, &said, why);
+    else if (said.verdict != SERVE_NOTHING) /* a late report does no harm */
+        channel_refuse(p, "no running job has this token", line);
+    buf_clear(&a->scratch, KEEP_BYTES);
+}
+
+/* ---- the process has ended ---- */
+
+static void suspect(struct app *a, const struct job *job)
+{
+    if (a->suspects.count >= SUSPECTS_MAX) {
+        idmap_fini(&a->suspects);
+        idmap_init(&a->suspects);
+    }
+    (void)idmap_put(&a->suspects, job->id, a);
+}
+
+/* Whether the job is known to have ended its process. */
+static bool is_culprit(const struct app_process *p)
+{
+    if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
+        return false;
+    return p->isolating || (p->app->slots == 1 && p->run_count == 1 && !p->unread);
+}
+
+static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
+{
+    const struct app_process *p = r->process;
+    enum job_stop stop = run_stop(run);
+    bool stuck = p->cause == CAUSE_STUCK;
+    char text[APP_WHY_BYTES + 80];
+
+    if (!stuck || stop == STOP_TIMEOUT)
+        suspect(p->app, r->job);
+    /* it may have reached its limit only because the job that is stuck kept it from running */
+    if (stuck && stop == STOP_TIMEOUT && r->due_us > p->closed_us)
+        stop = STOP_NONE;
+    snprintf(text, sizeof text, "its process %s", p->why);
+    if (stuck && stop != STOP_NONE)
+        snprintf(text, sizeof text, "it did not stop when it was told to, so its process was %s",
+                 p->app->options.command ? "killed" : "disconnected");
+    if (exec_outcome_if_stopped(run, stop, "", text))
+        return;
+    if (!culprit) {
+        run_stopped(run, OUTCOME_RELEASED, "process_ended", text);
+        return;
+    }
+    if (p->has_status)
+        exit_status_note(run, p->end.status);
+    muster_run_fail(run, p->cause == CAUSE_BAD_LINE ? "bad_output" : "process_died", text, 0);
+}
+
+void runs_orphan(struct app_process *p)
+{
+    bool culprit = is_culprit(p);
+
+    LIST_FOREACH_SAFE (it, &p->runs) {
+        struct app_run *r = run_at(it);
+        conclude_orphan(r, enter(r), culprit);
+        finish(p->app, r);
+    }
+}
