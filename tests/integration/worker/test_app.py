@@ -233,8 +233,6 @@ class Replacing(App):
 
 
 class Usage(App):
-    broker_first = False
-
     def test_refused(self):
         for flags, told in ((["--app=x", "--exec=a=x"], "either --app"),
                             (["--exec=a=x", "--processes=2"], "--processes is for --app"),
