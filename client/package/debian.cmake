@@ -107,6 +107,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/compose DESTI
         PATTERN completion EXCLUDE
         # What trying them has left there, secret keys too.
         PATTERN admin EXCLUDE
+        REGEX "/(node_modules|\\.next|\\.muster|\\.env[^/]*\\.local)$" EXCLUDE
         PATTERN "*.db" EXCLUDE
         PATTERN "*.log" EXCLUDE
         REGEX "/examples/.*\\.(js|py|rb|sh)$"

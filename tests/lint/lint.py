@@ -22,6 +22,7 @@ import packages
 import page
 import purity
 import rules
+import sdk
 import tools
 from sources import Skip, Tree
 
@@ -33,6 +34,8 @@ CHECKS = {
     "mypy": tools.mypy,
     "page-types": page.types,
     "page-eslint": page.eslint,
+    "sdk-types": sdk.types,
+    "sdk-biome": sdk.biome,
     "clang": tools.clang,
     "clang-tidy": tools.clang_tidy,
     "includes": includes.direction,

@@ -9,19 +9,19 @@ FOLDER = "tests/page"
 FAULT = re.compile(r"^(\S[^(\n]*)\((\d+),\d+\): error (.*)", re.M)
 
 
-def tool(tree, name):
+def tool(tree, name, folder=FOLDER):
     if not shutil.which("node"):
         raise Skip("node is not installed")
-    program = tree.root / FOLDER / "node_modules/.bin" / name
+    program = tree.root / folder / "node_modules/.bin" / name
     if not program.exists():
-        raise Skip(f"{name} is not there: npm ci --prefix {FOLDER}")
+        raise Skip(f"{name} is not there: npm ci --prefix {folder}")
     return program
 
 
-def types(tree):
-    status, text = output(tool(tree, "tsc"), "--pretty", "false", "-p", FOLDER)
+def types(tree, folder=FOLDER):
+    status, text = output(tool(tree, "tsc", folder), "--pretty", "false", "-p", folder)
     found = [Finding(match[1], int(match[2]), match[3]) for match in FAULT.finditer(text)]
-    yield from found or ([Finding(FOLDER, 1, f"tsc: {text}")] if status else [])
+    yield from found or ([Finding(folder, 1, f"tsc: {text}")] if status else [])
 
 
 def eslint(tree):

@@ -8,6 +8,7 @@ import subprocess
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 RELEASED = "tests/lint/released.txt"
+GENERATED = (".git", "__pycache__", "node_modules", "dist", ".next")
 
 
 class Skip(Exception):
@@ -55,7 +56,7 @@ class Tree:
             paths = listed.stdout.decode().split("\0")
         else:
             paths = [str(path.relative_to(self.root)) for path in self.root.rglob("*")
-                     if not any(part in (".git", "__pycache__") or part.startswith("build")
+                     if not any(part in GENERATED or re.fullmatch("build(-.*)?", part)
                                 for part in path.relative_to(self.root).parts)]
         return sorted(path for path in paths if path and (self.root / path).is_file())
 

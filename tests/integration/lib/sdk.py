@@ -1,6 +1,4 @@
 """The TypeScript library for tests: its tools, its tarballs, and projects that install them."""
-import fcntl
-import hashlib
 import os
 import pathlib
 import shutil
@@ -38,17 +36,8 @@ def tarballs():
     again only when a source or a program has changed."""
     need_tools()
     programs = pathlib.Path(os.environ.get("PLAIN_PROGRAMS") or bin_folder())
-    inputs = [*programs.glob("muster*"), *LIBRARY.parent.glob("*.sh"), *LIBRARY.glob("*.json"),
-              *LIBRARY.glob("scripts/*"), *LIBRARY.glob("src/**/*")]
-    state = repr(sorted((path, path.stat().st_mtime_ns) for path in inputs))
-    folder = bin_folder().parent / "npm"
-    made = folder / hashlib.sha256(state.encode()).hexdigest()
-    with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not made.exists():
-            shutil.rmtree(folder, ignore_errors=True)
-            run("sh", LIBRARY / "scripts/pack.sh", programs, folder)
-            made.touch()
+    folder = programs.parent / "npm"
+    run("sh", LIBRARY / "scripts/pack.sh", programs, folder)
     return sorted(folder.glob("*.tgz"))
 
 

@@ -5,7 +5,8 @@ import { join } from "node:path";
 
 const SOURCE = /^[^.].*\.([cm]?[jt]sx?|json)$|^\.env/;
 const SETTLE_MS = 50; // an editor saves in several steps
-const RECONNECT_MS = 1000;
+const RECONNECT_MS = 500;
+const RECONNECT_MAX_MS = 8000;
 
 /** Watches folder by folder: on Linux, `recursive` would walk all of node_modules. */
 function watchSources(changed: () => void): void {
@@ -34,29 +35,35 @@ function watchSources(changed: () => void): void {
 
 /** Runs Node.js with these arguments until this process is stopped. */
 export function runHandlers(args: string[]): void {
-  let child: ChildProcess | undefined;
+  let newest: ChildProcess | undefined;
+  let loaded = false;
   let timer: NodeJS.Timeout | undefined;
+  let pause = RECONNECT_MS;
 
-  function restartIn(ms: number): void {
+  function startIn(ms: number): void {
     clearTimeout(timer);
-    timer = setTimeout(restart, ms);
+    timer = setTimeout(start, ms);
   }
 
-  function restart(): void {
-    child?.kill("SIGKILL"); // its event loop may be blocked
-    const started = spawn(process.execPath, args, { stdio: ["ignore", 1, 2, "ipc"] });
-    child = started;
-    let loaded = false;
-    started.on("message", () => {
-      loaded = true;
+  function start(): void {
+    // A process that is connected ends by itself: the worker drains it when the next one arrives.
+    if (!loaded) newest?.kill("SIGKILL");
+    const began = performance.now();
+    const child = spawn(process.execPath, args, { stdio: ["ignore", 1, 2, "ipc"] });
+    newest = child;
+    loaded = false;
+    child.on("message", () => {
+      loaded ||= child === newest;
     });
-    started.on("close", () => {
-      if (started !== child) return;
-      if (loaded) restartIn(RECONNECT_MS);
-      else console.error("muster dev: waiting for a file to change");
+    child.on("close", () => {
+      if (child !== newest) return;
+      if (!loaded) return console.error("muster dev: waiting for a file to change");
+      if (performance.now() - began > RECONNECT_MAX_MS) pause = RECONNECT_MS;
+      startIn(pause);
+      pause = Math.min(2 * pause, RECONNECT_MAX_MS);
     });
   }
 
-  watchSources(() => restartIn(SETTLE_MS));
-  restart();
+  watchSources(() => startIn(SETTLE_MS));
+  start();
 }

@@ -1,0 +1,27 @@
+"""The TypeScript library: strict types, and Biome's rules and format, also for what uses it."""
+import re
+import urllib.parse
+
+import page
+from sources import Finding, output
+
+FOLDER = "client/sdk/typescript"
+CHECKED = (FOLDER, "docs/examples/nextjs", "tests/integration/sdk")
+UNFORMATTED = f"is not formatted: npm run format --prefix {FOLDER} -- \"$PWD/FILE\""
+FAULT = re.compile(r"^::\w+ title=(.*?),file=(.*?),line=(\d+).*?::(.*)", re.M)
+
+
+def types(tree):
+    return page.types(tree, FOLDER)
+
+
+def biome(tree):
+    program = page.tool(tree, "biome", FOLDER)
+    files = [tree.root / path for path in tree.named(".ts", ".tsx", ".js", ".mjs", ".cjs")
+             if path.startswith(CHECKED)]
+    status, text = output("env", "-C", FOLDER, program, "ci", "--reporter=github",
+                          "--error-on-warnings", "--diagnostic-level=warn", *files)
+    found = [Finding(urllib.parse.unquote(path).removeprefix(f"{tree.root}/"), int(line),
+                     UNFORMATTED if rule == "format" else f"{fault} ({rule})")
+             for rule, path, line, fault in FAULT.findall(text)]
+    yield from found or ([Finding(FOLDER, 1, f"biome: {text}")] if status else [])
