@@ -9,12 +9,14 @@
 #include "broker/run/config/config.h"
 #include "broker/run/in/translate.h"
 #include "broker/run/out/jobs_frame.h"
+#include "broker/run/pg/outage.h"
 #include "broker/run/pg/standby_watch.h"
 #include "broker/run/store_thread.h"
 #include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
 
-#define REPLY_MAX (64u << 20) /* bytes of one answer */
+#define REPLY_MAX           (64u << 20) /* bytes of one answer */
+#define HANDSHAKES_PER_TURN 64
 
 /* Number of refused frames by error; error numbers are -1, -2, ... */
 #define REFUSAL_COUNT 64
@@ -30,6 +32,7 @@ struct broker {
     struct sql_views *sql_views; /* sql_views.h; may be NULL */
     uint64_t epoch;
     struct serving serving; /* whether this broker serves; others may share the store */
+    struct outage outage;
     struct standby_watch standby_watch;
     uint64_t waited_ms; /* for the database, since the core's last step */
     int signal_fd;
@@ -57,7 +60,7 @@ struct broker {
     uint64_t refused[SIDE_COUNT][REFUSAL_COUNT];
     uint64_t put_off[REFUSAL_COUNT]; /* SUBMITs answered with BUSY, by reason */
     struct drop_report *drops;       /* drops.h */
-    struct outage *outage;           /* outage.h */
+    struct fence *fence;             /* fence.h */
 
     uint64_t inbox_looked_ms; /* health_report.h */
     bool inbox_late;          /* the log has said that jobs from SQL wait too long */
@@ -89,5 +92,14 @@ struct broker {
 #define EXIT_NOT_YET (-1)
 /* not an exit status: start again as a standby */
 #define EXIT_HANDOVER (-2)
+
+/* Sets `now_ms` and `wall_ms`. */
+void broker_read_clocks(struct broker *b);
+/* Reads nothing new, finishes what was read, and then ends with this exit status. */
+void broker_stop(struct broker *b, int status);
+/* SIGHUP asks for a reload in the next turn; other signals stop the broker. */
+void broker_read_signals(struct broker *b);
+/* If the store has failed, logs why, and ends the broker after this turn. */
+void broker_check_store(struct broker *b);
 
 #endif

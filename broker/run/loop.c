@@ -2,10 +2,6 @@
  * all of them together, and waits for the next message, batch or deadline. */
 #include "broker/run/loop.h"
 
-#include <poll.h>
-#include <signal.h>
-#include <sys/signalfd.h>
-#include <unistd.h>
 #include <zmq.h>
 
 #include "broker/run/admission.h"
@@ -14,25 +10,21 @@
 #include "broker/run/in/backup_task.h"
 #include "broker/run/out/apply.h"
 #include "broker/run/out/health_report.h"
+#include "broker/run/pg/fence.h"
 #include "broker/run/pg/intake.h"
-#include "broker/run/pg/outage.h"
 #include "broker/run/pg/sql_views.h"
 #include "broker/run/probe.h"
 #include "broker/run/resources.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
-#define MESSAGES_PER_TURN   256
-#define HANDSHAKES_PER_TURN 64
-#define SOCKET_TURN_US      1000 /* approximate time for reading one socket in a turn */
-#define CLOCK_EVERY         16   /* messages between two readings of the clock */
+#define MESSAGES_PER_TURN 256
+#define SOCKET_TURN_US    1000 /* approximate time for reading one socket in a turn */
+#define CLOCK_EVERY       16   /* messages between two readings of the clock */
 /* Under load, events are collected for this long. If the broker is idle, they are sent at once. */
 #define FEED_GATHER_MS 10
 #define SECOND_MS      1000
-#define SLEPT_MS       100  /* less is the normal difference between the clocks */
-#define STOP_MS        2000 /* time for pending work when the broker is stopped */
-#define SILENT_MS      20   /* between two checks of which broker serves */
-#define BLINK_MS       1000 /* a shorter silence needs no explanation */
+#define SLEPT_MS       100 /* less is the normal difference between the clocks */
 
 enum poll_item {
     POLL_SIGNAL,
@@ -46,12 +38,6 @@ enum poll_item {
     POLL_FRONTEND,
     POLL_COUNT
 };
-
-static void read_clocks(struct broker *b)
-{
-    b->now_ms = clock_ms();
-    b->wall_ms = clock_wall_ms();
-}
 
 void loop_step(struct broker *b, struct event *event)
 {
@@ -87,7 +73,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (outage_takes(b, frame)) {
+    if (fence_takes(b, frame)) {
         blob_unref(frame);
         return;
     }
@@ -133,17 +119,6 @@ static void read_side(struct broker *b, enum side side)
 
 /* ---- the store ---- */
 
-static void look_at_store(struct broker *b)
-{
-    char why[512];
-    int error = store_thread_error(b->store, why, sizeof why);
-    if (error) {
-        log_write(LEVEL_ERROR, "the store failed; nothing is acknowledged any more",
-                  LOG_FIELDS(log_text("code", err_code(error)), log_text("reason", why)));
-        b->exit_code = EXIT_STORE;
-    }
-}
-
 static void read_store(struct broker *b)
 {
     struct batch *batch = store_thread_take(b->store);
@@ -154,7 +129,7 @@ static void read_store(struct broker *b)
         loop_step(b, &event);
         batch = next;
     }
-    look_at_store(b);
+    broker_check_store(b);
 }
 
 /* ---- the feed ---- */
@@ -201,68 +176,47 @@ static void flush_feed(struct broker *b)
         feed_flush(b->feed, b->now_ms);
 }
 
-/* ---- signals ---- */
+/* ---- jobs in SQL ---- */
 
-void loop_stop(struct broker *b, int status)
+static void take_sql_submit(struct broker *b, struct intake_frame given)
 {
-    b->stopping = true;
-    b->stop_status = status;
-    b->stop_ms = b->now_ms + STOP_MS;
-    b->serving.ends_ms = b->now_ms + STORE_ENDS_MS;
-    backup_task_stop(b->backup);
+    static struct principal database = {.name = "", .roles = (1u << ROLE_COUNT) - 1};
+    const struct sender from = {.side = SIDE_CLIENT, .key = &database};
+    struct event event;
+    if (translate(&b->translator, &from, given.frame, &event, &b->refusal) == 0) {
+        event.submit.number = given.number;
+        event.submit.rows = given.rows;
+        loop_step(b, &event);
+    } else {
+        drops_count(b, SIDE_CLIENT, &b->refusal);
+        intake_invalid(b->intake, given.number, &b->refusal);
+    }
+    blob_unref(given.frame);
 }
 
-static void read_signals(struct broker *b)
+static void read_intake(struct broker *b)
 {
-    struct signalfd_siginfo info;
-    while (read(b->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {
-        if (info.ssi_signo == SIGHUP) {
-            b->reload_wanted = true; /* an action may be under way */
-            continue;
-        }
-        if (!b->stopping)
-            log_write(LEVEL_INFO, "stopping", LOG_FIELDS(log_number("signal", info.ssi_signo)));
-        loop_stop(b, EXIT_STOPPED);
+    uint64_t key_rate = b->translator.key_rate;
+    uint32_t count = intake_receive(b->intake);
+    b->translator.key_rate = 0; /* the limit is for clients */
+    for (uint32_t i = 0; i < count; i++)
+        take_sql_submit(b, intake_frame(b->intake, i));
+    b->translator.key_rate = key_rate;
+}
+
+static void update_sql_views(struct broker *b)
+{
+    uint32_t before = sql_views_topics(b->sql_views);
+    bool asks = sql_views_turn(b);
+    if (sql_views_topics(b->sql_views) != before)
+        loop_watch(b);
+    if (asks) {
+        struct event event = sql_views_question(b->sql_views);
+        loop_step(b, &event);
     }
 }
 
-/* ---- which broker serves ---- */
-
-/* Peers that have just come are let in: they may ask how the broker is. */
-static void answer_silently(struct broker *b)
-{
-    if (b->zap)
-        zap_serve(b->zap, HANDSHAKES_PER_TURN, b->full);
-    outage_answer(b);
-}
-
-bool loop_speaks(struct broker *b)
-{
-    struct pollfd signals = {.fd = b->signal_fd, .events = POLLIN};
-    if (serving_now(&b->serving))
-        return true;
-    uint64_t since_ms = clock_ms();
-    while (!serving_now(&b->serving) && b->exit_code == EXIT_NOT_YET) {
-        uint64_t before_ms = clock_ms();
-        if (poll(&signals, 1, SILENT_MS) > 0)
-            read_signals(b);
-        if (clock_ms() - since_ms > BLINK_MS)
-            answer_silently(b);
-        look_at_store(b);
-        if (b->stopping) {
-            b->exit_code = b->stop_status;
-        } else if (b->serving.over) {
-            log_write(LEVEL_WARN, b->serving.over,
-                      LOG_FIELDS(log_number("shard", b->config->shard)));
-            b->exit_code = EXIT_STORE;
-        }
-        read_clocks(b);
-        if (b->now_ms - before_ms < SECOND_MS) /* otherwise the process was suspended */
-            b->waited_ms += b->now_ms - before_ms;
-        probe_alive(b->config->data, PROBE_WAITING, b->now_ms);
-    }
-    return serving_now(&b->serving);
-}
+/* ---- turns ---- */
 
 /* Whether everything that was read is durable and acknowledged, or it takes too long. */
 static bool is_drained(const struct broker *b)
@@ -271,8 +225,6 @@ static bool is_drained(const struct broker *b)
                 !backup_task_runs(b->backup);
     return idle || b->now_ms >= b->stop_ms;
 }
-
-/* ---- turns ---- */
 
 static void prepare_poll(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
 {
@@ -325,19 +277,19 @@ static void wait(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         for (int i = 0; i < POLL_COUNT; i++)
             items[i].revents = 0; /* EINTR: a turn without messages */
     }
-    read_clocks(b);
+    broker_read_clocks(b);
 }
 
 static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
 {
     if (items[POLL_SIGNAL].revents)
-        read_signals(b);
+        broker_read_signals(b);
     if (b->reload_wanted)
         admission_reload(b);
     if (items[POLL_STORE].revents)
         read_store(b);
     if (items[POLL_INTAKE].revents)
-        intake_turn(b);
+        read_intake(b);
     if (items[POLL_ZAP].revents)
         zap_serve(b->zap, HANDSHAKES_PER_TURN, b->full);
     if (items[POLL_FEED].revents || !feed_socket(b->feed))
@@ -354,7 +306,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     tell_second(b);
     resources_look(b);
     admission_open_feed(b);
-    sql_views_turn(b);
+    update_sql_views(b);
     if (core_wants_turn(b->core))
         step_plain(b, EV_TURN);
     flush_feed(b);
@@ -363,7 +315,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     standby_watch_look(b);
     health_report_look(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
-        loop_stop(b, EXIT_HANDOVER);
+        broker_stop(b, EXIT_HANDOVER);
 }
 
 int loop_run(struct broker *b)
@@ -371,13 +323,15 @@ int loop_run(struct broker *b)
     zmq_pollitem_t items[POLL_COUNT];
     uint64_t slept_ms = clock_slept_ms();
     prepare_poll(b, items);
-    read_clocks(b);
+    broker_read_clocks(b);
     while (b->exit_code == EXIT_NOT_YET) {
         wait(b, items);
-        if (!loop_speaks(b))
+        if (!fence_may_send(b))
             break;
         look_at_sleep(b, &slept_ms);
         turn(b, items);
+        if (b->stopping)
+            backup_task_stop(b->backup);
         if (b->stopping && b->exit_code == EXIT_NOT_YET && is_drained(b))
             b->exit_code = b->stop_status;
     }

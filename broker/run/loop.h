@@ -7,14 +7,8 @@
 /* Runs until a signal arrives on b->signal_fd (a signalfd) or something fails, and returns the exit
  * status. The core must have processed EV_BOOT. */
 int loop_run(struct broker *b);
-/* Reads nothing new, finishes what was read, and then ends with this exit status. */
-void loop_stop(struct broker *b, int status);
-/* Call this before sending anything. If another broker may have taken over, it waits until the
- * database says which one serves. False: this broker must not send, and ends after this turn. */
-bool loop_speaks(struct broker *b);
 /* Sets the event's times, steps the core and carries out its actions. */
 void loop_step(struct broker *b, struct event *event);
-
 /* Tells the core which events are needed. */
 void loop_watch(struct broker *b);
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/run/loop.h"
+#include "broker/run/log.h"
 #include "broker/store/engine/files.h"
 
 #define LOOK_MS     1000
@@ -95,7 +95,7 @@ static void look_at_memory(struct broker *b)
         return;
     log_write(LEVEL_ERROR, "the memory limit is reached; stopping to be restarted",
               LOG_FIELDS(log_number("bytes", used), log_number("limit", b->max_memory)));
-    loop_stop(b, EXIT_STORE);
+    broker_stop(b, EXIT_STORE);
 }
 
 /* A deleted file can still be written and read, so nothing fails until the broker stops. */

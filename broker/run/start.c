@@ -15,8 +15,8 @@
 #include "broker/run/in/backup_task.h"
 #include "broker/run/loop.h"
 #include "broker/run/out/apply.h"
+#include "broker/run/pg/fence.h"
 #include "broker/run/pg/intake.h"
-#include "broker/run/pg/outage.h"
 #include "broker/run/pg/sql_views.h"
 #include "broker/run/pg/standby.h"
 #include "broker/run/resources.h"
@@ -176,8 +176,8 @@ static int await_store(struct parts *p, const struct config *c)
     struct standby standby;
     (void)pthread_mutex_init(&p->broker.serving.lock, NULL);
     p->broker.serving.until_ms = SERVING_ALWAYS;
-    p->broker.outage = outage_new();
-    if (!p->broker.outage || (c->store && standby_begin(&standby, &p->broker)))
+    p->broker.fence = fence_new();
+    if (!p->broker.fence || (c->store && standby_begin(&standby, &p->broker)))
         return fail(EXIT_STORE, "cannot start", "out of memory");
     int status = open_store(p, c);
     if (c->store)
@@ -358,7 +358,7 @@ static int close_all(struct parts *p, int status)
         store_close(&p->store);
     sql_views_stop(&b->sql_views); /* may wait for a lock: another broker can serve by now */
     drops_free(b->drops);
-    outage_free(b->outage);
+    fence_free(b->fence);
     jobs_frame_fini(&b->jobs);
     buf_fini(&b->frame);
     buf_fini(&b->body);

@@ -135,7 +135,6 @@ def circles(tree):
     edges = {(source, target) for source in graph for target in graph[source]
              if source not in TABLES
              or not os.path.dirname(target).startswith(os.path.dirname(source) + "/")}
-    edges -= {edge for edge in crossings(edges) if tree.excepted("circle", ":".join(edge))}
     for source, target in crossings(edges):
         yield Finding(source, 1, f"calls {target} ({', '.join(graph[source][target])}), which "
                                  "leads back here: a circle must stay in one folder")

@@ -282,9 +282,6 @@ class Lint(unittest.TestCase):
         self.assertEqual(self.lint("circles")[0], 0)
         self.function("client/web/http/three.c", "one")
         self.assertFault("circles", "client/web/http/three.c:1", "calls client/web/api/one.c")
-        self.put("tests/lint/exceptions.txt",
-                 "circle client/web/http/three.c:client/web/api/one.c: it must\n")
-        self.assertEqual(self.lint("circles")[0], 0)
 
     def test_folder_sizes(self):
         for number in range(20):

@@ -6,10 +6,10 @@
 #include "broker/run/audit.h"
 #include "broker/run/drops.h"
 #include "broker/run/in/cancel_cursor.h"
-#include "broker/run/loop.h"
 #include "broker/run/out/apply_schedules.h"
 #include "broker/run/out/done_frame.h"
 #include "broker/run/out/reply.h"
+#include "broker/run/pg/fence.h"
 #include "broker/run/pg/intake.h"
 #include "broker/run/pg/sql_views.h"
 #include "proto/base/text/text.h"
@@ -28,7 +28,7 @@ static bool send(struct broker *b, enum side side, const struct action *a, struc
         return false;
     msg->request = a->request;
     buf_reset(&b->frame);
-    bool sent = wire_encode(&b->frame, msg) == 0 && loop_speaks(b) &&
+    bool sent = wire_encode(&b->frame, msg) == 0 && fence_may_send(b) &&
                 router_send(b->sides[side], a->route, buf_slice(&b->frame));
     if (b->frame.cap > BUFFER_KEPT && b->frame.len > BUFFER_KEPT)
         buf_fini(&b->frame);

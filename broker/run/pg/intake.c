@@ -9,9 +9,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "broker/run/drops.h"
 #include "broker/run/log.h"
-#include "broker/run/loop.h"
 #include "broker/run/pg/intake_submit.h"
 #include "proto/base/text/text.h"
 
@@ -367,43 +365,32 @@ void intake_refused(struct intake *x, const struct action *a)
     answer(x, a->busy.number, a->busy.reason, a->busy.retry_ms, why, NULL);
 }
 
+void intake_invalid(struct intake *x, uint64_t number, const struct refusal *refusal)
+{
+    answer(x, number, refusal->error, 0, refusal->why, NULL);
+}
+
 int intake_fd(const struct intake *x)
 {
     return x ? x->given_fd : -1;
 }
 
-static void submit(struct broker *b, uint32_t at)
-{
-    static struct principal database = {.name = "", .roles = (1u << ROLE_COUNT) - 1};
-    const struct sender from = {.side = SIDE_CLIENT, .key = &database};
-    struct intake *x = b->intake;
-    const struct submit s = x->submits[at]; /* a copy: once answered, it belongs to the thread */
-    struct event event;
-    int error = translate(&b->translator, &from, s.frame, &event, &b->refusal);
-    if (error) {
-        drops_count(b, SIDE_CLIENT, &b->refusal);
-        answer(x, at + 1, error, 0, b->refusal.why, NULL);
-    } else {
-        event.submit.number = at + 1;
-        event.submit.rows = slice_of(x->ids.data + 8 * (size_t)s.first, 8 * (size_t)s.count);
-        loop_step(b, &event);
-    }
-    blob_unref(s.frame);
-}
-
-void intake_turn(struct broker *b)
+uint32_t intake_receive(struct intake *x)
 {
     eventfd_t given;
-    uint64_t key_rate = b->translator.key_rate;
-    if (eventfd_read(b->intake->given_fd, &given))
-        return;
-    pthread_mutex_lock(&b->intake->lock);
-    uint32_t count = b->intake->left;
-    pthread_mutex_unlock(&b->intake->lock);
-    b->translator.key_rate = 0; /* the limit is for clients */
-    for (uint32_t i = 0; i < count; i++)
-        submit(b, i);
-    b->translator.key_rate = key_rate;
+    if (eventfd_read(x->given_fd, &given))
+        return 0;
+    pthread_mutex_lock(&x->lock);
+    uint32_t count = x->left;
+    pthread_mutex_unlock(&x->lock);
+    return count;
+}
+
+struct intake_frame intake_frame(const struct intake *x, uint32_t at)
+{
+    const struct submit *s = &x->submits[at];
+    struct slice rows = slice_of(x->ids.data + 8 * (size_t)s->first, 8 * (size_t)s->count);
+    return (struct intake_frame){.frame = s->frame, .number = at + 1, .rows = rows};
 }
 
 /* ---- start and end ---- */

@@ -28,10 +28,21 @@ void intake_stop(struct intake **intake);
 /* For any thread; does not wait for the database. All zero if `x` is NULL. */
 struct intake_status intake_status(struct intake *x);
 
-/* Returns a descriptor that is readable when intake_turn() has work; -1 without an intake. */
-int intake_fd(const struct intake *x);
-void intake_turn(struct broker *b);
+/* A SUBMIT of jobs from SQL. */
+struct intake_frame {
+    struct blob *frame; /* the caller has to release it */
+    uint64_t number;
+    struct slice rows; /* IDs in the inbox (COL64); borrowed until the SUBMIT is answered */
+};
 
+/* Returns a descriptor that is readable when there are new SUBMITs; -1 without an intake. */
+int intake_fd(const struct intake *x);
+/* Returns the number of new SUBMITs. Take each with intake_frame(), once, and answer it. */
+uint32_t intake_receive(struct intake *x);
+struct intake_frame intake_frame(const struct intake *x, uint32_t at);
+
+/* Answers a SUBMIT that translate() has refused. */
+void intake_invalid(struct intake *x, uint64_t number, const struct refusal *refusal);
 /* Call with the core's answer to one of the SUBMITs. */
 void intake_stored(struct intake *x, const struct action *a);  /* ACT_SUBMIT_ACK */
 void intake_refused(struct intake *x, const struct action *a); /* ACT_BUSY */

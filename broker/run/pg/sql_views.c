@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "broker/run/log.h"
-#include "broker/run/loop.h"
 #include "broker/store/pg/view_rows.h"
 #include "proto/base/compare.h"
 #include "proto/base/limits.h"
@@ -190,28 +189,20 @@ static void end_round(struct sql_views *s, uint64_t now_ms)
     s->round.rested_ms = now_ms + REST * (now_ms - s->round.began_ms);
 }
 
-static void ask(struct broker *b, struct event *event)
+static struct event ask_for_newest(struct sql_views *s)
 {
-    b->sql_views->phase = ASKING;
-    loop_step(b, event);
-}
-
-static void ask_for_newest(struct broker *b)
-{
-    struct sql_views *s = b->sql_views;
     uint32_t left = s->keep - s->round.seen;
     struct event event = {.type = EV_LIST};
     event.list.state = -1;
     event.list.before = s->page.high;
     event.list.limit = left < s->limit ? left : s->limit;
     buf_reset(&s->ids);
-    ask(b, &event);
+    return event;
 }
 
-static void ask_for_changed(struct broker *b)
+static struct event ask_for_changed(struct sql_views *s)
 {
     uint64_t ids[PAGE_JOBS], last = 0;
-    struct sql_views *s = b->sql_views;
     s->asked = s->count < s->limit ? s->count : s->limit;
     for (uint32_t i = 0; i < s->asked; i++)
         ids[i] = s->changes[(s->first + i) % CHANGES_MAX].id;
@@ -221,8 +212,13 @@ static void ask_for_changed(struct broker *b)
         if (ids[i] != last)
             (void)buf_u64(&s->ids, ids[i]);
     s->page.low = s->page.high = 0;
-    struct event event = {.type = EV_GET, .ids = {.ids = buf_slice(&s->ids)}};
-    ask(b, &event);
+    return (struct event){.type = EV_GET, .ids = {.ids = buf_slice(&s->ids)}};
+}
+
+struct event sql_views_question(struct sql_views *s)
+{
+    s->phase = ASKING;
+    return s->round.runs ? ask_for_newest(s) : ask_for_changed(s);
 }
 
 /* ---- answers ---- */
@@ -320,27 +316,19 @@ uint64_t sql_views_deadline(const struct sql_views *s)
     return next_ms < round_due(s) ? next_ms : round_due(s);
 }
 
-void sql_views_turn(struct broker *b)
+bool sql_views_turn(struct broker *b)
 {
     struct sql_views *s = b->sql_views;
     eventfd_t written;
     if (!s)
-        return;
+        return false;
     if (s->phase == WRITING && eventfd_read(s->written_fd, &written) == 0)
         after_page(s, b->now_ms);
     bool due = !b->stopping && b->now_ms >= sql_views_deadline(s);
     if (due && !s->round.runs && b->now_ms >= round_due(s))
         begin_round(s, b->now_ms, b->wall_ms);
-    if (s->watches == s->overflow) {
-        s->watches = !s->overflow;
-        loop_watch(b);
-    }
-    if (!due)
-        return;
-    if (s->round.runs)
-        ask_for_newest(b);
-    else
-        ask_for_changed(b);
+    s->watches = !s->overflow;
+    return due;
 }
 
 /* ---- start and end ---- */

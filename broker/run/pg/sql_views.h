@@ -30,6 +30,9 @@ void sql_views_answer(struct broker *b, const struct action *a);
 /* Readable when a page has been written; -1: never. */
 int sql_views_fd(const struct sql_views *s);
 uint64_t sql_views_deadline(const struct sql_views *s);
-void sql_views_turn(struct broker *b);
+/* Call once per turn; it may change the topics. Returns true if a question is due. */
+bool sql_views_turn(struct broker *b);
+/* Returns the question that is due, for the core. `s` is not NULL. */
+struct event sql_views_question(struct sql_views *s);
 
 #endif

@@ -1,8 +1,8 @@
 /* standby_watch.c: judges what the beat has found out about the standbys. */
 #include "broker/run/pg/standby_watch.h"
 
+#include "broker/run/broker.h"
 #include "broker/run/log.h"
-#include "broker/run/loop.h"
 #include "broker/run/pg/outage.h"
 
 #define LOOK_MS  250
@@ -60,7 +60,7 @@ static void leave_if_full(struct broker *b, enum standby_watch_state state)
     if (!lasts(b, &p->leave_ms, full && state == STANDBY_WELL, LEAVE_MS))
         return;
     log_write(LEVEL_WARN, "handing over to a standby that has disk space", LOG_NO_FIELDS);
-    loop_stop(b, EXIT_HANDOVER);
+    broker_stop(b, EXIT_HANDOVER);
 }
 
 void standby_watch_look(struct broker *b)

@@ -12,7 +12,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "broker/run/loop.h"
+#include "broker/run/pg/fence.h"
 #include "tests/lib/harness.h"
 
 static const struct harness_hooks hooks = {0};
@@ -61,7 +61,7 @@ static void a_reload_waits_for_the_next_turn(void **state)
     const struct signalfd_siginfo hangup = {.ssi_signo = SIGHUP};
     assert_int_equal(write(fds[1], &hangup, sizeof hangup), sizeof hangup);
     b.serving.over = "another broker serves"; /* so that it does not wait for ever */
-    assert_false(loop_speaks(&b));
+    assert_false(fence_may_send(&b));
     core_actions(h.core, &after);
     assert_int_equal(after, before);
     assert_true(b.reload_wanted);

@@ -1,0 +1,50 @@
+/* broker.c: the time of a turn, and what makes the broker end. */
+#include "broker/run/broker.h"
+
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "broker/run/log.h"
+#include "proto/base/os/clock.h"
+
+#define STOP_MS 2000 /* time for pending work when the broker is stopped */
+
+void broker_read_clocks(struct broker *b)
+{
+    b->now_ms = clock_ms();
+    b->wall_ms = clock_wall_ms();
+}
+
+void broker_check_store(struct broker *b)
+{
+    char why[512];
+    int error = store_thread_error(b->store, why, sizeof why);
+    if (error) {
+        log_write(LEVEL_ERROR, "the store failed; nothing is acknowledged any more",
+                  LOG_FIELDS(log_text("code", err_code(error)), log_text("reason", why)));
+        b->exit_code = EXIT_STORE;
+    }
+}
+
+void broker_stop(struct broker *b, int status)
+{
+    b->stopping = true;
+    b->stop_status = status;
+    b->stop_ms = b->now_ms + STOP_MS;
+    b->serving.ends_ms = b->now_ms + STORE_ENDS_MS;
+}
+
+void broker_read_signals(struct broker *b)
+{
+    struct signalfd_siginfo info;
+    while (read(b->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo == SIGHUP) {
+            b->reload_wanted = true; /* an action may be under way */
+            continue;
+        }
+        if (!b->stopping)
+            log_write(LEVEL_INFO, "stopping", LOG_FIELDS(log_number("signal", info.ssi_signo)));
+        broker_stop(b, EXIT_STOPPED);
+    }
+}
