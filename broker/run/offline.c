@@ -161,16 +161,6 @@ int offline_compact(const char *data)
     return EXIT_STOPPED;
 }
 
-static void remove_data(const char *folder)
-{
-    static const char *const names[] = {DATA_FILE, DATA_UNREADY, LOCK_FILE, LMDB_LOCK_FILE};
-    char path[FILE_PATH_BYTES], why[64];
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (file_path(path, folder, names[i], why, sizeof why) == 0)
-            (void)unlink(path);
-    (void)rmdir(folder);
-}
-
 /* Keeps brokers from serving the jobs of `directory`, which are in the database now. */
 static int retire(const char *directory, char *why)
 {
@@ -212,7 +202,7 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
         return error;
     r->data = folder;
     r->moves = true;
-    remove_data(folder); /* of a try that was killed */
+    folder_remove_data(folder); /* of a try that was killed */
     error = restore_run(r, why, REASON_BYTES);
     if (!error && shard_of(&r->found.verify) != c->shard && r->found.verify.id_high >> SHARD_BITS) {
         snprintf(why, REASON_BYTES, "the jobs in %.300s have shard %u: give --shard %u", r->backup,
@@ -221,7 +211,7 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
     }
     if (!error)
         error = pg_move_in(&move, why, REASON_BYTES);
-    remove_data(folder);
+    folder_remove_data(folder);
     r->data = "the database";
     return error;
 }

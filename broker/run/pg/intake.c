@@ -39,8 +39,8 @@ struct intake {
     pthread_cond_t answered;
     struct inbox_counts counts;
     uint64_t counted_ms;
-    uint64_t asking_ms;  /* since when the thread has been using the database; 0: it is not */
-    uint64_t stopped_ms; /* since when jobs have not been taken; 0: they are */
+    uint64_t asking_ms;  /* when the thread began its current use of the database, or 0 */
+    uint64_t stopped_ms; /* when it stopped taking jobs; 0 while it takes them */
     char why[SERVING_WHY_BYTES];
     uint32_t left; /* SUBMITs without an answer; until it is 0, the loop owns what follows */
     bool stop;
@@ -60,7 +60,7 @@ struct intake {
     uint64_t began_ms;        /* when the current read from the first row began; 0: there is none */
     uint64_t count_ms;        /* when to count the rows again */
     uint64_t refusals;        /* since the last count */
-    uint64_t held_ms;         /* when the core last refused jobs for now; 0: they have been taken */
+    uint64_t held_ms;         /* when the core last put off jobs; 0 once it has taken them */
     char held_why[WHY_BYTES]; /* empty if that concerned only some queues or kinds */
 };
 

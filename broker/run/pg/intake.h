@@ -11,7 +11,7 @@ struct intake;
 /* The counts are of this shard, stop at 10,000, and are about a second old. While jobs are not
  * being taken, they may be older, and are 0 if the inbox could never be read. */
 struct intake_status {
-    uint64_t stopped_ms;         /* for how long jobs have not been taken; 0: they are */
+    uint64_t stopped_ms;         /* time since it stopped taking jobs; 0 while it takes them */
     char why[SERVING_WHY_BYTES]; /* empty while they are taken */
     uint64_t waiting;            /* committed rows that are not jobs yet */
     uint64_t oldest_ms;          /* since the oldest of them was submitted; 0: none waits */

@@ -271,10 +271,8 @@ static void take_back(const struct copying *c)
 {
     static const char *const names[] = {MANIFEST_FILE, MANIFEST_UNREADY, BACKUP_FILE,
                                         BACKUP_UNREADY};
-    char path[FILE_PATH_BYTES], why[STORE_WHY_BYTES];
     for (size_t i = 0; c->begun && i < sizeof(names) / sizeof(names[0]); i++)
-        if (file_path(path, c->b->directory, names[i], why, sizeof(why)) == 0)
-            (void)unlink(path);
+        file_remove(c->b->directory, names[i]);
     if (c->made)
         (void)rmdir(c->b->directory);
 }

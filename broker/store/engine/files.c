@@ -240,3 +240,19 @@ int file_rename(const char *directory, const char *from, const char *to, char *w
         error = file_failed(why, why_size, "rename", old);
     return error;
 }
+
+void file_remove(const char *directory, const char *name)
+{
+    char path[FILE_PATH_BYTES], why[64];
+    if (file_path(path, directory, name, why, sizeof why) == 0)
+        (void)unlink(path);
+}
+
+void folder_remove_data(const char *directory)
+{
+    file_remove(directory, DATA_FILE);
+    file_remove(directory, DATA_UNREADY);
+    file_remove(directory, LMDB_LOCK_FILE);
+    file_remove(directory, LOCK_FILE);
+    (void)rmdir(directory);
+}

@@ -61,5 +61,9 @@ int file_sync(const char *path, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Renames directory/from to directory/to. */
 int file_rename(const char *directory, const char *from, const char *to, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
+/* Deletes directory/name if it can. */
+void file_remove(const char *directory, const char *name);
+/* Deletes the files of a data directory, and the directory itself if nothing else is in it. */
+void folder_remove_data(const char *directory);
 
 #endif

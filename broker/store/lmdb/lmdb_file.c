@@ -239,10 +239,8 @@ int lmdb_file_claim(const char *directory, enum claim_mode mode, int *ret_fd, ch
 
 void lmdb_file_clear(const char *directory)
 {
-    char path[FILE_PATH_BYTES], why[64];
-    if (file_exists(directory, DATA_FILE) &&
-        file_path(path, directory, DATA_UNREADY, why, sizeof(why)) == 0)
-        (void)unlink(path);
+    if (file_exists(directory, DATA_FILE))
+        file_remove(directory, DATA_UNREADY);
 }
 
 /* Also syncs the parent, since the directory itself may be new. */

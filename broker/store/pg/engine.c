@@ -222,9 +222,9 @@ static const struct engine_type pg_type = {
 
 static int connect(struct pg_engine *p, const struct pg_options *options)
 {
-    char host[STANDBY_BYTES] = "", name[DB_NAME_BYTES];
-    (void)gethostname(host, sizeof host - 1);
-    snprintf(name, sizeof name, STANDBY_NAME "%s", options->shard, host);
+    char name[DB_NAME_BYTES] = "";
+    int host_at = snprintf(name, sizeof name, STANDBY_NAME, options->shard);
+    (void)gethostname(name + host_at, sizeof name - 1 - (size_t)host_at); /* a long one is cut */
     p->log.db.serving = p->beat.db.serving = p->snapshots.db.serving = options->serving;
     p->snapshots.db.part = SERVING_PARTS; /* not reported, since nobody waits for it */
     int error = db_open(&p->log.db, options->address, name);

@@ -143,6 +143,15 @@ static void name_place(const char *data, char ret[PLACE_BYTES])
         *c = isascii((unsigned char)*c) ? *c : '?'; /* the database may have any encoding */
 }
 
+static int check_inbox(struct moving *x)
+{
+    if (x->waiting && !x->moved_to[0])
+        return refuse(x, MUSTER_EINVAL,
+                      "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
+                      "the broker until it has taken them");
+    return 0;
+}
+
 /* A move to the same place may be repeated, since it may have been interrupted. */
 static int check_departure(struct moving *x, const char *place)
 {
@@ -160,11 +169,7 @@ static int check_departure(struct moving *x, const char *place)
     }
     if (!x->last)
         return refuse(x, MUSTER_EINVAL, "the database has no jobs of it; give the right --shard");
-    if (x->waiting && !x->moved_to[0])
-        return refuse(x, MUSTER_EINVAL,
-                      "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
-                      "the broker until it has taken them");
-    return 0;
+    return check_inbox(x);
 }
 
 static int load_copy(struct moving *x, struct local_copy *c)
@@ -214,10 +219,10 @@ int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
         error = check_departure(&x, place);
     if (!error)
         error = load_copy(&x, &copy);
-    if (!error) /* again, since loading may have taken long */
+    if (!error) /* jobs from SQL may have arrived while it loaded */
         error = read_state(&x);
     if (!error)
-        error = check_departure(&x, place);
+        error = check_inbox(&x);
     if (!error)
         error = mark_as_moved(&x, place);
     if (!error && (error = local_copy_promote(&copy)) != 0)

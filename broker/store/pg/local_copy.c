@@ -45,19 +45,12 @@ static bool is_of_this_boot(struct local_copy *c)
     return len && slice_eq(slice_of(now, len), slice_of(then, read_text(path, then)));
 }
 
-static void remove_files(const struct local_copy *c)
-{
-    static const char *const names[] = {BOOT_FILE, DATA_FILE, LMDB_LOCK_FILE};
-    char path[FILE_PATH_BYTES], why[64];
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (file_path(path, c->directory, names[i], why, sizeof why) == 0)
-            (void)unlink(path);
-}
-
 static int empty_folder(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
-    remove_files(c);
+    file_remove(c->directory, BOOT_FILE);
+    file_remove(c->directory, DATA_FILE);
+    file_remove(c->directory, LMDB_LOCK_FILE);
     int error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
     return error ? error : file_write(path, boot, read_boot(boot), c->why, sizeof c->why);
 }
@@ -78,10 +71,9 @@ static int move_file(struct local_copy *c, const char *directory)
 
 void local_copy_distrust(const char *data)
 {
-    char folder[FILE_PATH_BYTES], path[FILE_PATH_BYTES], why[64];
-    if (file_path(folder, data, COPY_FOLDER, why, sizeof why) == 0 &&
-        file_path(path, folder, BOOT_FILE, why, sizeof why) == 0)
-        (void)unlink(path);
+    char folder[FILE_PATH_BYTES], why[64];
+    if (file_path(folder, data, COPY_FOLDER, why, sizeof why) == 0)
+        file_remove(folder, BOOT_FILE);
 }
 
 /* ---- opening ---- */
@@ -172,15 +164,12 @@ void local_copy_close(struct local_copy *c)
 
 int local_copy_promote(struct local_copy *c)
 {
-    char path[FILE_PATH_BYTES];
     close_engine(c);
     int error = move_file(c, c->data);
     if (error)
         return error;
-    remove_files(c);
-    if (file_path(path, c->directory, LOCK_FILE, c->why, sizeof c->why) == 0)
-        (void)unlink(path);
-    (void)rmdir(c->directory);
+    file_remove(c->directory, BOOT_FILE);
+    folder_remove_data(c->directory);
     return 0;
 }
 
