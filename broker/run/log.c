@@ -6,6 +6,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
@@ -59,10 +60,12 @@ static bool is_plain(struct slice text)
     return text.len > 0;
 }
 
-static void put_text_line(struct buf *line, const char *time, enum log_level level,
-                          const char *message, const struct log_field *field)
+static void put_text_line(struct buf *line, enum log_level level, const char *message,
+                          const struct log_field *field)
 {
-    (void)buf_printf(line, "%s %-5s %s", time, level_names[level], message);
+    char head[LOG_HEAD_BYTES];
+    (void)log_head(head, level_names[level]);
+    (void)buf_printf(line, "%s%s", head, message);
     for (; field->key; field++) {
         (void)buf_printf(line, " %s=", field->key);
         if (field->is_number)
@@ -74,9 +77,11 @@ static void put_text_line(struct buf *line, const char *time, enum log_level lev
     }
 }
 
-static void put_json_line(struct buf *line, const char *time, enum log_level level,
-                          const char *message, const struct log_field *field)
+static void put_json_line(struct buf *line, enum log_level level, const char *message,
+                          const struct log_field *field)
 {
+    char time[TIME_TEXT_BYTES];
+    time_format(clock_wall_ms(), time);
     (void)buf_printf(line, "{\"time\":\"%s\",\"level\":\"%s\",\"message\":", time,
                      level_names[level]);
     put_quoted(line, slice_str(message));
@@ -90,13 +95,13 @@ static void put_json_line(struct buf *line, const char *time, enum log_level lev
     (void)buf_append(line, "}", 1);
 }
 
-static void put_line(struct buf *line, const char *time, enum log_level level, const char *message,
+static void put_line(struct buf *line, enum log_level level, const char *message,
                      const struct log_field *fields)
 {
     if (log_format == LOG_AS_JSON)
-        put_json_line(line, time, level, message, fields);
+        put_json_line(line, level, message, fields);
     else
-        put_text_line(line, time, level, message, fields);
+        put_text_line(line, level, message, fields);
 }
 
 void log_write(enum log_level level, const char *message, const struct log_field *fields)
@@ -114,14 +119,12 @@ void log_write(enum log_level level, const char *message, const struct log_field
         log_write(LEVEL_ERROR, "nobody read the log; lines were dropped",
                   LOG_FIELDS(log_number("count", count)));
     }
-    char time[TIME_TEXT_BYTES];
-    time_format(clock_wall_ms(), time);
     struct buf line;
     buf_init(&line, LINE_MAX_BYTES);
-    put_line(&line, time, level, message, fields);
+    put_line(&line, level, message, fields);
     if (line.error) { /* too long: only the message */
         buf_reset(&line);
-        put_line(&line, time, level, message, LOG_NO_FIELDS);
+        put_line(&line, level, message, LOG_NO_FIELDS);
     }
     line.max = LINE_MAX_BYTES + 1;
     (void)buf_append(&line, "\n", 1);

@@ -7,15 +7,14 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <unistd.h>
 
-#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
 #include "proto/base/text/clean.h"
-#include "proto/base/text/text.h"
 
 #define PATIENCE_MS 1000
+#define TEXT_BYTES  900
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static bool stuck; /* nobody read the last piece; protected by the lock */
@@ -42,11 +41,10 @@ void log_out(const void *data, size_t len)
 
 void log_out_line(const char *level, const char *text)
 {
-    char when[TIME_TEXT_BYTES], words[901], line[1024];
-    int n;
+    char line[LOG_HEAD_BYTES + TEXT_BYTES + 1];
+    size_t len = log_head(line, level);
 
-    time_format(clock_wall_ms(), when);
-    clean_line(slice_str(text), words, sizeof words);
-    n = snprintf(line, sizeof line, "%s %-5s %s\n", when, level, words);
-    log_out(line, (size_t)n);
+    len += clean_line(slice_str(text), line + len, TEXT_BYTES + 1);
+    line[len] = '\n';
+    log_out(line, len + 1);
 }

@@ -11,16 +11,22 @@
 
 #define LINE_BYTES 2048
 
+size_t log_head(char ret[LOG_HEAD_BYTES], const char *level)
+{
+    char when[TIME_TEXT_BYTES];
+    time_format(clock_wall_ms(), when);
+    return (size_t)snprintf(ret, LOG_HEAD_BYTES, "%s %-5.5s ", when, level);
+}
+
 void log_line(const char *level, const char *format, ...)
 {
-    char when[TIME_TEXT_BYTES], line[LINE_BYTES];
+    char line[LINE_BYTES];
     va_list args;
-    time_format(clock_wall_ms(), when);
-    int head = snprintf(line, sizeof line, "%s %-5s ", when, level);
+    size_t head = log_head(line, level);
     va_start(args, format);
-    (void)vsnprintf(line + head, sizeof line - (size_t)head - 1, format, args);
+    (void)vsnprintf(line + head, sizeof line - head - 1, format, args);
     va_end(args);
-    size_t len = (size_t)head + control_mask(line + head, "");
+    size_t len = head + control_mask(line + head, "");
     line[len] = '\n';
     if (has_room(STDERR_FILENO, 0)) /* otherwise nobody would answer requests any more */
         (void)!write(STDERR_FILENO, line, len + 1);

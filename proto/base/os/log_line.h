@@ -1,9 +1,16 @@
-/* log_line.h: writes log lines to standard error, with time, level and text, like muster-worker. */
+/* log_line.h: writes log lines to standard error, with time, level and text. */
 #ifndef PROTO_BASE_OS_LOG_LINE_H
 #define PROTO_BASE_OS_LOG_LINE_H
 
-/* `level`: "info", "warn", "error". Control characters in the text become "?". If nobody reads
- * standard error, the line is dropped. */
+#include <stddef.h>
+
+#define LOG_HEAD_BYTES 40
+
+/* Writes how every program's log lines begin: the current time, `level` ("error", "warn", "info" or
+ * "debug") and a space. Returns the length, without the NUL. */
+size_t log_head(char ret[LOG_HEAD_BYTES], const char *level);
+/* Control characters in the text become "?". If nobody reads standard error, the line is
+ * dropped. */
 void log_line(const char *level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif
