@@ -502,6 +502,69 @@ class Examples(Served):
         self.assertEqual(self.failed("other")[0], "Park")
 
 
+class NewCode(Served):
+    """SIGHUP. Each process leaves a file with the version of its code, and its process ID."""
+    CODE = """
+import json, os, select, sys
+def say(job, **what):
+    print(json.dumps({"id": job["id"], **what}), flush=True)
+open(f"started.{VERSION}.{os.getpid()}", "w").close()
+for job in map(json.loads, sys.stdin):
+    if job["args"] and "checkpoint" not in job:
+        say(job, progress={"done": 1})
+        open("gate").read()
+        if job["args"] == "checkpoint":
+            say(job, checkpoint="saved")
+            select.select([], [], [])
+    say(job, ok=[VERSION, job.get("checkpoint")])
+"""
+
+    def write(self, version, more=""):
+        (self.cluster.folder / "child.py").write_text(f"VERSION = {version}{self.CODE}{more}")
+
+    def started(self, version, count):
+        return wait_for(lambda: len(found := list(self.cluster.folder.glob(f"started.{version}.*")))
+                        == count and [int(one.suffix[1:]) for one in found], f"version {version}")
+
+    def reload(self, worker, version):
+        self.write(version)
+        worker.process.send_signal(signal.SIGHUP)
+
+    def test_idle_and_busy_processes(self):
+        os.mkfifo(self.cluster.folder / "gate")
+        self.write(1)
+        worker = self.start(slots=2, serve="x=exec /usr/bin/python3 child.py")
+        for version, args, result in (1, "answer", [1, None]), (2, "checkpoint", [3, "saved"]):
+            old = self.started(version, 2)
+            job = self.submit("x", json.dumps(args))
+            wait_for(lambda: self.json("show", job).get("progress"), "the job has begun")
+            self.reload(worker, version + 1)
+            self.started(version + 1, 1)
+            self.assertEqual(self.done("x")["result"], [version + 1, None])
+            self.assertEqual(sum(map(alive, old)), 1)
+            (self.cluster.folder / "gate").write_text("")
+            job = self.wait_state(job, "completed")
+            self.assertEqual((job["result"], job["failures"]), (result, 0))
+            wait_for(lambda: not any(map(alive, old)), "the old ones are gone")
+        self.assertEqual([line.split("SIGHUP: ")[1][:9] for line in worker.log().splitlines()],
+                         ["replacing"] * 2)
+
+    def test_a_process_that_stays_is_killed(self):
+        self.write(1, "select.select([], [], [])")
+        worker = self.start(serve="x=exec /usr/bin/python3 child.py")
+        self.started(1, 1)
+        self.reload(worker, 2)
+        wait_for(lambda: "SIGHUP" in worker.log(), "the line")
+        job = self.done("x")
+        self.assertEqual((job["result"], job["failures"]), ([2, None], 0))
+
+    def test_only_exec(self):
+        worker = self.cluster.start_worker("--exec=x=echo 1")
+        worker.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: "SIGHUP: nothing to replace" in worker.log(), "the line")
+        self.assertEqual(self.done("x")["result"], 1)
+
+
 class Speed(Served):
     def test_throughput(self):
         """A modest floor: four Python children, with or without sanitizers in the worker."""
