@@ -1,0 +1,178 @@
+"""The cases, as data. An expected dict names only the keys that matter; an expected Has is a part
+of a text."""
+
+
+class Has(str):
+    pass
+
+
+TEXT = "é \u2028 😀 \" \\ \n \u0000"
+TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+VALUES = [None, True, -1, 2**53 - 1, 0.1, 1e300, "", TEXT, [[]], {"__proto__": {"": 1}}]
+WIDE = [2**53 + 1, -2**63, 2**64 - 1]  # not in commands: a subject reads these with plain JSON
+
+# ---- the library's worker, and a scripted muster-worker ----
+# Steps: a dict with "send" is a line, or with "split" one write for each byte; "bytes" go as they
+# are; "expect" waits until what was said about a token fits; "open" makes the file "gate". At the
+# end, no job may have had a second answer, and the process must exit when the channel closes.
+
+
+def run(token, kind, args=None, **more):
+    return {"send": {"id": token.split(".")[0], "kind": kind, "queue": "default", "attempt": 1,
+                     "token": token, "run_timeout_ms": 60000, "args": args, "reports": 1, **more}}
+
+
+def stop(token, reason):
+    return {"send": {"stop": reason, "token": token}}
+
+
+def expect(token, **said):
+    return {"expect": token, "said": said}
+
+
+A, A2, B = "6h09ty3a00000.1", "6h09ty3a00000.2", "6h09ty3a00080.1"
+GATE = {"file": "gate"}
+HELD = {"done": 0, "total": 1}
+ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT,
+         "schedule": "daily", "checkpoint": {"page": 7}}
+
+CHANNEL = {
+    "values": [run(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
+    "a line split everywhere": [{**run(A, "echo", TEXT), "split": True}, expect(A, ok=TEXT)],
+    "a long line": [run(A, "echo", "😀" * 60000), expect(A, ok="😀" * 60000)],
+    "what a handler knows": [
+        run(A, "describe", nominal_time="2026-03-29T01:00:00Z", **ABOUT),
+        expect(A, ok={"id": A[:13], "kind": "describe", **ABOUT})],
+    "unknown keys and lines": [
+        {"send": {"news": 1}}, {"send": {"news": 1, "token": B}},
+        run(A, "echo", 1, news={"stop": "cancel"}), expect(A, ok=1)],
+    "a kind without a handler": [run(A, "constructor"), expect(A, error={})],
+    "answers": [
+        run(A, "fail", {"times": 1}), expect(A, error={"message": "failed on purpose"}),
+        run(A2, "park"), expect(A2, park={"message": "parked on purpose"}),
+        run(B, "discard"), expect(B, discard=True)],
+    "reports come before the answer": [
+        run(A, "checkpoint", {"steps": 50}, checkpoint=7),
+        expect(A, ok=7, checkpoint=50, progress={"done": 50, "total": 50})],
+    "each job has its log": [
+        run(A, "log", {"text": "one"}), run(B, "log", {"text": TEXT}),
+        expect(A, ok=None, log="one\n"), expect(B, ok=None, log=TEXT + "\n")],
+    "a short job passes a long one": [
+        run(A, "hold", GATE), run(B, "echo", 1), expect(B, ok=1), {"open": True},
+        expect(A, ok=None)],
+    **{f"{reason} stops one of two runs of a job": [
+        run(A, "hold", GATE), run(A2, "hold", GATE), expect(A, progress=HELD), stop(A, reason),
+        expect(A, answered=True), {"open": True}, expect(A2, ok=None)]
+       for reason in ("timeout", "cancel", "abandon", "a_new_reason")},
+    "drain releases": [
+        run(A, "checkpoint", {"steps": 9, **GATE}), expect(A, checkpoint=1), stop(A, "drain"),
+        stop(A, "drain"), expect(A, release=True, checkpoint=1)],
+    "a stop right behind its job": [
+        run(A, "hold", GATE), stop(A, "drain"), expect(A, release=True)],
+    "a stop after the answer, and for no job": [
+        run(A, "echo", 1), expect(A, ok=1), stop(A, "cancel"), stop(B, "timeout"),
+        run(A2, "sleep", {"ms": 1}), expect(A2, ok={"ms": 1})],
+    "draining stops no job": [
+        run(A, "hold", GATE), {"send": {"draining": True}}, expect(A, progress=HELD),
+        {"open": True}, expect(A, ok=None)],
+    "the channel closes under jobs, within a line": [
+        run(A, "ignore_stop"), run(B, "hold", GATE), expect(B, progress=HELD),
+        {"bytes": b'{"id":"6h'}],
+}
+
+# ---- the library's client, and a scripted muster web ----
+# "replies" says what happens to the requests in turn (see peers.Web); the last one holds for all
+# others. "submits" are the args, one submit after the other; a list is submitted as many. "told"
+# has what the caller learns of each job, and "stored" the args that the server has in the end.
+# "requests" is the most that may be made. In every case, each job must have a temporary key and no
+# option that was not set, a retry must send the same line, and the caller must learn the right ID.
+
+STORED = {"duplicate": False, "watch_token": Has("watch-")}
+NOT_STORED = {"thrown": {"may_exist": False}}
+UNSURE = {"thrown": {"may_exist": True}}
+INVALID = {"thrown": {"code": "invalid", "may_exist": False, "message": Has("refused on purpose")}}
+
+
+def recovers(*replies):
+    """The first submit meets this trouble, and so does one of many jobs."""
+    return {"replies": [*replies, "ok", *replies, "ok"], "submits": [0, [1, 2, 3]],
+            "told": [STORED] * 4, "stored": [0, 1, 2, 3]}
+
+
+def gives_up(replies, told, stored):
+    return {"replies": replies, "submits": [0], "told": [told], "stored": stored,
+            "timeout": "1s", "requests": 20}
+
+
+WEB = {
+    "one connection": {**recovers(), "requests": 2, "connections": 1},
+    "503": recovers("busy", "busy"),
+    "a lost answer": recovers("lose"),
+    "an answer that is cut off": recovers("cut"),
+    "the broker did not answer": recovers("unconfirmed"),
+    "a proxy's error page": recovers("proxy"),
+    "a connection that is closed when it is used": recovers("ok", "drop"),
+    "a connection that was closed meanwhile": recovers("ok_and_close"),
+    "chunks of one byte": {**recovers(), "replies": ["chunks"], "requests": 2},
+    "a dead address before a good one": {**recovers(), "dead_first": True},
+    "a refused job is not sent again": {
+        "replies": ["ok"], "submits": ["invalid"], "told": [INVALID], "stored": [], "requests": 1},
+    "a refused line harms no other": {
+        "replies": ["ok"], "submits": [[1, "invalid", 3]], "told": [STORED, INVALID, STORED],
+        "stored": [1, 3], "requests": 1},
+    "the rest of a bulk was not taken": {
+        "replies": ["only_first", "ok"], "submits": [[1, 2, 3]], "told": [STORED] * 3,
+        "stored": [1, 2, 3]},
+    "a wrong token": {**gives_up(["denied"], {"thrown": {"code": "denied"}}, []), "requests": 1},
+    "many jobs take few small requests": {
+        "replies": ["ok"], "submits": [[f"{n:600}" for n in range(2500)]], "told": [STORED] * 2500,
+        "stored": [f"{n:600}" for n in range(2500)], "requests": 10},
+    "nobody listens": gives_up([], NOT_STORED, []),
+    "503 until the timeout": gives_up(["busy"], NOT_STORED, []),
+    "a lost answer, then 503": gives_up(["lose", "busy"], UNSURE, [0]),
+    "silence": gives_up(["silent"], UNSURE, [0]),
+}
+
+# ---- outcomes, with the real programs and with the fake ----
+# kind, args, options, and the job when it has ended.
+
+SOON = {"backoff": "fixed:1ms"}
+OUTCOMES = [
+    ("echo", VALUES, {}, {"state": "completed", "result": VALUES, "failures": 0, "error": None}),
+    ("describe", {}, {"meta": "é", "traceparent": TRACEPARENT},
+     {"result": {"kind": "describe", "queue": "default", "attempt": 1, "meta": "é",
+                 "traceparent": TRACEPARENT, "schedule": None, "checkpoint": None}}),
+    ("log", {"text": "a line"}, {},
+     {"state": "completed", "result": None, "attempts": [{"log": "a line\n"}]}),
+    ("fail", {"times": 2}, SOON,
+     {"state": "completed", "result": 3, "failures": 2,
+      "attempts": [{"outcome": "failed"}, {"outcome": "failed"}, {"outcome": "completed"}]}),
+    ("fail", {"times": 2}, {**SOON, "max_attempts": 2},
+     {"state": "parked", "failures": 2, "error": {"message": "failed on purpose"}}),
+    ("park", {}, {}, {"state": "parked", "failures": 1, "error": {"message": "parked on purpose"}}),
+    ("discard", {}, {}, {"state": "cancelled", "failures": 0}),
+    ("snooze", {"delay": "1ms"}, {"max_attempts": 1},
+     {"state": "completed", "result": "awake", "failures": 0}),
+    ("checkpoint", {"steps": 3}, {},
+     {"state": "completed", "result": 0, "progress": {"done": 3, "total": 3, "percent": 100}}),
+    ("submit", {"kind": "echo", "args": 1}, {}, {"state": "completed", "failures": 0}),
+]
+
+# ---- what only a worker can do ----
+# The same, but each runs beside another job, which must complete without a failure.
+
+ONCE = {"max_attempts": 1}
+SUPERVISED = [
+    ("sleep", {"ms": 60000}, {**ONCE, "run_timeout": "50ms"},
+     {"state": "parked", "error": {"code": "timeout"}}),
+    ("ignore_stop", {}, {**ONCE, "run_timeout": "50ms"},
+     {"state": "parked", "error": {"code": "timeout"}}),
+    ("crash", {}, ONCE, {"state": "parked", "failures": 1, "error": {"code": "process_died"}}),
+    # longer than the lease
+    ("block", {"ms": 2500}, ONCE, {"state": "completed", "attempts": [{"outcome": "completed"}]}),
+]
+
+# A value for each KIND of job_options.def.
+OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-01-31T09:00:00Z",
+                 "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
+                 "TRACE": TRACEPARENT}

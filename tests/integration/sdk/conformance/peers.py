@@ -1,0 +1,256 @@
+"""The driver's ends of a subject: its commands, a scripted worker, and a scripted muster web."""
+import contextlib
+import http.server
+import json
+import socket
+import threading
+import time
+
+from lib.programs import PATIENCE
+
+ANSWERS = {"ok", "error", "park", "snooze", "discard", "release"}
+SMALL_BULK_BYTES = 1 << 20
+
+
+class Lines:
+    """Starts a subject, and exchanges lines of JSON with it. `redirect` tells the shell where the
+    subject gets the socket, which is standard input at first."""
+
+    def __init__(self, cluster, command, redirect, environment):
+        self.socket, theirs = socket.socketpair()
+        with theirs:
+            self.program = cluster.start(
+                "subject", ["sh", "-c", f'exec "$@" {redirect}', "sh", *command], environment,
+                stdin=theirs)
+        self.socket.settimeout(2 * PATIENCE)
+        self.reader = self.socket.makefile("rb")
+        cluster.peers.append(self)
+
+    def send(self, line, split=False):
+        data = json.dumps(line, ensure_ascii=False).encode() + b"\n"
+        if not split:
+            self.socket.sendall(data)
+        for byte in data if split else ():
+            self.socket.sendall(bytes([byte]))
+            time.sleep(0.001)  # so that it is read by itself
+
+    def receive(self):
+        line = self.reader.readline()
+        assert line, f"the subject has ended\n{self.program.tail()}"
+        return json.loads(line)
+
+    def close(self):
+        self.reader.close()
+        self.socket.close()
+
+
+class Client(Lines):
+    """`subject client` or `subject fake`."""
+
+    def __init__(self, cluster, command, **environment):
+        super().__init__(cluster, command, ">&0", environment)
+        self.count, self.answers = 0, {}
+
+    def begin(self, do, **more):
+        self.count += 1
+        self.send({"n": self.count, "do": do, "options": {}, **more})
+        return self.count
+
+    def answer(self, number):
+        while number not in self.answers:
+            line = self.receive()
+            self.answers[line["n"]] = line["answer"]
+        return self.answers.pop(number)
+
+    def ask(self, do, **more):
+        return self.answer(self.begin(do, **more))
+
+    def submit(self, kind, args, **options):
+        answer = self.ask("submit", kind=kind, args=args, options=options)
+        assert "id" in answer, answer
+        return answer["id"]
+
+
+class Worker(Lines):
+    """Plays muster-worker for `subject work`. `said` has all about each token, up to its answer."""
+
+    def __init__(self, cluster, command):
+        super().__init__(cluster, command, "3<&0 </dev/null", {"MUSTER_CHANNEL": "3"})
+        self.said = {}
+        self.hello = self.receive()
+
+    def take(self, line):
+        said = self.said.setdefault(line["token"], {})
+        answers = len(ANSWERS & line.keys())
+        assert answers + said.get("answered", 0) <= 1, f"a second answer: {line}"
+        if not said.get("answered"):
+            said.update(line, answered=bool(answers), log=said.get("log", "") + line.get("log", ""))
+
+    def hang_up(self):
+        """Returns when the subject has closed its end, too."""
+        self.socket.shutdown(socket.SHUT_WR)
+        for line in self.reader:
+            self.take(json.loads(line))
+
+
+class Web(http.server.ThreadingHTTPServer):
+    """Stores jobs by their keys, as muster does, and refuses the args "invalid". A reply is the
+    name of a method of Request. Without replies, nobody listens at its address."""
+
+    def __init__(self, replies):
+        super().__init__(("127.0.0.1", 0), Request, bind_and_activate=False)
+        self.server_bind()
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.replies = list(replies)
+        self.lines, self.stored, self.faults = {}, {}, []
+        self.requests = self.connections = 0
+        self.lock = threading.Lock()
+        if replies:
+            self.server_activate()
+            threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                self.process_request(*self.get_request())
+                self.connections += 1
+
+    def close(self):
+        with contextlib.suppress(OSError):
+            self.socket.shutdown(socket.SHUT_RDWR)
+        self.server_close()
+
+    def handle_error(self, *_):
+        """A client may hang up at any time."""
+
+
+class Request(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def log_message(self, *_):
+        pass
+
+    def demand(self, holds, what):
+        if not holds:
+            self.server.faults.append(what)
+
+    def do_POST(self):
+        web = self.server
+        path, _, query = self.path.partition("?")
+        size = int(self.headers.get("Content-Length", 0))
+        self.demand(0 < size <= SMALL_BULK_BYTES, f"Content-Length is {size}")
+        self.demand(path in ("/v1/jobs", "/v1/jobs/bulk"), f"the path is {path}")
+        self.demand(query == "temporary_key=true", f"the query is {query}")
+        self.demand(self.headers["Authorization"] == "Bearer secret", "no token")
+        self.bulk = path.endswith("bulk")
+        lines = self.rfile.read(size).splitlines()
+        with web.lock:
+            self.jobs = [self.job_of(number, line) for number, line in enumerate(lines, 1)]
+            web.requests += 1
+            reply = web.replies.pop(0) if len(web.replies) > 1 else web.replies[0]
+        getattr(self, reply)()
+
+    def job_of(self, number, line):
+        """(key, args)"""
+        job = json.loads(line)
+        header = self.headers.get("Idempotency-Key", "").strip('"')
+        key = job.pop("idempotency_key", header and header + f"/{number}" * self.bulk)
+        self.demand(key, "a job has no key")
+        self.demand(job.keys() == {"kind", "args"}, f"options that nobody set: {list(job)}")
+        self.demand(self.server.lines.setdefault(key, line) == line, f"{key} has two lines")
+        return key, job["args"]
+
+    def store(self):
+        """The lines of the answer."""
+        lines, stored = [], self.server.stored
+        for number, (key, args) in enumerate(self.jobs, 1):
+            if args == "invalid":
+                lines.append(self.refusal(number, "invalid"))
+                continue
+            with self.server.lock:
+                duplicate = key in stored
+                job, _ = stored.setdefault(key, (f"{len(stored):013}", args))
+            lines.append({"line": number, "id": job, "duplicate": duplicate,
+                          "watch_token": f"watch-{job}", "news": 1})
+        return lines
+
+    @staticmethod
+    def refusal(number, code):
+        return {"line": number, "error": {"code": code, "message": "refused on purpose: é"}}
+
+    def write(self, status, body, size=None):
+        self.send_response(status)
+        self.send_header("Content-Length", size or len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+    @staticmethod
+    def text(lines):
+        return "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines).encode()
+
+    def problem(self, status, code):
+        self.write(status, self.text([{"status": status, "code": code,
+                                       "detail": "refused on purpose"}]))
+
+    # ---- replies after which nothing is stored ----
+
+    def busy(self):
+        self.problem(503, "busy")
+
+    def denied(self):
+        self.problem(403, "denied")
+
+    def drop(self):
+        self.close_connection = True
+
+    # ---- replies that store ----
+
+    def ok(self):
+        lines = self.store()
+        if self.bulk or "id" in lines[0]:
+            self.write(200 if self.bulk or lines[0]["duplicate"] else 201, self.text(lines))
+        else:
+            self.problem(400, "invalid")
+
+    def ok_and_close(self):
+        self.ok()
+        self.drop()
+
+    def chunks(self):
+        self.send_response(200)
+        self.send_header("Transfer-Encoding", "chunked")
+        self.end_headers()
+        for byte in self.text(self.store()):
+            self.wfile.write(b"1\r\n%c\r\n" % byte)
+        self.wfile.write(b"0\r\n\r\n")
+
+    def only_first(self):
+        """As when the broker goes away: one error ends the answer, and holds for the rest."""
+        del self.jobs[1:]
+        self.write(200, self.text([*self.store(), self.refusal(2, "busy")]))
+
+    def lose(self):
+        self.store()
+        self.drop()
+
+    def cut(self):
+        body = self.text(self.store())
+        self.write(200, body[:len(body) // 2], len(body))
+        self.drop()
+
+    def unconfirmed(self):
+        lines = self.store()
+        if self.bulk:
+            self.write(200, self.text(self.refusal(line["line"], "timeout") for line in lines))
+        else:
+            self.problem(504, "timeout")
+
+    def proxy(self):
+        self.store()
+        self.write(502, b"<html><h1>Bad Gateway</h1></html>")
+
+    def silent(self):
+        self.store()
+        self.rfile.read(1)
+        self.drop()

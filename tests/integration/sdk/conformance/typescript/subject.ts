@@ -1,0 +1,121 @@
+// The subject of the TypeScript library: see ../README.md.
+import { existsSync, writeSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  cancel,
+  configure,
+  Discard,
+  getJob,
+  job,
+  Park,
+  Snooze,
+  SubmitManyError,
+  waitFor,
+} from "muster-jobs";
+import { fakeJobs } from "muster-jobs/testing";
+import { work } from "muster-jobs/worker";
+
+async function awaitFile(file, signal) {
+  while (!existsSync(file)) await sleep(20, null, { signal });
+}
+
+const [role, value] = process.argv.slice(2);
+const met = [];
+
+const handlers = {
+  echo: (args) => args,
+  describe(_args, run) {
+    const names = "id kind queue attempt meta traceparent schedule checkpoint".split(" ");
+    return Object.fromEntries(names.map((name) => [name, run[name] ?? null]));
+  },
+  log({ text }, { log }) {
+    log(text);
+    if (role === "work") writeSync(1, "noise\n");
+  },
+  fail({ times }, { attempt }) {
+    if (attempt <= times) throw new Error("failed on purpose");
+    return attempt;
+  },
+  park() {
+    throw new Park("parked on purpose");
+  },
+  discard() {
+    throw new Discard();
+  },
+  snooze({ delay }, { checkpoint, saveCheckpoint }) {
+    if (checkpoint) return "awake";
+    saveCheckpoint(true);
+    throw new Snooze(delay);
+  },
+  sleep: (args, { signal }) => sleep(args.ms, args, { signal }),
+  hold({ file }, { progress, signal }) {
+    progress({ done: 0, total: 1 });
+    return awaitFile(file, signal);
+  },
+  meet: ({ count }) =>
+    new Promise((resolve) => {
+      if (met.push(resolve) === count) for (const leave of met.splice(0)) leave();
+    }),
+  async checkpoint({ steps, file }, { checkpoint = 0, saveCheckpoint, progress, signal }) {
+    for (let done = checkpoint + 1; done <= steps; done++) {
+      saveCheckpoint(done);
+      progress({ done, total: steps });
+      if (file) await awaitFile(file, signal);
+    }
+    return checkpoint;
+  },
+  submit: async ({ kind, args }, { id }) =>
+    (await job(kind).submit(args, { idempotencyKey: id })).id,
+  block({ ms }) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  },
+  ignore_stop: () => new Promise(() => {}),
+  crash: () => process.kill(process.pid, "SIGKILL"),
+};
+const jobs = Object.entries(handlers).map(([kind, run]) => job(kind, { run }));
+
+function camelCase(options) {
+  const rename = (key) => key.replace(/_(.)/g, (_, next) => next.toUpperCase());
+  return Object.fromEntries(Object.entries(options).map(([key, value]) => [rename(key), value]));
+}
+
+function told(outcome) {
+  const { id, duplicate, watchToken, code, message, mayExist } = outcome;
+  if (outcome instanceof Error) return { thrown: { code, message, may_exist: mayExist } };
+  return { id, duplicate, watch_token: watchToken };
+}
+
+const commands = {
+  submit: ({ kind, args, options }) => job(kind).submit(args, camelCase(options)).then(told),
+  async submit_many({ kind, args, options }) {
+    try {
+      return (await job(kind).submitMany(args, camelCase(options))).map(told);
+    } catch (error) {
+      if (error instanceof SubmitManyError) return error.results.map(told);
+      throw error;
+    }
+  },
+  get: ({ id }) => getJob(id),
+  wait: ({ id }) => waitFor(id),
+  cancel: ({ id }) => cancel(id),
+};
+
+async function obey(line) {
+  const command = JSON.parse(line);
+  let answer: unknown;
+  try {
+    answer = await commands[command.do](command);
+  } catch (error) {
+    answer = told(error);
+  }
+  process.stdout.write(`${JSON.stringify({ n: command.n, answer })}\n`);
+}
+
+if (role === "work") {
+  work(jobs, { slots: Number(value) });
+} else {
+  if (role === "fake") fakeJobs(jobs);
+  else configure({ timeout: value });
+  createInterface({ input: process.stdin }).on("line", obey).on("close", process.exit);
+}

@@ -1,0 +1,298 @@
+"""The cases that every library passes, whatever its language: see conformance/README.md."""
+import datetime
+import itertools
+import os
+import pathlib
+import random
+import shlex
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+
+from conformance import cases, peers
+from lib import wire
+from lib.cluster import WORKER_READY, Case
+from lib.main import main
+from lib.programs import free_ports, marked, wait_for
+from lib.web import WebCase
+
+KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
+SUBJECTS = {}  # language: its executable
+
+
+def setUpModule():
+    folder = tempfile.TemporaryDirectory(prefix="muster-subjects-")
+    unittest.addModuleCleanup(folder.cleanup)
+    for prepare in sorted(pathlib.Path(cases.__file__).parent.glob("*/prepare")):
+        language = prepare.parent.name
+        place = pathlib.Path(folder.name, language)
+        place.mkdir()
+        done = subprocess.run([prepare, place], stdout=subprocess.PIPE, text=True, check=False)
+        if done.returncode == 77:
+            print(f"{language} is skipped: {done.stdout.strip()}")
+        else:
+            done.check_returncode()
+            SUBJECTS[language] = place / "subject"
+    if not SUBJECTS:
+        raise unittest.SkipTest("no library can run here")
+
+
+def fits(found, wanted):
+    if isinstance(wanted, cases.Has):
+        return isinstance(found, str) and wanted in found
+    if isinstance(wanted, dict):
+        return isinstance(found, dict) and all(key in found and fits(found[key], value)
+                                               for key, value in wanted.items())
+    if isinstance(wanted, list):
+        return (isinstance(found, list) and len(found) == len(wanted)
+                and all(map(fits, found, wanted)))
+    return found == wanted and isinstance(found, bool) == isinstance(wanted, bool)
+
+
+class Checks:
+    def assertFits(self, found, wanted):
+        self.assertTrue(fits(found, wanted), f"\n found {found!r:.2000}\nwanted {wanted!r:.2000}")
+
+    def check_outcomes(self, client):
+        jobs = [client.submit(kind, args, **options) for kind, args, options, _ in cases.OUTCOMES]
+        for job, (kind, _, options, wanted) in zip(jobs, cases.OUTCOMES):
+            with self.subTest(kind, **options):
+                self.assertFits(client.ask("wait", id=job), wanted)
+
+    def check_calls(self, client, key):
+        """Keys, get and cancel."""
+        def submit(args):
+            return client.ask("submit", kind="echo", args=args,
+                              options={"idempotency_key": key, "delay": "1h"})
+        first = submit(1)
+        self.assertFits(first, {"duplicate": False})
+        self.assertFits(submit(1), {"id": first["id"], "duplicate": True})
+        self.assertFits(submit(2), {"thrown": {"code": "key_conflict", "may_exist": False}})
+        self.assertFits(client.ask("get", id=first["id"]), {"state": "scheduled"})
+        for do in "cancel", "wait":
+            self.assertFits(client.ask(do, id=first["id"]), {"state": "cancelled"})
+        self.assertFits(client.ask("get", id="7zzzzzzzzzzzz"), {"thrown": {"code": "not_found"}})
+        self.assertFits(client.ask("submit", kind="two words", args=1),
+                        {"thrown": {"code": "invalid"}})
+
+
+class Scripted(Case, Checks):
+    broker_first = False
+
+    def each(self, table, check):
+        for (language, subject), (name, case) in itertools.product(SUBJECTS.items(), table.items()):
+            with self.subTest(name, language=language):
+                check(subject, case)
+
+    def test_channel(self):
+        self.each(cases.CHANNEL, self.check_channel)
+
+    def check_channel(self, subject, steps):
+        gate = self.cluster.folder / "gate"
+        gate.unlink(missing_ok=True)
+        worker = peers.Worker(self.cluster, [subject, "work", 7])
+        self.assertFits(worker.hello, {"hello": 1, "slots": 7})
+        self.assertIn("echo", worker.hello["kinds"])
+        for step in steps:
+            if "send" in step:
+                worker.send(step["send"], step.get("split"))
+            elif "bytes" in step:
+                worker.socket.sendall(step["bytes"])
+            elif "open" in step:
+                gate.touch()
+            else:
+                said = worker.said.setdefault(step["expect"], {})
+                while not said.get("answered") and not fits(said, step["said"]):
+                    worker.take(worker.receive())
+                self.assertFits(said, step["said"])
+        worker.hang_up()
+        self.assertEqual(worker.program.wait(), 0)
+
+    def test_web(self):
+        self.keys = set()
+        self.each(cases.WEB, self.check_web)
+
+    def check_web(self, subject, case):
+        web, dead = peers.Web(case["replies"]), peers.Web([])
+        self.cluster.peers += [web, dead]
+        client = peers.Client(self.cluster, [subject, "client", case.get("timeout", "30s")],
+                              MUSTER_URL=f"{dead.url}," * case.get("dead_first", 0) + web.url,
+                              MUSTER_TOKEN="secret")
+        sent, told = [], []
+        for args in case["submits"]:
+            many = isinstance(args, list)
+            answer = client.ask("submit_many" if many else "submit", kind="echo", args=args)
+            sent += args if many else [args]
+            told += answer if many else [answer]
+        client.close()
+        self.assertEqual(web.faults, [])
+        self.assertFits(told, case["told"])
+        stored = dict(web.stored.values())
+        self.assertEqual(list(stored.values()), case["stored"])
+        for args, one in zip(sent, told):
+            if "id" in one:
+                self.assertEqual(stored[one["id"]], args)
+        for limit in {"requests", "connections"} & case.keys():
+            self.assertLessEqual(getattr(web, limit), case[limit], limit)
+        self.assertFalse(self.keys & web.lines.keys(), "keys of another process")
+        self.keys.update(web.lines)
+
+    def test_fake(self):
+        for language, subject in SUBJECTS.items():
+            with self.subTest(language):
+                client = peers.Client(self.cluster, [subject, "fake"])
+                self.check_outcomes(client)
+                self.check_calls(client, "key")
+
+
+class Real(WebCase, Checks):
+    broker_first = False  # no worker of --exec
+
+    def setUp(self):
+        self.flags = (f"--listen=127.0.0.1:{free_ports(1)[0]}",)  # the same after a kill
+        super().setUp()
+        self.gate = self.cluster.folder / "gate"
+
+    def start_web(self, *flags):
+        if not self.cluster.broker:
+            self.cluster.start_broker()
+        super().start_web(*flags)
+
+    def client(self, subject):
+        return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
+
+    def worker(self, subject, slots=20):
+        command = self.cluster.worker_command(name="worker")
+        command = [word for word in command if not str(word).startswith("--slots")]
+        command.insert(1, f"--app=exec {shlex.quote(str(subject))} work {slots}")
+        worker = self.cluster.start("worker", command, {"MUSTER_URL": self.url})
+        worker.wait_ready(WORKER_READY)
+        return worker
+
+    def languages(self, slots=20):
+        """Yields (subject, its client) while `self.running` is its worker."""
+        for subject in SUBJECTS.values():
+            self.running = self.worker(subject, slots)
+            yield subject, self.client(subject)
+            self.assertEqual(self.running.stop(), 0)
+
+    def begun(self, client, kind, **args):
+        """Starts a job that waits for the gate."""
+        self.gate.unlink(missing_ok=True)
+        job = client.submit(kind, {"file": str(self.gate), **args})
+        wait_for(lambda: self.get(f"/v1/jobs/{job}")["progress"], f"{kind} has begun")
+        return job
+
+    def test_each_language_submits_to_each(self):
+        for _, own in self.languages(slots=500):
+            for subject in SUBJECTS.values():
+                self.check_outcomes(self.client(subject))
+            self.check_calls(own, f"key-{own.program.pid}")
+            self.check_options(own)
+            self.check_at_once(own, 500)
+            job = self.begun(own, "hold")
+            own.ask("cancel", id=job)
+            self.assertFits(own.ask("wait", id=job), {"state": "cancelled", "failures": 0})
+
+    def check_options(self, client):
+        """Each has the same effect as through HTTP."""
+        def shown(job):
+            job = self.get(f"/v1/jobs/{job}")
+            created = datetime.datetime.fromisoformat(job.pop("created_at"))
+            for key in "run_at", "expires_at":
+                job[key] = job[key] and (datetime.datetime.fromisoformat(job[key]) - created
+                                         + datetime.timedelta(seconds=30)).total_seconds() // 60
+            return {**job, "id": None, "waits": None}
+
+        def over_http(**options):
+            return self.ask("POST", "/v1/jobs", {"kind": "idle", "args": 1, **options}).json()["id"]
+        for key, _, kind, *_ in wire.JOB_OPTIONS:
+            options = {key: cases.OPTION_VALUES[kind]}
+            with self.subTest(**options):
+                ours, theirs = client.submit("idle", 1, **options), over_http(**options)
+                self.assertEqual(ours == theirs, kind == "KEY")
+                self.assertEqual(shown(ours), shown(theirs))
+
+    def check_at_once(self, client, count):
+        jobs = client.ask("submit_many", kind="meet", args=[{"count": count}] * count)
+        self.assertFits(client.ask("wait", id=jobs[0]["id"]), {"state": "completed"})
+        wait_for(lambda: not self.get("/v1/queues")[0]["running"], "all have ended")
+        self.assertFits(self.get(f"/v1/jobs?kind=meet&limit={count}")["jobs"],
+                        [{"state": "completed", "failures": 0}] * count)
+
+    def test_a_job_harms_no_neighbour(self):
+        for _, client in self.languages():
+            for kind, args, options, wanted in cases.SUPERVISED:
+                with self.subTest(kind):
+                    neighbour = self.begun(client, "hold")
+                    job = client.submit(kind, args, **options)
+                    self.assertFits(client.ask("wait", id=job), wanted)
+                    self.gate.touch()
+                    self.assertFits(client.ask("wait", id=neighbour),
+                                    {"state": "completed", "failures": 0})
+
+    def test_drain(self):
+        """A job with a checkpoint continues elsewhere, and another one finishes."""
+        for subject, client in self.languages():
+            finishing = self.begun(client, "hold")
+            resuming = self.begun(client, "checkpoint", steps=3)
+            self.running.signal(signal.SIGTERM)
+            self.assertFits(self.wait_state(resuming, "ready"), {"checkpoint": 1})
+            self.gate.touch()
+            self.assertEqual(self.running.wait(), 0)
+            self.assertFits(client.ask("get", id=finishing),
+                            {"attempts": [{"outcome": "completed"}]})
+            self.running = self.worker(subject)
+            self.assertFits(client.ask("wait", id=resuming), {"result": 1, "failures": 0})
+
+    # ---- kill -9 ----
+
+    def kill(self, victim, subject):
+        if victim == "process":
+            for pid, command in marked(self.cluster.marker):
+                if command.rstrip().endswith(" work 20"):
+                    os.kill(pid, signal.SIGKILL)
+                    return
+        elif victim == "worker":
+            self.running.kill()
+            self.running = self.worker(subject)
+        elif victim == "web":
+            self.web.kill()
+            self.start_web(*self.flags)
+        else:
+            self.cluster.restart_broker()
+
+    def test_kills(self):
+        """While jobs are being submitted and run: none is lost, and none is stored twice."""
+        seed = os.environ.get("MUSTER_SEED") or str(random.getrandbits(32))
+        print(f"MUSTER_SEED={seed}")
+        chance, sent = random.Random(seed), {}
+        for subject, client in self.languages():
+            victims = (["process", "worker", "web", "broker"] * KILLS)[:KILLS]
+            chance.shuffle(victims)
+            for victim in victims:
+                calls = {}
+                for _ in range(chance.randrange(1, 12)):
+                    args = [{"ms": chance.randrange(10), "n": chance.getrandbits(48)}
+                            for _ in range(chance.choice((1, 1, 10)))]
+                    calls[client.begin("submit_many", kind="sleep", args=args,
+                                       options=cases.SOON)] = args
+                    time.sleep(0.002)  # the kill meets jobs at every stage
+                self.kill(victim, subject)
+                for call, args in calls.items():
+                    answers = client.answer(call)
+                    self.assertFits(answers, [{"duplicate": False}] * len(args))
+                    for answer, one in zip(answers, args):
+                        self.assertIs(sent.setdefault(answer["id"], one), one)
+            for job, args in sent.items():
+                self.assertFits(self.get(f"/v1/jobs/{job}?wait=50s"),
+                                {"state": "completed", "result": args})
+        stored = [job["id"] for job in self.cluster.client().all_jobs()]
+        self.assertCountEqual(stored, sent)
+        print(f"{KILLS} kills, {len(sent)} jobs")
+
+
+if __name__ == "__main__":
+    main()
