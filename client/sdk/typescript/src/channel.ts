@@ -2,8 +2,9 @@
 import net from "node:net";
 import { invalid } from "./errors.js";
 import { decode } from "./json.js";
+import type { Answer, Report, Reporter } from "./run.js";
 
-const BACKLOG_MAX_BYTES = 8 << 20;
+const BACKLOG_MAX_BYTES = 1 << 20;
 
 function connect(address: string | undefined): net.Socket {
   if (!address)
@@ -20,7 +21,7 @@ function die(message: string): never {
 }
 
 /** The process exits when the channel closes. */
-export class Channel {
+export class Channel implements Reporter {
   readonly #socket: net.Socket;
   #unsent = "";
 
@@ -43,7 +44,9 @@ export class Channel {
     this.#socket.on("end", () => process.exit());
     this.#socket.on("error", (error) => die(`no connection to the worker: ${error.message}`));
     process.on("exit", this.#flush);
-    this.sendNow(JSON.stringify(address?.startsWith("tcp:") ? { ...hello, token } : hello));
+    this.#socket.write(
+      `${JSON.stringify(address?.startsWith("tcp:") ? { ...hello, token } : hello)}\n`,
+    );
   }
 
   /** The process writes faster than the worker reads, or does not let the event loop turn. */
@@ -51,15 +54,15 @@ export class Channel {
     return this.#socket.writableLength > BACKLOG_MAX_BYTES;
   }
 
-  /** Lines of one turn of the event loop share a system call. */
-  send(line: string): void {
+  /** The answers of one turn of the event loop share a system call. */
+  answer(token: string, answer: Answer): void {
     if (!this.#unsent) setImmediate(this.#flush);
-    this.#unsent += `${line}\n`;
+    this.#unsent += lineOf(token, answer);
   }
 
-  /** For what must arrive even if the job then blocks or crashes the process. */
-  sendNow(line: string): void {
-    this.#unsent += `${line}\n`;
+  /** Sent at once, since the job may go on to block or crash the process. */
+  report(token: string, report: Report): void {
+    this.#unsent += lineOf(token, report);
     this.#flush();
   }
 
@@ -67,6 +70,10 @@ export class Channel {
     if (this.#unsent && this.#socket.writable) this.#socket.write(this.#unsent);
     this.#unsent = "";
   };
+}
+
+function lineOf(token: string, [type, json]: Answer | Report): string {
+  return `{"token":${JSON.stringify(token)},"${type}":${json}}\n`;
 }
 
 function parse(line: string): object {

@@ -22,6 +22,7 @@ export interface WaitOptions {
 }
 
 const POLL_MS = 30_000;
+const CUT = /\[cut: the \w+ had \d+ bytes\]$/;
 
 function camelCase(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
@@ -114,6 +115,11 @@ export class Submitted<Result = unknown> {
   async result(options?: WaitOptions): Promise<Result> {
     const job = await waitFor<Result>(this.id, options);
     if (job.state !== "completed") throw new JobFailedError(job);
+    if (typeof job.result === "string" && CUT.test(job.result))
+      throw new MusterError(
+        "too_big",
+        `the result of job ${job.id} was cut at the broker's max-payload`,
+      );
     return job.result as Result;
   }
 

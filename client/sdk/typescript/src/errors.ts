@@ -61,7 +61,8 @@ export class JobFailedError extends MusterError {
   readonly job: JobInfo;
 
   constructor(job: JobInfo) {
-    const why = job.error ? `: ${job.error.message ?? job.error.code}` : "";
+    const why =
+      job.error && job.state === "parked" ? `: ${job.error.message ?? job.error.code}` : "";
     super(job.state, `job ${job.id} (${job.kind}) is ${job.state}${why}`);
     this.job = job;
   }

@@ -149,7 +149,7 @@ export class Call {
   async retry(): Promise<boolean> {
     state.failovers = ++this.#failovers;
     const rounds = ++this.#failures / this.#urls.length;
-    if (Number.isInteger(rounds)) {
+    if (Number.isInteger(rounds) && this.#leftMs > 0) {
       const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
       await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
     }

@@ -84,6 +84,11 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     Object.defineProperty(this, BRAND, { value: true });
   }
 
+  /** Gives the type of the result, for a definition without `run`. */
+  returns<Declared>(): Job<Args, Declared, Input> {
+    return this as unknown as Job<Args, Declared, Input>;
+  }
+
   /** Sets the handler, and returns this job. */
   handle(handler: Handler<Args, Result>): this {
     if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
@@ -147,6 +152,7 @@ export function job<Args = void, Result = unknown, Input = Args>(
   kind: string,
   spec: JobSpec<Args, Result, Input> = {},
 ): Job<Args, Result, Input> {
+  if (typeof spec !== "object") throw invalid(`write job("${kind}", { run: handler })`);
   return new Job(kind, spec);
 }
 

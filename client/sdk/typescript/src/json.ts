@@ -17,7 +17,7 @@ export interface EncodeOptions {
   jsonb?: boolean;
 }
 
-const DEPTH_MAX = 32;
+const DEPTH_MAX = 31; // muster allows 32, and the line around the value is one of them
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;
 const HALF_SURROGATE = /\p{Surrogate}/u;

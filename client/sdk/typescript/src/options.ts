@@ -64,6 +64,7 @@ export function checkName(name: unknown, what: string): void {
 function checkOption(name: keyof SubmitOptions, value: unknown, what: string): string | number {
   const type = OPTIONS[name][1];
   if (name === "queue") checkName(value, what);
+  if (name === "idempotencyKey" && value === "") throw invalid(`${what} is empty`);
   if (type === "interval") parseDuration(value, what);
   if (type === "int4") {
     if (Number.isSafeInteger(value)) return value as number;

@@ -30,8 +30,16 @@ export type Answer = [
   json: string,
 ];
 
+export interface Reporter {
+  /** Reports are written faster than they are read. */
+  readonly congested: boolean;
+  report(token: string, report: Report): void;
+}
+
 const PROGRESS_EVERY_MS = 100;
 const TEXT_MAX = 65_536; // muster keeps no more of a log
+const VALUE_MAX_BYTES = 15 << 20; // the worker would end the process for a much longer line
+const OWN_FRAMES = /^ +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]\n/gm;
 const STOP_MESSAGES: Record<string, string> = {
   timeout: "the job has reached its time limit",
   cancel: "the job was cancelled",
@@ -39,9 +47,16 @@ const STOP_MESSAGES: Record<string, string> = {
   drain: "the worker is stopping",
 };
 
+function encodeForLine(value: unknown, name: string): string {
+  const json = encode(value, name);
+  if (Buffer.byteLength(json) <= VALUE_MAX_BYTES) return json;
+  throw invalid(`${name} is too large; keep the data in a file or database, and pass on its name`);
+}
+
 function fault(type: "error" | "park", error: unknown, code?: string): Answer {
-  const { code: own, name, message } = Object(error);
-  const text = typeof message === "string" && message ? message : format("%s", error);
+  const { code: own, name, message, cause } = Object(error);
+  let text = typeof message === "string" && message ? message : format("%s", error);
+  if (cause?.message && !text.includes(cause.message)) text += `: ${cause.message}`;
   code ??= [own, name].find((word) => typeof word === "string" && word.trim()) ?? "Error";
   return [type, JSON.stringify({ code, message: text.slice(0, TEXT_MAX) })];
 }
@@ -60,15 +75,16 @@ export class JobRun implements Run {
   ended = false;
 
   readonly #args: unknown;
-  readonly #report: (token: string, report: Report) => void;
+  readonly #reporter: Reporter;
   #controller: AbortController | undefined;
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
+  #heldLog = "";
   #progressAt = -Infinity;
   #heldProgress: string | undefined;
   #progressTimer: NodeJS.Timeout | undefined;
 
-  constructor(line: JobLine, report: (token: string, report: Report) => void) {
+  constructor(line: JobLine, reporter: Reporter) {
     this.id = line.id;
     this.kind = line.kind;
     this.queue = line.queue;
@@ -80,7 +96,7 @@ export class JobRun implements Run {
     this.nominalTime = line.nominal_time ? new Date(line.nominal_time) : undefined;
     this.checkpoint = line.checkpoint;
     this.#args = line.args;
-    this.#report = report;
+    this.#reporter = reporter;
   }
 
   /** Made on first use, because it costs more than all the rest of an empty job. */
@@ -93,8 +109,7 @@ export class JobRun implements Run {
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
-    const json = encode(value, "checkpoint");
-    if (!this.ended) this.#report(this.token, ["checkpoint", json]);
+    this.#report(["checkpoint", encodeForLine(value, "checkpoint")]);
   };
 
   /** May be called for every row: of reports in quick succession, only the last is sent. */
@@ -110,13 +125,25 @@ export class JobRun implements Run {
   #sendProgress(): void {
     if (this.#heldProgress === undefined) return;
     clearTimeout(this.#progressTimer);
-    if (!this.ended) this.#report(this.token, ["progress", this.#heldProgress]);
+    this.#report(["progress", this.#heldProgress]);
     this.#heldProgress = this.#progressTimer = undefined;
     this.#progressAt = performance.now();
   }
 
+  /** Of a flood of output, only the end waits to be sent. */
   write(text: string): void {
-    if (!this.ended) this.#report(this.token, ["log", JSON.stringify(text.slice(-TEXT_MAX))]);
+    this.#heldLog += text;
+    if (!this.#reporter.congested) this.#sendLog();
+    else if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
+  }
+
+  #sendLog(): void {
+    if (this.#heldLog) this.#report(["log", JSON.stringify(this.#heldLog.slice(-TEXT_MAX))]);
+    this.#heldLog = "";
+  }
+
+  #report(report: Report): void {
+    if (!this.ended) this.#reporter.report(this.token, report);
   }
 
   /** Aborts the signal. Its reason is an AbortError whose `code` is the worker's word. */
@@ -149,6 +176,7 @@ export class JobRun implements Run {
       answer = this.#answerToError(this.#unhandled ? this.#unhandled.error : error);
     }
     this.#sendProgress();
+    this.#sendLog();
     this.ended = true;
     return answer;
   }
@@ -168,7 +196,7 @@ export class JobRun implements Run {
   /** The work is done, so a result that cannot be stored must not make it run again. */
   #answerToResult(result: unknown): Answer {
     try {
-      return ["ok", encode(result ?? null, "result")];
+      return ["ok", encodeForLine(result ?? null, "result")];
     } catch (error) {
       return fault("park", error, "invalid_result");
     }
@@ -182,7 +210,7 @@ export class JobRun implements Run {
         return ["snooze", `"${parseDuration(error.delay, "the delay of Snooze")}ms"`];
       }
       if (this.#stopped === "drain" && !(error instanceof Park)) return ["release", "true"];
-      this.write(`${inspect(error)}\n`);
+      this.write(`${inspect(error)}\n`.replace(OWN_FRAMES, ""));
       return fault(error instanceof Park ? "park" : "error", error);
     } catch (second) {
       return fault("error", second);

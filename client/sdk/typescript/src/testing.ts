@@ -161,7 +161,10 @@ class Fake implements Backend {
       ...(job.options as { meta?: string; traceparent?: string }),
       checkpoint: structuredClone(job.checkpoint) ?? undefined,
     };
-    const run = new JobRun(line, (_token, report) => takeReport(job, attempt, report));
+    const run = new JobRun(line, {
+      congested: false,
+      report: (_token, report) => takeReport(job, attempt, report),
+    });
     const ended = Promise.resolve().then(async () => {
       const answer = await run.perform(definition);
       takeAnswer(job, attempt, entry.running?.cancelled ? ["discard", "true"] : answer);

@@ -4,7 +4,7 @@ import { catchStrayErrors, currentRun, redirectConsole } from "./context.js";
 import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { checkName } from "./options.js";
-import { byKind, type JobLine, JobRun, type Report } from "./run.js";
+import { byKind, type JobLine, JobRun } from "./run.js";
 
 export { isJob };
 
@@ -35,21 +35,15 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
     throw invalid("work() needs an array of jobs that were made by job()");
   const kinds = byKind(jobs);
   const running = new Map<string, JobRun>();
-  const lineOf = (token: string, type: string, json: string) =>
-    `{"token":${JSON.stringify(token)},"${type}":${json}}`;
-
-  function report(token: string, [type, json]: Report): void {
-    if (type === "checkpoint" || !channel.congested) channel.sendNow(lineOf(token, type, json));
-  }
 
   function start(line: JobLine): void {
-    const run = new JobRun(line, report);
+    const run = new JobRun(line, channel);
     running.set(run.token, run);
     void currentRun
       .run(run, () => run.perform(kinds.get(run.kind)))
-      .then(([type, json]) => {
+      .then((answer) => {
         running.delete(run.token);
-        channel.send(lineOf(run.token, type, json));
+        channel.answer(run.token, answer);
       });
   }
 

@@ -1,0 +1,5 @@
+// One process runs all of these, because starting one costs more than the tests.
+import "./library/values.js";
+import "./library/submit.js";
+import "./library/fake.js";
+import "./library/worker.js";

@@ -1,0 +1,187 @@
+// Bad luck that a real muster web cannot be asked for. The conformance suite uses the real one.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { afterEach, describe, type TestContext, test } from "node:test";
+import { configure, getJob, job, SubmitError, SubmitManyError, waitFor } from "../../src/node.js";
+import { state } from "../../src/state.js";
+
+type Line = { args: unknown; idempotency_key: string };
+type Step = (response: http.ServerResponse, lines: Line[]) => unknown;
+
+const ID = "6h09ty3a00000";
+const echo = job<unknown>("echo");
+const stored = (line: Line) => ({ id: String(line.args), duplicate: true, watch_token: "w" });
+const refused = (code: string) => ({ error: { code, message: code } });
+const lines = (answers: object[]) => answers.map((line) => `${JSON.stringify(line)}\n`).join("");
+const accept: Step = (response, jobs) => response.end(lines(jobs.map(stored)));
+const hangUp: Step = (response) => response.destroy();
+const problem =
+  (status: number, code: string): Step =>
+  (response) =>
+    response.writeHead(status).end(JSON.stringify({ code, detail: code }));
+
+/** A server that answers with one step after the other, and then repeats the last. */
+async function serve(t: TestContext, ...steps: Step[]) {
+  const requests: { path: string | undefined; lines: Line[] }[] = [];
+  const server = http.createServer(async (request, response) => {
+    const body = await text(request);
+    const lines = body ? body.split("\n").map((line) => JSON.parse(line)) : [];
+    requests.push({ path: request.url, lines });
+    steps[Math.min(requests.length, steps.length) - 1]?.(response, lines);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const close = () => server.close().closeAllConnections();
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  t.after(close);
+  configure({ url });
+  return { url, requests, close, sizes: () => requests.map(({ lines }) => lines.length) };
+}
+
+function skip(t: TestContext, ms: number): void {
+  const later = Date.now() + ms;
+  t.mock.restoreAll();
+  t.mock.method(Date, "now", () => later);
+}
+
+const nodeTransport = state.transport;
+for (const transport of [nodeTransport, undefined]) {
+  describe(`with ${transport ? "node:http" : "fetch"}`, () => {
+    afterEach(() => configure({ url: undefined, timeout: undefined }));
+    const check = (name: string, body: (t: TestContext) => Promise<void>) =>
+      test(name, (t) => {
+        state.transport = transport;
+        return body(t);
+      });
+
+    check("submits share a request, but not with those that have their own key", async (t) => {
+      const { requests } = await serve(t, accept);
+      const [a, b, [c]] = await Promise.all([
+        echo.submit("a", { maxAttempts: 3, priority: undefined }),
+        echo.submit("b"),
+        echo.submitMany(["c"], { idempotencyKey: "k" }),
+      ]);
+      assert.deepEqual([a.id, b.id, a.duplicate, c?.duplicate], ["a", "b", false, true]);
+      requests.sort((x, y) => y.lines.length - x.lines.length);
+      const paths = ["/v1/jobs/bulk?temporary_key=true", "/v1/jobs?temporary_key=false"];
+      assert.deepEqual(
+        requests.map(({ path }) => path),
+        paths,
+      );
+      const keys = requests.flatMap(({ lines }) => lines.map((line) => line.idempotency_key));
+      assert.deepEqual([new Set(keys).size, keys[2]], [3, "k/1"]);
+      const first = { kind: "echo", max_attempts: 3, args: "a", idempotency_key: keys[0] };
+      assert.deepEqual(requests[0]?.lines[0], first);
+    });
+
+    check("a retry sends the same lines, and only those without an outcome", async (t) => {
+      const partly: Step = (response, [first]) =>
+        response.end(lines([stored(first as Line), refused("too_big"), refused("no_broker")]));
+      const { requests } = await serve(t, hangUp, partly, accept);
+      const error = await echo.submitMany(["a", "b", "c", "d"]).catch((error) => error);
+      assert.ok(error instanceof SubmitManyError);
+      const outcomes = error.results.map((result) => ("id" in result ? result.id : result.code));
+      assert.deepEqual(outcomes, ["a", "too_big", "c", "d"]);
+      assert.deepEqual(requests[1], requests[0]);
+      assert.deepEqual(requests[2]?.lines, requests[0]?.lines.slice(2));
+    });
+
+    check("the error says whether the job may exist", async (t) => {
+      const page =
+        (status: number): Step =>
+        (response) =>
+          response.writeHead(status).end("<html>");
+      const cases: [Step[], string, boolean][] = [
+        [[], "unreachable", false],
+        [[problem(503, "no_broker")], "no_broker", false],
+        [[problem(403, "denied")], "denied", false],
+        [[page(404)], "bad_answer", false],
+        [[problem(504, "timeout"), problem(503, "busy")], "busy", true],
+        [[hangUp], "unreachable", true],
+        [[page(200)], "bad_answer", true],
+        [[page(502)], "bad_answer", true],
+      ];
+      for (const [steps, code, mayExist] of cases) {
+        const server = await serve(t, ...steps);
+        if (!steps.length) server.close();
+        const submitted = echo.submit(1).catch((error) => error);
+        do await new Promise(setImmediate);
+        while (server.requests.length < steps.length);
+        skip(t, 10_000);
+        const error = await submitted;
+        assert.ok(error instanceof SubmitError);
+        assert.deepEqual([error.code, error.mayExist], [code, mayExist], error.message);
+        assert.match(error.message, mayExist ? /may have been stored/ : /was not stored/);
+      }
+    });
+
+    check("a silent server is given up", async (t) => {
+      await serve(t, () => {
+        skip(t, 10_000);
+        t.mock.timers.tick(10_000);
+      });
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      await assert.rejects(echo.submit(1), { mayExist: true, message: /no answer in time/ });
+    });
+
+    check("retries end before the key does, even if the machine was suspended", async (t) => {
+      assert.throws(() => configure({ timeout: "6m" }), /use "1ms" to "5m"/);
+      const { requests } = await serve(t, (response) => {
+        skip(t, 11 * 60_000);
+        response.destroy();
+      });
+      await assert.rejects(echo.submit(1), { mayExist: true });
+      assert.equal(requests.length, 1);
+    });
+
+    check("the next URL takes over, and stays in use", async (t) => {
+      const [bad, good] = [await serve(t, problem(503, "no_broker")), await serve(t, accept)];
+      state.failovers = 0;
+      configure({ url: `${bad.url}, ${good.url}/` });
+      await echo.submit(1);
+      await echo.submit(2);
+      assert.deepEqual([bad.sizes(), good.sizes()], [[1], [1, 1]]);
+    });
+
+    check("many jobs are cut into small requests", async (t) => {
+      const server = await serve(t, accept);
+      await echo.submitMany([...new Array(1001).fill(1), ...new Array(2).fill("x".repeat(2e5))]);
+      assert.deepEqual(await echo.submitMany([]), []);
+      assert.deepEqual(server.sizes(), [1000, 2, 1]);
+    });
+
+    check("wrong input sends nothing", async (t) => {
+      const { requests } = await serve(t, accept);
+      await assert.rejects(echo.submitMany([1, Number.NaN]), /echo: args\[1\] is NaN/);
+      await assert.rejects(getJob("../queues"), /is not the ID of a job/);
+      configure({ url: "localhost:7680" });
+      await assert.rejects(echo.submit(1), /use an address such as http:/);
+      assert.deepEqual(requests, []);
+    });
+
+    check("a signal ends the wait", async (t) => {
+      const controller = new AbortController();
+      await serve(t, () => controller.abort(new Error("enough")));
+      await assert.rejects(waitFor(ID, { signal: controller.signal }), /enough/);
+    });
+  });
+}
+
+test("submits wait for the request that is under way, and then share the next", async (t) => {
+  state.transport = nodeTransport;
+  const later: Promise<unknown>[] = [];
+  const submitTwo: Step = async (response, lines) => {
+    for (const args of [2, 3]) {
+      later.push(echo.submit(args));
+      await new Promise(setImmediate);
+    }
+    accept(response, lines);
+  };
+  const server = await serve(t, submitTwo, accept);
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  await echo.submit(1);
+  await Promise.all(later);
+  assert.deepEqual(server.sizes(), [1, 2]);
+});

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { z } from "zod";
+import { job } from "../../src/index.js";
+import { decode, encode } from "../../src/json.js";
+import { OPTIONS } from "../../src/options.js";
+import { encodeChecked } from "../../src/schema.js";
+
+const nested = (depth: number): unknown => (depth ? [nested(depth - 1)] : 1);
+
+test("values arrive exactly", () => {
+  const values = [
+    [0, -0, 0.1, 1e-7, 2 ** 53 - 1, 2 ** 53, -1e18, 1e20, 1e300, 0.12345678901234566],
+    [2n ** 53n, 2n ** 53n + 1n, 2n ** 64n - 1n, -(2n ** 63n)],
+    ["", "\0\n\u2028😀", 'a":12345678901234567890', "\\", " 12345678901234567890"],
+    [JSON.parse('{"__proto__":{"a":1}}'), { toJSON: 1 }, nested(29), null, true],
+  ];
+  for (const value of [values, ...values.flat()])
+    assert.deepEqual(decode(encode(value, "args")), value);
+  assert.equal(encode({ a: undefined, b: runInNewContext("({ c: [] })") }, ""), '{"b":{"c":[]}}');
+});
+
+test("other values are refused by name", () => {
+  const circle: unknown[] = [];
+  circle.push(circle);
+  const cases: [unknown, RegExp][] = [
+    [[1, undefined], /args\.a\[1\] is undefined/],
+    [new Array(1), /args\.a\[0\] is undefined/],
+    [{ "b c": Number.NaN }, /args\.a\["b c"\] is NaN/],
+    [-Infinity, /args\.a is -Infinity/],
+    [5n, /args\.a is a BigInt below 2\^53, and would arrive as a number/],
+    [2n ** 64n, /args\.a exceeds 64 bits/],
+    [new Date(0), /args\.a is an instance of Date, and would arrive as a string/],
+    [new Date(Number.NaN), /args\.a is an instance of Date without a valid value/],
+    [new Map(), /args\.a is an instance of Map/],
+    [Buffer.from("a"), /args\.a is an instance of Buffer/],
+    [() => 1, /args\.a is a function/],
+    ["😀".slice(1), /args\.a has half of a surrogate pair/],
+    [{ "\0": 1 }, /has a NUL in its name/],
+    [nested(31), /nested more than 31 deep/],
+    [circle, /is circular/],
+  ];
+  for (const [a, message] of cases) assert.throws(() => encode({ a }, "args"), message);
+  for (const a of ["\0", 1e18])
+    assert.throws(() => encode({ a }, "args", { jsonb: true }), /args\.a .*jsonb/);
+});
+
+test("a Date or a small BigInt needs a schema that restores it", async () => {
+  const check = (type: z.ZodType, a: unknown) =>
+    encodeChecked(z.object({ a: type }), { a }, "args", false);
+  assert.equal(await check(z.coerce.date(), new Date(0)), '{"a":"1970-01-01T00:00:00.000Z"}');
+  assert.equal(await check(z.coerce.bigint(), 5n), '{"a":5}');
+  for (const type of [z.date(), z.any()])
+    await assert.rejects(check(type, new Date(0)), /args\.a is an instance of Date.*coerce/);
+  await assert.rejects(check(z.bigint(), 5n), /args\.a is a BigInt.*coerce/);
+});
+
+test("the options are those of job_options.def", () => {
+  const table = new URL("../../../../../proto/model/job_options.def", import.meta.url);
+  const rows = readFileSync(table, "utf8").matchAll(/^JOB_OPTION\((\w+), "[\w-]+", (\w+)/gm);
+  const types: Record<string, string> = {
+    NUMBER: "int4",
+    DURATION: "interval",
+    TIME: "timestamptz",
+  };
+  const expected = Array.from(rows, ([, key, kind]) => [key, types[kind as string] ?? "text"]);
+  assert.deepEqual(Object.values(OPTIONS), expected);
+});
+
+test("wrong definitions are refused", () => {
+  const cases: [string, object, RegExp][] = [
+    ["a b", {}, /the kind "a b" is not a valid name/],
+    ["a", { queue: "_q" }, /a: queue "_q" is not a valid name/],
+    ["a", { runTimeout: "1.5s" }, /a: runTimeout is "1.5s"; use whole numbers with units/],
+    ["a", { delay: 5000 }, /a: delay is 5000/],
+    ["a", { idempotencyKey: "" }, /a: idempotencyKey is empty/],
+    ["a", { delay: "" }, /a: delay is ""/],
+    ["a", { maxAttempts: "3" }, /a: maxAttempts must be a whole number/],
+    ["a", { attempts: 3 }, /unknown option "attempts"; the options are .*maxAttempts/],
+    ["a", { args: { id: z.number() } }, /args must be a Standard Schema/],
+    ["a", async () => {}, /job\("a", \{ run/],
+  ];
+  for (const [kind, spec, message] of cases) assert.throws(() => job(kind, spec), message);
+});
