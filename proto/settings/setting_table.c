@@ -62,6 +62,7 @@ static const struct value_kind kinds[] = {
     [SETTING_PATH] = {.name = "DIR"},
     [SETTING_FILE] = {.name = "FILE"},
     [SETTING_ADDRESS] = {.name = "ADDRESS"},
+    [SETTING_COMMAND] = {.name = "COMMAND"},
     [SETTING_NAME] = {.name = "NAME"},
     [SETTING_DURATION] = {"DURATION", NULL, duration_parse, duration_print, NULL},
     [SETTING_SIZE] = {"SIZE", "a size such as 4096, 256KiB or 1GiB", size_parse, size_format, NULL},

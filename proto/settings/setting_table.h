@@ -9,12 +9,13 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-/* The first five are stored as char * that the struct owns, numbers and words as uint64_t. */
+/* The first six are stored as char * that the struct owns, numbers and words as uint64_t. */
 enum setting_kind {
     SETTING_ENDPOINT,
     SETTING_PATH,
     SETTING_FILE,
     SETTING_ADDRESS,
+    SETTING_COMMAND,
     SETTING_NAME,
     SETTING_DURATION, /* in milliseconds */
     SETTING_SIZE,     /* in bytes */

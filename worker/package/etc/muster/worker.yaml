@@ -28,3 +28,12 @@
 # The same for commands that keep running and handle one job after the other, as lines of JSON.
 #serve:
 #  report.draw: exec /opt/reports/server.py
+
+# Instead of these: an application that runs many jobs at once, with a library.
+#app: exec node /opt/shop/jobs.js
+# Number of its processes; slots are then for each of them.
+#processes: 1
+# A process that uses more memory is replaced after its jobs have ended. Default: no limit.
+#max-memory: 512MiB
+# For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.
+#app-listen: 127.0.0.1:7673
