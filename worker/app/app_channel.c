@@ -7,16 +7,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "proto/base/text/clean.h"
 #include "worker/app/app_state.h"
 #include "worker/exec/exit_status.h"
 #include "worker/process/pipes.h"
+#include "worker/process/tree.h"
 
-#define READ_BYTES    65536u
-#define KEEP_BYTES    262144u /* larger buffers are freed when they are empty */
+#define READ_BYTES    262144u          /* about what a socket holds */
+#define KEEP_BYTES    (4 * READ_BYTES) /* larger buffers are freed when they are empty */
+#define BACKLOG       16
 #define EXCERPT_BYTES 80u
 #define CLOSED_US     SECOND_US /* from the end of its channel to its own */
 
@@ -29,75 +33,6 @@ bool channel_watch(struct app *a, int fd, uint32_t *events)
     return epoll_ctl(a->pool.fd, EPOLL_CTL_ADD, fd, &wish) == 0;
 }
 
-/* Takes the descriptors, even if it fails. */
-static struct app_process *process_new(struct app *a, int channel, int control)
-{
-    struct app_process *p = calloc(1, sizeof *p);
-    int saved;
-
-    if (!p || !channel_watch(a, channel, &p->channel_events) ||
-        (control >= 0 && !channel_watch(a, control, &p->control_events))) {
-        saved = errno;
-        close_fd(&channel);
-        close_fd(&control);
-        free(p);
-        errno = saved;
-        return NULL;
-    }
-    p->app = a;
-    p->channel = channel;
-    p->control = control;
-    p->started_us = a->now_us;
-    p->due_us = NEVER;
-    list_init(&p->runs);
-    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_read() */
-    buf_init(&p->out, SIZE_MAX / 2); /* see app_dispatch.c */
-    list_push_back(&a->processes, &p->link);
-    return p;
-}
-
-static void set_option(int fd, int level, int name, int value)
-{
-    (void)setsockopt(fd, level, name, &value, sizeof value);
-}
-
-struct app_process *channel_spawn(struct app *a)
-{
-    static const struct job_env env = {.channel = "3"};
-    int streams[LAUNCH_FDS] = {open("/dev/null", O_RDONLY | O_CLOEXEC), STDOUT_FILENO,
-                               STDERR_FILENO, -1};
-    int pair[2] = {-1, -1}, err = MUSTER_EIO, saved;
-    struct reaper_ends reaper = {-1, -1};
-
-    if (streams[0] >= 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0) {
-        set_option(pair[0], SOL_SOCKET, SO_PASSCRED, 1);
-        streams[LAUNCH_CHANNEL] = pair[1];
-        err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
-    }
-    saved = err == MUSTER_ECLOSED ? ESRCH : errno;
-    close_fd(&streams[0]);
-    close_fd(&pair[1]);
-    close_fd(&reaper.said);
-    if (!err)
-        return process_new(a, pair[0], reaper.control);
-    close_fd(&pair[0]);
-    errno = saved;
-    return NULL;
-}
-
-struct app_process *channel_accept(struct app *a)
-{
-    int fd = accept4(a->listener, NULL, NULL, SOCK_CLOEXEC);
-
-    if (fd < 0)
-        return NULL;
-    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-    return process_new(a, fd, -1);
-}
-
-/* ---- end ---- */
-
 static void unwatch(const struct app_process *p, int *fd)
 {
     if (*fd >= 0)
@@ -105,15 +40,141 @@ static void unwatch(const struct app_process *p, int *fd)
     close_fd(fd);
 }
 
+static struct app_process *process_new(struct app *a)
+{
+    struct app_process *p = calloc(1, sizeof *p);
+
+    if (!p)
+        return NULL;
+    p->app = a;
+    p->channel = p->control = p->listener = -1;
+    p->started_us = a->now_us;
+    list_init(&p->runs);
+    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_read() */
+    buf_init(&p->out, SIZE_MAX / 2); /* see app_dispatch.c */
+    list_push_back(&a->processes, &p->link);
+    return p;
+}
+
+/* Keeps errno. */
 void channel_free(struct app_process *p)
 {
+    int saved = errno;
+
     unwatch(p, &p->channel);
     unwatch(p, &p->control);
+    unwatch(p, &p->listener);
     buf_fini(&p->in);
     buf_fini(&p->out);
     list_remove(&p->link);
     free(p);
+    errno = saved;
 }
+
+static void set_option(int fd, int level, int name, int value)
+{
+    (void)setsockopt(fd, level, name, &value, sizeof value);
+}
+
+/* The socket is abstract, so that no file is ever left. Its name fills the address, because some
+ * runtimes pad shorter ones and others do not. */
+static bool open_listener(struct app_process *p, char name[SOCKET_NAME_BYTES])
+{
+    static const char prefix[] = "muster-";
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    uint8_t random[(SOCKET_NAME_BYTES - sizeof prefix) / 2];
+
+    if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
+        return false;
+    memcpy(name, prefix, sizeof prefix);
+    hex_format(slice_of(random, sizeof random), name + sizeof prefix - 1);
+    memcpy(address.sun_path + 1, name, sizeof address.sun_path - 1);
+    p->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    return p->listener >= 0 && !bind(p->listener, (struct sockaddr *)&address, sizeof address) &&
+           !listen(p->listener, BACKLOG) && channel_watch(p->app, p->listener, &p->listener_events);
+}
+
+/* Fills in the descriptors that the command gets. */
+static bool open_streams(struct app_process *p, int streams[LAUNCH_FDS])
+{
+    int pair[2];
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+        return false;
+    p->channel = pair[0];
+    streams[LAUNCH_CHANNEL] = pair[1];
+    set_option(p->channel, SOL_SOCKET, SO_PASSCRED, 1);
+    streams[0] = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    return streams[0] >= 0 && channel_watch(p->app, p->channel, &p->channel_events);
+}
+
+struct app_process *channel_spawn(struct app *a)
+{
+    struct job_env env = {.channel = "3"};
+    int streams[LAUNCH_FDS] = {-1, STDOUT_FILENO, STDERR_FILENO, -1}, err = MUSTER_EIO, saved;
+    struct reaper_ends reaper = {-1, -1};
+    struct app_process *p = process_new(a);
+
+    if (!p)
+        return NULL;
+    if (open_listener(p, env.socket) && open_streams(p, streams))
+        err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
+    p->control = reaper.control;
+    if (!err && !channel_watch(a, p->control, &p->control_events))
+        err = MUSTER_EIO;
+    saved = err == MUSTER_ECLOSED ? ESRCH : errno;
+    close_fd(&streams[0]);
+    close_fd(&streams[LAUNCH_CHANNEL]);
+    close_fd(&reaper.said);
+    errno = saved;
+    if (err)
+        channel_free(p);
+    return err ? NULL : p;
+}
+
+struct app_process *channel_accept(struct app *a)
+{
+    struct app_process *p = process_new(a);
+
+    if (!p)
+        return NULL;
+    p->channel = accept4(a->listener, NULL, NULL, SOCK_CLOEXEC);
+    if (p->channel < 0 || !channel_watch(a, p->channel, &p->channel_events)) {
+        channel_free(p);
+        return NULL;
+    }
+    set_option(p->channel, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(p->channel, SOL_SOCKET, SO_KEEPALIVE, 1);
+    return p;
+}
+
+/* Every user can see the listener's name, so it is only for processes that the worker started. */
+void channel_switch(struct app_process *p)
+{
+    int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC);
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+
+    if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) ||
+        !tree_contains(p->app->options.host->supervisor->pid, peer.pid) ||
+        !channel_watch(p->app, fd, &p->channel_events)) {
+        close_fd(&fd);
+        return;
+    }
+    unwatch(p, &p->listener);
+    unwatch(p, &p->channel);
+    p->channel = fd;
+    p->pid = peer.pid;
+    p->in.len = p->taken = p->searched = 0;
+}
+
+void channel_greeted(struct app_process *p)
+{
+    p->greeted = true;
+    unwatch(p, &p->listener);
+}
+
+/* ---- end ---- */
 
 void channel_close(struct app_process *p, enum app_cause cause, const char *why, uint64_t grace_us)
 {
@@ -121,6 +182,7 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
         return;
     channel_flush(p);
     unwatch(p, &p->channel);
+    unwatch(p, &p->listener);
     p->stage = p->control < 0 ? APP_ENDED : APP_ENDING;
     p->cause = cause;
     p->closed_us = p->app->now_us;
@@ -228,10 +290,11 @@ bool channel_read(struct app_process *p)
         channel_refuse(p, "the line is too long", buf_slice(&p->in));
         return false;
     }
-    n = p->pid || p->greeted ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT)
-                             : receive_first(p, room);
+    n = p->listener < 0 ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT) : receive_first(p, room);
     if (n > 0) {
         p->in.len += (size_t)n;
+    } else if (n == 0 && p->listener >= 0) {
+        unwatch(p, &p->channel); /* a launcher has closed it */
     } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
         p->unread = p->unread || (n < 0 && errno == ECONNRESET);
         channel_close(p, CAUSE_ITSELF, "closed its channel", CLOSED_US);

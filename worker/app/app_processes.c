@@ -2,6 +2,7 @@
  * old code, or have grown too large. */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/epoll.h>
 #include <sys/wait.h>
 
 #include "proto/base/text/text.h"
@@ -9,8 +10,7 @@
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/script_hints.h"
 
-#define READS         4u  /* chunks from one process in a turn */
-#define REST_READS    64u /* after its end; a socket holds less */
+#define REST_READS    64u /* chunks after its end; a socket holds less */
 #define HELLO_US      (10 * SECOND_US)
 #define LEAVE_US      (5 * SECOND_US)  /* for a process that is no longer needed to exit */
 #define STEADY_US     (10 * SECOND_US) /* a process that lived this long did not end early */
@@ -105,7 +105,7 @@ static void take_hello(struct app_process *p, struct slice line)
         return;
     }
     p->stage = APP_SERVING;
-    p->greeted = true;
+    channel_greeted(p);
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
     if (a->offer.version && hello.hash == a->hello.hash)
@@ -186,27 +186,29 @@ static void bury(struct app_process *p)
 
 /* ---- reading ---- */
 
-static void read_lines(struct app_process *p, unsigned reads)
+/* Reads only one chunk, so that no process can keep the worker from its other work. Returns false
+ * if there was nothing. */
+static bool read_lines(struct app_process *p)
 {
     struct slice line;
 
-    for (unsigned i = 0; i < reads && channel_read(p); i++) {
-        while (channel_line(p, &line)) {
-            if (serve_line_blank(line))
-                continue;
-            if (p->greeted)
-                runs_take_line(p, line);
-            else
-                take_hello(p, line);
-        }
-        if (p->taken == p->in.len && reads == READS)
-            return; /* there is hardly more, and epoll would say so */
+    if (!channel_read(p))
+        return false;
+    while (channel_line(p, &line)) {
+        if (serve_line_blank(line))
+            continue;
+        if (p->greeted)
+            runs_take_line(p, line);
+        else
+            take_hello(p, line);
     }
+    return true;
 }
 
 static void take_end(struct app_process *p)
 {
-    read_lines(p, REST_READS);
+    for (unsigned i = 0; i < REST_READS && read_lines(p); i++)
+        continue;
     channel_close(p, CAUSE_ITSELF, "", 0);
     if (channel_ended(p))
         p->stage = APP_ENDED;
@@ -233,15 +235,17 @@ void processes_read(struct app *a)
     a->listener_events = 0;
     LIST_FOREACH_SAFE (it, &a->processes) {
         struct app_process *p = process_at(it);
+        if (p->listener_events)
+            channel_switch(p);
+        if (p->channel_events & EPOLLOUT)
+            channel_flush(p);
         if (p->control_events)
             take_end(p);
         else if (p->channel_events)
-            read_lines(p, READS);
-        p->channel_events = p->control_events = 0;
+            (void)read_lines(p);
+        p->channel_events = p->control_events = p->listener_events = 0;
         if (p->stage == APP_ENDED)
             bury(p);
-        else
-            channel_flush(p);
     }
 }
 

@@ -240,6 +240,8 @@ static void end_stuck(const struct app_run *r)
     snprintf(why, sizeof why, "was %s because job %s (%.*s) did not stop when it was told to",
              r->process->control < 0 ? "disconnected" : "killed", id,
              SLICE_FMT(r->job->lane->kind));
+    if (atomic_load(&r->job->stop) == STOP_NOW)
+        snprintf(why, sizeof why, "was stopped together with the worker");
     channel_close(r->process, CAUSE_STUCK, why, 0);
 }
 
@@ -322,7 +324,11 @@ static void take_said(struct app_run *r, const struct serve_answer *said, const 
             run_stop_resumable(a, r);
         return;
     }
-    exec_tell_near(run, &a->command, inexact);
+    if (*inexact && a->now_us >= a->inexact_us) {
+        exec_tell_near(run, &a->command, inexact);
+        a->inexact_us = a->now_us + SECOND_US; /* a slow log would hold up this thread */
+    }
+    p->has_answered = true;
     serve_outcome_answer(run, &a->command, said);
     if (a->suspects.count)
         idmap_remove(&a->suspects, r->job->id);
@@ -361,6 +367,8 @@ static void suspect(struct app *a, const struct job *job)
 static bool is_culprit(const struct app_process *p)
 {
     if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
+        return false;
+    if (p->unread && p->has_answered) /* it may exit after a number of jobs */
         return false;
     return p->isolating || (p->app->slots == 1 && p->run_count == 1 && !p->unread);
 }

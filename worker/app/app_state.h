@@ -36,7 +36,7 @@ struct app_process {
     bool outdated;  /* it was started before the last reload */
     bool extra;     /* it was started for suspects, and runs nothing else */
     bool isolating; /* it runs a suspect */
-    bool had_job;
+    bool had_job, has_answered;
     uint64_t hello_hash;
     uint64_t started_us;
     uint64_t due_us;  /* starting: when its hello is late; ending: when to kill it */
@@ -44,8 +44,9 @@ struct app_process {
     uint32_t run_count;
 
     int channel, control; /* -1: closed; a process that has connected has no reaper */
-    uint32_t channel_events, control_events; /* from epoll */
-    pid_t pid;                               /* who wrote the hello; 0: unknown */
+    int listener;         /* until its hello, it may connect here instead of using `channel` */
+    uint32_t channel_events, control_events, listener_events; /* from epoll */
+    pid_t pid;                                                /* who wrote the hello; 0: unknown */
     struct buf in, out;
     size_t taken, searched; /* of `in`: lines that were returned; bytes without a newline */
     size_t written;         /* of `out` */
@@ -102,6 +103,7 @@ struct app {
     uint32_t waiting_count;
     struct job *done, **done_end;
     struct report *reports;
+    uint64_t inexact_us; /* from when a result that was not stored exactly is logged again */
     size_t line_max;
     struct buf scratch;
 };
@@ -127,6 +129,10 @@ static inline uint64_t earlier(uint64_t a, uint64_t b)
 struct app_process *channel_spawn(struct app *a);
 /* Adds a process that has connected. NULL: errno says why. */
 struct app_process *channel_accept(struct app *a);
+/* Replaces the channel with a connection to its own listener. */
+void channel_switch(struct app_process *p);
+/* It has said hello. */
+void channel_greeted(struct app_process *p);
 void channel_free(struct app_process *p);
 /* Has epoll store the descriptor's events in `events`. False: errno says why. */
 bool channel_watch(struct app *a, int fd, uint32_t *events);

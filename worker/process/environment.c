@@ -21,6 +21,7 @@ static const struct {
 } rows[] = {
     ROW("MUSTER_SERVE", serve),
     ROW("MUSTER_CHANNEL", channel),
+    ROW("MUSTER_CHANNEL_SOCKET", socket),
     ROW("MUSTER_JOB_ID", job_id),
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),

@@ -10,13 +10,15 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 
-#define PROC_PATH_BYTES    40 /* /proc/PID/fd/N */
+#define PROC_PATH_BYTES    40  /* /proc/PID/fd/N */
+#define SOCKET_NAME_BYTES  108 /* as in struct sockaddr_un */
 #define JOB_ENV_CHECKPOINT 32768
 
 /* Variables for a command. Empty ones are left out. */
 struct job_env {
     char serve[4];                  /* with --serve: version of the line format */
     char channel[4];                /* with --app: the descriptor of the channel */
+    char socket[SOCKET_NAME_BYTES]; /* and where to connect if a launcher has closed that */
     char job_id[JOB_ID_TEXT_BYTES]; /* the rest is for a single job */
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];
@@ -50,7 +52,7 @@ struct environment {
     char **variables; /* the inherited ones, with room for those of a command */
     size_t inherited;
     char *token; /* the inherited MUSTER_TOKEN, with which an application submits jobs; or NULL */
-    char told[sizeof(struct job_env) + 256]; /* including the names */
+    char told[sizeof(struct job_env) + 320]; /* including the names */
 };
 
 /* Copies this process's environment. Returns 0 or MUSTER_ENOMEM. */

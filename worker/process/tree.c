@@ -15,6 +15,7 @@
 
 #define RETRY_MS       5 /* between attempts while children are dying */
 #define GIVE_UP_ROUNDS 10
+#define DEPTH_MAX      64u
 
 static bool kept(const struct tree_keep *keep, pid_t pid)
 {
@@ -66,6 +67,17 @@ static pid_t parent_of(const char *pid_text)
     stat[n] = 0;
     after_name = strrchr(stat, ')');
     return after_name && sscanf(after_name, ") %*c %ld", &parent) == 1 ? (pid_t)parent : -1;
+}
+
+bool tree_contains(pid_t ancestor, pid_t pid)
+{
+    char text[24];
+
+    for (unsigned depth = 0; depth < DEPTH_MAX && pid > 1 && pid != ancestor; depth++) {
+        snprintf(text, sizeof text, "%ld", (long)pid);
+        pid = parent_of(text);
+    }
+    return pid == ancestor;
 }
 
 static void kill_found(const struct tree_keep *keep, size_t *ret_killed)

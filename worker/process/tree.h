@@ -19,5 +19,7 @@ size_t tree_kill_children(const struct tree_keep *keep);
 /* Kills and reaps children until there are none (returns true), or none that we may kill. Only for
  * single-threaded processes. */
 bool tree_end(void);
+/* Whether the process was started by `ancestor`, or by one of its descendants. */
+bool tree_contains(pid_t ancestor, pid_t pid);
 
 #endif

@@ -75,6 +75,9 @@ with open("hello.json", encoding="utf-8") as file:
 if PLACE.startswith("tcp://"):
     CHANNEL = socket.create_connection(PLACE[6:].rsplit(":", 1))
     HELLO["token"] = os.environ["MUSTER_CHANNEL_TOKEN"]
+elif LOG == int(PLACE):  # the descriptor was free
+    CHANNEL = socket.socket(socket.AF_UNIX)
+    CHANNEL.connect("\0" + os.environ["MUSTER_CHANNEL_SOCKET"])
 else:
     CHANNEL = socket.socket(fileno=int(PLACE))
 print("a banner", flush=True)

@@ -3,6 +3,7 @@ import json
 import os
 import pty
 import signal
+import socket
 
 from lib.cluster import HANDLERS, WORKER_READY, Case
 from lib.main import main
@@ -81,6 +82,20 @@ class Jobs(App):
         self.cluster.open_gate()
         self.wait_handled("job", count=50)
 
+    def test_a_launcher_that_closes_the_descriptor(self):
+        """As `npm run` does. Others cannot use the socket that is there for this."""
+        self.hello()
+        os.mkfifo(self.cluster.folder / "fifo")
+        worker = self.launch('--app=exec 3>&-; echo "at $MUSTER_CHANNEL_SOCKET"; '
+                             f'read go <fifo; {" ".join(PYTHON)}')
+        name = worker.wait_ready(r"^at (\S+)$").group(1)
+        with socket.socket(socket.AF_UNIX) as other:
+            other.settimeout(30)
+            other.connect("\0" + name)
+            self.assertEqual(other.recv(1), b"")
+        (self.cluster.folder / "fifo").write_text("go\n")
+        self.result()
+
     def test_reports_and_stops(self):
         worker = self.start("--drain-timeout=100ms")
         job, pid = self.running(gate="gate", say=[
@@ -149,6 +164,19 @@ class Trouble(App):
                 self.assertIn(told, message)
                 self.assertIn(told, worker.log())
 
+    def test_a_process_that_reads_nothing_gets_little(self):
+        self.start(hello={"slots": 100})
+        self.running(block="gate")
+        client = self.cluster.client()
+        ids = [client.submit("a", [{"pad": "x" * 200000}])[0] for _ in range(10)]
+
+        def started():
+            return client.jobs(ids[-1:])[ids[-1]]["started_at"]
+        first = wait_for(started, "the last one is handed out")
+        wait_for(lambda: started() not in (None, first), "it is given back, and comes again")
+        self.cluster.open_gate()
+        self.assertEqual(len(self.wait_handled("job", count=11)), 11)
+
     def test_nothing_is_left_after_kill(self):
         worker = self.start()
         self.result(daemon=True)
@@ -164,8 +192,8 @@ class Replacing(App):
         worker = self.launch(APP)
         waiting = self.put()
         self.logged(worker, "cannot be started: it ended (exit status 1) before it said hello")
-        self.hello(kinds=[])
-        self.logged(worker, "cannot be started")
+        self.wait_handled("start", count=2)
+        self.assertEqual(worker.log().count("cannot be started"), 1)
         self.hello()
         worker.signal(signal.SIGHUP)
         self.completed_at_no_cost(waiting)
