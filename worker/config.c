@@ -17,7 +17,7 @@ static const struct setting rows[] = {
      value, variable},
 #include "worker/config.def"
 };
-const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows};
+const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows, SECTION_WORKER};
 
 int config_init(struct config *c)
 {

@@ -6,7 +6,7 @@
 
 #include "proto/base/os/file_stamp.h"
 
-#define FILE_WATCH_LOOK_MS 500 /* interval of the checks */
+#define FILE_WATCH_LOOK_MS 250 /* interval of the checks */
 
 struct file_watch {
     const char *path; /* borrowed */

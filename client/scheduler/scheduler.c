@@ -83,7 +83,8 @@ static int read_file(struct scheduler *s, struct entries *ret)
     }
     yaml_faults_init(&faults, ENTRIES_FAULTS_MAX);
     yaml_faults_init(&warnings, ENTRIES_FAULTS_MAX);
-    int error = entries_read(ret, s->options->file, s->zones, 0, &faults, &warnings);
+    int error = (s->options->optional ? entries_read_optional : entries_read)(
+        ret, s->options->file, s->zones, 0, &faults, &warnings);
     tell_warnings(s, &warnings);
     if (error)
         tell_faults(s, &faults);

@@ -1,8 +1,10 @@
 /* entries_file.c: reads the tree of a file, schedule by schedule, and continues after errors. */
 #include "client/schedules/entries_file.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "client/cron/crontab_detect.h"
 #include "client/schedules/entry.h"
@@ -10,6 +12,7 @@
 #include "proto/base/map.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/nearest.h"
+#include "proto/settings/sections.h"
 #include "proto/settings/yaml/yaml_value.h"
 #include "proto/settings/yaml/yaml_warnings.h"
 #include "proto/wire/wire.h"
@@ -245,10 +248,12 @@ static int take_entries(struct reader *r, const struct yaml_node *map)
     return error;
 }
 
-/* Such keys may contain anchors. */
-static bool is_extension(struct slice key)
+/* A muster.yaml need not have schedules. */
+static int take_section(struct reader *r)
 {
-    return key.len > 2 && memcmp(key.data, "x-", 2) == 0;
+    const struct yaml_node *map = section_find(r->tree, SECTION_SCHEDULES);
+    sections_check(r->tree, r->faults);
+    return map ? take_entries(r, map) : 0;
 }
 
 /* An empty file may just be being written, so it does not mean that all schedules should be
@@ -269,7 +274,7 @@ static int take_root(struct reader *r)
         found = found || known;
         if (known)
             error = take_entries(r, pair.value);
-        else if (!is_extension(yaml_text(r->tree, pair.key)))
+        else if (!section_is_extension(yaml_text(r->tree, pair.key)))
             fault_unknown_key(r, &pair);
     }
     if (!error && !found && !yaml_faults_any(r->faults))
@@ -305,10 +310,10 @@ static int read_tree(struct yaml_tree *ret, const char *path, struct yaml_faults
     return error;
 }
 
-int entries_read(struct entries *ret, const char *path, struct zones *zones, int64_t now,
-                 struct yaml_faults *faults, struct yaml_faults *warnings)
+static int read_entries(struct entries *ret, const char *path, bool optional, struct zones *zones,
+                        int64_t now, struct yaml_faults *faults, struct yaml_faults *warnings)
 {
-    struct yaml_tree tree;
+    struct yaml_tree tree = {0};
     struct reader r = {.tree = &tree,
                        .faults = faults,
                        .warnings = warnings,
@@ -318,9 +323,11 @@ int entries_read(struct entries *ret, const char *path, struct zones *zones, int
     *ret = (struct entries){0};
     buf_init(&ret->bytes, SCHEDULES_BYTES_MAX);
     buf_init(&r.args, ARGS_MAX);
-    int error = read_tree(&tree, path, faults);
-    if (!error)
-        error = take_root(&r);
+    bool absent = optional && access(path, F_OK) && errno == ENOENT;
+    int error = absent ? 0 : read_tree(&tree, path, faults);
+    if (!error && !absent)
+        error =
+            optional || sections_used(&tree, SECTION_SCHEDULES) ? take_section(&r) : take_root(&r);
     yaml_tree_fini(&tree);
     buf_fini(&r.args);
     yaml_faults_sort(faults);
@@ -332,6 +339,18 @@ int entries_read(struct entries *ret, const char *path, struct zones *zones, int
     if (error)
         entries_fini(ret);
     return error;
+}
+
+int entries_read(struct entries *ret, const char *path, struct zones *zones, int64_t now,
+                 struct yaml_faults *faults, struct yaml_faults *warnings)
+{
+    return read_entries(ret, path, false, zones, now, faults, warnings);
+}
+
+int entries_read_optional(struct entries *ret, const char *path, struct zones *zones, int64_t now,
+                          struct yaml_faults *faults, struct yaml_faults *warnings)
+{
+    return read_entries(ret, path, true, zones, now, faults, warnings);
 }
 
 struct slice entries_at(const struct entries *e, uint32_t index)

@@ -22,6 +22,10 @@ struct entries {
  * whether there are errors or not. Call entries_fini(). */
 int entries_read(struct entries *ret, const char *path, struct zones *zones, int64_t now,
                  struct yaml_faults *faults, struct yaml_faults *warnings) MUSTER_MUSTCHECK;
+/* The same for a muster.yaml that may be missing or empty, and then has no schedules. */
+int entries_read_optional(struct entries *ret, const char *path, struct zones *zones, int64_t now,
+                          struct yaml_faults *faults,
+                          struct yaml_faults *warnings) MUSTER_MUSTCHECK;
 /* Returns one of them: a SCHEDULE map, for wire_decode_schedule(). */
 struct slice entries_at(const struct entries *e, uint32_t index);
 /* The hash does not depend on the order or on comments. */

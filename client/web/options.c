@@ -28,7 +28,7 @@ static const struct setting rows[] = {
      value, variable},
 #include "client/web/options.def"
 };
-static const struct setting_table table = {rows, sizeof rows / sizeof *rows};
+static const struct setting_table table = {rows, sizeof rows / sizeof *rows, SECTION_WEB};
 
 static int add_hidden(struct options *o, const char *keys, char *why, size_t why_size)
 {

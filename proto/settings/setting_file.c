@@ -107,6 +107,10 @@ static int take_all(struct reader *r)
 {
     const struct yaml_node *root = yaml_root(r->tree);
     struct yaml_pair pair = {0};
+    if (sections_used(r->tree, SECTION_COUNT)) {
+        sections_check(r->tree, r->faults);
+        root = section_find(r->tree, r->table->section);
+    }
     int error = yaml_faults_any(r->faults) ? MUSTER_EINVAL : 0;
     if (!root || error)
         return error;

@@ -205,3 +205,18 @@ const char *settings_nearest(const struct setting_table *t, struct slice key)
         nearest_offer(&nearest, t->rows[i].key);
     return nearest.best;
 }
+
+int setting_default_data(char **ret, char *why, size_t why_size)
+{
+    const char *state = getenv("STATE_DIRECTORY"), *home = getenv("HOME");
+    int printed = 0;
+    if (state && *state) /* systemd gives several, separated by colons; the first is ours */
+        printed = asprintf(ret, "%.*s", (int)strcspn(state, ":"), state);
+    else if (home && *home)
+        printed = asprintf(ret, "%s/.local/state/muster", home);
+    if (printed > 0)
+        return 0;
+    *ret = NULL;
+    (void)snprintf(why, why_size, "data: neither STATE_DIRECTORY nor HOME is set; use --data DIR");
+    return printed < 0 ? MUSTER_ENOMEM : MUSTER_EINVAL;
+}

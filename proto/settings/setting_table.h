@@ -8,6 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
+#include "proto/settings/sections.h"
 
 /* The first six are stored as char * that the struct owns, numbers and words as uint64_t. */
 enum setting_kind {
@@ -47,6 +48,7 @@ struct setting {
 struct setting_table {
     const struct setting *rows;
     size_t count;
+    enum section section; /* of muster.yaml */
 };
 
 /* "DURATION", and so on. */
@@ -65,12 +67,17 @@ const struct setting *settings_find(const struct setting_table *t, struct slice 
 /* The key that was probably meant. */
 const char *settings_nearest(const struct setting_table *t, struct slice key);
 
+/* The broker's data directory if none is set; the caller frees it. MUSTER_EINVAL or MUSTER_ENOMEM,
+ * with `why`. */
+int setting_default_data(char **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
+
 /* Stores one value. Returns the same as setting_set(). */
 typedef int setting_take_fn(void *user, const struct setting *row, const char *value, char *why,
                             size_t why_size);
-/* Reads a YAML file with one map of the table's keys. Stops at the first error; `why` then begins
- * with file:line:column. Prints warnings about characters that only look like quotes or spaces.
- * Returns MUSTER_EINVAL, MUSTER_EIO, MUSTER_ETOOBIG or MUSTER_ENOMEM. */
+/* Reads a YAML file with one map of the table's keys, or the table's section of a muster.yaml.
+ * Stops at the first error; `why` then begins with file:line:column. Prints warnings about
+ * characters that only look like quotes or spaces. Returns MUSTER_EINVAL, MUSTER_EIO,
+ * MUSTER_ETOOBIG or MUSTER_ENOMEM. */
 int settings_read_file(const struct setting_table *t, const char *path, setting_take_fn *take,
                        void *user, char *why, size_t why_size) MUSTER_MUSTCHECK;
 

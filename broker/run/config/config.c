@@ -18,7 +18,7 @@ static const struct setting rows[] = {
      ""},
 #include "broker/run/config/config.def"
 };
-const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows};
+const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows, SECTION_BROKER};
 
 int config_init(struct config *c)
 {
@@ -161,17 +161,7 @@ int config_default_data(struct config *c, char *why, size_t why_size)
 {
     if (c->data)
         return 0;
-    const char *state = getenv("STATE_DIRECTORY"), *home = getenv("HOME");
-    int printed = 0;
-    if (state && *state) /* systemd gives several, separated by colons; the first is ours */
-        printed = asprintf(&c->data, "%.*s", (int)strcspn(state, ":"), state);
-    else if (home && *home)
-        printed = asprintf(&c->data, "%s/.local/state/muster", home);
-    if (printed > 0)
-        return 0;
-    c->data = NULL;
-    snprintf(why, why_size, "data: neither STATE_DIRECTORY nor HOME is set; use --data DIR");
-    return printed < 0 ? MUSTER_ENOMEM : MUSTER_EINVAL;
+    return setting_default_data(&c->data, why, why_size);
 }
 
 bool config_restores_database(const struct config *c)

@@ -5,6 +5,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
+#include "client/lib/reply_fields.h"
 #include "proto/json/json.h"
 
 #define FAULTS_MAX 20
@@ -27,6 +28,7 @@ static const struct table_column columns[] = {
 
 struct set_values {
     const char *kind, *queue, *file;
+    bool replace;
     const char *asked[JOB_OPTIONS];
 };
 
@@ -37,6 +39,8 @@ static const struct option_row set_rows[] = {
      offsetof(struct set_values, queue), 0, 0},
     {"file", OPTION_TEXT, "FILE", "for all kinds and queues in a YAML file; - is standard input",
      offsetof(struct set_values, file), 0, 0},
+    {"replace", OPTION_FLAG, NULL, "with --file: remove all defaults that are not in the file",
+     offsetof(struct set_values, replace), 0, 0},
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     ROW_##place(KIND,                                                                              \
                 {flag, OPTION_TEXT, argument, about,                                               \
@@ -113,17 +117,53 @@ struct order {
     struct cli *cli;
     const struct msg_defaults_set *sets;
     size_t count;
+    bool replace;    /* all other defaults are removed */
     json_t *rows;    /* the current ones, from the first broker where everything succeeded */
     struct buf done; /* its endpoint, and those of the others that succeeded */
 };
 
+static bool is_named(const struct order *o, const struct msg_defaults_set *other)
+{
+    for (size_t i = 0; i < o->count; i++)
+        if (slice_eq(o->sets[i].kind, other->kind) && slice_eq(o->sets[i].queue, other->queue))
+            return true;
+    return false;
+}
+
+/* Removes the defaults of the kinds and queues that the order does not name. */
+static int remove_others(const struct order *o, size_t broker, const char *endpoint)
+{
+    muster_reply_t *all, *reply = NULL;
+    struct slice entry;
+    struct msg m = {.type = MSG_DEFAULTS};
+    int error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &all);
+    struct field_list list = error ? (struct field_list){0} : field_list_of(all);
+    while (!error && field_list_next(&list, &entry)) {
+        m = (struct msg){.type = MSG_DEFAULTS_SET,
+                         .defaults_set = {.kind = field_text(entry, "kind"),
+                                          .queue = field_text(entry, "queue"),
+                                          .unset = UINT64_MAX}};
+        muster_reply_destroy(&reply);
+        if (!is_named(o, &m.defaults_set))
+            error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
+    }
+    int status = error ? tell_failed(o->cli, endpoint, error, reply ? reply : all) : 0;
+    muster_reply_destroy(&reply);
+    muster_reply_destroy(&all);
+    return status;
+}
+
 static int order_at(struct order *o, size_t broker, const char *endpoint)
 {
+    int error = 0, status = o->replace ? remove_others(o, broker, endpoint) : 0;
+    if (status)
+        return status;
     json_t *rows = json_array();
-    int error = 0, status = 0;
     for (size_t i = 0; i < o->count && !error; i++) {
         muster_reply_t *reply;
         struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = o->sets[i]};
+        if (o->replace)
+            m.defaults_set.unset = UINT64_MAX; /* what the message sets is set afterwards */
         error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
         if (error)
             status = tell_failed(o->cli, endpoint, error, reply);
@@ -140,9 +180,9 @@ static int order_at(struct order *o, size_t broker, const char *endpoint)
 }
 
 /* If one cannot be reached, the others are changed anyway; the command can be repeated. */
-static int order(struct cli *cli, const struct msg_defaults_set *sets, size_t count)
+static int order(struct cli *cli, const struct msg_defaults_set *sets, size_t count, bool replace)
 {
-    struct order o = {.cli = cli, .sets = sets, .count = count};
+    struct order o = {.cli = cli, .sets = sets, .count = count, .replace = replace};
     const char *endpoint;
     int status = cli_open(cli);
     if (status)
@@ -179,7 +219,7 @@ static int take_name(const struct cli *cli, const char *command, const char *kin
     return 0;
 }
 
-static int set_file(struct cli *cli, const char *file_name)
+static int set_file(struct cli *cli, const char *file_name, bool replace)
 {
     const char *path = strcmp(file_name, "-") == 0 ? "/dev/stdin" : file_name;
     struct defaults_file file;
@@ -192,8 +232,8 @@ static int set_file(struct cli *cli, const char *file_name)
         yaml_fault_print(&faults.list[i], path, why, sizeof why);
         status = cli_error(cli, MUSTER_EINVAL, "%s", why);
     }
-    if (!error && file.count > 0)
-        status = order(cli, file.sets, file.count);
+    if (!error && (file.count > 0 || replace))
+        status = order(cli, file.sets, file.count, replace);
     else if (!status)
         status = cli_error(cli, error ? error : MUSTER_EINVAL, "%s: %s", path,
                            error ? err_text(error) : "there are no defaults in it");
@@ -215,13 +255,15 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
     if (v->file && (v->kind || v->queue || set.has))
         return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
     if (v->file)
-        return set_file(cli, v->file);
+        return set_file(cli, v->file, v->replace);
+    if (v->replace)
+        return cli_usage(cli, "defaults set", "--replace needs --file");
     int status = take_name(cli, "defaults set", v->kind, v->queue, &set);
     if (status)
         return status;
     if (!set.has)
         return cli_usage(cli, "defaults set", "specify an option to set, such as --max-attempts 5");
-    return order(cli, &set, 1);
+    return order(cli, &set, 1, false);
 }
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
@@ -236,7 +278,7 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
     if (!set.unset)
         set.unset = UINT64_MAX;
     int status = take_name(cli, "defaults unset", v->kind, v->queue, &set);
-    return status ? status : order(cli, &set, 1);
+    return status ? status : order(cli, &set, 1, false);
 }
 
 /* ---- list ---- */

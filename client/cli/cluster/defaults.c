@@ -6,6 +6,7 @@
 
 #include "client/schedules/entry.h"
 #include "proto/base/limits.h"
+#include "proto/settings/sections.h"
 
 #define FORM "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}"
 
@@ -158,8 +159,12 @@ int defaults_file_read(struct defaults_file *ret, const char *path, struct yaml_
     if (error)
         return error;
     const struct yaml_node *root = yaml_root(&ret->tree);
-    if (!root || root->kind != YAML_MAP)
+    if (sections_used(&ret->tree, SECTION_COUNT)) {
+        sections_check(&ret->tree, faults);
+        root = section_find(&ret->tree, SECTION_DEFAULTS);
+    } else if (!root || root->kind != YAML_MAP) {
         yaml_faults_add(faults, 1, 1, "a file of defaults has two maps: " FORM);
+    }
     while (root && root->kind == YAML_MAP && !error && yaml_next_pair(&ret->tree, root, &pair))
         error = take_group(&r, &pair);
     yaml_faults_sort(faults);

@@ -12,6 +12,7 @@
 
 struct scheduler_values {
     const char *source, *name;
+    bool optional;
 };
 
 static const struct option_row rows[] = {
@@ -19,6 +20,8 @@ static const struct option_row rows[] = {
      offsetof(struct scheduler_values, source), 0, 0},
     {"name", OPTION_NAME, "NAME", "name of this scheduler in the broker's log",
      offsetof(struct scheduler_values, name), 0, 0},
+    {"optional", OPTION_FLAG, NULL, "a missing or empty FILE means no schedules, and is no error",
+     offsetof(struct scheduler_values, optional), 0, 0},
     {0},
 };
 
@@ -50,8 +53,10 @@ static int open_client(struct cli *cli, const char *name)
 static int run_scheduler(struct cli *cli, const void *values, char **args, int count)
 {
     const struct scheduler_values *v = values;
-    struct scheduler_options options = {
-        .broker = cli->broker, .file = count ? args[0] : NULL, .source = v->source};
+    struct scheduler_options options = {.broker = cli->broker,
+                                        .file = count ? args[0] : NULL,
+                                        .source = v->source,
+                                        .optional = v->optional};
     static const int statuses[] = {
         [SCHEDULER_STOPPED] = EXIT_DONE, [SCHEDULER_REFUSED] = EXIT_JOBS};
     if (options.file && !options.source)

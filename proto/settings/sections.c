@@ -1,0 +1,65 @@
+/* sections.c: finds and checks the keys at the top of muster.yaml. */
+#include "proto/settings/sections.h"
+
+#define ALL "the sections are broker, web, worker, schedules and defaults"
+
+const char *const section_names[SECTION_COUNT] = {
+    [SECTION_BROKER] = "broker",       [SECTION_WEB] = "web",           [SECTION_WORKER] = "worker",
+    [SECTION_SCHEDULES] = "schedules", [SECTION_DEFAULTS] = "defaults",
+};
+
+const struct yaml_node *section_find(const struct yaml_tree *t, enum section section)
+{
+    const struct yaml_node *root = yaml_root(t);
+    struct yaml_pair pair = {0};
+    while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair))
+        if (slice_is(yaml_text(t, pair.key), section_names[section]))
+            return pair.value->kind == YAML_MAP ? pair.value : NULL;
+    return NULL;
+}
+
+bool sections_used(const struct yaml_tree *t, enum section except)
+{
+    for (enum section i = 0; i < SECTION_COUNT; i++)
+        if (i != except && section_find(t, i))
+            return true;
+    return false;
+}
+
+bool section_is_extension(struct slice key)
+{
+    return key.len > 2 && memcmp(key.data, "x-", 2) == 0;
+}
+
+static void check_pair(const struct yaml_tree *t, const struct yaml_pair *pair,
+                       struct yaml_faults *faults)
+{
+    struct nearest near;
+    char hint[NEAREST_HINT_SIZE];
+    nearest_init(&near, yaml_text(t, pair->key));
+    for (enum section i = 0; i < SECTION_COUNT; i++) {
+        nearest_offer(&near, section_names[i]);
+        if (!slice_is(near.word, section_names[i]))
+            continue;
+        if (pair->value->kind != YAML_MAP && !yaml_is_null(t, pair->value))
+            yaml_faults_add(faults, pair->value->line, pair->value->column,
+                            "the section %s must be a map: indented lines with `key: value`",
+                            section_names[i]);
+        return;
+    }
+    const char *meant = nearest_close(&near);
+    yaml_faults_add(faults, pair->key->line, pair->key->column, "unknown section \"%.64s\"%s",
+                    yaml_cstr(t, pair->key),
+                    meant ? nearest_hint(meant, hint) : "; " ALL ", and their keys are indented");
+}
+
+void sections_check(const struct yaml_tree *t, struct yaml_faults *faults)
+{
+    const struct yaml_node *root = yaml_root(t);
+    struct yaml_pair pair = {0};
+    if (root && root->kind != YAML_MAP)
+        yaml_faults_add(faults, root->line, root->column, "the file must be a map; " ALL);
+    while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair))
+        if (!section_is_extension(yaml_text(t, pair.key)))
+            check_pair(t, &pair, faults);
+}
