@@ -1,9 +1,9 @@
 # muster. All but main() is a library, so that tests can use it.
-add_library(muster_cli STATIC cli.c commands.c interrupt.c options.c relative_time.c)
+add_library(muster_cli STATIC cli.c commands.c interrupt.c options.c program_exec.c relative_time.c)
 target_link_libraries(
   muster_cli
   PUBLIC muster_feed muster_input muster_scheduler muster_web_auth muster_worker)
-foreach(folder term submit jobs schedule cluster bench)
+foreach(folder term submit jobs schedule cluster bench up)
   add_subdirectory(${folder})
 endforeach()
 

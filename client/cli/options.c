@@ -100,6 +100,15 @@ static int set_count(const struct option_row *row, struct option_number *to, con
     return set_number(to, number);
 }
 
+static int add_text(const struct option_row *row, struct option_texts *to, const char *value,
+                    char *why, size_t why_size)
+{
+    if (to->count == OPTION_TEXTS_MAX)
+        return bad_text(row, "it is given too often", why, why_size);
+    to->list[to->count++] = value;
+    return 0;
+}
+
 static int set_value(const struct option_row *row, void *to, const char *value, char *why,
                      size_t why_size)
 {
@@ -117,6 +126,8 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
     case OPTION_TEXT:
         *(const char **)to = value;
         return 0;
+    case OPTION_TEXTS:
+        return add_text(row, to, value, why, why_size);
     case OPTION_DURATION:
         if (duration_read(value, row->max ? row->max : UINT64_MAX, &number, reason))
             return bad_text(row, reason, why, why_size);

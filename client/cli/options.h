@@ -10,6 +10,7 @@
 enum option_kind {
     OPTION_FLAG,     /* bool */
     OPTION_TEXT,     /* const char * */
+    OPTION_TEXTS,    /* struct option_texts: may be repeated */
     OPTION_NAME,     /* const char *: a queue, kind or worker name */
     OPTION_DURATION, /* struct option_number, milliseconds */
     OPTION_COUNT,    /* struct option_number, min to max of the row */
@@ -21,6 +22,13 @@ enum option_kind {
 struct option_number {
     uint64_t value;
     bool given;
+};
+
+#define OPTION_TEXTS_MAX 256
+
+struct option_texts {
+    const char *list[OPTION_TEXTS_MAX];
+    size_t count;
 };
 
 struct option_row {

@@ -178,6 +178,10 @@ _muster_word()
     ID...*) _muster_offer < <(_muster_known "$1" ID) ;;
     NAME...*) _muster_offer < <(_muster_known "$1" NAME) ;;
     '[TOPIC...]'*) _muster_offer < <(_muster_topics "$1") ;;
+    *COMMAND...*) # a program, then its arguments
+        ((word_count == 0)) && [[ $value != */* ]] && _muster_offer < <(compgen -c -- "$value")
+        ((${#COMPREPLY[@]})) || _muster_files '' -f
+        ;;
     FILE* | '[FILE]'*) ((word_count == 0)) && _muster_files '' -f ;;
     ID* | QUEUE* | KIND* | NAME* | WORKER*)
         if ((word_count == 0)); then
@@ -215,6 +219,8 @@ _muster_read_words()
             [[ $awaited == --key ]] && key=$word
             [[ $awaited == --server-key ]] && server_key=$word
             awaited=''
+        elif [[ $word == -- ]]; then
+            continue
         elif [[ $word == --*=* ]]; then
             [[ $word == --broker=* ]] && broker=${word#*=}
             [[ $word == --key=* ]] && key=${word#*=}

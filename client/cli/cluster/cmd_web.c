@@ -1,31 +1,13 @@
 /* cmd_web.c: web: this process becomes muster-web, which is a separate program so that this one
  * needs no HTTP library. */
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/program_exec.h"
 #include "proto/base/text/text.h"
 
 #define PROGRAM "muster-web"
-
-/* Runs the one next to this program, which has the same version and may not be on PATH. */
-static void run_beside(char **words)
-{
-    char path[PATH_MAX];
-    ssize_t len = readlink("/proc/self/exe", path, sizeof path - sizeof PROGRAM);
-    if (len <= 0)
-        return;
-    path[len] = '\0';
-    char *name = strrchr(path, '/');
-    if (!name)
-        return;
-    memcpy(name + 1, PROGRAM, sizeof PROGRAM);
-    (void)execv(path, words);
-}
 
 /* Options before the word "web" are passed on. The program reads the variables itself. */
 static int run(struct cli *cli, const void *values, char **args, int count)
@@ -51,16 +33,9 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         words[at++] = (char *)(uintptr_t)before[i][1];
     }
     memcpy(words + at, args, (size_t)count * sizeof *words);
-    run_beside(words);
-    (void)execvp(PROGRAM, words);
-    int error = errno;
+    int status = program_exec(cli, words);
     free(words);
-    return error == ENOENT
-               ? cli_error(cli, MUSTER_ENOTFOUND,
-                           "there is no " PROGRAM
-                           " beside this program or on PATH; it is a package "
-                           "of its own: apt install " PROGRAM)
-               : cli_error(cli, MUSTER_EIO, PROGRAM " cannot be started: %s", strerror(error));
+    return status;
 }
 
 const struct cli_command cmd_web = {

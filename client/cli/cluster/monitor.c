@@ -132,7 +132,10 @@ static void load_snapshot(struct monitor *m)
         event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker gave no snapshot; asking again");
     } else {
         muster_reply_turn(reply, &epoch, &turn);
-        if (monitor_core_snapshot(&m->core, epoch, turn) == MONITOR_NOTHING)
+        bool live = monitor_core_snapshot(&m->core, epoch, turn) == MONITOR_NOTHING;
+        if (live && m->options->on_live)
+            m->options->on_live(m->options->user);
+        else if (live)
             event_text_snapshot(m->cli, reply);
     }
     muster_reply_destroy(&reply);
@@ -162,7 +165,9 @@ static void on_events(struct monitor *m, struct slice topic, const struct msg_ev
     tell_gap(m, verdict, topic);
     bool show = verdict == MONITOR_TELL ||
                 (verdict == MONITOR_MISSED && topics_want(&m->options->topics, topic));
-    if (show)
+    if (show && m->options->on_events)
+        m->options->on_events(m->options->user, topic, events);
+    else if (show)
         m->shown += event_text_show(m->cli, topic, events, m->options->count - m->shown);
 }
 

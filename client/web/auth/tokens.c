@@ -69,7 +69,7 @@ static void make_key(struct token *token)
     sodium_memzero(made, sizeof made);
 }
 
-static void hash_text(struct slice text, uint8_t ret[TOKEN_HASH_BYTES])
+void token_hash(struct slice text, uint8_t ret[TOKEN_HASH_BYTES])
 {
     (void)crypto_hash_sha256(ret, text.data, text.len);
 }
@@ -83,7 +83,7 @@ int token_make(char ret_text[TOKEN_TEXT_BYTES], uint8_t ret_hash[TOKEN_HASH_BYTE
     memcpy(ret_text, TOKEN_BEGIN, strlen(TOKEN_BEGIN));
     (void)sodium_bin2hex(ret_text + strlen(TOKEN_BEGIN), 2 * SECRET_BYTES + 1, secret,
                          sizeof secret);
-    hash_text(slice_str(ret_text), ret_hash);
+    token_hash(slice_str(ret_text), ret_hash);
     sodium_memzero(secret, sizeof secret);
     return 0;
 }
@@ -280,7 +280,7 @@ struct token *tokens_find(const struct tokens *tokens, struct slice text)
     size_t cursor = 0;
     if (!is_token(text))
         return NULL;
-    hash_text(text, hash);
+    token_hash(text, hash);
     for (struct token *token; (token = strmap_next(&tokens->by_name, &cursor));)
         if (sodium_memcmp(token->hash, hash, sizeof hash) == 0)
             found = token;

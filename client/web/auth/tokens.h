@@ -64,6 +64,7 @@ struct token *tokens_find(const struct tokens *tokens, struct slice text);
 struct token *token_hold(struct token *token);
 void token_release(struct token *token); /* may be NULL */
 
+void token_hash(struct slice text, uint8_t ret[TOKEN_HASH_BYTES]);
 /* Creates the text and hash of a new token. MUSTER_EIO: no random numbers are available. */
 int token_make(char ret_text[TOKEN_TEXT_BYTES],
                uint8_t ret_hash[TOKEN_HASH_BYTES]) MUSTER_MUSTCHECK;

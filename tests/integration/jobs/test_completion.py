@@ -106,6 +106,8 @@ class WithoutBroker(Completion):
             "muster monitor schedule.": " ".join(
                 f"schedule.{what}" for what in "fired skipped missed changed error".split()),
             "muster scheduler jobs.": "jobs.ndjson",
+            "muster dev -- muster-wo": "muster-worker",
+            "muster up --slots 2 -- node jobs.": "jobs.ndjson",
             "muster scheduler --name x jobs.": "jobs.ndjson",
             "muster scheduler jobs.ndjson jobs.": "",
             "muster schedule check jobs.": "jobs.ndjson",

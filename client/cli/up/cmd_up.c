@@ -1,0 +1,134 @@
+/* cmd_up.c: up and dev. */
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/up/addresses.h"
+#include "client/cli/up/data_dir.h"
+#include "client/cli/up/dev.h"
+#include "client/cli/up/supervise.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/text/shell_word.h"
+
+#define ROW(name, field, KIND, argument, help)                                                     \
+    {                                                                                              \
+        name, OPTION_##KIND, argument, help, offsetof(struct up_options, field), 0, 0              \
+    }
+
+/* `muster up` has all but the first. */
+static const struct option_row rows[] = {
+    ROW("app-listen", app_listen, TEXT, "HOST:PORT",
+        "let handlers connect over TCP, for use in a container"),
+    ROW("config", config, TEXT, "FILE", "the settings (" CONFIG_FILE_NAME ", if there is one)"),
+    ROW("data", data, TEXT, "DIR", "the data directory"),
+    ROW("listen", listen, TEXT, "HOST:PORT",
+        "address of the web page and HTTP API (127.0.0.1:7680); port 0 is any free one"),
+    ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),
+    ROW("slots", slots, TEXT, "N", "number of jobs that each process of COMMAND runs at once"),
+    ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),
+    ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more"),
+    {0},
+};
+
+/* Returns a command for the shell that runs exactly these words, or NULL without memory. */
+static char *quote_words(char **words, int count)
+{
+    struct buf text;
+    buf_init(&text, SIZE_MAX / 2);
+    (void)buf_printf(&text, "exec");
+    for (int i = 0; i < count; i++) {
+        char room[SHELL_WORD_BYTES]; /* too small for some words */
+        if (shell_word(words[i], room) == words[i]) {
+            (void)buf_printf(&text, " %s", words[i]);
+            continue;
+        }
+        (void)buf_printf(&text, " '");
+        for (const char *c = words[i]; *c; c++)
+            (void)(*c == '\'' ? buf_printf(&text, "'\\''") : buf_append(&text, c, 1));
+        (void)buf_printf(&text, "'");
+    }
+    (void)buf_append(&text, "", 1);
+    char *command = text.error ? NULL : strdup((const char *)text.data);
+    buf_fini(&text);
+    return command;
+}
+
+static int prepare(struct up *up, char **words, int count)
+{
+    if (count && !(up->app = quote_words(words, count)))
+        return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
+    if (up->cli->broker != up->cli->broker_unasked)
+        return cli_usage(up->cli, up_name(up),
+                         "%s starts a broker of its own; set its address as `frontend` under "
+                         "`broker` in " CONFIG_FILE_NAME,
+                         up_name(up));
+    /* dev waits for corrections, but not if the file's name is wrong */
+    if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))
+        dev_begin(up);
+    else if (!config_file_read(&up->config, up->cli, false))
+        return EXIT_USAGE;
+    int status = data_dir_open(up);
+    status = status ? status : addresses_check(up);
+    return status || !up->dev ? status : dev_secure(up);
+}
+
+static int run(struct cli *cli, const struct up_options *options, bool dev, char **words, int count)
+{
+    struct up up = {
+        .cli = cli,
+        .options = options,
+        .dev = dev,
+        .config = {.path = options->config ? options->config : CONFIG_FILE_NAME,
+                   .required = options->config != NULL},
+        .lock_fd = -1,
+        .stop_from = PART_COUNT,
+        .sources.fd = -1,
+    };
+    for (enum part_id id = 0; id < PART_COUNT; id++) {
+        up.parts[id].out = (struct relay){.from = -1, .to = STDOUT_FILENO};
+        up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
+    }
+    notify_open();
+    int status = prepare(&up, words, count);
+    status = status ? status : supervise(&up);
+    source_watch_fini(&up.sources);
+    data_dir_close(&up);
+    config_file_fini(&up.config);
+    free(up.app);
+    return status;
+}
+
+static int run_up(struct cli *cli, const void *values, char **args, int count)
+{
+    return run(cli, values, false, args, count);
+}
+
+static int run_dev(struct cli *cli, const void *values, char **args, int count)
+{
+    return run(cli, values, true, args, count);
+}
+
+const struct cli_command cmd_up = {
+    .rows = rows + 1,
+    .values_size = sizeof(struct up_options),
+    .max_args = -1,
+    .run = run_up,
+    .details =
+        "Starts a broker, muster web, a scheduler and, with COMMAND, a worker that runs it as its\n"
+        "--app. Prints one line when all are ready, and starts a part again if it dies. SIGTERM\n"
+        "lets running jobs finish; SIGHUP loads new code. muster.yaml may have the sections\n"
+        "broker, web, worker, schedules and defaults; see muster.yaml(5). Example:\n"
+        "  muster up --data /var/lib/muster -- node worker.js",
+};
+
+const struct cli_command cmd_dev = {
+    .rows = rows,
+    .values_size = sizeof(struct up_options),
+    .max_args = -1,
+    .run = run_dev,
+    .details =
+        "Like muster up, for a terminal: keeps its data in ./.muster, prints a line for each job\n"
+        "that ends, and applies changes to source files and muster.yaml when you save them.\n"
+        "Errors in them are shown and waited out. Example:\n"
+        "  muster dev -- node worker.js",
+};

@@ -1,0 +1,80 @@
+/* config_file.c: checks the top level of the file, and looks up single keys. */
+#include "client/cli/up/config_file.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "proto/base/map.h"
+
+#define FAULTS_MAX 20
+
+/* Comments and positions do not count. The tree's depth is limited. */
+static uint64_t hash_node(const struct yaml_tree *t, const struct yaml_node *node)
+{
+    uint64_t hash = hash_bytes(yaml_text(t, node)) + node->kind;
+    struct yaml_pair pair = {0};
+    while (node->kind == YAML_MAP && yaml_next_pair(t, node, &pair))
+        hash = (hash * 31 + hash_node(t, pair.key)) * 31 + hash_node(t, pair.value);
+    for (const struct yaml_node *i = NULL; node->kind == YAML_LIST && (i = yaml_next(t, node, i));)
+        hash = hash * 31 + hash_node(t, i);
+    return hash;
+}
+
+static void read_tree(const struct config_file *c, struct yaml_tree *ret,
+                      struct yaml_faults *faults)
+{
+    struct stat about;
+    bool found = stat(c->path, &about) == 0;
+    if (!found && errno == ENOENT && !c->required)
+        return;
+    if (found && !S_ISREG(about.st_mode))
+        yaml_faults_add(faults, 0, 0, "not a regular file; each part must be able to read it");
+    else if (yaml_tree_read(ret, c->path, faults) == 0)
+        sections_check(ret, faults);
+}
+
+bool config_file_read(struct config_file *c, const struct cli *cli, bool quiet)
+{
+    struct yaml_tree tree = {0};
+    struct yaml_faults faults;
+    char line[PATH_MAX + 1000];
+    yaml_faults_init(&faults, FAULTS_MAX);
+    read_tree(c, &tree, &faults);
+    yaml_faults_sort(&faults);
+    for (uint32_t i = 0; i < faults.count && !quiet; i++) {
+        yaml_fault_print(&faults.list[i], c->path, line, sizeof line);
+        (void)cli_error(cli, MUSTER_EINVAL, "%s", line);
+    }
+    bool valid = !yaml_faults_any(&faults);
+    yaml_faults_fini(&faults);
+    yaml_tree_fini(valid ? &c->tree : &tree);
+    if (!valid)
+        return false;
+    c->tree = tree;
+    for (enum section i = 0; i < SECTION_COUNT; i++) {
+        const struct yaml_node *map = section_find(&tree, i);
+        c->hashes[i] = map ? hash_node(&tree, map) | 1ull << 63 : 0;
+    }
+    return true;
+}
+
+void config_file_fini(struct config_file *c)
+{
+    yaml_tree_fini(&c->tree);
+}
+
+const char *config_file_value(const struct config_file *c, enum section section, const char *key,
+                              const char *variable)
+{
+    const struct yaml_node *map = section_find(&c->tree, section);
+    const char *value = variable ? getenv(variable) : NULL;
+    struct yaml_pair pair = {0};
+    if (value && *value)
+        return value;
+    while (map && yaml_next_pair(&c->tree, map, &pair))
+        if (slice_is(yaml_text(&c->tree, pair.key), key))
+            return yaml_cstr(&c->tree, pair.value);
+    return NULL;
+}

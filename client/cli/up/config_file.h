@@ -1,0 +1,29 @@
+/* config_file.h: what `muster up` itself must know of muster.yaml. The parts read their sections.
+ */
+#ifndef CLIENT_CLI_UP_CONFIG_FILE_H
+#define CLIENT_CLI_UP_CONFIG_FILE_H
+
+#include "client/cli/cli.h"
+#include "proto/settings/sections.h"
+
+#define CONFIG_FILE_NAME "muster.yaml"
+
+struct config_file {
+    const char *path; /* borrowed */
+    bool required;    /* it is an error if there is no such file */
+    struct yaml_tree tree;
+    uint64_t hashes[SECTION_COUNT]; /* of each section's content; 0: it is missing */
+};
+
+/* Reads the file again. If it has errors, they are printed unless `quiet`, the result is false, and
+ * nothing changes. */
+bool config_file_read(struct config_file *c, const struct cli *cli, bool quiet);
+void config_file_fini(struct config_file *c);
+
+/* Returns the value that the section's program will use: that of the variable (which may be NULL),
+ * otherwise that of the key ("" for a list or map), otherwise NULL. It is valid until the file is
+ * read again. */
+const char *config_file_value(const struct config_file *c, enum section section, const char *key,
+                              const char *variable);
+
+#endif

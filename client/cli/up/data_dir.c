@@ -1,0 +1,129 @@
+/* data_dir.c: the broker has a lock of its own, but stopping the process that it names would only
+ * make `muster up` start another. */
+#include "client/cli/up/data_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "proto/settings/setting_table.h"
+
+#define DEV_DATA   ".muster"
+#define LOCK_FILE  "up.lock"
+#define TOKEN_FILE "dev-token"
+
+const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_MAX])
+{
+    (void)snprintf(ret, PATH_MAX, "%s/%s", up->data, name);
+    return ret;
+}
+
+static int fail(const struct up *up, const char *path)
+{
+    return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EIO),
+                          "cannot write to %s: %s; choose another directory with --data", path,
+                          strerror(errno));
+}
+
+static int write_file(const struct up *up, const char *name, const char *text, mode_t mode)
+{
+    char path[PATH_MAX];
+    int fd = open(data_dir_path(up, name, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    int status = fd < 0 || dprintf(fd, "%s", text) < 0 ? fail(up, path) : 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return status;
+}
+
+/* Errors show when the directory is used. */
+static void make_directories(const char *path)
+{
+    char part[PATH_MAX];
+    (void)snprintf(part, sizeof part, "%s", path);
+    for (char *slash = part; *slash && (slash = strchr(slash + 1, '/'));) {
+        *slash = '\0';
+        (void)mkdir(part, 0700);
+        *slash = '/';
+    }
+}
+
+static int take_lock(struct up *up)
+{
+    char path[PATH_MAX], holder[64] = "";
+    up->lock_fd = open(data_dir_path(up, LOCK_FILE, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (up->lock_fd < 0)
+        return fail(up, up->data);
+    if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
+        (void)!ftruncate(up->lock_fd, 0);
+        (void)dprintf(up->lock_fd, "muster %s, process %ld", up_name(up), (long)getpid());
+        return 0;
+    }
+    if (errno != EWOULDBLOCK)
+        return fail(up, path);
+    (void)!read(up->lock_fd, holder, sizeof holder - 1);
+    return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
+                          "%s is in use by %s: stop that process, or run this one beside it with "
+                          "--data DIR --listen HOST:PORT",
+                          up->data, *holder ? holder : "another muster");
+}
+
+static int open_at(struct up *up, const char *path)
+{
+    make_directories(path);
+    if (mkdir(path, 0700) && errno != EEXIST)
+        return fail(up, path);
+    up->data = realpath(path, NULL);
+    return up->data ? take_lock(up) : fail(up, path);
+}
+
+/* dev does not use the file's directory, which is meant for production. */
+int data_dir_open(struct up *up)
+{
+    const char *path = up->options->data;
+    char *usual = NULL, why[200];
+    if (!path && up->dev) {
+        int status = open_at(up, DEV_DATA);
+        return status ? status : write_file(up, ".gitignore", "*\n", 0644);
+    }
+    if (!path)
+        path = config_file_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
+    if ((!path || !*path) && setting_default_data(&usual, why, sizeof why))
+        return cli_usage(up->cli, up_name(up), "%s", why);
+    int status = open_at(up, usual ? usual : path);
+    free(usual);
+    return status;
+}
+
+static bool read_token(struct up *up)
+{
+    char path[PATH_MAX];
+    int fd = open(data_dir_path(up, TOKEN_FILE, path), O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool whole = read(fd, up->token, TOKEN_TEXT_BYTES - 1) == TOKEN_TEXT_BYTES - 1;
+    (void)close(fd);
+    return whole && token_begins(slice_str(up->token));
+}
+
+int data_dir_token(struct up *up)
+{
+    struct token token = {.name = "dev", .role = WEB_ROLE_OPERATE};
+    char path[PATH_MAX], why[PATH_MAX + 200];
+    if (read_token(up))
+        token_hash(slice_str(up->token), token.hash);
+    else if (token_make(up->token, token.hash))
+        return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
+    (void)unlink(data_dir_path(up, DATA_TOKENS, path));
+    if (tokens_add(path, &token, why, sizeof why))
+        return cli_error(up->cli, MUSTER_EIO, "%s", why);
+    return write_file(up, TOKEN_FILE, up->token, 0600);
+}
+
+void data_dir_close(struct up *up)
+{
+    if (up->lock_fd >= 0)
+        (void)close(up->lock_fd);
+    free(up->data);
+}

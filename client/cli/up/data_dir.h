@@ -1,0 +1,21 @@
+/* data_dir.h: the files that `muster up` keeps beside the broker's. */
+#ifndef CLIENT_CLI_UP_DATA_DIR_H
+#define CLIENT_CLI_UP_DATA_DIR_H
+
+#include "client/cli/up/up.h"
+
+#define DATA_WEB    "web"        /* web's own data directory */
+#define DATA_TOKENS "dev-tokens" /* for web: the hash of up->token */
+
+/* These return 0, or the exit status after printing the error. */
+
+/* Chooses the directory, creates and locks it, and sets up->data. */
+int data_dir_open(struct up *up);
+/* Sets up->token, which stays the same from one start to the next, and writes DATA_TOKENS. */
+int data_dir_token(struct up *up);
+
+/* Returns `ret` with the path of a file in the directory. */
+const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_MAX]);
+void data_dir_close(struct up *up);
+
+#endif

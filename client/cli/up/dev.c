@@ -1,0 +1,126 @@
+/* dev.c: new code is reloaded by the worker, and new schedules by the scheduler. A part whose
+ * settings have changed starts again, with those that depend on it. */
+#include "client/cli/up/dev.h"
+
+#include <stdlib.h>
+
+#include "client/cli/up/addresses.h"
+#include "client/cli/up/data_dir.h"
+#include "client/cli/up/dev_log.h"
+#include "client/cli/up/part.h"
+#include "client/cli/up/part_args.h"
+#include "proto/base/os/clock.h"
+
+/* A scheduler that runs reports the same errors. */
+static bool read_config(struct up *up)
+{
+    bool quiet = up->parts[PART_SCHEDULER].state == PART_READY;
+    up->config_broken = !config_file_read(&up->config, up->cli, quiet);
+    if (up->config_broken && !quiet)
+        dev_log(up, "warn", "waiting for %s to be corrected", up->config.path);
+    return !up->config_broken;
+}
+
+void dev_begin(struct up *up)
+{
+    file_watch_begin(&up->config_watch, up->config.path);
+    (void)read_config(up);
+}
+
+/* In a container, web cannot tell this computer from other hosts. An address in muster.yaml is
+ * meant for production, and brings its own tokens. */
+int dev_secure(struct up *up)
+{
+    bool needed = up->options->app_listen || (up->options->listen && address_is_open(up));
+    return needed ? data_dir_token(up) : 0;
+}
+
+void dev_greet(const struct up *up)
+{
+    const char *port = strrchr(up->channel, ':');
+    if (!part_wanted(up, PART_WORKER))
+        cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
+    if (!*up->token)
+        return;
+    printf("Set these variables for your application and its handlers:\n");
+    if (address_is_open(up))
+        printf("  MUSTER_TOKEN=%s\n", up->token);
+    if (port)
+        printf("  MUSTER_CHANNEL=tcp://127.0.0.1%s\n", port);
+    if (port && !getenv("MUSTER_CHANNEL_TOKEN"))
+        printf("  MUSTER_CHANNEL_TOKEN=%s\n", up->token);
+    if (address_is_open(up))
+        printf("The web page asks for MUSTER_TOKEN once.\n");
+    (void)fflush(stdout);
+}
+
+/* ---- muster.yaml ---- */
+
+static void restart_from(struct up *up, enum part_id first)
+{
+    for (enum part_id id = first; id < PART_COUNT; id++)
+        up->parts[id].proven = false;
+    if (first < up->stop_from)
+        up->stop_from = first;
+}
+
+static void apply_config(struct up *up)
+{
+    static const struct {
+        enum section section;
+        enum part_id part;
+    } restarts[] = {
+        {SECTION_BROKER, PART_BROKER}, {SECTION_WEB, PART_WEB}, {SECTION_WORKER, PART_WORKER}};
+    uint64_t before[SECTION_COUNT];
+    memcpy(before, up->config.hashes, sizeof before);
+    if (!read_config(up))
+        return;
+    for (size_t i = 0; i < sizeof restarts / sizeof restarts[0]; i++) {
+        enum section section = restarts[i].section;
+        if (before[section] == up->config.hashes[section])
+            continue;
+        dev_log(up, "info", "%s: new settings under `%s`", up->config.path, section_names[section]);
+        restart_from(up, restarts[i].part);
+        if (section == SECTION_BROKER)
+            memset(up->endpoints, 0, sizeof up->endpoints);
+        if (section == SECTION_WEB && !up->options->listen)
+            up->listen[0] = '\0';
+    }
+    if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS]) {
+        up->parts[PART_DEFAULTS].proven = false;
+        if (up->parts[PART_DEFAULTS].pid)
+            part_stop(up, PART_DEFAULTS);
+    }
+    for (enum part_id id = 0; id < PART_COUNT; id++)
+        if (up->parts[id].state == PART_IDLE && !up->parts[id].proven)
+            up->parts[id].state = PART_DUE;
+}
+
+/* ---- code ---- */
+
+static void look_at_sources(struct up *up)
+{
+    const char *changed = source_watch_look(&up->sources);
+    if (up->sources.trouble)
+        dev_log(up, "warn", "%s", up->sources.trouble);
+    up->sources.trouble = NULL;
+    if (!changed || !up->parts[PART_WORKER].pid)
+        return;
+    dev_log(up, "info", "%s changed; reloading", changed);
+    part_reload(up, PART_WORKER);
+}
+
+uint64_t dev_turn(struct up *up)
+{
+    if (clock_ms() >= up->config_look_ms) {
+        up->config_look_ms = clock_ms() + FILE_WATCH_LOOK_MS;
+        if (file_watch_look(&up->config_watch))
+            apply_config(up);
+    }
+    /* handlers that connect over TCP are restarted where they run */
+    bool local = part_wanted(up, PART_WORKER) && !up->options->app_listen;
+    if (!local && !up->sources.begun)
+        return up->config_look_ms;
+    look_at_sources(up);
+    return up->sources.due_ms < up->config_look_ms ? up->sources.due_ms : up->config_look_ms;
+}

@@ -1,0 +1,79 @@
+/* dev_log.c: recognizes the parts' log lines by their form. All else is the application's. */
+#include "client/cli/up/dev_log.h"
+
+#include <fnmatch.h>
+#include <stdarg.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/writable.h"
+
+#define TIME_PATTERN "????[-]??[-]??T??:??:??.???Z "
+#define LEVEL_AT     (sizeof "2000-01-01T00:00:00.000Z")
+#define TEXT_AT      (LEVEL_AT + sizeof "error")
+#define TEXT_MAX     (PIPE_BUF - 100)
+
+/* The first pattern that matches decides. */
+static const struct {
+    const char *pattern;
+    bool shown;
+} rules[] = {
+    {"info  *: * schedule*, 0 new or changed, 0 deleted\n", false},
+    {"info  *: * schedule*, * new or changed, * deleted\n", true},
+    {"info  *", false},
+    {"warn  job * (*) *, attempt *", false}, /* the job gets a line of its own */
+    {"????? schedule.error *", false},       /* the broker repeats the scheduler */
+    {"warn  *", true},
+    {"error *", true},
+};
+
+void dev_log_clock(const struct cli *cli, char ret[DEV_CLOCK_BYTES])
+{
+    struct tm local = {0};
+    time_t now = time(NULL);
+    (void)localtime_r(&now, &local);
+    (void)snprintf(ret, DEV_CLOCK_BYTES, "%s%02d:%02d:%02d%s", cli_colour(cli, "dim"),
+                   local.tm_hour, local.tm_min, local.tm_sec, cli_colour(cli, "reset"));
+}
+
+static struct slice format_line(const struct cli *cli, const char *level, const char *text,
+                                char room[PIPE_BUF])
+{
+    char clock[DEV_CLOCK_BYTES];
+    size_t len = strcspn(text, "\n");
+    const char *colour = *level == 'e' ? "red" : *level == 'w' ? "yellow" : "cyan";
+    dev_log_clock(cli, clock);
+    (void)snprintf(room, PIPE_BUF, "%s %s%.*s%s\n", clock, cli_colour(cli, colour),
+                   len < TEXT_MAX ? (int)len : TEXT_MAX, text, cli_colour(cli, "reset"));
+    return slice_str(room);
+}
+
+void dev_log(const struct up *up, const char *level, const char *format, ...)
+{
+    char text[TEXT_MAX], room[PIPE_BUF];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    (void)control_mask(text, "");
+    if (!up->dev) {
+        log_line(level, "%s", text);
+    } else if (has_room(STDERR_FILENO, 0)) {
+        struct slice line = format_line(up->cli, level, text, room);
+        (void)!write(STDERR_FILENO, line.data, line.len);
+    }
+}
+
+struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[PIPE_BUF])
+{
+    char text[PIPE_BUF + 1];
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(line));
+    if (strlen(text) <= TEXT_AT || text[LEVEL_AT - 2] != 'Z' || fnmatch(TIME_PATTERN "*", text, 0))
+        return line;
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
+        if (fnmatch(rules[i].pattern, text + LEVEL_AT, 0) == 0)
+            return rules[i].shown ? format_line(cli, text + LEVEL_AT, text + TEXT_AT, room)
+                                  : SLICE_EMPTY;
+    return line;
+}

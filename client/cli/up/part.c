@@ -1,0 +1,219 @@
+/* part.c: a part that dies is started again, unless it has never worked. */
+#include "client/cli/up/part.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/up/addresses.h"
+#include "client/cli/up/dev_log.h"
+#include "client/cli/up/job_lines.h"
+#include "client/cli/up/part_args.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/signals.h"
+
+#define BACKOFF_MIN_MS 100
+#define BACKOFF_MAX_MS 10000 /* a part that has run this long starts again at once */
+#define STOP_MS        10000 /* from SIGTERM to SIGKILL; the worker has its own limit */
+#define DEV_STOP_MS    1000
+#define LISTENING      "muster-worker: listening " /* with --app-listen, it is ready then */
+
+static const struct {
+    const char *name;
+    const char *ready; /* how its ready line begins */
+    enum section section;
+    bool reloads; /* on SIGHUP */
+} rows[PART_COUNT] = {
+    [PART_BROKER] = {"the broker", "musterd: ready ", SECTION_BROKER, true},
+    [PART_DEFAULTS] = {"muster defaults", NULL, SECTION_DEFAULTS, false},
+    [PART_WEB] = {"muster web", "muster web: ready ", SECTION_WEB, true},
+    [PART_JOB_LINES] = {"the display of jobs", JOB_LINES_READY, SECTION_WEB, false},
+    [PART_SCHEDULER] = {"the scheduler", "muster scheduler: ready ", SECTION_SCHEDULES, true},
+    [PART_WORKER] = {"the worker", "muster-worker: ready ", SECTION_WORKER, true},
+};
+
+/* ---- start ---- */
+
+/* In a session of its own, the part does not get Ctrl-C, so we decide the order. If we are killed,
+ * so is it: all parts are made for that. */
+_Noreturn static void run_child(struct up *up, enum part_id id, pid_t parent, int out, int err)
+{
+    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (setsid() < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent ||
+        dup2(null, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
+        (err >= 0 && dup2(err, STDERR_FILENO) < 0))
+        _exit(EXIT_FAILURE);
+    (void)close(up->lock_fd);
+    signals_default();
+    _exit(part_become(up, id));
+}
+
+/* Returns the child's end, or -1. */
+static int open_relay(struct relay *r)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC))
+        return -1;
+    (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    r->from = ends[0];
+    return ends[1];
+}
+
+void part_start(struct up *up, enum part_id id)
+{
+    struct part *p = &up->parts[id];
+    int out = open_relay(&p->out), err = up->dev ? open_relay(&p->err) : -1;
+    pid_t parent = getpid(), pid = out < 0 ? -1 : fork();
+    if (pid == 0)
+        run_child(up, id, parent, out, err);
+    if (pid < 0)
+        log_line("error", "cannot start %s: %s", rows[id].name, strerror(errno));
+    if (out >= 0)
+        (void)close(out);
+    if (err >= 0)
+        (void)close(err);
+    p->state = PART_STARTING;
+    p->started_ms = clock_ms();
+    p->pid = pid;
+    if (pid < 0)
+        part_ended(up, id, W_EXITCODE(EXIT_FAILURE, 0));
+}
+
+/* ---- output ---- */
+
+struct source {
+    struct up *up;
+    enum part_id id;
+    char line[PIPE_BUF + 1];
+};
+
+static bool begins(struct slice line, const char *start)
+{
+    return line.len >= strlen(start) && memcmp(line.data, start, strlen(start)) == 0;
+}
+
+static struct slice filter_out(void *user, struct slice line)
+{
+    struct source *s = user;
+    struct part *p = &s->up->parts[s->id];
+    const char *ready = rows[s->id].ready;
+    if (!ready)
+        return SLICE_EMPTY;
+    bool listens = s->id == PART_WORKER && begins(line, LISTENING);
+    if (!listens && !begins(line, ready))
+        return line;
+    if (p->state != PART_STARTING)
+        return SLICE_EMPTY;
+    p->state = PART_READY;
+    p->proven = true;
+    (void)snprintf(s->line, sizeof s->line, "%.*s", SLICE_FMT(line));
+    if (s->id == PART_BROKER)
+        addresses_take_broker(s->up, s->line);
+    if (s->id == PART_WEB)
+        addresses_take_web(s->up, s->line);
+    if (listens)
+        addresses_take_channel(s->up, s->line);
+    return SLICE_EMPTY;
+}
+
+static struct slice filter_err(void *user, struct slice line)
+{
+    struct source *s = user;
+    return dev_log_filter(s->up->cli, line, s->line);
+}
+
+void part_relay(struct up *up, enum part_id id)
+{
+    struct source s = {.up = up, .id = id};
+    relay_run(&up->parts[id].out, filter_out, &s);
+    relay_run(&up->parts[id].err, filter_err, &s);
+}
+
+/* ---- signals ---- */
+
+/* A second SIGTERM makes the worker give back the jobs that still run. */
+void part_stop(struct up *up, enum part_id id)
+{
+    struct part *p = &up->parts[id];
+    bool first = p->state != PART_STOPPING;
+    (void)kill(p->pid, first || (id == PART_WORKER && !p->hurried) ? SIGTERM : SIGKILL);
+    (void)kill(p->pid, SIGCONT);
+    p->state = PART_STOPPING;
+    p->hurried = !first;
+    p->due_ms = clock_ms() + STOP_MS;
+    if (first && id == PART_WORKER)
+        p->due_ms = up->dev ? clock_ms() + DEV_STOP_MS : UINT64_MAX;
+}
+
+void part_reload(struct up *up, enum part_id id)
+{
+    struct part *p = &up->parts[id];
+    if (rows[id].reloads && (p->state == PART_STARTING || p->state == PART_READY))
+        (void)kill(p->pid, SIGHUP);
+}
+
+/* ---- end ---- */
+
+static void restart_later(struct up *up, enum part_id id, int status)
+{
+    struct part *p = &up->parts[id];
+    char how[100], wait[DURATION_TEXT_BYTES];
+    uint64_t now = clock_ms(), longer = 2 * p->backoff_ms;
+    bool often = longer && now - p->started_ms < BACKOFF_MAX_MS;
+    p->backoff_ms = !often ? BACKOFF_MIN_MS : longer < BACKOFF_MAX_MS ? longer : BACKOFF_MAX_MS;
+    p->due_ms = now + p->backoff_ms;
+    if (WIFSIGNALED(status))
+        (void)snprintf(how, sizeof how, "was killed by signal %d", WTERMSIG(status));
+    else
+        (void)snprintf(how, sizeof how, "exited with status %d", WEXITSTATUS(status));
+    duration_format(p->backoff_ms, wait);
+    dev_log(up, "warn", "%s %s; it starts again in %s", rows[id].name, how, wait);
+}
+
+/* The part has said why. */
+static void give_up(struct up *up, enum part_id id, int status)
+{
+    bool in_file = up->config.hashes[rows[id].section];
+    bool wrong = status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
+    if (up->dev && in_file && (wrong || up->announced)) {
+        up->parts[id].state = PART_IDLE;
+        dev_log(up, "warn", "waiting for %s to be corrected", up->config.path);
+        return;
+    }
+    up->status = cli_error_code(up->cli, wrong ? EXIT_USAGE : EXIT_FAILURE, "not_started",
+                                "%s did not start%s%s%s%s", rows[id].name,
+                                in_file ? "; its settings are under `" : "",
+                                in_file ? section_names[rows[id].section] : "",
+                                in_file ? "` in " : "", in_file ? up->config.path : "");
+    up->parts[id].state = PART_IDLE;
+    up->quitting = true;
+    up->stop_from = 0;
+}
+
+void part_ended(struct up *up, enum part_id id, int status)
+{
+    struct part *p = &up->parts[id];
+    struct source s = {.up = up, .id = id};
+    relay_end(&p->out, filter_out, &s);
+    relay_end(&p->err, filter_err, &s);
+    /* SIGHUP ends a program that has only just started */
+    bool meant = p->state == PART_STOPPING || (WIFSIGNALED(status) && WTERMSIG(status) == SIGHUP);
+    p->pid = 0;
+    p->state = PART_DUE;
+    p->due_ms = 0;
+    if (meant)
+        return;
+    if (id == PART_DEFAULTS && status == 0) {
+        p->state = PART_IDLE;
+        p->proven = true;
+    } else if (!p->proven && (WIFEXITED(status) || !up->announced) && (up->dev || !up->announced)) {
+        give_up(up, id, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
+    } else {
+        restart_later(up, id, status);
+    }
+}

@@ -1,0 +1,167 @@
+/* part_args.c: each program reads its own section of muster.yaml; options only connect them. This
+ * runs in the new process, so nothing needs to be freed. */
+#include "client/cli/up/part_args.h"
+
+#include <stdlib.h>
+
+#include "client/cli/program_exec.h"
+#include "client/cli/up/addresses.h"
+#include "client/cli/up/data_dir.h"
+#include "client/cli/up/job_lines.h"
+
+#define WORDS_MAX (OPTION_TEXTS_MAX + 20)
+
+struct words {
+    char *list[WORDS_MAX];
+    size_t count;
+    bool no_memory;
+};
+
+static void add(struct words *w, const char *word)
+{
+    w->list[w->count] = strdup(word);
+    w->no_memory = w->no_memory || !w->list[w->count];
+    w->count++;
+}
+
+/* Adds nothing without a value. */
+static void add_option(struct words *w, const char *name, const char *value)
+{
+    if (value && asprintf(&w->list[w->count++], "--%s=%s", name, value) < 0)
+        w->no_memory = true;
+}
+
+static bool is_set(const struct up *up, enum section section, const char *key, const char *variable)
+{
+    return config_file_value(&up->config, section, key, variable) != NULL;
+}
+
+static void add_program(struct words *w, const struct up *up, const char *name,
+                        enum section section)
+{
+    add(w, name);
+    add_option(w, "config", up->config.hashes[section] ? up->config.path : NULL);
+}
+
+static void broker_words(struct words *w, const struct up *up)
+{
+    char room[ADDRESS_BYTES];
+    add_program(w, up, "musterd", SECTION_BROKER);
+    add_option(w, "data", up->data);
+    for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
+        add_option(w, socket_names[i], address_of_socket(up, i, room));
+    if (!up->dev)
+        return;
+    add_option(w, "log-format", "text");
+    /* The worker of an earlier `muster dev` never comes back. */
+    if (!is_set(up, SECTION_BROKER, "restart-grace", "MUSTERD_RESTART_GRACE"))
+        add_option(w, "restart-grace", "2s");
+}
+
+static void web_words(struct words *w, const struct up *up)
+{
+    char path[PATH_MAX];
+    add_program(w, up, "muster-web", SECTION_WEB);
+    add_option(w, "broker", up->endpoints[SOCKET_FRONTEND]);
+    add_option(w, "listen", *up->listen ? up->listen : up->options->listen);
+    add_option(w, "key", up->cli->key);
+    add_option(w, "server-key", up->cli->server_key);
+    if (up->dev || !is_set(up, SECTION_WEB, "data", NULL))
+        add_option(w, "data", data_dir_path(up, DATA_WEB, path));
+    if (*up->token && address_is_open(up) &&
+        !is_set(up, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS"))
+        add_option(w, "tokens", data_dir_path(up, DATA_TOKENS, path));
+}
+
+static void worker_words(struct words *w, const struct up *up)
+{
+    const struct up_options *o = up->options;
+    add_program(w, up, "muster-worker", SECTION_WORKER);
+    add_option(w, "broker", up->endpoints[SOCKET_BACKEND]);
+    add_option(w, "app", up->app);
+    add_option(w, "app-listen", *up->channel ? up->channel : o->app_listen);
+    add_option(w, "slots", o->slots);
+    add_option(w, "processes", o->processes);
+    add_option(w, "max-memory", o->max_memory);
+    for (size_t i = 0; i < o->queues.count; i++)
+        add_option(w, "queue", o->queues.list[i]);
+    /* for handlers that submit jobs */
+    (void)setenv("MUSTER_URL", up->url, 1);
+    (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);
+    if (*up->token && address_is_open(up))
+        (void)setenv("MUSTER_TOKEN", up->token, 0);
+    if (o->app_listen)
+        (void)setenv("MUSTER_CHANNEL_TOKEN", up->token, 0);
+}
+
+/* Our own clients have the same key as web. */
+static void connect_cli(const struct up *up)
+{
+    struct cli *cli = up->cli;
+    cli->broker = up->endpoints[SOCKET_FRONTEND];
+    if (!cli->key)
+        cli->key = config_file_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
+    if (!cli->server_key)
+        cli->server_key =
+            config_file_value(&up->config, SECTION_WEB, "server-key", "MUSTER_SERVER_KEY");
+}
+
+static void add_command(struct words *w, const struct up *up, const char *command)
+{
+    connect_cli(up);
+    add(w, "muster");
+    add_option(w, "broker", up->cli->broker);
+    add_option(w, "key", up->cli->key);
+    add_option(w, "server-key", up->cli->server_key);
+    add(w, command);
+}
+
+static void defaults_words(struct words *w, const struct up *up)
+{
+    add_command(w, up, "defaults");
+    add(w, "set");
+    add(w, "--replace");
+    add_option(w, "file", up->config.path);
+}
+
+/* In production, a file that is missing or empty by mistake must not delete the schedules. */
+static void scheduler_words(struct words *w, const struct up *up)
+{
+    add_command(w, up, "scheduler");
+    if (!up->dev && !sections_used(&up->config.tree, SECTION_COUNT))
+        return;
+    add_option(w, "source", CONFIG_FILE_NAME);
+    if (up->dev)
+        add(w, "--optional");
+    add(w, "--");
+    add(w, up->config.path);
+}
+
+bool part_wanted(const struct up *up, enum part_id id)
+{
+    if (id == PART_DEFAULTS)
+        return up->config.hashes[SECTION_DEFAULTS];
+    if (id == PART_JOB_LINES)
+        return up->dev;
+    return id != PART_WORKER || up->app || up->options->app_listen ||
+           is_set(up, SECTION_WORKER, "app", NULL) ||
+           is_set(up, SECTION_WORKER, "app-listen", NULL) ||
+           is_set(up, SECTION_WORKER, "exec", NULL) || is_set(up, SECTION_WORKER, "serve", NULL);
+}
+
+int part_become(struct up *up, enum part_id id)
+{
+    static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
+        [PART_BROKER] = broker_words, [PART_DEFAULTS] = defaults_words,
+        [PART_WEB] = web_words,       [PART_SCHEDULER] = scheduler_words,
+        [PART_WORKER] = worker_words,
+    };
+    struct words w = {0};
+    if (id == PART_JOB_LINES) {
+        connect_cli(up);
+        return job_lines_run(up->cli, up->url);
+    }
+    fill[id](&w, up);
+    return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")
+                       : program_exec(up->cli, w.list);
+}

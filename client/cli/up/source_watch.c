@@ -1,0 +1,142 @@
+/* source_watch.c: compares scans of the whole tree, so it does not matter how an editor saves.
+ * inotify only says when to scan; without it, scans are regular. */
+#include "client/cli/up/source_watch.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <stdio.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include "proto/base/map.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/file_stamp.h"
+
+#define SETTLE_MS   60  /* saving takes several steps */
+#define POLL_MS     300 /* without inotify */
+#define ENTRIES_MAX 100000
+#define EVENTS      (IN_CLOSE_WRITE | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVE | IN_ONLYDIR)
+
+/* Whether the word is in a list that has a space before and after each. */
+static bool is_among(const char *word, const char *list)
+{
+    char spaced[NAME_MAX + 3];
+    (void)snprintf(spaced, sizeof spaced, " %s ", word);
+    return strstr(list, spaced) != NULL;
+}
+
+static bool is_source_directory(const char *name)
+{
+    return *name != '.' && !is_among(name, " node_modules __pycache__ venv coverage log logs tmp ");
+}
+
+/* Only known types count, because handlers write files, too. Without a suffix, it may be a
+ * program. */
+static bool may_be_source(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    if (*name == '.')
+        return strcmp(name, ".env") == 0 ||
+               (strncmp(name, ".env.", 5) == 0 && !strstr(name, ".sw"));
+    return !dot || is_among(dot + 1, " js jsx mjs cjs ts tsx mts cts py rb php pl lua sh ") ||
+           is_among(name, " package.json tsconfig.json ");
+}
+
+/* ---- scanning ---- */
+
+static void stop_notifications(struct source_watch *w)
+{
+    source_watch_fini(w);
+    w->trouble = "the limit of inotify is reached, so files are checked several times a second; to "
+                 "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
+}
+
+/* A directory is watched before it is read, so nothing is missed. */
+static void take_directory(struct source_watch *w, FTS *walk, FTSENT *entry)
+{
+    if (entry->fts_level > 0 && !is_source_directory(entry->fts_name))
+        (void)fts_set(walk, entry, FTS_SKIP);
+    else if (w->fd >= 0 && inotify_add_watch(w->fd, entry->fts_path, EVENTS) < 0 && errno == ENOSPC)
+        stop_notifications(w);
+}
+
+static void take_file(struct source_watch *w, const FTSENT *entry)
+{
+    struct stat about;
+    if (!may_be_source(entry->fts_name) || stat(entry->fts_path, &about) ||
+        !S_ISREG(about.st_mode) || (!strchr(entry->fts_name, '.') && !(about.st_mode & S_IXUSR)))
+        return;
+    struct file_stamp stamp = file_stamp_of(&about);
+    w->sum += hash_bytes(slice_str(entry->fts_path)) ^ hash_bytes(slice_of(&stamp, sizeof stamp));
+    if (stamp.changed_ns <= w->newest_ns)
+        return;
+    w->newest_ns = stamp.changed_ns;
+    (void)snprintf(w->newest, sizeof w->newest, "%s", entry->fts_path + strlen("./"));
+}
+
+static void scan(struct source_watch *w)
+{
+    FTS *walk = fts_open((char *[]){".", NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    size_t count = 0;
+    w->sum = 0;
+    w->newest[0] = '\0';
+    for (FTSENT *entry; walk && count < ENTRIES_MAX && (entry = fts_read(walk)); count++) {
+        if (entry->fts_info == FTS_D)
+            take_directory(w, walk, entry);
+        else if (entry->fts_info != FTS_DP)
+            take_file(w, entry);
+    }
+    if (count == ENTRIES_MAX && !w->cut)
+        w->trouble = "there are too many files below this folder to watch them all; run muster dev "
+                     "in your project's folder";
+    w->cut = count == ENTRIES_MAX;
+    if (walk)
+        (void)fts_close(walk);
+}
+
+/* ---- notifications ---- */
+
+static bool matters(const struct inotify_event *event)
+{
+    if (!event->len)
+        return event->mask & IN_Q_OVERFLOW;
+    return event->mask & IN_ISDIR ? is_source_directory(event->name) : may_be_source(event->name);
+}
+
+static bool was_notified(const struct source_watch *w)
+{
+    _Alignas(struct inotify_event) char bytes[16384];
+    ssize_t len = w->fd < 0 ? 0 : read(w->fd, bytes, sizeof bytes);
+    for (ssize_t at = 0; at < len;) {
+        const struct inotify_event *event = (const void *)(bytes + at);
+        if (matters(event))
+            return true;
+        at += (ssize_t)(sizeof *event + event->len);
+    }
+    return false;
+}
+
+const char *source_watch_look(struct source_watch *w)
+{
+    bool first = !w->begun;
+    uint64_t now = clock_ms(), before = w->sum;
+    w->begun = true;
+    if (first && (w->fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) < 0)
+        stop_notifications(w);
+    if (was_notified(w) && w->due_ms == UINT64_MAX)
+        w->due_ms = now + SETTLE_MS;
+    if (now < w->due_ms)
+        return NULL;
+    scan(w);
+    w->due_ms = w->fd >= 0 ? UINT64_MAX : clock_ms() + POLL_MS;
+    if (first || w->sum == before)
+        return NULL;
+    return *w->newest ? w->newest : "a file";
+}
+
+void source_watch_fini(struct source_watch *w)
+{
+    if (w->fd >= 0)
+        (void)close(w->fd);
+    w->fd = -1;
+}

@@ -1,0 +1,192 @@
+/* supervise.c: each turn stops the last part that must stop, and starts those that are due. */
+#include "client/cli/up/supervise.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/up/dev.h"
+#include "client/cli/up/part.h"
+#include "client/cli/up/part_args.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
+
+#define ECHO_MS 200 /* launchers such as npm pass on a Ctrl-C that we have got already */
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- parts ---- */
+
+/* These two return when they have more to do. */
+
+static uint64_t stop_last(struct up *up)
+{
+    for (enum part_id id = PART_COUNT; id-- > up->stop_from;) {
+        struct part *p = &up->parts[id];
+        if (!p->pid)
+            continue;
+        if (p->state != PART_STOPPING || clock_ms() >= p->due_ms)
+            part_stop(up, id);
+        return p->due_ms;
+    }
+    if (!up->quitting)
+        up->stop_from = PART_COUNT;
+    return UINT64_MAX;
+}
+
+static void announce(struct up *up)
+{
+    up->announced = true;
+    printf("muster %s: ready url=%s\n", up_name(up), up->url);
+    (void)fflush(stdout);
+    notify_state("READY=1");
+    if (up->dev)
+        dev_greet(up);
+    if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
+        cli_note(up->cli, "other muster commands need MUSTER_BROKER=%s",
+                 up->endpoints[SOCKET_FRONTEND]);
+}
+
+/* Whether the later parts must wait for this one. dev does not wait for code that is broken. */
+static bool holds_up(const struct up *up, enum part_id id)
+{
+    const struct part *p = &up->parts[id];
+    if (id == PART_BROKER || id == PART_WEB)
+        return p->state != PART_READY;
+    if (id == PART_WORKER && up->dev && !up->options->app_listen)
+        return false;
+    return !up->announced && !p->proven;
+}
+
+/* A worker that drains needs broker and web, so they are started again even then. */
+static uint64_t start_due(struct up *up)
+{
+    enum part_id end = up->stop_from;
+    uint64_t next_ms = UINT64_MAX;
+    if (up->quitting && up->parts[PART_WORKER].pid)
+        end = PART_WEB + 1;
+    for (enum part_id id = 0; id < end; id++) {
+        struct part *p = &up->parts[id];
+        if (!part_wanted(up, id))
+            continue;
+        if (p->state == PART_DUE && clock_ms() >= p->due_ms)
+            part_start(up, id);
+        if (p->state == PART_DUE)
+            next_ms = earlier(next_ms, p->due_ms);
+        if (holds_up(up, id))
+            return next_ms;
+    }
+    if (!up->announced && up->stop_from == PART_COUNT)
+        announce(up);
+    return next_ms;
+}
+
+static bool any_runs(const struct up *up)
+{
+    for (enum part_id id = 0; id < PART_COUNT; id++)
+        if (up->parts[id].pid)
+            return true;
+    return false;
+}
+
+/* ---- signals ---- */
+
+/* As the first process of a container, we also get the orphans of others. */
+static void reap(struct up *up)
+{
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
+        for (enum part_id id = 0; id < PART_COUNT; id++)
+            if (up->parts[id].pid == pid)
+                part_ended(up, id, status);
+}
+
+static void quit(struct up *up)
+{
+    struct part *worker = &up->parts[PART_WORKER];
+    if (!up->quitting)
+        up->signalled_ms = clock_ms();
+    else if (clock_ms() >= up->signalled_ms + ECHO_MS && worker->state == PART_STOPPING &&
+             !worker->hurried)
+        worker->due_ms = 0;
+    up->quitting = true;
+    up->stop_from = 0;
+    notify_state("STOPPING=1");
+}
+
+static void reload(struct up *up)
+{
+    if (up->parts[PART_DEFAULTS].state == PART_IDLE)
+        up->parts[PART_DEFAULTS].state = PART_DUE;
+    for (enum part_id id = 0; id < PART_COUNT; id++)
+        part_reload(up, id);
+}
+
+static int open_signals(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGHUP);
+    sigaddset(&set, SIGCHLD);
+    (void)signal(SIGPIPE, SIG_IGN);
+    return sigprocmask(SIG_BLOCK, &set, NULL) ? -1 : signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void take_signals(struct up *up, int fd, bool in_terminal)
+{
+    struct signalfd_siginfo info;
+    while (read(fd, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo == SIGCHLD)
+            reap(up);
+        else if (info.ssi_signo == SIGHUP && !in_terminal)
+            reload(up);
+        else
+            quit(up);
+    }
+}
+
+/* ---- the loop ---- */
+
+static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
+{
+    struct pollfd fds[2 * PART_COUNT + 2];
+    nfds_t count = 0;
+    for (enum part_id id = 0; id < PART_COUNT; id++) {
+        fds[count++] = relay_poll(&up->parts[id].out);
+        fds[count++] = relay_poll(&up->parts[id].err);
+    }
+    fds[count++] = (struct pollfd){.fd = signal_fd, .events = POLLIN};
+    fds[count++] = (struct pollfd){.fd = up->quitting ? -1 : up->sources.fd, .events = POLLIN};
+    uint64_t now = clock_ms();
+    (void)poll(fds, count, due_ms <= now ? 0 : (int)earlier(due_ms - now, INT_MAX));
+}
+
+int supervise(struct up *up)
+{
+    bool in_terminal = isatty(STDIN_FILENO); /* it is none any more when it has been closed */
+    int signal_fd = open_signals();
+    if (signal_fd < 0)
+        return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
+    while (!up->quitting || any_runs(up)) {
+        uint64_t due_ms = up->dev && !up->quitting ? dev_turn(up) : UINT64_MAX;
+        due_ms = earlier(due_ms, stop_last(up));
+        if (up->announced || !up->config_broken)
+            due_ms = earlier(due_ms, start_due(up));
+        if (up->quitting && !any_runs(up))
+            break;
+        wait_until(up, signal_fd, earlier(due_ms, notify_deadline()));
+        notify_alive(clock_ms());
+        for (enum part_id id = 0; id < PART_COUNT; id++)
+            part_relay(up, id);
+        take_signals(up, signal_fd, in_terminal);
+    }
+    (void)close(signal_fd);
+    return up->status;
+}

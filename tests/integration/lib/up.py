@@ -1,0 +1,97 @@
+"""`muster up` and `muster dev` in a test's folder, and an application for them."""
+import json
+import os
+import re
+import sys
+import urllib.request
+
+from lib.cluster import Case
+from lib.programs import bin_folder, marked, wait_for
+
+# Speaks the channel, with a thread for each job. A job waits until the file that its args name
+# exists, and can then submit another job over HTTP.
+APP = '''
+import json, os, socket, sys, threading, time, urllib.request
+VERSION = %d
+channel = socket.socket(fileno=3)
+def send(line):
+    channel.sendall(json.dumps(line).encode() + b"\\n")
+def run(job):
+    args = job["args"]
+    while "gate" in args and not os.path.exists(args["gate"]):
+        time.sleep(0.02)
+    if "submit" in args:
+        urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/jobs", b'{"kind": "child"}').close()
+    if "error" in args:
+        send({"token": job["token"], "error": {"code": "bad", "message": args["error"]}})
+    else:
+        send({"token": job["token"], "ok": [VERSION, *sys.argv[1:]]})
+print("application", VERSION, "starts", flush=True)
+send({"hello": 1, "slots": 4, "kinds": ["work"], "queues": ["default"]})
+for line in map(json.loads, channel.makefile()):
+    if "kind" in line:
+        threading.Thread(target=run, args=[line], daemon=True).start()
+'''
+COMMAND = ("--", sys.executable, "-B", "-S", "app.py")
+ANY_PORT = ("--listen", "127.0.0.1:0")
+
+
+class UpCase(Case):
+    broker_first = False
+
+    def setUp(self):
+        super().setUp()
+        self.folder = self.cluster.folder
+        self.cluster.environment["HOME"] = str(self.folder)
+        self.url = None
+
+    def save(self, name, text):
+        """Saves as many editors do: under another name, which is then renamed."""
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.with_name(".saving").write_text(text)
+        os.rename(path.with_name(".saving"), path)
+
+    def launch(self, *words, before=(), **more):
+        return self.cluster.start(f"{words[0]}-{self.cluster.started}",
+                                  [*before, bin_folder() / "muster", *words], **more)
+
+    def ready(self, program):
+        self.url = program.wait_ready(r"^muster (?:up|dev): ready url=(\S+)$")[1]
+        return program
+
+    def start(self, *words, **more):
+        return self.ready(self.launch(*words, **more))
+
+    def http(self, path, body=None, **headers):
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"{self.url}/v1/{path}", data, headers)
+        with urllib.request.urlopen(request, timeout=30) as answer:
+            return json.load(answer)
+
+    def send(self, kind="work", args=None, **options):
+        return self.http("jobs", {"kind": kind, "args": args or {}, **options})["id"]
+
+    def reaches(self, job, state):
+        def look():
+            found = self.http(f"jobs/{job}")
+            return found["state"] == state and found
+        return wait_for(look, lambda: f"{state}: {self.http(f'jobs/{job}')}")
+
+    def result(self, *job, **options):
+        return self.reaches(self.send(*job, **options), "completed")["result"]
+
+    def says(self, program, pattern, count=1):
+        """Waits until the program has printed this, on either output."""
+        wait_for(lambda: len(re.findall(pattern, program.out() + program.log(), re.M)) >= count,
+                 lambda: f"{pattern}\n{program.out()}{program.log()}")
+
+    def part(self, program, pattern):
+        """The ID of the program's child whose command line matches, or None."""
+        with open(f"/proc/{program.pid}/task/{program.pid}/children", encoding="ascii") as file:
+            children = file.read().split()
+        return next((pid for pid, command in marked(self.cluster.marker)
+                     if str(pid) in children and re.search(pattern, command)), None)
+
+    def assertNothingRuns(self):
+        wait_for(lambda: not marked(self.cluster.marker), lambda: marked(self.cluster.marker))

@@ -1,0 +1,138 @@
+"""muster dev: what it prints, and what it does when files are saved."""
+import json
+import re
+import signal
+import socket
+import subprocess
+import urllib.error
+
+from lib.main import main
+from lib.programs import quiet_time, wait_for
+from lib.up import ANY_PORT, APP, COMMAND, UpCase
+
+SCHEDULE = "schedules:\n  %s: {every: 1h, kind: other}\n"
+# In a user namespace, the limit can be lowered without harm to others.
+FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
+               'echo 1 >/proc/sys/user/max_inotify_watches && exec "$@"', "sh"]
+
+
+class Dev(UpCase):
+    def soon(self, condition, what):
+        began = quiet_time()
+        wait_for(condition, what)
+        self.assertLess(quiet_time() - began, 1, what)
+
+    def schedules(self):
+        return [one["name"] for one in self.http("schedules")]
+
+    def test_code_and_jobs(self):
+        self.save("app.py", "this is no Python")
+        dev = self.start("dev", *ANY_PORT, *COMMAND)
+        self.assertEqual((self.folder / ".muster/.gitignore").read_text(), "*\n")
+        job = self.send()
+        self.says(dev, "SyntaxError")
+        self.save("app.py", APP % 1)
+        self.assertEqual(len(self.reaches(job, "completed")["attempts"]), 1)
+        link = re.escape(f"{self.url}/job?id=")
+        self.says(dev, rf"^\d\d:\d\d:\d\d completed work in \S+  {link}{job}$")
+
+        job = self.send(args={"error": "no \x1b[2Jluck"}, max_attempts=2, backoff="fixed:10ms")
+        self.says(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
+        self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
+        self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
+        self.assertNotIn("\x1b", dev.out())
+
+        for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes"):
+            self.save(name, "")
+        self.save("app.py", APP % 2)
+        self.soon(lambda: self.result() == [2], "new code")
+        self.save("src/new/deep.py", "")
+        self.says(dev, "application 2 starts", 2)
+        (self.folder / "src/new/deep.py").write_text("# in place")
+        self.says(dev, "application 2 starts", 3)
+        errors = dev.log().count("SyntaxError")
+        self.save("app.py", "nor is this, either:")
+        self.says(dev, "SyntaxError", errors + 1)
+        self.assertEqual(self.result(), [2])
+        self.assertEqual(re.findall(r"(\S+) changed; reloading", dev.log()),
+                         ["app.py", "app.py", "src/new/deep.py", "src/new/deep.py", "app.py"])
+
+        job = self.send(args={"gate": "gate"})
+        self.reaches(job, "running")
+        began = quiet_time()
+        dev.signal(signal.SIGINT)
+        self.assertEqual(dev.wait(), 0)
+        self.assertLess(quiet_time() - began, 2.5)
+        self.assertNothingRuns()
+        self.assertNotRegex(dev.log(), r" info |joined|\d{4}-\d\d-\d\dT")
+
+        self.save("app.py", APP % 3)
+        self.save("gate", "")
+        self.start("dev", *ANY_PORT, *COMMAND)
+        self.assertEqual(self.reaches(job, "completed")["failures"], 0)
+
+    def test_muster_yaml(self):
+        self.save("muster.yaml", "worker: [")
+        dev = self.launch("dev", *ANY_PORT)
+        self.says(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
+        (self.folder / "muster.yaml").unlink()
+        self.ready(dev)
+        for name in "aba":
+            self.save("muster.yaml", SCHEDULE % name)
+            self.soon(lambda name=name: self.schedules() == [name], f"schedule {name}")
+
+        self.save("muster.yaml", SCHEDULE % "c" + "worker: {\n")
+        self.says(dev, "muster.yaml:4:1: ")
+        self.assertEqual(self.schedules(), ["a"])
+        self.save("muster.yaml", "worker:\n  exec: {work: echo 1}\n  slots: many\n")
+        self.says(dev, "muster.yaml:3:10: ")
+        self.save("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
+                                 "    work: {priority: 1, max_attempts: 3}\n"
+                                 "    other: {priority: 2}\n")
+        self.assertEqual(self.result(), 1)
+        self.assertEqual(self.schedules(), [])
+
+        def options(kind):
+            job = self.http(f"jobs/{self.send(kind, delay='1h')}")
+            return job["priority"], job["max_attempts"]
+        wait_for(lambda: (options("work"), options("other")) == ((1, 3), (2, 25)), "defaults")
+        old = self.part(dev, "^muster-worker")
+        self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
+                                 "defaults: {kinds: {work: {priority: 7}}}\n")
+        wait_for(lambda: self.part(dev, "^muster-worker") not in (old, None), "a new worker")
+        self.assertEqual(self.result(), 2)
+        wait_for(lambda: (options("work"), options("other")) == ((7, 25), (5, 25)), "defaults")
+        self.assertEqual(dev.log().count("muster.yaml:4:1: "), 1)
+        self.assertEqual(dev.stop(), 0)
+
+    def test_beyond_the_limit_of_inotify(self):
+        if subprocess.run([*FEW_WATCHES, "true"], capture_output=True, check=False).returncode:
+            self.skipTest("needs a user namespace")
+        self.save("src/work.sh", "echo 1")
+        self.save("app.py", APP % 1)
+        dev = self.start("dev", *ANY_PORT, *COMMAND, before=FEW_WATCHES)
+        self.says(dev, "the limit of inotify is reached")
+        self.save("src/work.sh", "echo 2")
+        self.soon(lambda: "src/work.sh changed" in dev.log(), "the change")
+
+    def test_in_a_container_everything_needs_the_token(self):
+        words = ("dev", "--listen", "0.0.0.0:0", "--app-listen", "127.0.0.1:0")
+        dev = self.start(*words)
+        self.says(dev, "MUSTER_CHANNEL_TOKEN=")
+        told = dict(re.findall(r"^  (MUSTER_\w+)=(.*)$", dev.out(), re.M))
+        with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
+            self.send()
+        job = self.http("jobs", {"kind": "work"}, Authorization=f"Bearer {told['MUSTER_TOKEN']}")
+        host, port = told["MUSTER_CHANNEL"].removeprefix("tcp://").split(":")
+        with socket.create_connection((host, int(port)), 30) as channel:
+            hello = {"hello": 1, "slots": 1, "kinds": ["work"], "queues": ["default"],
+                     "token": told["MUSTER_CHANNEL_TOKEN"]}
+            channel.sendall(json.dumps(hello).encode() + b"\n")
+            with channel.makefile() as lines:
+                self.assertEqual(json.loads(lines.readline())["id"], job["id"])
+        self.assertEqual(dev.stop(), 0)
+        self.says(self.start(*words), f"MUSTER_TOKEN={told['MUSTER_TOKEN']}")
+
+
+if __name__ == "__main__":
+    main()

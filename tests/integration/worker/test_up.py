@@ -1,0 +1,128 @@
+"""muster up: its parts as real processes, and muster.yaml."""
+import os
+import pathlib
+import re
+import signal
+import socket
+
+from lib.keys import Keys
+from lib.main import enter_own_network, main
+from lib.programs import bin_folder, wait_for
+from lib.up import ANY_PORT, APP, COMMAND, UpCase
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/man/muster.yaml.5.md"
+EXAMPLE = re.search(r"tested: up -->\n```yaml\n(.*?)```", PAGE.read_text(), re.S)[1]
+
+
+class Up(UpCase):
+    def test_restarts_parts_reloads_and_stops_the_worker_first(self):
+        self.save("app.py", APP % 1)
+        words = ["it's", "a b", "$HOME;*", "", "--slots"]
+        up = self.start("up", *ANY_PORT, "--queue", "a", "--queue", "default", *COMMAND, *words)
+        self.assertEqual(self.result(queue="a"), [1, *words])
+
+        parts = ("^musterd", "^muster-web", " scheduler", "^muster-worker")
+        old = [self.part(up, name) for name in parts]
+        for pid in old:
+            os.kill(pid, signal.SIGKILL)
+        wait_for(lambda: all(self.part(up, name) not in (None, *old) for name in parts), "restarts")
+        self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
+        self.assertEqual(self.result()[0], 1)  # at the same URL
+
+        self.save("app.py", APP % 2)
+        up.signal(signal.SIGHUP)
+        wait_for(lambda: self.result()[0] == 2, "new code")
+
+        job = self.send(args={"gate": "gate", "submit": True})
+        self.reaches(job, "running")
+        up.signal(signal.SIGTERM)
+        self.says(up, "waiting up to 25s")
+        self.save("gate", "")
+        self.assertEqual(up.wait(), 0)
+        self.assertNothingRuns()
+        self.assertEqual(up.out().count("ready"), 1)
+        self.assertIn("application 2 starts\n", up.out())
+
+        up = self.start("up", *ANY_PORT)
+        self.assertEqual(self.http(f"jobs/{job}")["state"], "completed")
+        self.assertIsNone(self.part(up, "^muster-worker"))
+
+    def test_each_section_applies_and_nothing_survives_kill_9(self):
+        self.save("muster.yaml", EXAMPLE)
+        self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
+        (self.folder / "report.sh").chmod(0o755)
+        up = self.start("up", *ANY_PORT)
+        job = self.reaches(self.send("report.daily", {"password": "secret"}), "running")
+        self.assertEqual(job["max_attempts"], 5)
+        self.assertNotEqual(job["args"]["password"], "secret")
+        self.assertEqual(self.http("schedules/daily-report")["source"], "muster.yaml")
+
+        second = self.launch("up", *ANY_PORT)
+        self.assertEqual(second.wait(), 1)
+        self.assertRegex(second.log(), rf"/\.local/state/muster is in use by muster up, process "
+                                       rf"{up.pid}: stop that process, or .* --data DIR")
+        taken = self.launch("up", "--data", "other", "--listen", self.url.split("/")[2])
+        self.assertEqual(taken.wait(), 1)
+        self.assertIn("choose another port with --listen", taken.log())
+
+        wait_for((self.folder / "begun").exists, "the handler runs")
+        up.kill()
+        self.assertNothingRuns()
+
+    def test_errors_name_the_line(self):
+        cases = {
+            "# a\nworkers:\n  slots: 1\n": '2:1: unknown section "workers"; did you mean "worker"',
+            "lease: 10s\n": '1:1: unknown section "lease"; the sections are',
+            "web: 5\n": "1:6: the section web must be a map",
+            "web: {}\nbroker:\n  leese: 1s\n": '3:3: unknown key "leese"; the nearest is "lease"',
+            "broker: {}\nweb:\n  timeout: 5\n": "3:12: ",
+            "web: {}\nworker:\n  exec: {a: b}\n  slots: many\n": "4:10: ",
+            "web: {}\nschedules:\n  a: {cron: x, kind: a}\n": "3:13: a: ",
+            "web: {}\ndefaults:\n  kinds:\n    a: {attempts: 1}\n": '4:9: "attempts" is not',
+        }
+        for text, told in cases.items():
+            with self.subTest(text):
+                self.save("muster.yaml", text)
+                up = self.launch("up", *ANY_PORT)
+                self.assertEqual((up.wait(), up.out()), (2, ""))
+                self.assertIn(f"muster.yaml:{told}", up.log())
+                self.assertNothingRuns()
+
+    def test_it_is_closed_to_other_hosts(self):
+        self.save("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
+        for words, told in ((["--listen", "0.0.0.0:0"], "tokens"),
+                            ([*ANY_PORT, "--config", "open.yaml"], "from other machines")):
+            up = self.launch("up", *words)
+            self.assertEqual(up.wait(), 2)
+            self.assertIn(told, up.log())
+
+    def test_with_keys(self):
+        keys = Keys(self.cluster)
+        worker, server = keys.add("worker", "worker"), keys.broker.public
+        self.save("muster.yaml", f"""
+broker: {{key: {keys.broker.path}, keys: {keys.file}}}
+web: {{key: {keys.admin.path}, server-key: "{server}"}}
+worker: {{key: {worker.path}, server-key: "{server}", exec: {{work: echo 7}}}}
+schedules: {{a: {{every: 1h, kind: other}}}}
+defaults: {{}}
+""")
+        self.start("up", *ANY_PORT)
+        self.assertEqual(self.result(), 7)
+
+    def test_usual_ports(self):
+        if len(socket.if_nameindex()) > 1:
+            self.skipTest("needs a network namespace of its own")
+        self.start("dev")
+        self.assertEqual(self.url, "http://127.0.0.1:7680")
+        submit = self.cluster.start("submit", [bin_folder() / "muster", "submit", "a"])
+        self.assertEqual(submit.wait(), 0)
+        self.reaches(submit.out().strip(), "ready")
+        second = self.launch("up")
+        self.assertEqual(second.wait(), 1)
+        way_out = re.search(r"port 7680 is in use.* with (--listen \S+)$", second.log())[1]
+        self.start("up", *way_out.split())
+
+
+if __name__ == "__main__":
+    enter_own_network()
+    main()
