@@ -107,6 +107,7 @@ static void look_at_sources(struct up *up)
     if (!changed || !up->parts[PART_WORKER].pid)
         return;
     dev_log(up, "info", "%s changed; reloading", changed);
+    up->failed_start = (struct failed_start){0};
     part_reload(up, PART_WORKER);
 }
 

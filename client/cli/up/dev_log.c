@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
 
@@ -76,4 +77,18 @@ struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[
             return rules[i].shown ? format_line(cli, text + LEVEL_AT, text + TEXT_AT, room)
                                   : SLICE_EMPTY;
     return line;
+}
+
+bool dev_log_is_repeat(struct failed_start *first, struct slice line)
+{
+    static const char failed[] = " cannot be started: ";
+    uint64_t hash = hash_bytes(line);
+    for (size_t i = 0; first->over && i < first->count; i++)
+        if (first->hashes[i] == hash)
+            return true;
+    if (memmem(line.data, line.len, failed, strlen(failed)))
+        first->over = true;
+    else if (!first->over && first->count < FAILED_START_LINES)
+        first->hashes[first->count++] = hash;
+    return false;
 }

@@ -14,5 +14,8 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
 /* Returns what to show for a line on a part's standard error: nothing, the line, or a text in
  * `room`. */
 struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[PIPE_BUF]);
+/* Whether a line of a worker that is not ready only repeats the application's first failure. The
+ * worker keeps trying, but one stack trace is enough. */
+bool dev_log_is_repeat(struct failed_start *first, struct slice line);
 
 #endif

@@ -79,6 +79,8 @@ void part_start(struct up *up, enum part_id id)
         (void)close(err);
     p->state = PART_STARTING;
     p->started_ms = clock_ms();
+    if (id == PART_WORKER)
+        up->failed_start = (struct failed_start){0};
     p->pid = pid;
     if (pid < 0)
         part_ended(up, id, W_EXITCODE(EXIT_FAILURE, 0));
@@ -124,6 +126,9 @@ static struct slice filter_out(void *user, struct slice line)
 static struct slice filter_err(void *user, struct slice line)
 {
     struct source *s = user;
+    if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
+        dev_log_is_repeat(&s->up->failed_start, line))
+        return SLICE_EMPTY;
     return dev_log_filter(s->up->cli, line, s->line);
 }
 

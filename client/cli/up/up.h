@@ -37,6 +37,15 @@ enum part_state {
     PART_IDLE      /* it has done its work, or waits for better settings */
 };
 
+#define FAILED_START_LINES 200
+
+/* What an application has printed before it first failed to start. */
+struct failed_start {
+    uint64_t hashes[FAILED_START_LINES];
+    size_t count;
+    bool over; /* the worker has reported it */
+};
+
 struct part {
     enum part_state state;
     pid_t pid; /* 0: no process */
@@ -72,6 +81,7 @@ struct up {
     struct file_watch config_watch;
     uint64_t config_look_ms;
     struct source_watch sources;
+    struct failed_start failed_start;
 };
 
 static inline const char *up_name(const struct up *up)

@@ -26,11 +26,12 @@ class Dev(UpCase):
         return [one["name"] for one in self.http("schedules")]
 
     def test_code_and_jobs(self):
-        self.save("app.py", "this is no Python")
+        self.save("app.py", "print('tries', flush=True); exec('this is no Python')")
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual((self.folder / ".muster/.gitignore").read_text(), "*\n")
         job = self.send()
-        self.says(dev, "SyntaxError")
+        self.says(dev, "^tries$", 3)
+        self.assertEqual(dev.log().count("SyntaxError"), 1)
         self.save("app.py", APP % 1)
         self.assertEqual(len(self.reaches(job, "completed")["attempts"]), 1)
         link = re.escape(f"{self.url}/job?id=")
