@@ -1,6 +1,8 @@
 /* sections.c: finds and checks the keys at the top of muster.yaml. */
 #include "proto/settings/sections.h"
 
+#include "proto/base/text/lookalike.h"
+
 #define ALL "the sections are broker, web, worker, schedules and defaults"
 
 const char *const section_names[SECTION_COUNT] = {
@@ -31,11 +33,26 @@ bool section_is_extension(struct slice key)
     return key.len > 2 && memcmp(key.data, "x-", 2) == 0;
 }
 
+/* A no-break space after a colon makes text of what looks like a map. */
+static bool fault_lookalike(const struct yaml_tree *t, const struct yaml_node *node,
+                            struct yaml_faults *faults)
+{
+    struct lookalike found;
+    char text[LOOKALIKE_TEXT_SIZE];
+    if (!lookalike_find(yaml_text(t, node), 0, &found))
+        return false;
+    lookalike_tell(&found, text);
+    yaml_faults_add(faults, node->line, node->column, "%s", text);
+    return true;
+}
+
 static void check_pair(const struct yaml_tree *t, const struct yaml_pair *pair,
                        struct yaml_faults *faults)
 {
     struct nearest near;
     char hint[NEAREST_HINT_SIZE];
+    if (fault_lookalike(t, pair->key, faults) || fault_lookalike(t, pair->value, faults))
+        return;
     nearest_init(&near, yaml_text(t, pair->key));
     for (enum section i = 0; i < SECTION_COUNT; i++) {
         nearest_offer(&near, section_names[i]);
@@ -57,7 +74,7 @@ void sections_check(const struct yaml_tree *t, struct yaml_faults *faults)
 {
     const struct yaml_node *root = yaml_root(t);
     struct yaml_pair pair = {0};
-    if (root && root->kind != YAML_MAP)
+    if (root && root->kind != YAML_MAP && !fault_lookalike(t, root, faults))
         yaml_faults_add(faults, root->line, root->column, "the file must be a map; " ALL);
     while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair))
         if (!section_is_extension(yaml_text(t, pair.key)))

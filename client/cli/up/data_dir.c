@@ -89,9 +89,11 @@ int data_dir_open(struct up *up)
     }
     if (!path)
         path = config_file_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
-    if ((!path || !*path) && setting_default_data(&usual, why, sizeof why))
+    if (path && *path)
+        return open_at(up, path);
+    if (setting_default_data(&usual, why, sizeof why))
         return cli_usage(up->cli, up_name(up), "%s", why);
-    int status = open_at(up, usual ? usual : path);
+    int status = open_at(up, usual);
     free(usual);
     return status;
 }

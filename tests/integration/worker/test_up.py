@@ -73,6 +73,7 @@ class Up(UpCase):
         cases = {
             "# a\nworkers:\n  slots: 1\n": '2:1: unknown section "workers"; did you mean "worker"',
             "lease: 10s\n": '1:1: unknown section "lease"; the sections are',
+            "web:\n  timeout:\u00a05s\n": "2:3: U+00A0",
             "web: 5\n": "1:6: the section web must be a map",
             "web: {}\nbroker:\n  leese: 1s\n": '3:3: unknown key "leese"; the nearest is "lease"',
             "broker: {}\nweb:\n  timeout: 5\n": "3:12: ",
