@@ -75,7 +75,7 @@ def calls(tree):
                 if unknown:
                     yield Finding(path, line, f"muster has no command {unknown} ({TABLE})")
                     continue
-                for word in words:
+                for word in words[:[*words, "--"].index("--")]:  # the rest is another program's
                     name = word.partition("=")[0]
                     if name.startswith("--") and name not in programs.options(program, command):
                         yield Finding(path, line, f"{program} {command}".strip() +
