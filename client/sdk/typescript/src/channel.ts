@@ -1,4 +1,5 @@
 // The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+import { fstatSync } from "node:fs";
 import net from "node:net";
 import { invalid } from "./errors.js";
 import { decode } from "./json.js";
@@ -6,10 +7,22 @@ import type { Answer, Report, Reporter } from "./run.js";
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
-function connect(address: string | undefined): net.Socket {
+/** `npm run`, `npx` and `tsx` close the descriptor, or put their own in its place. */
+function isInherited(fd: number): boolean {
+  try {
+    return !process.send && fstatSync(fd).isSocket();
+  } catch {
+    return false;
+  }
+}
+
+function connect(address: string | undefined, socketName: string | undefined): net.Socket {
   if (!address)
     throw invalid("work() needs a worker: use `muster work FILE` or `muster-worker --app COMMAND`");
-  if (/^\d+$/.test(address)) return new net.Socket({ fd: Number(address) });
+  if (/^\d+$/.test(address)) {
+    const fd = Number(address);
+    return socketName && !isInherited(fd) ? net.connect(`\0${socketName}`) : new net.Socket({ fd });
+  }
   const [, host, port] = /^tcp:\/\/\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
   if (host) return net.connect({ host, port: Number(port), noDelay: true });
   throw invalid(`MUSTER_CHANNEL is "${address}"; use tcp://HOST:PORT`);
@@ -27,8 +40,10 @@ export class Channel implements Reporter {
 
   constructor(hello: object, receive: (message: object) => void) {
     const { MUSTER_CHANNEL: address, MUSTER_CHANNEL_TOKEN: token } = process.env;
-    this.#socket = connect(address);
-    delete process.env.MUSTER_CHANNEL; // programs that a job starts do not have the channel
+    this.#socket = connect(address, process.env.MUSTER_CHANNEL_SOCKET);
+    // Programs that a job starts must not take the channel for theirs.
+    delete process.env.MUSTER_CHANNEL;
+    delete process.env.MUSTER_CHANNEL_SOCKET;
     let rest = "";
     this.#socket.setEncoding("utf8").on("data", (part: string) => {
       const lines = part.split("\n");

@@ -25,7 +25,7 @@ export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInS
   let text = `SELECT muster.${jobs.many ? "submit_many" : "submit"}($1::text, $2::text::jsonb`;
   for (const [name, value] of Object.entries(jobs.options)) {
     const [parameter, type] = OPTIONS[name as keyof CheckedOptions];
-    values.push(type === "interval" ? `${parseDuration(value, name)} ms` : String(value));
+    values.push(type === "interval" ? `${parseDuration(value, name) / 1000} s` : String(value));
     text += `, ${parameter} => $${values.length}::text::${type}`;
   }
   text += ") AS key";
