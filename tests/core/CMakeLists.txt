@@ -8,7 +8,7 @@ add_executable(core_random random.c model.c model_schedules.c worker_peer.c clie
 target_link_libraries(core_random PRIVATE core_harness muster_flags)
 set_target_properties(core_random PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME core.random COMMAND core_random 1 100)
-set_tests_properties(core.random PROPERTIES LABELS "core;slow")
+set_tests_properties(core.random PROPERTIES LABELS "core;slow" COST 10)
 
 add_executable(core_trace trace.c trace_words.c trace_names.c trace_peers.c
                trace_schedules.c trace_broker.c)

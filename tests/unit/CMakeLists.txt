@@ -1,6 +1,6 @@
 # cmocka tests, in the same folders as their sources.
 
-# Each takes seconds, so `./run test quick` leaves it out.
+# Each takes seconds, so it starts early, and `./run test quick` leaves it out.
 set(slow proto.base.map proto.settings.yaml.yaml broker.core.clients.waits broker.core.jobs.due
          broker.core.requests.questions broker.store.backup.backup broker.store.lmdb.damage
          broker.store.lmdb.diskfull broker.store.ops.list broker.store.random broker.store.room
@@ -23,6 +23,7 @@ function(muster_unit libraries)
     set_tests_properties(unit.${name} PROPERTIES LABELS unit)
     if(name IN_LIST slow)
       set_property(TEST unit.${name} APPEND PROPERTY LABELS slow)
+      set_tests_properties(unit.${name} PROPERTIES COST 10)
     endif()
     muster_test_threads(unit.${name})
   endforeach()
