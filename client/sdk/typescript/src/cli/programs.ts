@@ -53,8 +53,8 @@ function find(name: string): string {
   }
   if (process.platform !== "linux") {
     fail(
-      "muster's programs need Linux. Run `muster dev --app-listen` in a container, and set " +
-        "MUSTER_CHANNEL=tcp://HOST:PORT and MUSTER_CHANNEL_TOKEN here; see docs/typescript.md",
+      "muster's programs need Linux. Run them in a container, and set MUSTER_CHANNEL here; " +
+        'see "Developing on macOS and Windows" in muster\'s docs/operations.md',
     );
   }
   const onPath = PATH.split(delimiter).map((folder) => resolve(folder, name));

@@ -3,15 +3,19 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { type FSWatcher, lstatSync, readdirSync, watch } from "node:fs";
 import { join } from "node:path";
 
-const SOURCE = /^[^.].*\.([cm]?[jt]sx?|json)$|^\.env/;
+const SOURCE = /^([^.].*\.[cm]?[jt]sx?|\.env.*|package\.json|tsconfig\.json)$/;
 const SETTLE_MS = 50; // an editor saves in several steps
 const RECONNECT_MS = 500;
 const RECONNECT_MAX_MS = 8000;
 
-/** Watches folder by folder: on Linux, `recursive` would walk all of node_modules. */
+/**
+ * Also calls `changed` for the sources that it finds in a new folder. It watches folder by folder:
+ * on Linux, `recursive` would walk all of node_modules.
+ */
 function watchSources(changed: () => void): void {
   const watchers = new Map<string, FSWatcher>();
   function enter(folder: string, name: string): void {
+    if (SOURCE.test(name)) changed();
     if (name === "node_modules" || name.startsWith(".")) return;
     const path = join(folder, name);
     watchers.get(path)?.close();
@@ -20,7 +24,7 @@ function watchSources(changed: () => void): void {
       if (!lstatSync(path).isDirectory()) return;
       const watcher = watch(path, (event, entry) => {
         if (entry && event === "rename") enter(path, entry);
-        if (entry && SOURCE.test(entry)) changed();
+        else if (entry && SOURCE.test(entry)) changed();
       });
       watchers.set(path, watcher);
       watcher.on("error", () => watcher.close());
@@ -65,5 +69,5 @@ export function runHandlers(args: string[]): void {
   }
 
   watchSources(() => startIn(SETTLE_MS));
-  start();
+  startIn(0);
 }
