@@ -25,9 +25,9 @@ static struct app *app_of(struct pool *pool)
 static void app_submit(struct pool *pool, struct job_batch *b)
 {
     struct app *a = app_of(pool);
-    size_t line_max = serve_line_max(b->result_max);
 
-    a->line_max = line_max > a->line_max ? line_max : a->line_max;
+    if (b->result_max > a->value_max)
+        a->value_max = b->result_max;
     for (uint32_t i = 0; i < b->count; i++) {
         *a->queue_end = &b->jobs[i];
         a->queue_end = &b->jobs[i].next;
@@ -263,7 +263,7 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     a->deadline_us = NEVER;
     a->queue_end = &a->queue;
     a->done_end = &a->done;
-    a->line_max = serve_line_max(0);
+    a->value_max = CHECKPOINT_MAX_BYTES;
     list_init(&a->processes);
     list_init(&a->waiting);
     idmap_init(&a->runs);

@@ -278,7 +278,7 @@ static void drop_taken(struct app_process *p)
 
 bool channel_read(struct app_process *p)
 {
-    size_t most = p->greeted ? p->app->line_max : HELLO_LINE_MAX;
+    size_t most = p->greeted ? serve_line_max(p->app->value_max) : HELLO_LINE_MAX;
     uint8_t *room;
     ssize_t n;
 

@@ -8,6 +8,7 @@
 #include "proto/base/os/handle.h"
 #include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
+#include "worker/app/app_large.h"
 #include "worker/app/app_state.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/exit_status.h"
@@ -340,9 +341,15 @@ void runs_take_line(struct app_process *p, struct slice line)
     struct app *a = p->app;
     struct serve_answer said;
     char why[200] = "";
-    int err = serve_line_channel(line, &a->scratch, &said, why, sizeof why);
-    struct app_run *r = err ? NULL : find_run(p, said.id);
+    struct app_run *r;
+    struct buf copy;
+    int err;
 
+    buf_init(&copy, 3 * line.len);
+    err = serve_line_channel(app_large_quote(line, a->value_max, &copy), &a->scratch, &said, why,
+                             sizeof why);
+    buf_fini(&copy);
+    r = err ? NULL : find_run(p, said.id);
     if (err)
         channel_refuse(p, *why ? why : err_text(err), line);
     else if (r)

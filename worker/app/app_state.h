@@ -104,7 +104,7 @@ struct app {
     struct job *done, **done_end;
     struct report *reports;
     uint64_t inexact_us; /* from when a result that was not stored exactly is logged again */
-    size_t line_max;
+    size_t value_max;    /* of a result or checkpoint, at any of the brokers */
     struct buf scratch;
 };
 

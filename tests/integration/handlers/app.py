@@ -48,6 +48,9 @@ def run(job, args):
     if "write" in args:
         write(args["write"].replace("TOKEN", token).encode() * args.get("times", 1))
         return
+    if "rows" in args:
+        write(b'{"ok":[' + b'["\\"]"], ' * args["rows"] + b'0],"token":"%s"}\n' % token.encode())
+        return
     result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN")}
     send(token=token, **args.get("answer", {"ok": result}))
 

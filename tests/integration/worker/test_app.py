@@ -73,6 +73,13 @@ class Jobs(App):
         self.assertEqual([words[0] for words in self.cluster.handled() if words[0] != "job"],
                          ["start", "draining", "end"])
 
+    def test_a_result_that_is_too_large(self):
+        """It is cut as it was written, since parsing it would hold up the worker."""
+        self.start()
+        text = self.result(rows=200000)
+        self.assertTrue(text.startswith('[["\\"]"], ["'), text[:50])
+        self.assertTrue(text.endswith("[cut: the output had 1800003 bytes]"), text[-50:])
+
     def test_slots_and_processes(self):
         worker = self.start("--slots=20", "--processes=2", "--queue=mail")
         self.assertIn("slots=40", worker.out())
