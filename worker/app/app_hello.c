@@ -118,7 +118,8 @@ const char *app_hello_read(struct slice line, const char *token, struct app_hell
         rule = read_offer(ret);
     if (rule)
         app_hello_fini(ret);
-    ret->hash = hash_of(ret);
+    else
+        ret->hash = hash_of(ret);
     return rule;
 }
 
