@@ -27,7 +27,10 @@ export interface Failure {
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
 const PERMANENT_CODES = ["invalid", "too_big", "denied", "key_conflict", "too_many_lanes"];
-const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/;
+// As Node, Bun and Deno say it. Other runtimes leave the doubt.
+const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error \(Connect\)/;
+// muster says this about one request; a SubmitError says it about all tries together.
+const FATE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
 
 const fetchTransport: Transport = async ({ url, timeoutMs, signal, ...init }) => {
   const controller = new AbortController();
@@ -40,7 +43,7 @@ const fetchTransport: Transport = async ({ url, timeoutMs, signal, ...init }) =>
     return { status: response.status, text: await response.text() };
   } catch (thrown) {
     const error = Object(thrown).cause ?? thrown;
-    return { error, sent: !NOT_CONNECTED.test(Object(error).code) };
+    return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
@@ -73,7 +76,11 @@ function headers(body: string | undefined): Record<string, string> {
 /** For an error that muster has reported. */
 export function failureOf(code: string, message: string): Failure {
   const temporary = !PERMANENT_CODES.includes(code);
-  return { error: new MusterError(code, message), temporary, unsure: code === "timeout" };
+  return {
+    error: new MusterError(code, message.replace(FATE, "")),
+    temporary,
+    unsure: code === "timeout",
+  };
 }
 
 /** For an answer that muster would not give: from a proxy, or from another program. */

@@ -59,31 +59,43 @@ function readAnswers(text: string, count: number, url: string): (Stored | Failur
   return [foreignFailure(url, 200)];
 }
 
+/** Sends the entries once. Returns those to try again, each with its failure. */
+async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[Entry, Failure][]> {
+  const path = `/v1/jobs${entries.length > 1 ? "/bulk" : ""}?temporary_key=${temporary}`;
+  const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
+  const answers =
+    typeof reply === "string" ? readAnswers(reply, entries.length, call.url) : [reply];
+  const again: [Entry, Failure][] = [];
+  for (const [i, entry] of entries.entries()) {
+    const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
+    if ("id" in answer) {
+      if (temporary) answer.duplicate = false; // it can only repeat our own earlier try
+      entry.settle(answer);
+      continue;
+    }
+    entry.mayExist ||= answer.unsure;
+    if (answer.temporary) again.push([entry, answer]);
+    else fail([entry], answer.error);
+  }
+  return again;
+}
+
 /** Settles all entries. Returns the last error if the time ran out. */
 async function deliver(entries: Entry[], temporary: boolean): Promise<MusterError | undefined> {
   const call = new Call();
-  for (let open = entries; ; ) {
-    const path = `/v1/jobs${open.length > 1 ? "/bulk" : ""}?temporary_key=${temporary}`;
-    const reply = await call.send("POST", path, open.map(({ line }) => line).join("\n"));
-    const answers = typeof reply === "string" ? readAnswers(reply, open.length, call.url) : [reply];
-    let trouble: MusterError | undefined;
-    open = open.filter((entry, i) => {
-      const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
-      if ("id" in answer) {
-        if (temporary) answer.duplicate = false; // of our own earlier try
-        entry.settle(answer);
-        return false;
-      }
-      entry.mayExist ||= answer.unsure;
-      if (answer.temporary) trouble ??= answer.error;
-      else fail([entry], answer.error);
-      return answer.temporary;
-    });
-    if (!trouble) return undefined;
-    if (await call.retry()) continue;
-    fail(open, trouble);
-    return trouble;
+  let trouble: MusterError | undefined;
+  for (let open = entries; open.length; ) {
+    // Without a broker, one job is refused at once. Many wait, and end in doubt at our timeout.
+    const count = trouble?.code === "no_broker" ? 1 : open.length;
+    const again = await send(call, open.slice(0, count), temporary);
+    open = [...again.map(([entry]) => entry), ...open.slice(count)];
+    trouble = again[0]?.[1].error;
+    if (trouble && !(await call.retry())) {
+      fail(open, trouble);
+      break;
+    }
   }
+  return trouble;
 }
 
 function fail(entries: readonly Entry[], error: MusterError): void {

@@ -85,7 +85,11 @@ for (const transport of [nodeTransport, undefined]) {
       const outcomes = error.results.map((result) => ("id" in result ? result.id : result.code));
       assert.deepEqual(outcomes, ["a", "too_big", "c", "d"]);
       assert.deepEqual(requests[1], requests[0]);
-      assert.deepEqual(requests[2]?.lines, requests[0]?.lines.slice(2));
+      const later = requests.slice(2).map(({ lines }) => lines); // the first asks for a broker
+      assert.deepEqual(
+        later,
+        requests[0]?.lines.slice(2).map((line) => [line]),
+      );
     });
 
     check("the error says whether the job may exist", async (t) => {
