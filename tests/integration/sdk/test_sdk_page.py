@@ -1,0 +1,120 @@
+"""The examples of docs/typescript.md, in a project that has installed the tarballs."""
+import json
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from lib import sdk
+from lib.cluster import Case
+from lib.main import main
+from lib.pages import PART, TOP
+from lib.postgres import BINARIES, Postgres
+from lib.programs import wait_for
+
+PAGE = (TOP / "docs/typescript.md").read_text(encoding="utf-8")
+FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
+TOOLS = ["tsx", "zod", "pg", "react", "@types", "@opentelemetry"]
+COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2022",
+            "module": "nodenext", "jsx": "react-jsx", "paths": {"@/*": ["./*.ts"]}}
+OURS = {
+    "package.json": '{"type": "module"}',
+    "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
+    "worker.ts": "".join(f'export * from "./{name}.js";\n'
+                         for name in ("jobs", "walk", "handlers", "hooks")),
+    "reader.ts": """import { waitFor } from "muster-jobs";
+import "./hooks.js";
+import { startExport } from "./actions.js";
+import { walk } from "./walk.js";
+await import("./submit.js");
+await import("./more.js");
+const { pages } = await (await walk.submit({ pages: 2 })).result();
+const { result, attempts } = await waitFor((await startExport(2030)).id);
+console.log(pages.toFixed(), result, attempts[0]?.log?.slice(0, 15));
+await import("./jobs.test.js");
+
+export async function wrong() {
+  const { greet } = await import("./jobs.js");
+  // @ts-expect-error: the args are typed
+  const sent = await greet.submit({ name: 1 });
+  // @ts-expect-error: so is the result
+  (await sent.result()).toFixed();
+  // @ts-expect-error: and the handler of a definition
+  (await import("./definitions.js")).exportOrders.handle(() => 1);
+}
+""",
+    "transactions.ts": """import pg from "pg";
+import { job } from "muster-jobs";
+import { signUp } from "./signup.js";
+const tx = new pg.Client();
+await tx.connect();
+await tx.query("CREATE TABLE users (name text)");
+for (const end of ["ROLLBACK", "COMMIT"]) {
+  await tx.query("BEGIN");
+  await signUp(tx, end);
+  await tx.query(end);
+}
+const [sent] = await job<bigint[]>("big").submitMany([[2n ** 63n + 1n]], {
+  sql: (_, values, template) => tx.query(template.reduce((a, b, i) => `${a}$${i}${b}`), values),
+  at: new Date("2030-01-31T09:00:00Z"), runTimeout: "1m500ms", priority: 1, idempotencyKey: "k",
+});
+console.log(sent?.idempotencyKey);
+await tx.end();
+""",
+}
+
+
+class Page(Case):
+    broker_first = False
+
+    @classmethod
+    def setUpClass(cls):
+        tarballs = sdk.tarballs()
+        cls.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-page-"))
+        cls.addClassCleanup(shutil.rmtree, cls.project)
+        for name, text in (FILES | OURS).items():
+            (cls.project / name).write_text(text, encoding="utf-8")
+        sdk.install(cls.project, *tarballs)
+        for tool in TOOLS:
+            (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
+
+    def node(self, file, **environment):
+        program = self.cluster.start("node", ["node", "--import=tsx", file], environment,
+                                     cwd=self.project)
+        self.assertEqual(program.wait(), 0, program.out() + program.log())
+        return program.out()
+
+    def test_types(self):
+        self.assertEqual(len(FILES), PAGE.count("```ts"))
+        sdk.run(sdk.LIBRARY / "node_modules/.bin/tsc", cwd=self.project)
+
+    def test_examples(self):
+        command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
+        dev = self.cluster.start("dev", command, {"MUSTER_BIN": ""}, cwd=self.project)
+        out = self.node("reader.ts", MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
+        self.assertEqual(out.splitlines()[:3], ["Hello, Ada", "false 2 scheduled",
+                                                "2 { url: '/exports/2030.csv' } submitted at 20"])
+        self.assertRegex(out, r"(?m)^. pass 1$")
+        wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
+        dev.stop()
+
+    @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
+    def test_transactions(self):
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        out = self.node("transactions.ts", PGHOST=postgres.folder, PGUSER="muster",
+                        PGDATABASE="postgres")
+        self.assertEqual(out, "k/1\n")
+        self.cluster.start_broker(store=postgres.address)
+        wait_for(lambda: len(self.json("list")) == 2, "the committed jobs")
+        greeting, = self.json("list", "--kind=greet")
+        self.assertEqual(self.show(greeting["id"])["args"], {"name": "COMMIT"})
+        big = self.json("show", "--idempotency-key=k/1")
+        self.assertEqual([big[key] for key in ("args", "run_at", "run_timeout", "priority")],
+                         [[2**63 + 1], "2030-01-31T09:00:00.000Z", "1m500ms", 1])
+        self.cluster.broker.stop()
+
+
+if __name__ == "__main__":
+    main()
