@@ -7,9 +7,11 @@
 #include "client/cli/term/table.h"
 #include "client/cli/up/dev_log.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 
 #define MESSAGE_WIDTH 500
+#define BEHIND_MS     200
 #define WORD_BYTES    16
 
 struct display {
@@ -73,7 +75,7 @@ static void print_error(const json_t *event, const json_t *error)
     json_decref(cut);
 }
 
-/* `job` is NULL if the broker no longer has it. */
+/* `job` is NULL if it is not known. */
 static void print_job(const struct display *d, const char *word, const json_t *event,
                       const json_t *job)
 {
@@ -102,7 +104,10 @@ static void show_event(const struct display *d, const char *word, const json_t *
     muster_reply_t *reply = NULL;
     json_t *job = NULL;
     uint64_t id;
-    if (muster_id_parse(json_text(event, "id"), &id) == 0 &&
+    /* When many jobs complete, their durations are left out, to keep up. */
+    bool behind =
+        strcmp(word, "completed") == 0 && clock_wall_ms() > time_of(event, "time") + BEHIND_MS;
+    if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
         muster_get(d->cli->client, &id, 1, CLI_TIMEOUT_MS, &reply) == 0)
         job = msgpack_to_jansson(field_first(reply));
     print_job(d, word, event, job);

@@ -213,7 +213,9 @@ void part_ended(struct up *up, enum part_id id, int status)
     p->due_ms = 0;
     if (meant)
         return;
-    if (id == PART_DEFAULTS && status == 0) {
+    /* wrong defaults at a reload change nothing, and wait for the next one */
+    if (id == PART_DEFAULTS &&
+        (status == 0 || (!up->dev && up->announced && status == W_EXITCODE(EXIT_USAGE, 0)))) {
         p->state = PART_IDLE;
         p->proven = true;
     } else if (!p->proven && (WIFEXITED(status) || !up->announced) && (up->dev || !up->announced)) {

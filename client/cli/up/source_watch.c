@@ -25,9 +25,10 @@ static bool is_among(const char *word, const char *list)
     return strstr(list, spaced) != NULL;
 }
 
-static bool is_source_directory(const char *name)
+static bool is_source_directory(const char *name, bool at_top)
 {
-    return *name != '.' && !is_among(name, " node_modules __pycache__ venv coverage log logs tmp ");
+    return *name != '.' && !is_among(name, " node_modules __pycache__ venv ") &&
+           !(at_top && is_among(name, " coverage tmp "));
 }
 
 /* Only known types count, because handlers write files, too. Without a suffix, it may be a
@@ -54,7 +55,7 @@ static void stop_notifications(struct source_watch *w)
 /* A directory is watched before it is read, so nothing is missed. */
 static void take_directory(struct source_watch *w, FTS *walk, FTSENT *entry)
 {
-    if (entry->fts_level > 0 && !is_source_directory(entry->fts_name))
+    if (entry->fts_level > 0 && !is_source_directory(entry->fts_name, entry->fts_level == 1))
         (void)fts_set(walk, entry, FTS_SKIP);
     else if (w->fd >= 0 && inotify_add_watch(w->fd, entry->fts_path, EVENTS) < 0 && errno == ENOSPC)
         stop_notifications(w);
@@ -100,7 +101,8 @@ static bool matters(const struct inotify_event *event)
 {
     if (!event->len)
         return event->mask & IN_Q_OVERFLOW;
-    return event->mask & IN_ISDIR ? is_source_directory(event->name) : may_be_source(event->name);
+    return event->mask & IN_ISDIR ? is_source_directory(event->name, false)
+                                  : may_be_source(event->name);
 }
 
 static bool was_notified(const struct source_watch *w)

@@ -52,15 +52,23 @@ static void announce(struct up *up)
                  up->endpoints[SOCKET_FRONTEND]);
 }
 
-/* Whether the later parts must wait for this one. dev does not wait for code that is broken. */
+/* Whether the later parts must wait for this one. The scheduler may take long: with an earlier
+ * version of its file, it first waits for schedulers with a newer one. */
 static bool holds_up(const struct up *up, enum part_id id)
 {
     const struct part *p = &up->parts[id];
     if (id == PART_BROKER || id == PART_WEB)
         return p->state != PART_READY;
-    if (id == PART_WORKER && up->dev && !up->options->app_listen)
-        return false;
-    return !up->announced && !p->proven;
+    return id < PART_SCHEDULER && !up->announced && !p->proven;
+}
+
+/* dev does not wait for code or schedules that are broken. */
+static bool is_ready(const struct up *up)
+{
+    const struct part *scheduler = &up->parts[PART_SCHEDULER];
+    return (scheduler->proven || (up->dev && scheduler->state == PART_IDLE)) &&
+           (up->parts[PART_WORKER].proven || !part_wanted(up, PART_WORKER) ||
+            (up->dev && !up->options->app_listen));
 }
 
 /* A worker that drains needs broker and web, so they are started again even then. */
@@ -81,7 +89,7 @@ static uint64_t start_due(struct up *up)
         if (holds_up(up, id))
             return next_ms;
     }
-    if (!up->announced && up->stop_from == PART_COUNT)
+    if (!up->announced && up->stop_from == PART_COUNT && is_ready(up))
         announce(up);
     return next_ms;
 }
@@ -119,8 +127,19 @@ static void quit(struct up *up)
     notify_state("STOPPING=1");
 }
 
+/* The file may be new, or have new sections. dev watches it anyway. */
+static void read_config_again(struct up *up)
+{
+    bool had_file = sections_used(&up->config.tree, SECTION_COUNT);
+    if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
+        up->parts[PART_SCHEDULER].pid && sections_used(&up->config.tree, SECTION_COUNT))
+        part_stop(up, PART_SCHEDULER);
+}
+
 static void reload(struct up *up)
 {
+    if (!up->dev)
+        read_config_again(up);
     if (up->parts[PART_DEFAULTS].state == PART_IDLE)
         up->parts[PART_DEFAULTS].state = PART_DUE;
     for (enum part_id id = 0; id < PART_COUNT; id++)

@@ -35,7 +35,7 @@ class Dev(UpCase):
         self.save("app.py", APP % 1)
         self.assertEqual(len(self.reaches(job, "completed")["attempts"]), 1)
         link = re.escape(f"{self.url}/job?id=")
-        self.says(dev, rf"^\d\d:\d\d:\d\d completed work in \S+  {link}{job}$")
+        self.says(dev, rf"^\d\d:\d\d:\d\d completed work( in \S+)?  {link}{job}$")
 
         job = self.send(args={"error": "no \x1b[2Jluck"}, max_attempts=2, backoff="fixed:10ms")
         self.says(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")

@@ -30,8 +30,12 @@ class Up(UpCase):
         self.assertEqual(self.result()[0], 1)  # at the same URL
 
         self.save("app.py", APP % 2)
+        self.save("muster.yaml", "schedules: {a: {every: 1h, kind: other}}\n"
+                                 "defaults: {kinds: {work: {priority: 1}}}\n")
         up.signal(signal.SIGHUP)
         wait_for(lambda: self.result()[0] == 2, "new code")
+        wait_for(lambda: self.http("schedules"), "the new file's schedule")
+        wait_for(lambda: self.http(f"jobs/{self.send()}")["priority"] == 1, "its defaults")
 
         job = self.send(args={"gate": "gate", "submit": True})
         self.reaches(job, "running")
