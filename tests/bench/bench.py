@@ -9,6 +9,7 @@ import pathlib
 import signal
 import sys
 
+import on_node
 import packages
 import report
 import runs
@@ -30,18 +31,22 @@ def options():
         "the same work."), epilog="names: " + ", ".join(run.name for run in runs.RUNS))
     parser.add_argument("--rounds", type=count, default=3, help="of all of them (3)")
     parser.add_argument("--jobs", type=count, metavar="N", help=(
-        f"for muster ({runs.RUNS[0].jobs}); the others get theirs in proportion"))
+        f"for muster's first run ({runs.RUNS[0].jobs}); the others get theirs in proportion"))
     parser.add_argument("--only", default="", metavar="NAME,...",
                         help="these alone; the beginning of a name means all that begin so")
-    parser.add_argument("--store", choices=["postgres"],
-                        help="compare queues whose jobs are in one PostgreSQL")
+    group = parser.add_mutually_exclusive_group()
+    group.add_argument("--store", choices=["postgres"],
+                       help="compare queues whose jobs are in one PostgreSQL")
+    group.add_argument("--language", choices=["node"],
+                       help="compare muster's TypeScript library with BullMQ")
     parser.add_argument("--json", action="store_true", help="print JSON")
     parser.add_argument("--data", default="build", metavar="DIR",
                         help="where to put the data: not tmpfs (build)")
     parser.add_argument("--build", default="build", metavar="DIR", help=argparse.SUPPRESS)
     args = parser.parse_args()
+    args.group = args.store or args.language
     try:
-        args.runs = runs.chosen([word for word in args.only.split(",") if word], args.store)
+        args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
     except ValueError as why:
         parser.error(str(why))
     if not os.path.isdir(args.data):
@@ -65,7 +70,7 @@ def measure(bench, chosen, rounds):
             try:
                 rate = bench.measure(run)
                 rates[run.name].append(rate)
-                say(f"round {number}: {run.name}: {rate:,.0f} jobs/s")
+                say(f"round {number}: {run.name}: {rate:,.0f} {run.unit}")
             except packages.Unavailable as why:
                 skipped[run.name] = str(why)
                 say(f"{run.name} is left out: {why}")
@@ -79,6 +84,8 @@ def versions(bench, chosen, skipped):
     found = {"muster": report.output(str(bench.programs / "muster"), "--version").split(" ")[-1],
              "libzmq": report.output("pkg-config", "--modversion", "libzmq"),
              "LMDB": report.output("pkg-config", "--modversion", "lmdb")}
+    if any(run.on_node and run.name not in skipped for run in chosen):
+        found.update(on_node.versions(bench))
     for run in chosen:
         if run.server and run.name not in skipped and run.server not in found:
             found[run.server] = servers.version(bench.packages, run.server)
@@ -100,14 +107,15 @@ def main():
     build = pathlib.Path(args.build).resolve()
     data = pathlib.Path(args.data).resolve()
     bench = runs.Bench(build / "bin", build / "bench", packages.Packages(build / "peers"), data,
-                       args.jobs / runs.RUNS[0].jobs if args.jobs else 1)
+                       args.jobs / runs.GROUPS[args.group][0].jobs if args.jobs else 1)
     rates, skipped, failed = measure(bench, args.runs, args.rounds)
     results = [report.summarize(run, bench.jobs(run), rates[run.name], skipped.get(run.name),
                                 failed.get(run.name)) for run in args.runs]
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results), "results": results}
-    print(report.as_json(whole) if args.json else report.table(whole))
+    table = report.node_table if args.language else report.table
+    print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0
 
 

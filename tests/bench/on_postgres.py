@@ -4,8 +4,6 @@ graphile-worker and pg-boss need node and npm, which installs them below the bui
 """
 import os
 import pathlib
-import shutil
-import subprocess
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -35,17 +33,9 @@ def skip_locked(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> fl
 
 
 def from_npm(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
-    name, modules = run.on_postgres[0], bench.packages.folder
-    if not shutil.which("npm"):
-        raise packages.Unavailable("there is no npm")
-    if not (modules / "node_modules" / name).exists():
-        done = subprocess.run(["npm", "install", "--prefix", modules, "--no-audit", "--no-fund",
-                               "--ignore-scripts", name], capture_output=True, text=True,
-                              check=False)
-        if done.returncode:
-            raise packages.Unavailable(f"npm install {name}: {done.stderr.strip()[-200:]}")
+    name = run.on_postgres[0]
     command = ["node", str(HERE / "pg_queues.mjs"), name, address, str(bench.jobs(run)),
-               str(modules)]
+               str(bench.packages.npm(name))]
     printed = servers.call(command, RUN_S)  # they log there, too
     return float(bench.rate(run, printed.strip().splitlines()[-1]))
 

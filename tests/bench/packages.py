@@ -48,6 +48,16 @@ class Packages:
             self.failed[package] = str(why)
             raise
 
+    def npm(self, *names):
+        """Installs these packages of npm, if they are not there; returns the folder that has
+        node_modules."""
+        if not all((self.folder / "node_modules" / name).exists() for name in names):
+            status, _, errors = run("npm", "install", "--prefix", str(self.folder), "--no-audit",
+                                    "--no-fund", "--ignore-scripts", *names)
+            if status:
+                raise Unavailable(f"npm install {' '.join(names)}: {errors.strip()[-200:]}")
+        return self.folder
+
     def environment(self):
         folders = sorted({str(path.parent) for path in self.root.rglob("*.so.*")})
         paths = folders + [os.environ.get("LD_LIBRARY_PATH", "")]

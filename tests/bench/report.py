@@ -9,6 +9,8 @@ import subprocess
 
 import runs
 
+KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes"}  # of a result, by its unit
+
 
 def output(*command):
     try:
@@ -46,9 +48,12 @@ def summarize(run, jobs, rates, skipped, failed):
     elif skipped:
         result["skipped"] = skipped
     elif rates:
-        result["jobs_per_s"] = {"median": round(statistics.median(rates)),
-                                "min": round(min(rates)), "max": round(max(rates)),
-                                "rounds": [round(rate) for rate in rates]}
+        result[KEYS[run.unit]] = {"median": round(statistics.median(rates)),
+                                  "min": round(min(rates)), "max": round(max(rates)),
+                                  "rounds": [round(rate) for rate in rates]}
+        if run.on_node and run.on_node.sleep_ms and run.unit != "MB":
+            ideal = run.on_node.slots * 1000 / run.on_node.sleep_ms
+            result["to_ideal"] = round(statistics.median(rates) / ideal, 4)
     return result
 
 
@@ -73,7 +78,7 @@ def add_ratios(results):
 def add_beside(results):
     """The median of the rounds' ratios: the machine may change from round to round."""
     rounds = {one["name"]: one["jobs_per_s"]["rounds"] for one in results if "jobs_per_s" in one}
-    for run in runs.RUNS:
+    for run in runs.RUNS + runs.NODE_RUNS:
         if run.beside in rounds and run.name in rounds:
             ratios = [ours / theirs for ours, theirs in zip(rounds[run.name], rounds[run.beside])]
             [result] = [one for one in results if one["name"] == run.name]
@@ -98,16 +103,18 @@ def row(result):
                     times(result.get("to_redis_always")), percent(result.get("to_limit"))]
 
 
-def table(report):
+def heading(report):
     head, versions = report["machine"], report["versions"]
-    references = report["references"]
-    lines = [f"{head['cpu']}, {head['cores']} cores, {head['system']}, Linux {head['kernel']}, "
-             f"{head['filesystem']}; load {head['load_before']} before.",
-             ", ".join(f"{name} {text}" for name, text in versions.items()) + ".",
-             f"Jobs of {runs.PAYLOAD} bytes, one submitting and one working process, "
-             f"{report['rounds']} round{'s interleaved' if report['rounds'] > 1 else ''}.", ""]
-    rows = [["system", "durable", "jobs/s, median", "min to max", "x redis-always", "of the limit"]]
-    rows += [row(result) for result in report["results"]]
+    return [f"{head['cpu']}, {head['cores']} cores, {head['system']}, Linux {head['kernel']}, "
+            f"{head['filesystem']}; load {head['load_before']} before.",
+            ", ".join(f"{name} {text}" for name, text in versions.items()) + ".",
+            f"Jobs of {runs.PAYLOAD} bytes, one submitting and one working process, "
+            f"{report['rounds']} round{'s interleaved' if report['rounds'] > 1 else ''}.", ""]
+
+
+def markdown(rows):
+    """The first two columns are text, the others numbers."""
+    lines = []
     widths = [max(map(len, column)) for column in zip(*rows)]
     for number, cells in enumerate(rows):
         lines.append("| " + " | ".join(cell.rjust(width) if i > 1 and number else cell.ljust(width)
@@ -116,6 +123,36 @@ def table(report):
         if number == 0:
             lines.append("|" + "|".join("-" * (width + 1) + (":" if i > 1 else "-")
                                         for i, width in enumerate(widths)) + "|")
+    return lines
+
+
+def troubles(result):
+    return [f"{result['name']} {word}: {result[key]}"
+            for key, word in (("skipped", "left out"), ("failed", "failed")) if key in result]
+
+
+def node_row(result):
+    [run] = [run for run in runs.NODE_RUNS if run.name == result["name"]]
+    cells, figure = [run.on_node.what, run.on_node.system], result.get(KEYS[run.unit])
+    if not figure:
+        return cells + ["failed" if "failed" in result else "left out", "", "", ""]
+    return cells + [f"{figure['median']:,} {run.unit}", f"{figure['min']:,} to {figure['max']:,}",
+                    times(result.get("to_beside")), percent(result.get("to_ideal"))]
+
+
+def node_table(report):
+    rows = [["work", "system", "median", "min to max", "x bullmq", "of the ideal"],
+            *map(node_row, report["results"])]
+    return "\n".join([*heading(report), *markdown(rows), "",
+                      "Redis has appendfsync always. A ratio is the median of the rounds' ratios.",
+                      *(line for result in report["results"] for line in troubles(result))])
+
+
+def table(report):
+    references = report["references"]
+    rows = [["system", "durable", "jobs/s, median", "min to max", "x redis-always", "of the limit"]]
+    rows += [row(result) for result in report["results"]]
+    lines = heading(report) + markdown(rows)
     names = {"to_redis_always": "redis-always", "to_limit": "the limit"}
     meant = [f"{names[key]} is {name}" for key, name in references.items()]
     if meant:
@@ -127,9 +164,7 @@ def table(report):
         if "to_beside" in result:
             lines.append(f"{result['name']} does {result['to_beside']:.2f} of what "
                          f"{result['beside']} does: the median of the rounds' ratios.")
-        for key, word in (("skipped", "left out"), ("failed", "failed")):
-            if key in result:
-                lines.append(f"{result['name']} {word}: {result[key]}")
+        lines += troubles(result)
     return "\n".join(lines).rstrip()
 
 

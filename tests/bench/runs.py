@@ -3,6 +3,7 @@ import dataclasses
 import json
 
 import commands
+import on_node
 import on_postgres
 import servers
 
@@ -30,6 +31,8 @@ class Run:
     xargs: tuple = ()  # the words that xargs executes
     beside: str = ""  # the run that it is compared with, round by round
     on_postgres: tuple = ()  # a row of on_postgres.QUEUES, and the rest
+    on_node: object = None  # an on_node.Load
+    unit: str = "jobs/s"  # or MB
 
 
 def redis(name, jobs, appendfsync, batch, durable, *rest):
@@ -92,9 +95,30 @@ POSTGRES_RUNS = (
 )
 
 
-def chosen(words, store=None):
+def node_pair(name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s"):
+    """muster and BullMQ with the same load; `jobs` has a number for each."""
+    def run(system, count, **more):
+        return Run(f"{name}-{system}", count, "synced",
+                   f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
+                   on_node=on_node.Load(system, what, callers, batch, slots, sleep_ms), **more)
+    return (run("muster", jobs[0], beside=f"{name}-bullmq"),
+            run("bullmq", jobs[1], server="redis-server"))
+
+
+NODE_RUNS = (
+    *node_pair("bulk", "empty jobs, 1,000 in a call", (150_000, 15_000), 2, 1000),
+    *node_pair("callers", "empty jobs, 50 callers", (50_000, 12_000), 50, 1),
+    *node_pair("lone", "empty jobs, one caller", (2_000, 2_000), 1, 1),
+    *node_pair("sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
+    *node_pair("memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500, 500,
+               "MB"),
+)
+GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS}  # by --store or --language
+
+
+def chosen(words, group=None):
     """The runs that --only names: a name, or the beginning of some."""
-    runs = POSTGRES_RUNS if store else RUNS
+    runs = GROUPS[group]
     if not words:
         return runs
     for word in words:
@@ -118,8 +142,10 @@ class Bench:
         return max(1, round(run.jobs * self.scale))
 
     def measure(self, run):
-        """Jobs a second. Raises servers.Failed or packages.Unavailable."""
+        """The figure, in the run's unit. Raises servers.Failed or packages.Unavailable."""
         with servers.data_folder(self.data) as folder:
+            if run.on_node:
+                return on_node.measure(self, run, folder, PAYLOAD)
             if run.on_postgres:
                 return on_postgres.measure(self, run, folder)
             if run.bench is not None:

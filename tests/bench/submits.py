@@ -34,7 +34,6 @@ class Peers:
     def __init__(self, build, folder):
         self.build, self.folder = build, folder
         self.packages = packages.Packages(build / "peers")
-        self.modules = build / "peers"
 
     @contextlib.contextmanager
     def program(self, *command, port=r"^(\d+)$"):
@@ -67,12 +66,9 @@ class Peers:
 
     @contextlib.contextmanager
     def bullmq(self, appendfsync):
-        if not (self.modules / "node_modules/bullmq").exists():
-            subprocess.run(["npm", "install", "--prefix", self.modules, "--no-audit", "--no-fund",
-                            "--ignore-scripts", "bullmq", "ioredis"], check=True,
-                           stdout=subprocess.DEVNULL)
+        modules = self.packages.npm("bullmq", "ioredis")
         with servers.serving(self.packages, "redis-server", self.folder, appendfsync) as redis, \
-                self.program("node", HERE / "bullmq_http.mjs", str(redis), self.modules) as port:
+                self.program("node", HERE / "bullmq_http.mjs", str(redis), modules) as port:
             yield port
 
     def all(self):

@@ -69,6 +69,18 @@ class Smoke(unittest.TestCase):
                          [("muster-postgres", 20000), ("skip-locked", 3000)])
         self.assertTrue(all(row["jobs_per_s"]["median"] for row in rows))
 
+    def test_the_library(self):
+        done = subprocess.run(
+            bench("--language", "node", "--only", "sleep-muster,memory-muster", "--jobs", "3000",
+                  "--rounds", "1", data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        if "left out" in done.stderr:
+            self.skipTest(done.stderr)
+        self.assertRegex(done.stdout, r"50 ms +\| muster +\| +[\d,]+ jobs/s .* [\d.]{1,3}% \|")
+        self.assertRegex(done.stdout, r"at once +\| muster +\| +\d\d+ MB")
+        self.assertEqual(list(self.data.iterdir()), [])
+
     def test_commands_beside_xargs(self):
         done = subprocess.run(
             bench("--only", "exec,xargs", "--jobs", "20000", "--rounds", "2", "--json",

@@ -1,0 +1,92 @@
+// Both sides of `./run bench --language node`, for muster's library and for BullMQ:
+// node node_jobs.mjs submit|work SETTINGS, the JSON that on_node.py writes.
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { get } from "node:http";
+import { createRequire } from "node:module";
+import { json } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const role = process.argv[2];
+const settings = JSON.parse(process.argv[3]);
+const { jobs, warmUp, callers, batch, slots, sleepMs } = settings;
+const text = "x".repeat(settings.payload - '{"n":100000,"text":""}'.length);
+
+async function muster() {
+    const { job } = await import(`${settings.library}/node.js`);
+    const empty = job("empty");
+    return {
+        submit: (args) => empty.submit(args),
+        submitMany: (all) => empty.submitMany(all),
+        async isDone(count) {
+            const [response] = await once(get(`${process.env.MUSTER_URL}/v1/queues`), "response");
+            return (await json(response))[0].completed >= count;
+        },
+        async work(handler) {
+            const { work } = await import(`${settings.library}/worker.js`);
+            work([empty.handle(handler)], { slots });
+        },
+    };
+}
+
+// Unlike muster, it keeps nothing of finished jobs and nearly no events, which makes it faster.
+async function bullmq() {
+    const { Queue, Worker } = createRequire(`${settings.modules}/`)("bullmq");
+    const connection = { host: "127.0.0.1", port: settings.redis, enableAutoPipelining: true };
+    const options = {
+        defaultJobOptions: { removeOnComplete: true },
+        streams: { events: { maxLen: 10 } },
+    };
+    const queue = role === "submit" && new Queue("default", { connection, ...options });
+    return {
+        submit: (args) => queue.add("empty", args),
+        submitMany: (all) => queue.addBulk(all.map((data) => ({ name: "empty", data }))),
+        isDone: async () => (await queue.getJobCountByTypes("waiting", "active")) === 0,
+        async work(handler) {
+            const run = (job) => handler(job.data);
+            await new Worker("default", run, { connection, concurrency: slots }).waitUntilReady();
+            process.on("SIGTERM", () => process.exit());
+        },
+    };
+}
+
+/** Submits the jobs `from` up to `to`, and returns when the server has stored all their ends. */
+async function pass(system, from, to) {
+    let next = from;
+    const args = () => ({ n: next++, text });
+    async function caller() {
+        while (next < to) {
+            if (batch === 1) await system.submit(args());
+            else await system.submitMany(Array.from({ length: Math.min(batch, to - next) }, args));
+        }
+    }
+    await Promise.all(Array.from({ length: callers }, caller));
+    while (!(await system.isDone(to))) await sleep(10);
+}
+
+async function submit(system) {
+    await pass(system, 0, warmUp);
+    const began = performance.now();
+    await pass(system, warmUp, warmUp + jobs);
+    console.log(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
+    process.exit();
+}
+
+async function work(system) {
+    const runs = new Uint8Array(warmUp + jobs);
+    let running = 0;
+    let atOnce = 0;
+    process.on("exit", () => {
+        const wrong = runs.filter((count) => count !== 1).length;
+        writeFileSync("tally.json", JSON.stringify({ wrong, at_once: atOnce }));
+    });
+    await system.work(async ({ n }) => {
+        runs[n]++;
+        atOnce = Math.max(atOnce, ++running);
+        if (sleepMs) await sleep(sleepMs);
+        running--;
+    });
+    console.log("working");
+}
+
+await { submit, work }[role](await { muster, bullmq }[settings.system]());
