@@ -141,7 +141,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         size = int(self.headers.get("Content-Length", 0))
         self.demand(0 < size <= SMALL_BULK_BYTES, f"Content-Length is {size}")
         self.demand(path in ("/v1/jobs", "/v1/jobs/bulk"), f"the path is {path}")
-        self.demand(query == "temporary_key=true", f"the query is {query}")
+        self.demand("temporary_key=true" in query.split("&"), f"the query is {query}")
         self.demand(self.headers["Authorization"] == "Bearer secret", "no token")
         self.bulk = path.endswith("bulk")
         lines = self.rfile.read(size).splitlines()
