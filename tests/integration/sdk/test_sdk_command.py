@@ -14,7 +14,8 @@ from lib.programs import bin_folder, marked, wait_for
 
 READY = r"^muster dev: ready url=(\S+)"
 TOKEN = "a-token-for-this-test-only"
-JOBS = """import { job } from "muster-jobs";
+JOBS = """import "server-only";
+import { job } from "muster-jobs";
 import { word } from "@/word";
 export const say = job("say", {
   run: async (names: string[]) => [word, ...names.map((name) => process.env[name])],

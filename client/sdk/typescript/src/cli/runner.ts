@@ -13,7 +13,7 @@ type ResolveHook = (name: string, context: object, next: (name: string) => Resol
 const [mode, file] = process.argv.slice(2) as [Mode, string];
 const stripsTypes = process.execArgv.includes("--experimental-strip-types");
 const NOT_THE_USERS = /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/runner\.js).*\n?/gm;
-const NEEDS_TSX = /^ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR_IMPORT|TYPESCRIPT_SYNTAX))$/;
+const NEEDS_TSX = /ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR|TYPESCRIPT))|not provide an export/;
 
 /** `npm init` writes "type": "commonjs", under which Node.js refuses `import` in a .ts file. */
 function treatTypeScriptAsModules(): void {
@@ -26,6 +26,15 @@ function treatTypeScriptAsModules(): void {
   });
 }
 
+/** Next.js marks server code with `import "server-only"`, which throws outside of its bundler. */
+function allowServerOnly(): void {
+  const commonJs = Module.prototype;
+  const { require } = commonJs;
+  commonJs.require = function (this: Module, name: string) {
+    return name === "server-only" ? {} : require.call(this, name);
+  };
+}
+
 function stop(message: string): never {
   console.error(message);
   process.exit(1);
@@ -34,20 +43,23 @@ function stop(message: string): never {
 function cannotLoad(error: unknown): never {
   if (!(error instanceof Error)) stop(`${file} threw: ${String(error)}`);
   error.stack = (error.stack ?? String(error)).replace(NOT_THE_USERS, "").trimEnd();
-  if (stripsTypes && NEEDS_TSX.test((error as NodeJS.ErrnoException).code ?? "")) {
-    stop(
-      `${error.stack}\nFor \`@/\` paths, imports without .ts, and enums, install tsx ` +
-        "(npm install tsx) and start muster again.",
+  // Node.js tells the place of a syntax error in an ES module only if nobody catches it.
+  if (error.stack.startsWith("SyntaxError") && !error.stack.includes("\n")) throw error;
+  console.error(error.stack);
+  if (error.cause) console.error("Caused by", error.cause);
+  if (stripsTypes && NEEDS_TSX.test(error.stack)) {
+    console.error(
+      "For `@/` paths, imports without .ts or `type`, and enums, install tsx (npm install tsx) " +
+        "and start muster again.",
     );
   }
-  // Node.js names the file and line of its own syntax errors only if nobody catches them.
-  if (error instanceof SyntaxError || error.cause) throw error;
-  stop(error.stack);
+  process.exit(1);
 }
 
 Object.assign(process.env, readEnvFiles(mode));
 process.env.NODE_ENV ??= mode;
 if (stripsTypes) treatTypeScriptAsModules();
+allowServerOnly();
 // Only remote.ts connects to this process, which must not outlive it.
 process.on("disconnect", () => process.exit(1));
 
