@@ -1,4 +1,4 @@
-"""The examples of docs/typescript.md, in a project that has installed the tarballs."""
+"""The examples of docs/typescript.md, in a project that has installed the library's tarball."""
 import json
 import pathlib
 import shutil
@@ -10,12 +10,13 @@ from lib.cluster import Case
 from lib.main import main
 from lib.pages import PART, TOP
 from lib.postgres import BINARIES, Postgres
-from lib.programs import wait_for
+from lib.programs import bin_folder, wait_for
 
 PAGE = (TOP / "docs/typescript.md").read_text(encoding="utf-8")
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 TOOLS = ["tsx", "zod", "pg", "react", "@types", "@opentelemetry"]
 COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2022",
+            "lib": ["es2022", "esnext.disposable"], "types": ["node"],
             "module": "nodenext", "jsx": "react-jsx", "paths": {"@/*": ["./*.ts"]}}
 OURS = {
     "package.json": '{"type": "module"}',
@@ -69,12 +70,12 @@ class Page(Case):
 
     @classmethod
     def setUpClass(cls):
-        tarballs = sdk.tarballs()
+        library, = (path for path in sdk.tarballs() if "linux" not in path.name)
         cls.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-page-"))
         cls.addClassCleanup(shutil.rmtree, cls.project)
         for name, text in (FILES | OURS).items():
             (cls.project / name).write_text(text, encoding="utf-8")
-        sdk.install(cls.project, *tarballs)
+        sdk.install(cls.project, library)
         for tool in TOOLS:
             (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
 
@@ -90,7 +91,8 @@ class Page(Case):
 
     def test_examples(self):
         command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
-        dev = self.cluster.start("dev", command, {"MUSTER_BIN": ""}, cwd=self.project)
+        dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
+                                 cwd=self.project)
         out = self.node("reader.ts", MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
         self.assertEqual(out.splitlines()[:3], ["Hello, Ada", "false 2 scheduled",
                                                 "2 { url: '/exports/2030.csv' } submitted at 20"])
