@@ -80,6 +80,7 @@ export class JobRun implements Run {
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   #heldLog = "";
+  #heldCheckpoint = "";
   #progressAt = -Infinity;
   #heldProgress: string | undefined;
   #progressTimer: NodeJS.Timeout | undefined;
@@ -109,7 +110,8 @@ export class JobRun implements Run {
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
-    this.#report(["checkpoint", encodeForLine(value, "checkpoint")]);
+    this.#heldCheckpoint = encodeForLine(value, "checkpoint");
+    if (!this.#reporter.congested) this.#sendHeld();
   };
 
   /** May be called for every row: of reports in quick succession, only the last is sent. */
@@ -133,13 +135,14 @@ export class JobRun implements Run {
   /** Of a flood of output, only the end waits to be sent. */
   write(text: string): void {
     this.#heldLog += text;
-    if (!this.#reporter.congested) this.#sendLog();
+    if (!this.#reporter.congested) this.#sendHeld();
     else if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
   }
 
-  #sendLog(): void {
+  #sendHeld(): void {
+    if (this.#heldCheckpoint) this.#report(["checkpoint", this.#heldCheckpoint]);
     if (this.#heldLog) this.#report(["log", JSON.stringify(this.#heldLog.slice(-TEXT_MAX))]);
-    this.#heldLog = "";
+    this.#heldLog = this.#heldCheckpoint = "";
   }
 
   #report(report: Report): void {
@@ -176,7 +179,7 @@ export class JobRun implements Run {
       answer = this.#answerToError(this.#unhandled ? this.#unhandled.error : error);
     }
     this.#sendProgress();
-    this.#sendLog();
+    this.#sendHeld();
     this.ended = true;
     return answer;
   }

@@ -4,7 +4,7 @@ import type { Backend } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
 import { type Attempt, hasEnded, type JobInfo, type JobState } from "./info.js";
 import type { AnyJob } from "./job.js";
-import { decode } from "./json.js";
+import { decode, encode } from "./json.js";
 import type { CheckedOptions } from "./options.js";
 import { type Answer, byKind, JobRun, type Report } from "./run.js";
 import { state } from "./state.js";
@@ -73,7 +73,7 @@ function takeAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void 
     Object.assign(attempt, job.error);
     if (++job.failures >= Number(job.options.maxAttempts ?? MAX_ATTEMPTS)) job.state = "parked";
   }
-  job.attempts.push(attempt);
+  job.attempts = [...job.attempts, attempt];
   if (hasEnded(job.state)) job.finishedAt = new Date().toISOString();
 }
 
@@ -118,7 +118,7 @@ class Fake implements Backend {
       if (runs === RUNS_MAX) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
       await this.attempt(entry);
     }
-    return structuredClone(entry.job);
+    return { ...entry.job };
   }
 
   async cancel(id: string): Promise<JobInfo> {
@@ -131,7 +131,7 @@ class Fake implements Backend {
     } else {
       job.state = "cancelled";
     }
-    return structuredClone(job);
+    return { ...job };
   }
 
   #find(id: string): Entry {
@@ -159,7 +159,7 @@ class Fake implements Backend {
       ...{ id: job.id, kind: job.kind, queue: job.queue, token: `${job.id}.${number}` },
       ...{ attempt: job.failures + 1, args: decode(entry.args) },
       ...(job.options as { meta?: string; traceparent?: string }),
-      checkpoint: structuredClone(job.checkpoint) ?? undefined,
+      checkpoint: decode(encode(job.checkpoint, "checkpoint")) ?? undefined,
     };
     const run = new JobRun(line, {
       congested: false,
