@@ -18,7 +18,11 @@ function writeBoth(path, text) {
   ts.sys.writeFile(path, text);
   const name = relative(esm, path);
   if (name.startsWith("cli/")) return;
-  const compilerOptions = { module: ts.ModuleKind.CommonJS, target: options.target };
+  const compilerOptions = {
+    module: ts.ModuleKind.CommonJS,
+    target: options.target,
+    esModuleInterop: true,
+  };
   ts.sys.writeFile(
     join(cjs, name),
     name.endsWith(".js") ? ts.transpileModule(text, { compilerOptions }).outputText : text,
