@@ -32,6 +32,8 @@ await import("./more.js");
 const { pages } = await (await walk.submit({ pages: 2 })).result();
 const { result, attempts } = await waitFor((await startExport(2030)).id);
 console.log(pages.toFixed(), result, attempts[0]?.log?.slice(0, 15));
+const commonJs = (await import("node:module")).createRequire(import.meta.url)("muster-jobs");
+console.log(await (await commonJs.job("pages.walk").submit({ pages: 1 })).result());
 await import("./jobs.test.js");
 
 export async function wrong() {
@@ -94,8 +96,9 @@ class Page(Case):
         dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
                                  cwd=self.project)
         out = self.node("reader.ts", MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
-        self.assertEqual(out.splitlines()[:3], ["Hello, Ada", "false 2 scheduled",
-                                                "2 { url: '/exports/2030.csv' } submitted at 20"])
+        self.assertEqual(out.splitlines()[:4], ["Hello, Ada", "false 2 scheduled",
+                                                "2 { url: '/exports/2030.csv' } submitted at 20",
+                                                "{ pages: 1 }"])
         self.assertRegex(out, r"(?m)^. pass 1$")
         wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
         dev.stop()
