@@ -61,7 +61,7 @@ function readAnswers(text: string, count: number, url: string): (Stored | Failur
 
 /** Sends the entries once. Returns those to try again, each with its failure. */
 async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[Entry, Failure][]> {
-  const path = `/v1/jobs${entries.length > 1 ? "/bulk" : ""}?temporary_key=${temporary}`;
+  const path = `/v1/jobs${entries.length > 1 ? "/bulk?watch_tokens=true&" : "?"}temporary_key=${temporary}`;
   const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
   const answers =
     typeof reply === "string" ? readAnswers(reply, entries.length, call.url) : [reply];

@@ -65,7 +65,10 @@ for (const transport of [nodeTransport, undefined]) {
       ]);
       assert.deepEqual([a.id, b.id, a.duplicate, c?.duplicate], ["a", "b", false, true]);
       requests.sort((x, y) => y.lines.length - x.lines.length);
-      const paths = ["/v1/jobs/bulk?temporary_key=true", "/v1/jobs?temporary_key=false"];
+      const paths = [
+        "/v1/jobs/bulk?watch_tokens=true&temporary_key=true",
+        "/v1/jobs?temporary_key=false",
+      ];
       assert.deepEqual(
         requests.map(({ path }) => path),
         paths,
