@@ -108,6 +108,8 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/compose DESTI
         # What trying them has left there, secret keys too.
         PATTERN admin EXCLUDE
         REGEX "/(node_modules|\\.next|\\.muster|\\.env[^/]*\\.local)$" EXCLUDE
+        PATTERN node_modules EXCLUDE
+        REGEX "/nextjs/(data|\\.next|\\.muster|\\.env[^/]*)$" EXCLUDE
         PATTERN "*.db" EXCLUDE
         PATTERN "*.log" EXCLUDE
         REGEX "/examples/.*\\.(js|py|rb|sh)$"

@@ -10,35 +10,41 @@ FOLDER = pathlib.Path(__file__).resolve().parents[2] / "page"
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
 
-class PageCase(WebCase):
-    """Skipped with a reason if there is no browser."""
+def need_browser():
+    """Skips the test with a reason if there is no browser."""
+    if not shutil.which("node"):
+        raise unittest.SkipTest("node is not installed")
+    if not (FOLDER / "node_modules/axe-core").exists():
+        raise unittest.SkipTest("npm ci --prefix tests/page has not been done")
+    if not any(map(shutil.which, BROWSERS)):
+        raise unittest.SkipTest("there is no chromium")
 
+
+def browse(script, *words, steps=None):
+    """Runs a script to its end. `steps`: functions that the script can call, {word: function}."""
+    with subprocess.Popen(["node", FOLDER / script, *words], text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as page:
+        try:
+            said = []
+            for line in page.stdout:
+                said.append(line)
+                if line.startswith("do "):
+                    steps[line[3:].strip()]()
+                    print("done", file=page.stdin, flush=True)
+            if page.wait(60):
+                raise AssertionError("".join(said) + page.stderr.read())
+        finally:
+            page.kill()
+
+
+class PageCase(WebCase):
     # The page must not report a worker that only waits for a CPU while the browser starts.
     settings = {"heartbeat": "5s", "lease": "60s"}
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        if not shutil.which("node"):
-            raise unittest.SkipTest("node is not installed")
-        if not (FOLDER / "node_modules/axe-core").exists():
-            raise unittest.SkipTest("npm ci --prefix tests/page has not been done")
-        if not any(map(shutil.which, BROWSERS)):
-            raise unittest.SkipTest("there is no chromium")
+        need_browser()
 
     def browse(self, script, *words, steps=None):
-        """Runs a script to its end. `steps`: functions that the script can call, {word: function}.
-        """
-        with subprocess.Popen(["node", FOLDER / script, self.url, *words], text=True,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE) as page:
-            try:
-                said = []
-                for line in page.stdout:
-                    said.append(line)
-                    if line.startswith("do "):
-                        steps[line[3:].strip()]()
-                        print("done", file=page.stdin, flush=True)
-                self.assertEqual(page.wait(60), 0, "".join(said) + page.stderr.read())
-            finally:
-                page.kill()
+        browse(script, self.url, *words, steps=steps)

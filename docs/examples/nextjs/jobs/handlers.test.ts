@@ -1,0 +1,61 @@
+// No broker runs here: the fake keeps the jobs in memory, and runs them when a test says so.
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { fakeJobs } from "muster-jobs/testing";
+import { dailyReport, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
+import { customerBatches, db, reports, writeAll } from "@/lib/db";
+
+process.env.DATABASE = ":memory:";
+beforeEach(() => db().exec("DELETE FROM customers"));
+
+const notify = "ada@example.org";
+const ada = { id: 1, name: "Ada", spent: 700 };
+const grace = { id: 2, name: "Grace", spent: 20 };
+const insert = "INSERT INTO customers (id, name, spent) VALUES (:id, :name, :spent)";
+
+test("a sync is retried, and sends its mail only when it has succeeded", async (t) => {
+  using jobs = fakeJobs();
+  const answers = [new Response(null, { status: 503 }), Response.json([ada, grace])];
+  t.mock.method(globalThis, "fetch", async () => answers.shift());
+  await syncCustomers.submit({ notify });
+
+  await jobs.run();
+  assert.deepEqual(jobs.of(sendMail), []);
+
+  await jobs.run();
+  assert.deepEqual(jobs.of(sendMail), [
+    { to: notify, subject: "Sync finished", text: "2 customers are up to date." },
+  ]);
+});
+
+test("a sync with wrong credentials is parked at once", async (t) => {
+  using jobs = fakeJobs();
+  t.mock.method(globalThis, "fetch", async () => new Response(null, { status: 401 }));
+  await syncCustomers.submit({ notify });
+  const [sync] = await jobs.run();
+  assert.equal(sync.state, "parked");
+});
+
+test("a wrong address is refused at the submit", async () => {
+  using jobs = fakeJobs();
+  await assert.rejects(syncCustomers.submit({ notify: "ada" }), /notify/);
+  assert.deepEqual(jobs.all, []);
+});
+
+test("customers get their tiers", async () => {
+  using jobs = fakeJobs();
+  writeAll(insert, [ada, grace]);
+  await updateTiers.submit();
+  await jobs.run();
+  const tiers = [...customerBatches()].flat().map(({ tier }) => tier);
+  assert.deepEqual(tiers, ["gold", "basic"]);
+});
+
+test("the report has the day in Tokyo", async (t) => {
+  using jobs = fakeJobs();
+  t.mock.timers.enable({ apis: ["Date"], now: new Date("2030-01-01T20:00:00Z") });
+  writeAll(insert, [ada, grace]);
+  await dailyReport.submit();
+  await jobs.run();
+  assert.deepEqual(reports(), [{ day: "2030-01-02", customers: 2, spent: 720 }]);
+});

@@ -1,0 +1,84 @@
+// The worker runs every job that this file exports. The web process never imports it.
+import { randomUUID } from "node:crypto";
+import { appendFile, mkdir, writeFile } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { stringify } from "csv-stringify/sync";
+import { Park } from "muster-jobs";
+import { createTransport } from "nodemailer";
+import { z } from "zod";
+import * as jobs from "@/jobs";
+import { customerBatches, db, totals, writeAll } from "@/lib/db";
+
+const CRM_URL = process.env.CRM_URL ?? "http://localhost:3000/demo-crm";
+const SMTP_URL = process.env.SMTP_URL;
+
+const crmCustomers = z.array(z.object({ id: z.int(), name: z.string(), spent: z.int() }));
+
+export const sendMail = jobs.sendMail.handle(async (mail) => {
+  if (SMTP_URL) await createTransport(SMTP_URL).sendMail({ from: "shop@example.org", ...mail });
+  else console.log("Not sent, because SMTP_URL is not set:", mail); // goes to the job's log
+});
+
+export const syncCustomers = jobs.syncCustomers.handle(async ({ notify }, { id, signal }) => {
+  const answer = await fetch(CRM_URL, { signal });
+  // A parked job waits for a person. Any other error is retried.
+  if (answer.status === 401) throw new Park("the CRM refused our credentials");
+  if (!answer.ok) throw new Error(`the CRM answered ${answer.status}`);
+  const customers = crmCustomers.parse(await answer.json());
+  writeAll(
+    `INSERT INTO customers (id, name, spent) VALUES (:id, :name, :spent)
+     ON CONFLICT DO UPDATE SET name = :name, spent = :spent`,
+    customers,
+  );
+  // The mail is a job of its own, so a mail server that is down repeats no sync.
+  // With the key, a sync that runs twice still submits one mail.
+  await jobs.sendMail.submit(
+    { to: notify, subject: "Sync finished", text: `${customers.length} customers are up to date.` },
+    { idempotencyKey: `synced-${id}` },
+  );
+  return { count: customers.length };
+});
+
+export const dailyReport = jobs.dailyReport.handle(async (_, { nominalTime }) => {
+  // The day for which the run was scheduled, however late it starts.
+  const day = (nominalTime ?? new Date()).toLocaleDateString("sv", { timeZone: "Asia/Tokyo" });
+  db()
+    .prepare("INSERT OR REPLACE INTO reports VALUES (:day, :customers, :spent)")
+    .run({ day, ...totals() });
+  return { day };
+});
+
+const cursor = z.object({ after: z.int(), done: z.int() }).default({ after: 0, done: 0 });
+
+export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
+  // After a crash or a deployment, the next attempt gets the last checkpoint.
+  const resumed = cursor.parse(run.checkpoint);
+  const total = totals().customers;
+  let done = resumed.done;
+  for (const rows of customerBatches(resumed.after)) {
+    const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
+    writeAll("UPDATE customers SET tier = :tier WHERE id = :id", tiers);
+    done += rows.length;
+    // After the work, so that a batch may be repeated, but is never skipped.
+    run.saveCheckpoint({ after: rows[rows.length - 1].id, done });
+    run.progress({ done, total });
+    await sleep(200, null, { signal: run.signal }); // slow enough to watch, and to kill
+  }
+  return { count: done };
+});
+
+export const exportCustomers = jobs.exportCustomers.handle(async (_, { progress, signal }) => {
+  const name = `${randomUUID()}.csv`;
+  const columns = ["id", "name", "spent", "tier"];
+  await mkdir("data/exports", { recursive: true });
+  await writeFile(`data/exports/${name}`, stringify([columns]));
+  const total = totals().customers;
+  let done = 0;
+  for (const rows of customerBatches()) {
+    await appendFile(`data/exports/${name}`, stringify(rows, { columns, escape_formulas: true }));
+    done += rows.length;
+    progress({ done, total });
+    await sleep(100, null, { signal }); // slow enough to watch
+  }
+  return { url: `/exports/${name}` };
+});

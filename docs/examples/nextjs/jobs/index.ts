@@ -1,0 +1,22 @@
+// What the web process knows about the jobs: their kinds, args, results and options.
+// The code that runs them, with its dependencies, is in handlers.ts.
+import { job } from "muster-jobs";
+import { z } from "zod";
+
+export const sendMail = job("mail.send", {
+  args: z.object({ to: z.email(), subject: z.string(), text: z.string() }),
+});
+
+export const syncCustomers = job("customers.sync", {
+  args: z.object({ notify: z.email() }),
+  maxAttempts: 5,
+  backoff: "fixed:1s",
+  runTimeout: "2m",
+}).returns<{ count: number }>();
+
+export const updateTiers = job("customers.tiers").returns<{ count: number }>();
+
+export const exportCustomers = job("customers.export").returns<{ url: string }>();
+
+// muster.yaml says when it runs.
+export const dailyReport = job("report.daily");

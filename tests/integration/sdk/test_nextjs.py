@@ -1,0 +1,158 @@
+"""docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socketserver
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+import urllib.request
+
+from lib import page, sdk
+from lib.cluster import Cluster
+from lib.main import main
+from lib.programs import free_ports, marked, wait_for
+
+INSTALLED = "MUSTER_TEST_SHOP"  # the folder, once the example is installed there
+LOCAL = (".env*", ".muster", ".next", "data", "node_modules")
+COUNT_UPDATES = """
+    CREATE TABLE updates (id INT);
+    CREATE TRIGGER counted AFTER UPDATE OF tier ON customers
+    BEGIN INSERT INTO updates VALUES (new.id); END"""
+
+
+class MailServer(socketserver.StreamRequestHandler):
+    def handle(self):
+        self.wfile.write(b"220 ready\r\n")
+        for line in self.rfile:
+            if line == b"DATA\r\n":
+                self.wfile.write(b"354 go on\r\n")
+                self.server.mails.append(b"".join(iter(self.rfile.readline, b".\r\n")).decode())
+            self.wfile.write(b"250 ok\r\n")
+
+
+class Shop(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.shop = pathlib.Path(os.environ[INSTALLED])
+        sdk.run("npm", "run", "build", cwd=cls.shop)
+
+    def test_unit_tests_pass(self):
+        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 5\b")
+
+    def test_web_process_lacks_the_dependencies_of_the_handlers(self):
+        built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
+        found = [name for name in ("libsql", "nodemailer", "csv-stringify") if name in built]
+        self.assertEqual(found, ["libsql"])
+
+    def test_in_the_browser(self):
+        self.start()
+        page.browse("nextjs.js", self.url, self.muster,
+                    steps={"kill the worker": self.kill_worker,
+                           "wait for the report": self.wait_for_report})
+
+        self.assertEqual([attempt["message"] for attempt in self.attempts("customers.sync")],
+                         ["the CRM answered 503", "the CRM answered 503", None])
+        [mail] = self.mails
+        self.assertRegex(mail, r"(?s)To: grace@example\.org.*2000 customers are up to date")
+
+        self.assertEqual([attempt["outcome"] for attempt in self.attempts("customers.tiers")],
+                         ["lost", "completed"])
+        # A walk that began again would have updated the first customer twice.
+        self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
+
+        self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
+
+    def start(self):
+        self.cluster = Cluster()
+        self.addCleanup(self.cluster.remove)
+        self.addCleanup(lambda: self.assertFalse(self.cluster.close()))
+        self.addCleanup(lambda: print(self.cluster.logs()))  # ctest shows them after a failure
+        web, muster = free_ports(2)
+        self.url, self.muster = f"http://127.0.0.1:{web}", f"http://127.0.0.1:{muster}"
+        self.cluster.environment |= {
+            "PATH": f"{self.shop}/node_modules/.bin:{os.environ['PATH']}",
+            "MUSTER_BIN": "",  # the programs of the tarball
+            "MUSTER_URL": self.muster, "MUSTER_PUBLIC_URL": self.muster,
+            "CRM_URL": f"{self.url}/demo-crm", "SMTP_URL": f"smtp://127.0.0.1:{self.serve_mail()}"}
+        jobs = self.script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
+        self.script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
+        jobs.wait_ready("ready url=")
+        urllib.request.urlopen(self.url, timeout=60).close()  # creates the database
+        with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
+            db.executescript(COUNT_UPDATES)
+
+    def script(self, name, options):
+        command = json.loads((self.shop / "package.json").read_text())["scripts"][name]
+        program = self.cluster.start(name, ["sh", "-c", f"exec {command} {options}"], cwd=self.shop)
+        self.addCleanup(program.stop)
+        return program
+
+    def serve_mail(self):
+        server = socketserver.TCPServer(("127.0.0.1", 0), MailServer)
+        server.mails = self.mails = []
+        threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return server.server_address[1]
+
+    def sql(self, query):
+        with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
+            return db.execute(query).fetchone()
+
+    def get(self, path):
+        with urllib.request.urlopen(f"{self.muster}/v1/{path}", timeout=60) as answer:
+            return json.load(answer)
+
+    def newest(self, kind):
+        jobs = self.get(f"jobs?kind={kind}&limit=1")["jobs"]
+        return self.get(f"jobs/{jobs[0]['id']}") if jobs else {}
+
+    def attempts(self, kind):
+        return self.newest(kind)["attempts"]
+
+    def kill_worker(self):
+        """kill -9 of muster-worker and its handlers, once the broker has a checkpoint."""
+        wait_for(lambda: self.newest("customers.tiers").get("checkpoint"), "a checkpoint")
+        for pid, command in marked(self.cluster.marker):
+            if re.match(r"\S*muster-worker |\S*node .*runner", command):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+
+    def wait_for_report(self):
+        wait_for(lambda: self.newest("report.daily").get("state") == "completed", "the report")
+
+
+def install(shop):
+    page.need_browser()
+    tarballs = sdk.tarballs()
+    shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
+    sdk.run("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund",
+            *tarballs, cwd=shop)
+
+
+def install_and_test():
+    """The tests run in a network of their own, from which npm cannot reach its registry."""
+    os.environ |= {"MUSTER_BIN": sys.argv[1], "NEXT_TELEMETRY_DISABLED": "1",
+                   "npm_config_update_notifier": "false"}
+    with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
+        os.environ[INSTALLED] = f"{folder}/shop"
+        try:
+            install(f"{folder}/shop")
+        except unittest.SkipTest as why:
+            print(f"skipped: {why}")
+            return 77
+        return subprocess.run([sys.executable, "-B", *sys.argv], check=False).returncode
+
+
+if __name__ == "__main__":
+    if INSTALLED in os.environ:
+        main(browser=True)
+    sys.exit(install_and_test())
