@@ -8,10 +8,9 @@ import threading
 import unittest
 
 from lib.main import main
-from lib.pages import LINE, Reader
+from lib.pages import FENCED, LINE, Reader
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
 
 
 class Moving(unittest.TestCase):
@@ -19,13 +18,14 @@ class Moving(unittest.TestCase):
         self.blocks = FENCED.findall((TOP / f"docs/moving/{page}.md").read_text())
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
-        self.reader.obey("musterd --data jobs")
 
     def block(self, language, part):
         return next(text for one, text in self.blocks if one == language and part in text)
 
     def obey(self):
-        """Runs the commands of the page, except that tests have their own environment."""
+        """Starts a broker, and runs the commands of the page, except that tests have their own
+        environment."""
+        self.reader.obey("musterd --data jobs")
         for line in LINE.findall(self.block("sh", "muster-worker")):
             if not line.startswith("export "):
                 self.reader.obey(line)
@@ -41,7 +41,7 @@ class Moving(unittest.TestCase):
             self.skipTest(f"there is no {program}")
         self.open(page)
         self.reader.instead["bundle exec "] = ""
-        language = {"node": "js", "python3": "python"}.get(program, program)
+        language = {"python3": "python"}.get(program, program)
         example = (TOP / f"docs/examples/serve/serve.{ending}").read_text()
         self.reader.save(f"jobs.{ending}", example[:example.index("---- your handlers")] +
                          f"\n{needs}\n{self.block(language, 'serve(')}")
@@ -55,11 +55,19 @@ class Moving(unittest.TestCase):
         return self.done(job["id"])
 
     def test_bullmq(self):
-        job = self.handler("bullmq", "node", "mjs",
-                           "const sendWelcome = async user => `welcome ${user}`;")
+        self.open("bullmq")
+        self.reader.save("jobs.ts", self.block("ts", "job(") +
+                         "const sendWelcome = async (user: number) => `welcome ${user}`;")
+        self.reader.save("submit.mts", self.block("ts", ".submit("))
+        self.reader.save("muster.yaml", self.block("yaml", "schedules"))
+        self.reader.start_with_library(self.block("sh", "npx"))
+        self.reader.obey("node --import tsx submit.mts")
+        [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))
+        job = self.done(job["id"])
         self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
                          ("welcome 42", "mail", 5))
         self.assertEqual(job["progress"]["percent"], 50)
+        self.assertIn("Asia/Tokyo", self.reader.run("muster schedule list"))
 
     def test_celery(self):
         job = self.handler("celery", "python3", "py", "def resize_image(*args): return args",
@@ -74,10 +82,8 @@ class Moving(unittest.TestCase):
             """, 'require "json"; require "net/http"')
         self.assertEqual((job["state"], job["max_attempts"]), ("completed", 6))
 
-    def schedule(self, kind, name):
+    def trigger(self, name):
         """The job of a run of the page's schedule, started now."""
-        self.reader.save("schedules.yaml", self.block("yaml", kind))
-        self.obey()
         return self.done(self.reader.run(f"muster schedule trigger {name}").strip())
 
     def test_cron(self):
@@ -86,16 +92,21 @@ class Moving(unittest.TestCase):
         shop.mkdir(parents=True)
         self.reader.save("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
         self.reader.instead["/opt/shop"] = str(shop)
-        self.assertEqual(self.schedule("shop.cleanup", "cleanup")["result"], "--days 14")
+        self.reader.save("schedules.yaml", self.block("yaml", "shop.cleanup"))
+        self.obey()
+        self.assertEqual(self.trigger("cleanup")["result"], "--days 14")
 
     def test_vercel(self):
         """The route is one of an application here."""
         asked = []
+        statuses = [503, 204, 307]
 
         class Application(http.server.BaseHTTPRequestHandler):
             def answer(self):
-                asked.append((self.path, self.headers["Authorization"]))
-                self.send_response(204)
+                asked.append((self.path, self.headers["Authorization"],
+                              self.headers["Idempotency-Key"]))
+                self.send_response(statuses.pop(0))
+                self.send_header("Location", "/elsewhere")
                 self.end_headers()
 
             do_GET = do_POST = answer
@@ -112,9 +123,14 @@ class Moving(unittest.TestCase):
         self.open("vercel")
         self.reader.environment |= {"APP_URL": f"http://127.0.0.1:{server.server_port}",
                                     "CRON_SECRET": "s3cret"}
-        shutil.copy(TOP / "docs/examples/cron-service/call.py", self.reader.folder)
-        self.assertEqual(self.schedule("cron.call", "digest")["state"], "completed")
-        self.assertEqual(asked, [("/api/cron/digest", "Bearer s3cret")])
+        self.reader.save("jobs.ts", self.block("ts", "job("))
+        self.reader.save("muster.yaml", self.block("yaml", "digest") + "    backoff: fixed:10ms\n")
+        self.reader.start_with_library(self.block("sh", "npx"))
+        job = self.trigger("digest")
+        self.assertEqual(job["result"], 204)
+        self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])
+        self.assertIn("/api/cron/digest answered 307",
+                      self.reader.run("muster wait $(muster schedule trigger digest)"))
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ import shutil
 import signal
 import subprocess
 
+from lib import sdk
 from lib.cluster import Cluster
 from lib.programs import Program, bin_folder, wait_for
 
@@ -26,6 +27,7 @@ PART = re.compile(r"^<!-- file: (?P<file>\S+) -->\n```\w+\n(?P<text>.*?)^```$|"
                   r"^<!-- run -->\n```sh\n(?P<script>.*?)^```$|"
                   r"^<!-- log: (?P<log>\S+) -->\n```\n(?P<lines>.*?)^```$|"
                   r"^```console\n(?P<console>.*?)^```$", re.M | re.S)
+FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"(musterd(?! --(check|verify|compact|restore))|muster-worker|"
                    r"muster[ -](scheduler|monitor|web)(?! token))(?= |$)")
 LINE = re.compile(r"^(?:.*\\\n)*.+$", re.M)  # of a script
@@ -155,6 +157,16 @@ class Reader:
         else:
             output = self.run(command)
             assert self.status == 0, f"{command}: status {self.status}\n{output}"
+
+    def start_with_library(self, script):
+        """Installs the TypeScript library and tsx, and starts the script's `npx ... muster`."""
+        sdk.install(self.folder, sdk.tarballs()[0])
+        (self.folder / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
+        # Unlike a terminal, a test signals only one process, and npx passes nothing on.
+        command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]
+        self.start(f"node_modules/.bin/{command} --data data", "")
+        url = self.programs[-1].wait_ready("ready url=(.*)")[1]
+        self.run(f"export MUSTER_URL={url}")
 
     def find(self, name):
         return next(one for one in reversed(self.programs)
