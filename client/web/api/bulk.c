@@ -34,6 +34,7 @@
 #define TEXTS_BYTES     (1u << 20) /* of all error texts in a request; after that, only the codes */
 #define ALL_TEXTS_BYTES ((size_t)LARGE_MAX * TEXTS_BYTES) /* the same for all requests */
 #define ANSWER_BYTES    (JOB_OPTION_WHY_SIZE * 8 + 200)
+#define STORED          "{\"line\":%" PRIu32 ",\"id\":\"%s\",\"duplicate\":%s"
 
 /* The result of a line. `at` is the job's ID, or the position in `texts` of the reason for an
  * error. */
@@ -74,6 +75,7 @@ struct bulk {
     struct idempotency_keys keys;
     char key[KEY_MAX_BYTES + 1];
     bool temporary_keys;
+    bool watch_tokens;       /* only on request: they cost a quarter of the time */
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
 };
@@ -132,13 +134,14 @@ static void answer(struct bulk *b, struct entry *e, int error, const char *text)
 static size_t write_entry(const struct bulk *b, const struct entry *e, char to[ANSWER_BYTES])
 {
     char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
+    const char *duplicate = e->duplicate ? "true" : "false";
     if (!e->error) {
         muster_id_format(e->at, id);
+        if (!b->watch_tokens)
+            return (size_t)snprintf(to, ANSWER_BYTES, STORED "}\n", e->line, id, duplicate);
         submit_watch_token(b->request, e->at, watch);
-        return (size_t)snprintf(to, ANSWER_BYTES,
-                                "{\"line\":%" PRIu32 ",\"id\":\"%s\",\"duplicate\":%s,"
-                                "\"watch_token\":\"%s\"}\n",
-                                e->line, id, e->duplicate ? "true" : "false", watch);
+        return (size_t)snprintf(to, ANSWER_BYTES, STORED ",\"watch_token\":\"%s\"}\n", e->line, id,
+                                duplicate, watch);
     }
     struct buf text, json;
     buf_init(&text, ANSWER_BYTES);
@@ -430,7 +433,8 @@ void web_bulk(struct request *r)
         return;
     }
     if (!submit_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
-        !param_flag(r, "temporary_key", &b->temporary_keys)) {
+        !param_flag(r, "temporary_key", &b->temporary_keys) ||
+        !param_flag(r, "watch_tokens", &b->watch_tokens)) {
         free(b);
         return;
     }

@@ -180,11 +180,12 @@ class Bulk(WebCase):
         self.assertEqual([one["line"] for one in first], list(range(1, count + 1)))
         self.assertEqual(len({one["id"] for one in first}), count)
         again = self.bulk(text, Idempotency_Key='"import"')
-        self.assertEqual([(one["line"], one["id"], one["duplicate"]) for one in again],
-                         [(one["line"], one["id"], True) for one in first])
+        self.assertEqual(again, [{**one, "duplicate": True} for one in first])
 
     def test_watch_tokens(self):
-        first, second = self.bulk('{"kind":"none"}\n' * 2)
+        self.assertNotIn("watch_token", self.bulk('{"kind":"none"}')[0])
+        first, second = self.ask("POST", "/v1/jobs/bulk?watch_tokens=true",
+                                 '{"kind":"none"}\n' * 2).lines()
         for one in first, second:
             self.get(f"/v1/jobs/{one['id']}?token={one['watch_token']}")
         self.get(f"/v1/jobs/{first['id']}?token={second['watch_token']}", 403)

@@ -144,6 +144,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.demand("temporary_key=true" in query.split("&"), f"the query is {query}")
         self.demand(self.headers["Authorization"] == "Bearer secret", "no token")
         self.bulk = path.endswith("bulk")
+        self.demand(self.bulk == ("watch_tokens=true" in query), f"{path} has the query {query}")
         lines = self.rfile.read(size).splitlines()
         with web.lock:
             self.jobs = [self.job_of(number, line) for number, line in enumerate(lines, 1)]
