@@ -175,9 +175,10 @@ class Command(Case):
         self.write({"jobs.mjs": 'import { job } from "muster-jobs";\n'
                                 'import { word } from "./lib/word.mjs";\n'
                                 'export default job("say", { run: () => word });',
-                    ".env.local": f"MUSTER_CHANNEL={channel}\nMUSTER_CHANNEL_TOKEN={TOKEN}"})
+                    ".env.local": f"MUSTER_CHANNEL={channel}\nMUSTER_CHANNEL_TOKEN=old"})
         laptop = self.start("dev", "jobs.mjs")
         self.wait_output(laptop, "waiting for a file to change")
+        self.write({".env.development.local": f"MUSTER_CHANNEL_TOKEN={TOKEN}"})
         for word in ("1", "2"):
             self.write({"lib/word.mjs": f"export const word = {word};"})
             wait_for(lambda: self.muster("submit", "say", "--wait").out == f"{word}\n", word)

@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 // The package's `muster`: dev, work and up for a file of jobs. The rest is the C program's.
 import { statSync } from "node:fs";
-import { createRequire } from "node:module";
-import { resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { type Mode, readEnvFiles } from "./env.js";
 import { fail } from "./fail.js";
 import { runProgram } from "./programs.js";
+import { findTsx } from "./tsx.js";
 
 const USAGE = `With a TypeScript or JavaScript file that exports jobs:
   muster dev FILE [options]    run everything, and reload the jobs when a file is saved
@@ -33,11 +33,7 @@ function fileIndex(args: string[]): number {
 
 /** The options with which Node.js can import the file. */
 function loaderOptions(file: string): string[] {
-  try {
-    return ["--import", pathToFileURL(createRequire(resolve(file)).resolve("tsx")).href];
-  } catch {
-    if (!TYPESCRIPT.test(file)) return [];
-  }
+  if (!TYPESCRIPT.test(file) || findTsx(file)) return [];
   const strip = "--experimental-strip-types";
   if (file.endsWith("x") || !process.allowedNodeEnvironmentFlags.has(strip)) {
     fail(`Node.js ${process.versions.node} needs tsx to run ${file}; install it: npm install tsx`);
@@ -46,25 +42,28 @@ function loaderOptions(file: string): string[] {
 }
 
 function shellWord(word: string): string {
-  return `'${word.replaceAll("'", "'\\''")}'`;
+  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 async function runFile(command: string, file: string, options: string[]): Promise<void> {
   if (!isFile(file))
     fail(`there is no file ${resolve(file)}; name the file that exports your jobs`);
   const mode: Mode = command === "dev" ? "development" : "production";
-  // The runner reads the other variables itself, so that a reload sees their new values.
-  for (const [name, value] of Object.entries(readEnvFiles(mode))) {
-    if (/^MUSTERD?_/.test(name)) process.env[name] = value;
-  }
-  const runner = fileURLToPath(new URL("runner.js", import.meta.url));
+  const variables = { ...process.env, ...readEnvFiles(mode) };
+  // Relative, because the worker's log shows the command.
+  const runner = relative(".", fileURLToPath(new URL("runner.js", import.meta.url)));
   const args = [...loaderOptions(file), runner, mode, file];
-  if (command === "dev" && process.env.MUSTER_CHANNEL?.startsWith("tcp://")) {
+  if (command === "dev" && variables.MUSTER_CHANNEL?.startsWith("tcp://")) {
     if (options.length > 0) {
       fail(`with MUSTER_CHANNEL set, only the handlers run here; give ${options[0]} to the server`);
     }
-    (await import("./remote.js")).runHandlers(args);
-  } else if (command === "work") {
+    return (await import("./remote.js")).runHandlers(args);
+  }
+  // The runner reads the other variables itself, so that a reload sees their new values.
+  for (const [name, value] of Object.entries(variables)) {
+    if (/^MUSTERD?_/.test(name)) process.env[name] = value;
+  }
+  if (command === "work") {
     const app = `exec ${[process.execPath, ...args].map(shellWord).join(" ")}`;
     runProgram("muster-worker", [...options, "--app", app]);
   } else {

@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
+import { findTsx } from "./tsx.js";
 
 type Exports = Record<string, unknown>;
 type Resolved = { url: string; format?: string };
@@ -47,10 +48,9 @@ function cannotLoad(error: unknown): never {
   if (error.stack.startsWith("SyntaxError") && !error.stack.includes("\n")) throw error;
   console.error(error.stack);
   if (error.cause) console.error("Caused by", error.cause);
-  if (stripsTypes && NEEDS_TSX.test(error.stack)) {
+  if (!tsx && stripsTypes && NEEDS_TSX.test(error.stack)) {
     console.error(
-      "For `@/` paths, imports without .ts or `type`, and enums, install tsx (npm install tsx) " +
-        "and start muster again.",
+      "For `@/` paths, imports without .ts or `type`, and enums, install tsx: npm install tsx",
     );
   }
   process.exit(1);
@@ -58,7 +58,10 @@ function cannotLoad(error: unknown): never {
 
 Object.assign(process.env, readEnvFiles(mode));
 process.env.NODE_ENV ??= mode;
-if (stripsTypes) treatTypeScriptAsModules();
+const tsx = findTsx(file);
+// Only now: with `--import`, the library's own modules would be slow to load, too.
+if (tsx) await import(tsx);
+else if (stripsTypes) treatTypeScriptAsModules();
 allowServerOnly();
 // Only remote.ts connects to this process, which must not outlive it.
 process.on("disconnect", () => process.exit(1));
