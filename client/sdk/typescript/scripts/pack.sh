@@ -20,6 +20,7 @@ version=$("$programs/muster" --version | cut -d ' ' -f 2)
 mkdir -p "$stage/library/package" "$stage/programs/package"
 
 node "$scripts/build.js" "$stage/library/package/dist"
+chmod +x "$stage/library/package/dist/esm/cli/main.js"
 sh "$scripts/../../bundle_programs.sh" "$programs" "$stage/programs/package"
 for part in library programs; do
     cp "$scripts/../../../../LICENSE" "$stage/$part/package/"
