@@ -1,12 +1,12 @@
 /* app_dispatch.c: gives each job to the process with the fewest, and each suspect to one that runs
- * nothing else. Jobs in old and extra processes count against the worker's slots, too. */
+ * only its group. Jobs in old and extra processes count against the worker's slots, too. */
 #include "worker/app/app_state.h"
 
 #define UNWRITTEN_MAX (1u << 20) /* a process with more that it has not read gets no job */
 
 static bool is_shared(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && !p->extra && !p->isolating;
+    return p->stage == APP_SERVING && !p->extra && !p->group_size;
 }
 
 /* Without extra processes, suspects have to wait until a shared one is empty. */
@@ -20,6 +20,12 @@ static bool has_slot(const struct app *a)
     return a->runs.count < a->offer.slots;
 }
 
+static bool takes_job(const struct app_process *p)
+{
+    return p->stage == APP_SERVING && p->run_count < p->app->slots &&
+           p->out.len - p->written < UNWRITTEN_MAX;
+}
+
 static struct app_process *least_busy(const struct app *a)
 {
     struct app_process *best = NULL;
@@ -28,28 +34,40 @@ static struct app_process *least_busy(const struct app *a)
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
-        if (is_shared(p) && p->out.len - p->written < UNWRITTEN_MAX &&
-            p->run_count < (best ? best->run_count : a->slots))
+        if (is_shared(p) && takes_job(p) && (!best || p->run_count < best->run_count))
             best = p;
     }
     return best;
+}
+
+/* A process with room in a group of this size, or else an empty one, or NULL. */
+static struct app_process *place_for(const struct app *a, uint32_t group_size)
+{
+    struct app_process *empty = NULL;
+
+    if (!has_slot(a))
+        return NULL;
+    LIST_FOREACH (it, &a->processes) {
+        struct app_process *p = process_at(it);
+        if (!takes_job(p) || p->extra != needs_extras(a))
+            continue;
+        if (p->group_size == group_size && p->run_count < group_size)
+            return p;
+        if (!p->run_count)
+            empty = p;
+    }
+    return empty;
 }
 
 static void dispatch_suspects(struct app *a)
 {
     LIST_FOREACH_SAFE (it, &a->waiting) {
         struct app_run *r = run_at(it);
+        struct app_process *p = place_for(a, r->group_size);
         if (a->now_us >= r->due_us || !app_hello_has_kind(&a->hello, r->job->lane->kind))
             run_give_back(a, r);
-    }
-    LIST_FOREACH (it, &a->processes) {
-        struct app_process *p = process_at(it);
-        if (!a->waiting_count || !has_slot(a))
-            return;
-        if (p->stage == APP_SERVING && !p->run_count && (p->extra || !needs_extras(a))) {
-            run_start(run_at(a->waiting.next), p);
-            p->isolating = p->run_count > 0;
-        }
+        else if (p)
+            run_start(r, p);
     }
 }
 
@@ -57,12 +75,12 @@ static void dispatch_suspects(struct app *a)
 static bool dispatch_first(struct app *a)
 {
     struct job *job = a->queue;
-    bool suspect = a->suspects.count && idmap_get(&a->suspects, job->id);
+    uintptr_t group_size = a->suspects.count ? (uintptr_t)idmap_get(&a->suspects, job->id) : 0;
     bool known = app_hello_has_kind(&a->hello, job->lane->kind); /* the code may have changed */
     struct app_process *p = least_busy(a);
     struct app_run *r;
 
-    if (!p && !suspect && known && atomic_load(&job->stage) == STAGE_WAITING)
+    if (!p && !group_size && known && atomic_load(&job->stage) == STAGE_WAITING)
         return false;
     a->queue = job->next;
     if (!a->queue)
@@ -72,8 +90,8 @@ static bool dispatch_first(struct app *a)
         return true;
     }
     r = run_new(a, job);
-    if (r && suspect)
-        run_wait(a, r);
+    if (r && group_size)
+        run_wait(a, r, (uint32_t)group_size);
     else if (r)
         run_start(r, p);
     return true;
@@ -81,17 +99,16 @@ static bool dispatch_first(struct app *a)
 
 void dispatch(struct app *a)
 {
-    if (a->waiting_count)
-        dispatch_suspects(a);
+    dispatch_suspects(a);
     while (a->queue && dispatch_first(a))
         continue;
-    if (a->waiting_count)
-        dispatch_suspects(a);
+    dispatch_suspects(a);
 }
 
 uint32_t dispatch_capacity(const struct app *a)
 {
     uint64_t shared = 0, elsewhere = 0;
+    uint32_t waiting = a->waiting_count; /* they must not keep other jobs away */
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
@@ -99,10 +116,11 @@ uint32_t dispatch_capacity(const struct app *a)
             shared += a->slots;
         else
             elsewhere += p->run_count;
+        if (p->extra && p->stage == APP_STARTING && p->due_us != NEVER)
+            waiting = 0; /* but they keep their slots if they can start soon */
     }
     if (!shared || makes_room(a))
         return 0;
-    /* suspects that wait must not keep other jobs away */
     return (uint32_t)earlier(shared + elsewhere, a->offer.slots) +
-           (uint32_t)earlier(a->waiting_count, a->offer.slots);
+           (uint32_t)earlier(waiting, a->offer.slots);
 }

@@ -19,7 +19,7 @@
 #define DELAY_MAX_US  (30 * SECOND_US)
 #define MEMORY_US     (SECOND_US / 4)
 #define REFUSAL_US    (10 * SECOND_US)
-#define EXTRAS_LEAST  2u  /* so that one long suspect does not hold up the others */
+#define EXTRAS_LEAST  2u  /* one for each half of the suspects */
 #define STRANGERS_MAX 16u /* connections without a hello */
 
 /* Processes that run jobs or soon will. */

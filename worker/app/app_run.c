@@ -1,7 +1,8 @@
 /* app_run.c: a job in a process: its line, its reports, stopping it, and its outcome.
  *
  * If a process ends with jobs, nobody knows which of them was the cause. They all go back to the
- * broker, and are remembered as suspects, which run alone when they come again. */
+ * broker, and are remembered as suspects. When they come again, they run apart from other jobs, in
+ * groups of half their number, and so on until one of them ends a process alone. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -117,7 +118,8 @@ static void finish(struct app *a, struct app_run *r)
         job->run_us = (uint32_t)earlier(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
         idmap_remove(&a->runs, key_of(job->id, job->run));
         p->run_count--;
-        p->isolating = false;
+        if (!p->run_count)
+            p->group_size = 0;
     }
     run_free(r);
     run_return(a, job);
@@ -130,8 +132,9 @@ static void stop_waiting(struct app *a, struct app_run *r)
     list_remove(&r->link);
 }
 
-void run_wait(struct app *a, struct app_run *r)
+void run_wait(struct app *a, struct app_run *r, uint32_t group_size)
 {
+    r->group_size = group_size;
     r->due_us = a->now_us + WAIT_US;
     list_push_back(&a->waiting, &r->link);
     a->waiting_count++;
@@ -173,6 +176,7 @@ void run_start(struct app_run *r, struct app_process *p)
     r->process = p;
     list_push_back(&p->runs, &r->link);
     p->run_count++;
+    p->group_size = r->group_size;
     p->had_job = true;
 }
 
@@ -361,23 +365,25 @@ void runs_take_line(struct app_process *p, struct slice line)
 
 /* ---- the process has ended ---- */
 
-static void suspect(struct app *a, const struct job *job)
+static void suspect(struct app *a, const struct job *job, uintptr_t group_size)
 {
     if (a->suspects.count >= SUSPECTS_MAX) {
         idmap_fini(&a->suspects);
         idmap_init(&a->suspects);
     }
-    (void)idmap_put(&a->suspects, job->id, a);
+    (void)idmap_put(&a->suspects, job->id, (void *)group_size);
 }
 
-/* Whether the job is known to have ended its process. */
-static bool is_culprit(const struct app_process *p)
+/* Whether it is known which job has ended the process. */
+static bool has_culprit(const struct app_process *p)
 {
-    if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
+    if (p->run_count != 1 || (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE))
         return false;
+    if (p->extra) /* a job can end its process even after its answer */
+        return !p->has_answered;
     if (p->unread && p->has_answered) /* it may exit after a number of jobs */
         return false;
-    return p->isolating || (p->app->slots == 1 && p->run_count == 1 && !p->unread);
+    return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
 }
 
 static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
@@ -387,8 +393,6 @@ static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
     bool stuck = p->cause == CAUSE_STUCK;
     char text[APP_WHY_BYTES + 80];
 
-    if (!stuck || stop == STOP_TIMEOUT)
-        suspect(p->app, r->job);
     /* it may have reached its limit only because the job that is stuck kept it from running */
     if (stuck && stop == STOP_TIMEOUT && r->due_us > p->closed_us)
         stop = STOP_NONE;
@@ -409,10 +413,12 @@ static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
 
 void runs_orphan(struct app_process *p)
 {
-    bool culprit = is_culprit(p);
+    bool culprit = has_culprit(p);
+    uint32_t half = (p->run_count + 1) / 2;
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
+        suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
         conclude_orphan(r, enter(r), culprit);
         finish(p->app, r);
     }

@@ -32,16 +32,16 @@ struct app_process {
     struct list link;
     struct app *app;
     enum app_stage stage;
-    bool greeted;   /* it has said hello */
-    bool outdated;  /* it was started before the last reload */
-    bool extra;     /* it was started for suspects, and runs nothing else */
-    bool isolating; /* it runs a suspect */
+    bool greeted;  /* it has said hello */
+    bool outdated; /* it was started before the last reload */
+    bool extra;    /* it was started for suspects, and runs nothing else */
     bool had_job, has_answered;
     uint64_t hello_hash;
     uint64_t started_us;
     uint64_t due_us;  /* starting: when its hello is late; ending: when to kill it */
     struct list runs; /* oldest first */
     uint32_t run_count;
+    uint32_t group_size; /* that of the suspects that it runs; 0: it runs none */
 
     int channel, control; /* -1: closed; a process that has connected has no reaper */
     int listener;         /* until its hello, it may connect here instead of using `channel` */
@@ -66,6 +66,7 @@ struct app_run {
     struct list link;
     struct job *job;
     struct app_process *process; /* NULL: a suspect that waits for one */
+    uint32_t group_size;         /* of a suspect: the most jobs in its process; otherwise 0 */
     uint64_t due_us;    /* when to give it back if it waits; when to kill if it was told to stop */
     char *others;       /* after a timeout: the jobs that ran beside it, for people; or NULL */
     struct capture log; /* this and the next are only set up when it reports or logs */
@@ -98,7 +99,7 @@ struct app {
     struct job *queue, **queue_end; /* jobs that are not claimed yet */
     struct idmap runs;              /* those in processes, by ID and run */
     uint64_t deadline_us;           /* nothing is due for any of them before this */
-    struct idmap suspects;          /* IDs of jobs that may have ended a process; they run alone */
+    struct idmap suspects;          /* jobs that may have ended a process: ID -> group size */
     struct list waiting;            /* runs of such jobs */
     uint32_t waiting_count;
     struct job *done, **done_end;
@@ -160,8 +161,8 @@ void run_return(struct app *a, struct job *job);
 /* For a job that was just claimed. Without memory, releases the job and returns NULL. */
 struct app_run *run_new(struct app *a, struct job *job);
 void run_free(struct app_run *r);
-/* Lets a suspect wait for a process of its own. */
-void run_wait(struct app *a, struct app_run *r);
+/* Lets a suspect wait for a process. */
+void run_wait(struct app *a, struct app_run *r, uint32_t group_size);
 /* Writes the job to the process. */
 void run_start(struct app_run *r, struct app_process *p);
 /* Gives a job that no process has got back to the broker. */

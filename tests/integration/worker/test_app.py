@@ -136,6 +136,8 @@ class Trouble(App):
         self.assertEqual(code, "timeout")
         self.assertIn("did not stop when it was told to, so its process was killed", message)
         self.assertIn(f"which also ran {first} (a)", message)
+        apart = int(self.wait_handled("job", first, count=2)[1][2])
+        self.assertNotEqual(self.result()["pid"], apart)  # it may have been the one that blocked
         self.cluster.open_gate()
         self.completed_at_no_cost(first, late)
         self.assertEqual([one["outcome"] for one in self.show(first)["attempts"]],
@@ -155,6 +157,25 @@ class Trouble(App):
         self.completed_at_no_cost(*others)
         wait_for(lambda: sum(command.startswith(PYTHON[0])
                              for _, command in marked(self.cluster.marker)) == 1, "one process")
+
+    def test_jobs_of_a_killed_process_run_again_at_once(self):
+        """In two halves, and before jobs that came later."""
+        self.start("--slots=6")
+        jobs = [self.running("--max-attempts=1", gate=f"gate{i}")[0] for i in range(6)]
+        later = self.put(gate="gate")
+        os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
+        pids = {job: int(pid) for _, job, pid in self.wait_handled("job", count=12, timeout=9)[6:]}
+        self.assertCountEqual(pids, jobs)
+        last, *ended = [job for job in jobs if pids[job] == pids[jobs[0]]]
+        self.assertEqual(len(ended), 2)
+        for job in ended:
+            self.cluster.open_gate(f"gate{jobs.index(job)}")
+        self.completed_at_no_cost(*ended)
+        os.kill(pids[last], signal.SIGKILL)  # as if by something that those have left behind
+        self.wait_handled("job", last, count=3)
+        for gate in ("", *range(6)):
+            self.cluster.open_gate(f"gate{gate}")
+        self.completed_at_no_cost(later, *jobs)
 
     def test_invalid_lines(self):
         worker = self.start("--slots=1")
