@@ -50,7 +50,7 @@ static struct app_process *process_new(struct app *a)
     p->channel = p->control = p->listener = -1;
     p->started_us = a->now_us;
     list_init(&p->runs);
-    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_read() */
+    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_line() */
     buf_init(&p->out, SIZE_MAX / 2); /* see app_dispatch.c */
     list_push_back(&a->processes, &p->link);
     return p;
@@ -278,16 +278,15 @@ static void drop_taken(struct app_process *p)
 
 bool channel_read(struct app_process *p)
 {
-    size_t most = p->greeted ? serve_line_max(p->app->value_max) : HELLO_LINE_MAX;
     uint8_t *room;
     ssize_t n;
 
     if (p->channel < 0)
         return false;
     drop_taken(p);
-    room = p->in.len > most ? NULL : buf_reserve(&p->in, READ_BYTES);
+    room = buf_reserve(&p->in, READ_BYTES);
     if (!room) {
-        channel_refuse(p, "the line is too long", buf_slice(&p->in));
+        channel_refuse(p, "out of memory", buf_slice(&p->in));
         return false;
     }
     n = p->listener < 0 ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT) : receive_first(p, room);
@@ -304,12 +303,16 @@ bool channel_read(struct app_process *p)
 
 bool channel_line(struct app_process *p, struct slice *ret)
 {
+    size_t most = p->greeted ? serve_line_max(p->app->value_max) : HELLO_LINE_MAX;
     const uint8_t *end = NULL;
 
     if (p->channel >= 0 && p->searched < p->in.len)
         end = memchr(p->in.data + p->searched, '\n', p->in.len - p->searched);
     if (!end) {
         p->searched = p->in.len;
+        if (p->in.len - p->taken > most)
+            channel_refuse(p, "the line is too long",
+                           slice_of(p->in.data + p->taken, p->in.len - p->taken));
         return false;
     }
     *ret = slice_of(p->in.data + p->taken, (size_t)(end - p->in.data) - p->taken);

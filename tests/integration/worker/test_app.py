@@ -185,7 +185,7 @@ class Trouble(App):
                 ('{"token":"TOKEN"}\n', 1, "no outcome"),
                 ('{"token":"TOKEN7","ok":1}\n', 1, "no running job has this token"),
                 ('{"token":"TOKEN","log":5}\n', 1, '"log" is a string'),
-                ("x" * 1000, 17000, "the line is too long")):
+                ("x", (16 << 20) + 1, "the line is too long")):
             with self.subTest(told):
                 code, message = self.error(self.put("--max-attempts=1", write=line, times=times))
                 self.assertEqual(code, "bad_output")
