@@ -278,7 +278,7 @@ static void finished_run(struct worker_core *c, struct job *job)
     job->fate = FATE_SETTLED;
     c->held_jobs--;
     learn_room(c, job);
-    if (!job->no_room)
+    if (!job->no_room && (job->run_us || job->outcome != OUTCOME_RELEASED)) /* it has run */
         measure(c, job->run_us);
 }
 

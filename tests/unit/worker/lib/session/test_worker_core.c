@@ -264,6 +264,11 @@ static void prefetch_covers_20_ms(void **state)
     assert_int_equal(rig.core.credit, 2 + 10);
     rig_jobs(&rig, 3, 100);
     rig_do(&rig, 3, 100, 100000);
+    rig_jobs(&rig, 103, 20);
+    for (uint64_t i = 103; i < 123; i++) {
+        assert_true(rig_begin(&rig, i));
+        rig_end(&rig, i, OUTCOME_RELEASED, 0); /* these have only waited, and are not short */
+    }
     rig_tick(&rig);
     assert_int_equal(rig.core.credit, 2);
 }
