@@ -116,7 +116,7 @@ uint32_t dispatch_capacity(const struct app *a)
             shared += a->slots;
         else
             elsewhere += p->run_count;
-        if (p->extra && p->stage == APP_STARTING && p->due_us != NEVER)
+        if (p->extra && p->stage == APP_STARTING && !is_late(p))
             waiting = 0; /* but they keep their slots if they can start soon */
     }
     if (!shared || makes_room(a))

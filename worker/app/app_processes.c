@@ -19,7 +19,7 @@
 #define DELAY_MAX_US  (30 * SECOND_US)
 #define MEMORY_US     (SECOND_US / 4)
 #define REFUSAL_US    (10 * SECOND_US)
-#define EXTRAS_LEAST  2u  /* one for each half of the suspects */
+#define EXTRAS_LEAST  4u  /* each halving can leave one busy with long jobs */
 #define STRANGERS_MAX 16u /* connections without a hello */
 
 /* Processes that run jobs or soon will. */
@@ -37,7 +37,7 @@ static struct census count(const struct app *a)
         if (p->stage > APP_SERVING)
             continue;
         c.extras += p->extra;
-        c.idle_extras += p->extra && !p->run_count;
+        c.idle_extras += p->extra && !p->run_count && !is_late(p);
         c.starting += !p->extra && p->stage == APP_STARTING;
         c.serving += !p->extra && p->stage == APP_SERVING;
         c.outdated += p->outdated;
@@ -261,7 +261,7 @@ static bool is_short(const struct app *a, bool *ret_extra)
         return false;
     c = count(a);
     *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
-    return !*ret_extra || (needs_extras(a) && c.idle_extras < a->waiting_count &&
+    return !*ret_extra || (needs_extras(a) && a->waiting_count && !c.idle_extras &&
                            c.extras < (wanted > EXTRAS_LEAST ? wanted : EXTRAS_LEAST));
 }
 

@@ -119,6 +119,12 @@ static inline struct app_run *run_at(struct list *link)
     return CONTAINER_OF(link, struct app_run, link);
 }
 
+/* Whether its hello is overdue. */
+static inline bool is_late(const struct app_process *p)
+{
+    return p->stage == APP_STARTING && p->due_us == NEVER;
+}
+
 static inline uint64_t earlier(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
