@@ -10,7 +10,7 @@ static bool is_shared(const struct app_process *p)
 }
 
 /* Without extra processes, suspects have to wait until a shared one is empty. */
-static bool makes_room(const struct app *a)
+static bool waits_for_empty(const struct app *a)
 {
     return a->waiting_count && !needs_extras(a);
 }
@@ -30,7 +30,7 @@ static struct app_process *least_busy(const struct app *a)
 {
     struct app_process *best = NULL;
 
-    if (!has_slot(a) || makes_room(a))
+    if (!has_slot(a) || waits_for_empty(a))
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -119,7 +119,7 @@ uint32_t dispatch_capacity(const struct app *a)
         if (p->extra && p->stage == APP_STARTING && !is_late(p))
             waiting = 0; /* but they keep their slots if they can start soon */
     }
-    if (!shared || makes_room(a))
+    if (!shared || waits_for_empty(a))
         return 0;
     return (uint32_t)earlier(shared + elsewhere, a->offer.slots) +
            (uint32_t)earlier(waiting, a->offer.slots);

@@ -19,18 +19,18 @@
 #define DELAY_MAX_US  (30 * SECOND_US)
 #define MEMORY_US     (SECOND_US / 4)
 #define REFUSAL_US    (10 * SECOND_US)
-#define EXTRAS_LEAST  4u  /* each halving can leave one busy with long jobs */
+#define EXTRAS_MAX    4u  /* or --processes; each halving can leave one busy */
 #define STRANGERS_MAX 16u /* connections without a hello */
 
 /* Processes that run jobs or soon will. */
-struct census {
+struct process_counts {
     uint32_t starting, serving, outdated; /* outdated ones are also serving */
     uint32_t extras, idle_extras;         /* not counted above */
 };
 
-static struct census count(const struct app *a)
+static struct process_counts count_processes(const struct app *a)
 {
-    struct census c = {0};
+    struct process_counts c = {0};
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
@@ -79,9 +79,9 @@ static void make_offer(struct app *a, struct app_hello *hello)
 
 /* The newest code counts: retires processes that offer something else, and the oldest if there are
  * too many. */
-static void make_way(struct app *a)
+static void retire_surplus(struct app *a)
 {
-    uint32_t serving = count(a).serving;
+    uint32_t serving = count_processes(a).serving;
 
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -112,7 +112,7 @@ static void take_hello(struct app_process *p, struct slice line)
         app_hello_fini(&hello);
     else
         make_offer(a, &hello);
-    make_way(a);
+    retire_surplus(a);
     if (a->broken)
         command_say(&a->command, false, " can be started again");
     a->broken = false;
@@ -133,8 +133,8 @@ static void start_failed(struct app *a, const char *why)
     start_later(a, RETRY_US);
     if (!a->broken)
         command_say(&a->command, true, " cannot be started: %s; %s", why,
-                    count(a).outdated ? "the old code keeps running until the next reload"
-                                      : "trying again, while its jobs wait");
+                    count_processes(a).outdated ? "the old code keeps running until the next reload"
+                                                : "trying again, while its jobs wait");
     a->broken = true;
 }
 
@@ -167,7 +167,7 @@ static void tell_end(const struct app_process *p)
         command_say(&p->app->command, true, ": a process without jobs %s", p->why);
 }
 
-static void bury(struct app_process *p)
+static void remove_ended(struct app_process *p)
 {
     struct app *a = p->app;
 
@@ -217,7 +217,7 @@ static void take_end(struct app_process *p)
 static void accept_one(struct app *a)
 {
     struct app_process *p = channel_accept(a);
-    uint32_t strangers = count(a).starting;
+    uint32_t strangers = count_processes(a).starting;
 
     if (p)
         p->due_us = a->now_us + HELLO_US;
@@ -245,31 +245,31 @@ void processes_read(struct app *a)
             (void)read_lines(p);
         p->channel_events = p->control_events = p->listener_events = 0;
         if (p->stage == APP_ENDED)
-            bury(p);
+            remove_ended(p);
     }
 }
 
 /* ---- starting and replacing ---- */
 
 /* Returns whether another process is wanted, and whether it is for suspects. */
-static bool is_short(const struct app *a, bool *ret_extra)
+static bool needs_process(const struct app *a, bool *ret_extra)
 {
     uint32_t wanted = a->options.processes;
-    struct census c;
+    struct process_counts c;
 
     if (!a->options.command || a->draining)
         return false;
-    c = count(a);
+    c = count_processes(a);
     *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
     return !*ret_extra || (needs_extras(a) && a->waiting_count && !c.idle_extras &&
-                           c.extras < (wanted > EXTRAS_LEAST ? wanted : EXTRAS_LEAST));
+                           c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
 
 static void start_wanted(struct app *a)
 {
     bool extra;
 
-    while (a->now_us >= a->start_us && is_short(a, &extra)) {
+    while (a->now_us >= a->start_us && needs_process(a, &extra)) {
         struct app_process *p = channel_spawn(a);
         if (p) {
             p->extra = extra;
@@ -299,7 +299,7 @@ static void check_memory(struct app_process *p)
     process_retire(p);
 }
 
-static void hello_is_late(struct app_process *p)
+static void on_late_hello(struct app_process *p)
 {
     p->due_us = NEVER;
     if (p->app->options.command)
@@ -315,7 +315,7 @@ static void tend(struct app_process *p)
     const struct app *a = p->app;
 
     if (p->stage == APP_STARTING && a->now_us >= p->due_us)
-        hello_is_late(p);
+        on_late_hello(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
     if (p->stage == APP_DRAINING && !p->run_count)
@@ -328,12 +328,12 @@ static void tend(struct app_process *p)
 
 void processes_tend(struct app *a)
 {
-    bool weighs = a->now_us >= a->memory_us;
+    bool memory_is_due = a->now_us >= a->memory_us;
 
-    if (weighs)
+    if (memory_is_due)
         a->memory_us = a->now_us + MEMORY_US;
     LIST_FOREACH (it, &a->processes) {
-        if (weighs)
+        if (memory_is_due)
             check_memory(process_at(it));
         tend(process_at(it));
     }
@@ -343,7 +343,7 @@ void processes_tend(struct app *a)
 uint64_t processes_due(const struct app *a)
 {
     bool extra;
-    uint64_t due = earlier(a->memory_us, is_short(a, &extra) ? a->start_us : NEVER);
+    uint64_t due = earlier(a->memory_us, needs_process(a, &extra) ? a->start_us : NEVER);
 
     LIST_FOREACH (it, &a->processes)
         due = earlier(due, process_at(it)->due_us);
