@@ -64,7 +64,7 @@ int publish_claim(struct session *s, const char *source, uint64_t hash, char why
     struct msg m = {.type = MSG_SCHEDULE_FILE};
     m.schedule_file.source = slice_str(source);
     m.schedule_file.hash = hash;
-    m.schedule_file.changed = s->has_file && s->file != hash;
+    m.schedule_file.changed = s->has_file ? s->file != hash : s->force;
     (void)snprintf(waiting, sizeof waiting,
                    "%s: the broker is checking whether another scheduler has a newer one", source);
     int error = ask(&job, &m, "the broker refuses the file", &reply);

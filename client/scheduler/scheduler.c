@@ -253,6 +253,7 @@ enum scheduler_end scheduler_run(muster_client_t *client, int signal_fd,
     *ret_error = session_init(&s.session, client, signal_fd, s.zones);
     s.session.broker = options->broker;
     s.session.source = options->source;
+    s.session.force = options->force;
     if (*ret_error)
         log_line("error", "cannot start: %s", err_text(*ret_error));
     else

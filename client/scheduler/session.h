@@ -42,6 +42,7 @@ struct session {
     bool synced;    /* the agenda has everything that the broker had at the last session_sync() */
     bool renewed;   /* the broker has restarted since; reset by whoever reads it */
 
+    bool force;    /* set by the caller: its first file counts as the newest */
     bool has_file; /* the broker knows which file this scheduler has: `file`, its hash */
     uint64_t file;
     bool in_force; /* the broker has accepted it */

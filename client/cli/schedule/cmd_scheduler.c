@@ -12,7 +12,7 @@
 
 struct scheduler_values {
     const char *source, *name;
-    bool optional;
+    bool optional, force;
 };
 
 static const struct option_row rows[] = {
@@ -22,6 +22,8 @@ static const struct option_row rows[] = {
      offsetof(struct scheduler_values, name), 0, 0},
     {"optional", OPTION_FLAG, NULL, "a missing or empty FILE means no schedules, and is no error",
      offsetof(struct scheduler_values, optional), 0, 0},
+    {"force", OPTION_FLAG, NULL, "apply FILE at once, even if another scheduler has a newer one",
+     offsetof(struct scheduler_values, force), 0, 0},
     {0},
 };
 
@@ -56,7 +58,8 @@ static int run_scheduler(struct cli *cli, const void *values, char **args, int c
     struct scheduler_options options = {.broker = cli->broker,
                                         .file = count ? args[0] : NULL,
                                         .source = v->source,
-                                        .optional = v->optional};
+                                        .optional = v->optional,
+                                        .force = v->force};
     static const int statuses[] = {
         [SCHEDULER_STOPPED] = EXIT_DONE, [SCHEDULER_REFUSED] = EXIT_JOBS};
     if (options.file && !options.source)

@@ -131,6 +131,7 @@ static void scheduler_words(struct words *w, const struct up *up)
     if (!up->dev && !sections_used(&up->config.tree, SECTION_COUNT))
         return;
     add_option(w, "source", CONFIG_FILE_NAME);
+    add(w, "--force"); /* this broker has no other scheduler with the file */
     if (up->dev)
         add(w, "--optional");
     add(w, "--");

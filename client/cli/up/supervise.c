@@ -52,8 +52,7 @@ static void announce(struct up *up)
                  up->endpoints[SOCKET_FRONTEND]);
 }
 
-/* Whether the later parts must wait for this one. The scheduler may take long: with an earlier
- * version of its file, it first waits for schedulers with a newer one. */
+/* Whether the later parts must wait for this one. */
 static bool holds_up(const struct up *up, enum part_id id)
 {
     const struct part *p = &up->parts[id];

@@ -73,6 +73,14 @@ class Up(UpCase):
         up.kill()
         self.assertNothingRuns()
 
+    def test_earlier_schedules_apply_at_once(self):
+        for name in "aba":
+            self.save("muster.yaml", "broker: {restart-grace: 1h}\n"
+                                     f"schedules: {{{name}: {{every: 1h, kind: other}}}}")
+            up = self.start("up", *ANY_PORT)
+            self.assertEqual([one["name"] for one in self.http("schedules")], [name])
+            self.assertEqual(up.stop(), 0)
+
     def test_errors_name_the_line(self):
         cases = {
             "# a\nworkers:\n  slots: 1\n": '2:1: unknown section "workers"; did you mean "worker"',
