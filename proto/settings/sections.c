@@ -20,12 +20,32 @@ const struct yaml_node *section_find(const struct yaml_tree *t, enum section sec
     return NULL;
 }
 
+/* Returns SECTION_COUNT for other keys. */
+static enum section section_named(struct slice key)
+{
+    enum section i = 0;
+    while (i < SECTION_COUNT && !slice_is(key, section_names[i]))
+        i++;
+    return i;
+}
+
+/* Beside other keys, an empty `broker` is a setting of a worker's own file. */
 bool sections_used(const struct yaml_tree *t, enum section except)
 {
-    for (enum section i = 0; i < SECTION_COUNT; i++)
-        if (i != except && section_find(t, i))
+    const struct yaml_node *root = yaml_root(t);
+    struct yaml_pair pair = {0};
+    bool empty_section = false, other_key = false;
+    while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair)) {
+        struct slice key = yaml_text(t, pair.key);
+        enum section section = section_named(key);
+        if (section == SECTION_COUNT)
+            other_key = other_key || !section_is_extension(key);
+        else if (section != except && pair.value->kind == YAML_MAP)
             return true;
-    return false;
+        else if (section != except && yaml_is_null(t, pair.value))
+            empty_section = true;
+    }
+    return empty_section && !other_key;
 }
 
 bool section_is_extension(struct slice key)

@@ -73,12 +73,13 @@ class Up(UpCase):
         up.kill()
         self.assertNothingRuns()
 
-    def test_earlier_schedules_apply_at_once(self):
-        for name in "aba":
-            self.save("muster.yaml", "broker: {restart-grace: 1h}\n"
-                                     f"schedules: {{{name}: {{every: 1h, kind: other}}}}")
+    def test_schedules_are_those_of_the_file_at_once(self):
+        one = "broker: {restart-grace: 1h}\nschedules: {%s: {every: 1h, kind: other}}"
+        for text, names in ((one % "a", ["a"]), (one % "b", ["b"]), (one % "a", ["a"]),
+                            ("", ["a"]), ("broker:\nschedules:\n  # a: {}\n", [])):
+            self.save("muster.yaml", text)
             up = self.start("up", *ANY_PORT)
-            self.assertEqual([one["name"] for one in self.http("schedules")], [name])
+            self.assertEqual([each["name"] for each in self.http("schedules")], names)
             self.assertEqual(up.stop(), 0)
 
     def test_errors_name_the_line(self):
