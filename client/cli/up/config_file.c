@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/map.h"
 
@@ -27,8 +28,11 @@ static void read_tree(const struct config_file *c, struct yaml_tree *ret,
 {
     struct stat about;
     bool found = stat(c->path, &about) == 0;
-    if (!found && errno == ENOENT && !c->required)
+    if (!found && errno == ENOENT && !c->required) {
+        if (access("muster.yml", F_OK) == 0)
+            yaml_faults_add(faults, 0, 0, "no such file, but there is muster.yml; rename that");
         return;
+    }
     if (found && !S_ISREG(about.st_mode))
         yaml_faults_add(faults, 0, 0, "not a regular file; each part must be able to read it");
     else if (yaml_tree_read(ret, c->path, faults) == 0)

@@ -89,6 +89,9 @@ int data_dir_open(struct up *up)
     }
     if (!path)
         path = config_file_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
+    if (path && *path == '~')
+        return cli_error(up->cli, MUSTER_EINVAL,
+                         "data directory %s: write the full path instead of ~", path);
     if (path && *path)
         return open_at(up, path);
     if (setting_default_data(&usual, why, sizeof why))

@@ -38,8 +38,6 @@ int dev_secure(struct up *up)
 void dev_greet(const struct up *up)
 {
     const char *port = strrchr(up->channel, ':');
-    if (!part_wanted(up, PART_WORKER))
-        cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
     if (!*up->token)
         return;
     printf("Set these variables for your application and its handlers:\n");
@@ -87,13 +85,18 @@ static void apply_config(struct up *up)
             up->listen[0] = '\0';
     }
     if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS]) {
+        if (!up->config.hashes[SECTION_DEFAULTS])
+            dev_log(up, "warn", "the defaults still apply; to remove them, write `defaults: {}`");
         up->parts[PART_DEFAULTS].proven = false;
         if (up->parts[PART_DEFAULTS].pid)
             part_stop(up, PART_DEFAULTS);
     }
-    for (enum part_id id = 0; id < PART_COUNT; id++)
-        if (up->parts[id].state == PART_IDLE && !up->parts[id].proven)
-            up->parts[id].state = PART_DUE;
+    for (struct part *p = up->parts; p < up->parts + PART_COUNT; p++) {
+        if (p->state == PART_IDLE && !p->proven)
+            p->state = PART_DUE;
+        if (p->state == PART_DUE) /* it may have kept failing because of the file */
+            p->due_ms = p->backoff_ms = 0;
+    }
 }
 
 /* ---- code ---- */

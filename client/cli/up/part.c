@@ -15,6 +15,7 @@
 #include "client/cli/up/part_args.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
+#include "proto/base/os/notify.h"
 #include "proto/base/os/signals.h"
 
 #define BACKOFF_MIN_MS 100
@@ -22,6 +23,7 @@
 #define STOP_MS        10000 /* from SIGTERM to SIGKILL; the worker has its own limit */
 #define DEV_STOP_MS    1000
 #define LISTENING      "muster-worker: listening " /* with --app-listen, it is ready then */
+#define STANDBY        "musterd: standby "         /* it is ready only when it takes over */
 
 static const struct {
     const char *name;
@@ -106,6 +108,8 @@ static struct slice filter_out(void *user, struct slice line)
     const char *ready = rows[s->id].ready;
     if (!ready)
         return SLICE_EMPTY;
+    if (s->id == PART_BROKER && begins(line, STANDBY))
+        notify_state("READY=1"); /* or systemd would give up on us */
     bool listens = s->id == PART_WORKER && begins(line, LISTENING);
     if (!listens && !begins(line, ready))
         return line;
@@ -187,7 +191,8 @@ static void give_up(struct up *up, enum part_id id, int status)
     bool wrong = status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
     if (up->dev && in_file && (wrong || up->announced)) {
         up->parts[id].state = PART_IDLE;
-        dev_log(up, "warn", "waiting for %s to be corrected", up->config.path);
+        dev_log(up, "warn", "%s did not start; it is tried again when %s changes", rows[id].name,
+                up->config.path);
         return;
     }
     up->status = cli_error_code(up->cli, wrong ? EXIT_USAGE : EXIT_FAILURE, "not_started",

@@ -56,6 +56,8 @@ static void broker_words(struct words *w, const struct up *up)
     /* The worker of an earlier `muster dev` never comes back. */
     if (!is_set(up, SECTION_BROKER, "restart-grace", "MUSTERD_RESTART_GRACE"))
         add_option(w, "restart-grace", "2s");
+    if (!is_set(up, SECTION_BROKER, "retain-args", "MUSTERD_RETAIN_ARGS"))
+        add_option(w, "retain-args", "256KiB");
 }
 
 static void web_words(struct words *w, const struct up *up)

@@ -3,6 +3,7 @@
 #include "client/cli/up/source_watch.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <fts.h>
 #include <stdio.h>
 #include <sys/inotify.h>
@@ -39,6 +40,8 @@ static bool may_be_source(const char *name)
     if (*name == '.')
         return strcmp(name, ".env") == 0 ||
                (strncmp(name, ".env.", 5) == 0 && !strstr(name, ".sw"));
+    if (fnmatch("*.d.ts", name, 0) == 0) /* only types; `next dev` writes one at its start */
+        return false;
     return !dot || is_among(dot + 1, " js jsx mjs cjs ts tsx mts cts py rb php pl lua sh ") ||
            is_among(name, " package.json tsconfig.json ");
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/up/dev.h"
+#include "client/cli/up/dev_log.h"
 #include "client/cli/up/part.h"
 #include "client/cli/up/part_args.h"
 #include "proto/base/os/clock.h"
@@ -42,6 +43,13 @@ static uint64_t stop_last(struct up *up)
 static void announce(struct up *up)
 {
     up->announced = true;
+    if (!part_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
+        dev_log(up, "warn",
+                "no worker runs: `worker` in %s has no `exec`, `serve` or `app`, and no COMMAND "
+                "was given",
+                up->config.path);
+    else if (!part_wanted(up, PART_WORKER) && up->dev)
+        cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
     printf("muster %s: ready url=%s\n", up_name(up), up->url);
     (void)fflush(stdout);
     notify_state("READY=1");

@@ -1,5 +1,6 @@
 """muster dev: what it prints, and what it does when files are saved."""
 import json
+import os
 import re
 import signal
 import socket
@@ -33,7 +34,8 @@ class Dev(UpCase):
         self.says(dev, "^tries$", 3)
         self.assertEqual(dev.log().count("SyntaxError"), 1)
         self.save("app.py", APP % 1)
-        self.assertEqual(len(self.reaches(job, "completed")["attempts"]), 1)
+        done = self.reaches(job, "completed")
+        self.assertEqual((len(done["attempts"]), done["args"]), (1, {}))
         link = re.escape(f"{self.url}/job?id=")
         self.says(dev, rf"^\d\d:\d\d:\d\d completed work( in \S+)?  {link}{job}$")
 
@@ -43,7 +45,8 @@ class Dev(UpCase):
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
         self.assertNotIn("\x1b", dev.out())
 
-        for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes"):
+        for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",
+                     "env.d.ts"):
             self.save(name, "")
         self.save("app.py", APP % 2)
         self.soon(lambda: self.result() == [2], "new code")
@@ -104,6 +107,15 @@ class Dev(UpCase):
         self.assertEqual(self.result(), 2)
         wait_for(lambda: (options("work"), options("other")) == ((7, 25), (5, 25)), "defaults")
         self.assertEqual(dev.log().count("muster.yaml:4:1: "), 1)
+
+        self.save("muster.yaml", "worker: {\n")
+        self.says(dev, "muster.yaml:2:1: ")
+        os.kill(self.part(dev, " scheduler"), signal.SIGKILL)
+        self.says(dev, "starts again in 1s600ms")
+        self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
+                  + SCHEDULE % "a")
+        self.soon(lambda: self.schedules() == ["a"], "the corrected file")
+        self.says(dev, "the defaults still apply")
         self.assertEqual(dev.stop(), 0)
 
     def test_beyond_the_limit_of_inotify(self):

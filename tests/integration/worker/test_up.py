@@ -102,6 +102,16 @@ class Up(UpCase):
                 self.assertIn(f"muster.yaml:{told}", up.log())
                 self.assertNothingRuns()
 
+    def test_mistakes_that_no_part_would_notice(self):
+        for name, text, told in (("muster.yml", "web: {}", "there is muster.yml; rename that"),
+                                 ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~")):
+            self.save(name, text)
+            up = self.launch("up", *ANY_PORT)
+            self.assertEqual(up.wait(), 2)
+            self.assertIn(told, up.log())
+        self.save("muster.yaml", "worker: {command: ./work}")
+        self.says(self.start("up", *ANY_PORT), "no worker runs: `worker` in muster.yaml has no")
+
     def test_it_is_closed_to_other_hosts(self):
         self.save("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
         for words, told in ((["--listen", "0.0.0.0:0"], "tokens"),
