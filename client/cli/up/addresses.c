@@ -22,7 +22,8 @@ static const char *asked_of_socket(const struct up *up, enum broker_socket socke
     return config_file_value(&up->config, SECTION_BROKER, socket_names[socket], variables[socket]);
 }
 
-const char *address_of_web(const struct up *up)
+/* Returns HOST:PORT. */
+static const char *address_of_web(const struct up *up)
 {
     const char *asked = up->options->listen;
     if (!asked)
@@ -30,15 +31,10 @@ const char *address_of_web(const struct up *up)
     return asked ? asked : WEB_ADDRESS;
 }
 
-static bool is_usual(const struct up *up)
+static bool has_usual_port(const struct up *up)
 {
     const char *colon = strrchr(address_of_web(up), ':');
     return colon && strtoul(colon + 1, NULL, 10) == WEB_PORT;
-}
-
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
 }
 
 bool address_is_open(const struct up *up)
@@ -53,7 +49,7 @@ const char *address_of_socket(const struct up *up, enum broker_socket socket,
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
-    if (asked_of_socket(up, socket) || is_usual(up))
+    if (asked_of_socket(up, socket) || has_usual_port(up))
         return NULL;
     (void)snprintf(room, ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
                    (uint32_t)hash_bytes(slice_str(up->data)), socket_names[socket]);
@@ -79,7 +75,7 @@ int addresses_check(const struct up *up)
 {
     unsigned port =
         strcmp(address_of_web(up), WEB_ADDRESS) == 0 && is_taken(WEB_PORT) ? WEB_PORT : 0;
-    for (enum broker_socket i = 0; i < SOCKET_COUNT && !port && is_usual(up); i++)
+    for (enum broker_socket i = 0; i < SOCKET_COUNT && !port && has_usual_port(up); i++)
         if (!asked_of_socket(up, i) && is_taken(BROKER_PORTS + i))
             port = BROKER_PORTS + i;
     if (!port)

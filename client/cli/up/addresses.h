@@ -11,8 +11,6 @@ extern const char *const socket_names[SOCKET_COUNT];
 /* Returns the endpoint to give the broker, which may be in `room`; NULL: it knows best. */
 const char *address_of_socket(const struct up *up, enum broker_socket socket,
                               char room[ADDRESS_BYTES]);
-/* Returns web's HOST:PORT. */
-const char *address_of_web(const struct up *up);
 /* Whether other hosts could connect to web. */
 bool address_is_open(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */

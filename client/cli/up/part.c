@@ -96,11 +96,6 @@ struct source {
     char line[PIPE_BUF + 1];
 };
 
-static bool begins(struct slice line, const char *start)
-{
-    return line.len >= strlen(start) && memcmp(line.data, start, strlen(start)) == 0;
-}
-
 static struct slice filter_out(void *user, struct slice line)
 {
     struct source *s = user;
@@ -108,16 +103,18 @@ static struct slice filter_out(void *user, struct slice line)
     const char *ready = rows[s->id].ready;
     if (!ready)
         return SLICE_EMPTY;
-    if (s->id == PART_BROKER && begins(line, STANDBY))
+    (void)snprintf(s->line, sizeof s->line, "%.*s", SLICE_FMT(line));
+    if (s->id == PART_BROKER && begins(s->line, STANDBY)) {
+        p->proven = true;
         notify_state("READY=1"); /* or systemd would give up on us */
-    bool listens = s->id == PART_WORKER && begins(line, LISTENING);
-    if (!listens && !begins(line, ready))
+    }
+    bool listens = s->id == PART_WORKER && begins(s->line, LISTENING);
+    if (!listens && !begins(s->line, ready))
         return line;
     if (p->state != PART_STARTING)
         return SLICE_EMPTY;
     p->state = PART_READY;
     p->proven = true;
-    (void)snprintf(s->line, sizeof s->line, "%.*s", SLICE_FMT(line));
     if (s->id == PART_BROKER)
         addresses_take_broker(s->up, s->line);
     if (s->id == PART_WEB)
@@ -189,8 +186,8 @@ static void give_up(struct up *up, enum part_id id, int status)
 {
     bool in_file = up->config.hashes[rows[id].section];
     bool wrong = status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
+    up->parts[id].state = PART_IDLE;
     if (up->dev && in_file && (wrong || up->announced)) {
-        up->parts[id].state = PART_IDLE;
         dev_log(up, "warn", "%s did not start; it is tried again when %s changes", rows[id].name,
                 up->config.path);
         return;
@@ -200,9 +197,14 @@ static void give_up(struct up *up, enum part_id id, int status)
                                 in_file ? "; its settings are under `" : "",
                                 in_file ? section_names[rows[id].section] : "",
                                 in_file ? "` in " : "", in_file ? up->config.path : "");
-    up->parts[id].state = PART_IDLE;
     up->quitting = true;
     up->stop_from = 0;
+}
+
+/* Whether a part that has never worked would only fail again. Once up is ready, it keeps trying. */
+static bool is_hopeless(const struct up *up, const struct part *p, int status)
+{
+    return !p->proven && (!up->announced || (up->dev && WIFEXITED(status)));
 }
 
 void part_ended(struct up *up, enum part_id id, int status)
@@ -223,7 +225,7 @@ void part_ended(struct up *up, enum part_id id, int status)
         (status == 0 || (!up->dev && up->announced && status == W_EXITCODE(EXIT_USAGE, 0)))) {
         p->state = PART_IDLE;
         p->proven = true;
-    } else if (!p->proven && (WIFEXITED(status) || !up->announced) && (up->dev || !up->announced)) {
+    } else if (is_hopeless(up, p, status)) {
         give_up(up, id, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
     } else {
         restart_later(up, id, status);

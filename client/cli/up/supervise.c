@@ -23,8 +23,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 /* ---- parts ---- */
 
-/* These two return when they have more to do. */
-
+/* Returns when to call it again, at the latest; so does start_due(). */
 static uint64_t stop_last(struct up *up)
 {
     for (enum part_id id = PART_COUNT; id-- > up->stop_from;) {

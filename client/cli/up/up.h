@@ -2,6 +2,7 @@
 #ifndef CLIENT_CLI_UP_UP_H
 #define CLIENT_CLI_UP_UP_H
 
+#include <string.h>
 #include <sys/types.h>
 
 #include "client/cli/cli.h"
@@ -51,7 +52,7 @@ struct part {
     pid_t pid; /* 0: no process */
     uint64_t started_ms, due_ms;
     uint64_t backoff_ms;
-    bool proven;           /* it has been ready with its current settings */
+    bool proven;           /* it has worked with its current settings */
     bool hurried;          /* it has been asked to stop more than once */
     struct relay out, err; /* `err` only for dev */
 };
@@ -87,6 +88,11 @@ struct up {
 static inline const char *up_name(const struct up *up)
 {
     return up->dev ? "dev" : "up";
+}
+
+static inline bool begins(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
 }
 
 #endif
