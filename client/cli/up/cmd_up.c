@@ -53,6 +53,13 @@ static char *quote_words(char **words, int count)
     return command;
 }
 
+/* The parts would wait for ever for a broker that does not answer them. */
+static bool lacks_key(const struct up *up)
+{
+    return config_file_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY") && !up->cli->key &&
+           !config_file_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
+}
+
 static int prepare(struct up *up, char **words, int count)
 {
     if (count && !(up->app = quote_words(words, count)))
@@ -67,6 +74,11 @@ static int prepare(struct up *up, char **words, int count)
         dev_begin(up);
     else if (!config_file_read(&up->config, up->cli, false))
         return EXIT_USAGE;
+    if (lacks_key(up))
+        return cli_error(up->cli, MUSTER_EINVAL,
+                         "the broker has a key, so the other parts need keys too: set `key` and "
+                         "`server-key` under `web` and `worker` in %s",
+                         up->config.path);
     int status = data_dir_open(up);
     status = status ? status : addresses_check(up);
     return status || !up->dev ? status : dev_secure(up);

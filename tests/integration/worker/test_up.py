@@ -104,7 +104,8 @@ class Up(UpCase):
 
     def test_mistakes_that_no_part_would_notice(self):
         for name, text, told in (("muster.yml", "web: {}", "there is muster.yml; rename that"),
-                                 ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~")):
+                                 ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~"),
+                                 ("muster.yaml", "broker: {key: a, keys: b}", "need keys too")):
             self.save(name, text)
             up = self.launch("up", *ANY_PORT)
             self.assertEqual(up.wait(), 2)
