@@ -185,8 +185,7 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
     unwatch(p, &p->listener);
     p->stage = p->control < 0 ? APP_ENDED : APP_ENDING;
     p->cause = cause;
-    p->closed_us = p->app->now_us;
-    p->due_us = p->closed_us + grace_us;
+    p->due_us = p->app->now_us + grace_us;
     p->app->pending = true;
     snprintf(p->why, sizeof p->why, "%s", why);
 }

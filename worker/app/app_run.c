@@ -374,10 +374,10 @@ static void suspect(struct app *a, const struct job *job, uintptr_t group_size)
     (void)idmap_put(&a->suspects, job->id, (void *)group_size);
 }
 
-/* Whether it is known which job has ended the process. */
-static bool has_culprit(const struct app_process *p)
+/* Whether its only job is known to have ended the process. */
+static bool is_culprit(const struct app_process *p)
 {
-    if (p->run_count != 1 || (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE))
+    if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
         return false;
     if (p->extra) /* a job can end its process even after its answer */
         return !p->has_answered;
@@ -386,15 +386,15 @@ static bool has_culprit(const struct app_process *p)
     return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
 }
 
-static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
+static void conclude_orphan(struct app_run *r, muster_run_t *run, bool alone, bool culprit)
 {
     const struct app_process *p = r->process;
     enum job_stop stop = run_stop(run);
     bool stuck = p->cause == CAUSE_STUCK;
     char text[APP_WHY_BYTES + 80];
 
-    /* it may have reached its limit only because the job that is stuck kept it from running */
-    if (stuck && stop == STOP_TIMEOUT && r->due_us > p->closed_us)
+    /* it may have reached its limit only because another job has blocked the process */
+    if (stuck && stop == STOP_TIMEOUT && !alone)
         stop = STOP_NONE;
     snprintf(text, sizeof text, "its process %s", p->why);
     if (stuck && stop != STOP_NONE)
@@ -413,13 +413,13 @@ static void conclude_orphan(struct app_run *r, muster_run_t *run, bool culprit)
 
 void runs_orphan(struct app_process *p)
 {
-    bool culprit = has_culprit(p);
+    bool alone = p->run_count == 1, culprit = alone && is_culprit(p);
     uint32_t half = (p->run_count + 1) / 2;
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
         suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
-        conclude_orphan(r, enter(r), culprit);
+        conclude_orphan(r, enter(r), alone, culprit);
         finish(p->app, r);
     }
 }

@@ -54,7 +54,6 @@ struct app_process {
     bool unread;            /* it has not read all that was written */
 
     enum app_cause cause;
-    uint64_t closed_us;
     char why[APP_WHY_BYTES]; /* what happened to it: "ended by SIGKILL" */
     struct reaper_answer end;
     bool has_status; /* it ended by itself, and `end` says how */

@@ -135,7 +135,8 @@ class Trouble(App):
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertEqual(code, "timeout")
         self.assertIn("did not stop when it was told to, so its process was killed", message)
-        self.assertIn(f"which also ran {first} (a)", message)
+        self.assertEqual([one["outcome"] for one in self.show(stuck)["attempts"]],
+                         ["released", "timeout"])  # only alone is it known to be the one
         apart = int(self.wait_handled("job", first, count=2)[1][2])
         self.assertNotEqual(self.result()["pid"], apart)  # it may have been the one that blocked
         self.cluster.open_gate()
