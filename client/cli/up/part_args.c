@@ -152,6 +152,13 @@ bool part_wanted(const struct up *up, enum part_id id)
            is_set(up, SECTION_WORKER, "exec", NULL) || is_set(up, SECTION_WORKER, "serve", NULL);
 }
 
+/* The file's database is meant for production: dev would become its standby, and run its jobs. */
+static bool has_production_store(const struct up *up)
+{
+    const char *own = getenv("MUSTERD_STORE");
+    return up->dev && !(own && *own) && is_set(up, SECTION_BROKER, "store", NULL);
+}
+
 int part_become(struct up *up, enum part_id id)
 {
     static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
@@ -160,6 +167,11 @@ int part_become(struct up *up, enum part_id id)
         [PART_WORKER] = worker_words,
     };
     struct words w = {0};
+    if (id == PART_BROKER && has_production_store(up))
+        return cli_error(up->cli, MUSTER_EINVAL,
+                         "dev does not use the `store` in %s: set MUSTERD_STORE to a database for "
+                         "development, or remove `store` and set MUSTERD_STORE in production",
+                         up->config.path);
     if (id == PART_JOB_LINES) {
         connect_cli(up);
         return job_lines_run(up->cli, up->url);

@@ -79,6 +79,8 @@ class Dev(UpCase):
         self.save("muster.yaml", "worker: [")
         dev = self.launch("dev", *ANY_PORT)
         self.says(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
+        self.save("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
+        self.says(dev, "dev does not use the `store`")
         (self.folder / "muster.yaml").unlink()
         self.ready(dev)
         for name in "aba":
