@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/shell_word.h"
 #include "proto/json/json.h"
 

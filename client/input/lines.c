@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 
 #define READ_BYTES 65536
 

@@ -11,7 +11,7 @@
 #include <zmq.h>
 
 #include "proto/base/os/file.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/words.h"
 
 #define FILE_MAX_BYTES 4096

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json_repair.h"

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "proto/base/os/file.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/words.h"

@@ -5,7 +5,7 @@
 
 #include "proto/base/limits.h"
 #include "proto/base/map.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/text.h"
 
 static const char hello_rule[] = "the first line is like {\"hello\":1,\"kinds\":[\"email.send\"]}";

@@ -9,7 +9,7 @@
 #include "proto/base/os/handle.h"
 #include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
-#include "worker/app/app_large.h"
+#include "worker/app/app_large_values.h"
 #include "worker/app/app_state.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/exit_status.h"

@@ -6,7 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/text/clean.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 #include "worker/exec/stack_trace.h"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 
 #define HEAD_BYTES 256
 #define PATH_BYTES 512

@@ -21,7 +21,7 @@
 #include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
 #include "worker/serve/serve_line.h"
-#include "worker/serve/serve_log_text.h"
+#include "worker/serve/serve_messages.h"
 #include "worker/serve/serve_outcome.h"
 
 #define HOLD_MS       10000u /* how long a job waits for a running process */

@@ -12,13 +12,13 @@
 #include "proto/base/err.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/clean.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/log_out.h"
 #include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
 #include "worker/serve/serve_line.h"
-#include "worker/serve/serve_log_text.h"
+#include "worker/serve/serve_messages.h"
 
 #define SCRATCH_MAX    (64u << 20)
 #define KEEP_BYTES     262144u /* larger buffers are freed between jobs */
@@ -90,7 +90,7 @@ static void count_failure(struct serve_child *c)
         command_put_off(c->command, strerror(c->end.error));
         return;
     }
-    serve_log_text_failure(c, why, sizeof why);
+    serve_message_failure(c, why, sizeof why);
     command_failed(c->command, !c->end.error && exec_not_executable(c->end.status), why);
 }
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/text/clean.h"
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"

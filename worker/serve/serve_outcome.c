@@ -10,7 +10,7 @@
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/exit_status.h"
 #include "worker/lib/handler/run.h"
-#include "worker/serve/serve_log_text.h"
+#include "worker/serve/serve_messages.h"
 
 /* The work is done, whatever happens to its result: one that is too large is cut. */
 static void complete(muster_run_t *run, const struct command *command, struct slice result)
@@ -85,7 +85,7 @@ static void fail_ended(muster_run_t *run, const struct serve_child *c, bool half
 {
     char code[EXIT_TEXT_BYTES], how[100], message[MESSAGE_MAX_BYTES + 1];
 
-    serve_log_text_end(c, how, sizeof how);
+    serve_message_end(c, how, sizeof how);
     if (half)
         snprintf(message, sizeof message, "%s (%s)", words, how);
     else if (*words)
@@ -124,7 +124,7 @@ void serve_outcome_unbegun(muster_run_t *run, const struct serve_child *c)
     char why[MESSAGE_MAX_BYTES + 1];
     bool failed = !c->up && c->in_vain;
 
-    serve_log_text_failure(c, why, sizeof why);
+    serve_message_failure(c, why, sizeof why);
     if (exec_outcome_if_stopped(run, run_stop(run), "",
                                 failed ? why : "the worker could not start its command"))
         return;

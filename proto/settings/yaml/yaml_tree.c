@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <yaml.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/utf8.h"
 #include "proto/settings/yaml/yaml_anchor.h"

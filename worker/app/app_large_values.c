@@ -1,5 +1,5 @@
-/* app_large.c: finds values by counting brackets. */
-#include "worker/app/app_large.h"
+/* app_large_values.c: finds values by counting brackets. */
+#include "worker/app/app_large_values.h"
 
 #include "proto/json/json.h"
 #include "proto/json/json_repair.h"

@@ -1,5 +1,5 @@
-/* encoding.c: recognizes other encodings and compressed files by their first bytes. */
-#include "proto/base/text/encoding.h"
+/* encoding_detect.c: recognizes other encodings and compressed files by their first bytes. */
+#include "proto/base/text/encoding_detect.h"
 
 #include <stdbool.h>
 

@@ -1,7 +1,7 @@
-/* app_large.h: lines with values that are too large to be stored. Parsing millions of small values
- * would take the I/O thread seconds and hundreds of megabytes, only to cut them as text. */
-#ifndef WORKER_APP_APP_LARGE_H
-#define WORKER_APP_APP_LARGE_H
+/* app_large_values.h: lines with values that are too large to be stored. Parsing millions of small
+ * values would take the I/O thread seconds and hundreds of megabytes, only to cut them as text. */
+#ifndef WORKER_APP_APP_LARGE_VALUES_H
+#define WORKER_APP_APP_LARGE_VALUES_H
 
 #include "proto/base/buf.h"
 

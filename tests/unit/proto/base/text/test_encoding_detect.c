@@ -1,5 +1,5 @@
-/* test_encoding.c: files as other programs save them: a mark is taken off, other encodings are
- * named. */
+/* test_encoding_detect.c: files as other programs save them: a mark is taken off, other encodings
+ * are named. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "proto/base/text/encoding.h"
+#include "proto/base/text/encoding_detect.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 

@@ -1,5 +1,5 @@
-/* serve_log_text.c: describes ends, failures and protocol errors of processes. */
-#include "worker/serve/serve_log_text.h"
+/* serve_messages.c: describes ends, failures and protocol errors of processes. */
+#include "worker/serve/serve_messages.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "worker/exec/script_hints.h"
 #include "worker/serve/serve_line.h"
 
-void serve_log_text_end(const struct serve_child *c, char *out, size_t out_size)
+void serve_message_end(const struct serve_child *c, char *out, size_t out_size)
 {
     char words[EXIT_TEXT_BYTES];
 
@@ -22,11 +22,11 @@ void serve_log_text_end(const struct serve_child *c, char *out, size_t out_size)
         snprintf(out, out_size, "%s", exit_status_words(c->end.status, words));
 }
 
-void serve_log_text_failure(const struct serve_child *c, char *out, size_t out_size)
+void serve_message_failure(const struct serve_child *c, char *out, size_t out_size)
 {
     char line[MESSAGE_MAX_BYTES / 2], how[100];
 
-    serve_log_text_end(c, how, sizeof how);
+    serve_message_end(c, how, sizeof how);
     capture_reason(&c->opening, line, sizeof line);
     snprintf(out, out_size, "%s%s%s%s", how, c->end.error ? "" : " before it had read a job",
              *line ? ": " : "", line);
@@ -49,7 +49,7 @@ void serve_say_end(const struct serve_child *c, uint64_t now_ms)
 
     if (planned || c->ending)
         return;
-    serve_log_text_end(c, how, sizeof how);
+    serve_message_end(c, how, sizeof how);
     snprintf(text, sizeof text, "%s, after %llu jobs; it starts again in %llu ms", how,
              (unsigned long long)c->jobs,
              (unsigned long long)(c->start_ms > now_ms ? c->start_ms - now_ms : 0));

@@ -1,6 +1,7 @@
-/* encoding.h: how a text file begins, after editors, Windows or spreadsheets have saved it. */
-#ifndef PROTO_BASE_TEXT_ENCODING_H
-#define PROTO_BASE_TEXT_ENCODING_H
+/* encoding_detect.h: how a text file begins, after editors, Windows or spreadsheets have saved it.
+ */
+#ifndef PROTO_BASE_TEXT_ENCODING_DETECT_H
+#define PROTO_BASE_TEXT_ENCODING_DETECT_H
 
 #include "proto/base/slice.h"
 
