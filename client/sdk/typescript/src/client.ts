@@ -1,7 +1,7 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
-import { Call, foreignFailure, type Request } from "./http.js";
+import { Call, foreignFailure, type Request, type Wait } from "./http.js";
 import { hasEnded, type JobInfo } from "./info.js";
 import { decode } from "./json.js";
 import { state } from "./state.js";
@@ -10,8 +10,8 @@ import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 /** Where the jobs are: in muster, or in the fake. */
 export interface Backend {
   submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]>;
-  /** Waits up to `waitMs` for the job to end. */
-  get(id: string, waitMs: number, signal?: AbortSignal): Promise<JobInfo>;
+  /** May return before the job or the wait has ended. */
+  get(id: string, wait?: Wait): Promise<JobInfo>;
   cancel(id: string): Promise<JobInfo>;
 }
 
@@ -22,6 +22,7 @@ export interface WaitOptions {
 }
 
 const POLL_MS = 30_000;
+const LAST_ANSWER_MS = 1000;
 const CUT = /\[cut: the \w+ had \d+ bytes\]$/;
 
 function camelCase(object: object): object {
@@ -39,9 +40,11 @@ function readJob(text: string): JobInfo | undefined {
   }
 }
 
-async function requestJob(call: Call, method: Request["method"], path: string): Promise<JobInfo> {
-  for (;;) {
-    const reply = await call.send(method, path);
+async function requestJob(method: Request["method"], path: string, wait?: Wait): Promise<JobInfo> {
+  const call = new Call(wait);
+  // A retry does not wait again: the call would run out of time although muster is back.
+  for (let query = wait?.ms ? `?wait=${wait.ms}ms` : ""; ; query = "") {
+    const reply = await call.send(method, path + query);
     const job = typeof reply === "string" && readJob(reply);
     if (job) return job;
     const failure = typeof reply === "string" ? foreignFailure(call.url, 200) : reply;
@@ -57,9 +60,8 @@ function pathOf(id: string): string {
 
 const overHttp: Backend = {
   submit: submitOverHttp,
-  get: (id, waitMs, signal) =>
-    requestJob(new Call(waitMs, signal), "GET", pathOf(id) + (waitMs ? `?wait=${waitMs}ms` : "")),
-  cancel: (id) => requestJob(new Call(), "POST", `${pathOf(id)}/cancel`),
+  get: (id, wait) => requestJob("GET", pathOf(id), wait),
+  cancel: (id) => requestJob("POST", `${pathOf(id)}/cancel`),
 };
 
 export function backend(): Backend {
@@ -68,7 +70,7 @@ export function backend(): Backend {
 
 /** Throws with the code `not_found`, or `gone` if the job has ended and is no longer kept. */
 export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Result>> {
-  return (await backend().get(id, 0)) as JobInfo<Result>;
+  return (await backend().get(id)) as JobInfo<Result>;
 }
 
 /** Returns the job when it has ended or is parked. Throws with the code `timeout`. */
@@ -80,8 +82,9 @@ export async function waitFor<Result = unknown>(
   const end = performance.now() + limitMs;
   for (;;) {
     signal?.throwIfAborted();
-    const waitMs = Math.max(0, Math.min(Math.ceil(end - performance.now()), POLL_MS));
-    const job = await backend().get(id, waitMs, signal);
+    const leftMs = Math.max(0, Math.ceil(end - performance.now()));
+    const wait = { ms: Math.min(leftMs, POLL_MS), limitMs: leftMs + LAST_ANSWER_MS, signal };
+    const job = await backend().get(id, wait);
     if (hasEnded(job.state)) return job as JobInfo<Result>;
     if (performance.now() >= end)
       throw new MusterError("timeout", `job ${id} is still ${job.state} after ${timeout}`);

@@ -1,6 +1,7 @@
 // Code that runs around every submit and every run.
 import type { Run } from "./job.js";
 import type { SubmitOptions } from "./options.js";
+import { state } from "./state.js";
 
 export interface Submission {
   readonly kind: string;
@@ -18,13 +19,13 @@ export interface Hooks {
   run?: Around<Run>;
 }
 
-export function around<Subject, T>(
-  hooks: readonly (Around<Subject> | undefined)[] | undefined,
-  subject: Subject,
+/** Runs `action` inside the configured hooks of this name. */
+export function around<Name extends keyof Hooks, T>(
+  name: Name,
+  subject: Parameters<Required<Hooks>[Name]>[0],
   action: () => Promise<T>,
 ): Promise<T> {
-  if (!hooks) return action();
-  const wrap = (next: () => Promise<T>, hook?: Around<Subject>) =>
-    hook ? async () => hook(subject, next) : next;
-  return hooks.reduceRight(wrap, action)();
+  const wrap = (next: () => Promise<T>, hooks: Hooks) => async () =>
+    hooks[name] ? hooks[name](subject as Submission & Run, next) : next();
+  return (state.config.hooks?.reduceRight(wrap, action) ?? action)();
 }

@@ -17,6 +17,14 @@ export type Response = { status: number; text: string } | { error: unknown; sent
 /** Never rejects. */
 export type Transport = (request: Request) => Promise<Response>;
 
+export interface Wait {
+  /** How long the server may take on purpose. */
+  ms: number;
+  /** Retries end then, even if the configured timeout is longer. */
+  limitMs: number;
+  signal?: AbortSignal | undefined;
+}
+
 export interface Failure {
   error: MusterError;
   /** Trying again may help. */
@@ -75,12 +83,9 @@ function headers(body: string | undefined): Record<string, string> {
 
 /** For an error that muster has reported. */
 export function failureOf(code: string, message: string): Failure {
-  const temporary = !PERMANENT_CODES.includes(code);
-  return {
-    error: new MusterError(code, message.replace(FATE, "")),
-    temporary,
-    unsure: code === "timeout",
-  };
+  const subject = code === "too_big" ? "its args are too large: " : "";
+  const error = new MusterError(code, subject + message.replace(FATE, ""));
+  return { error, temporary: !PERMANENT_CODES.includes(code), unsure: code === "timeout" };
 }
 
 /** For an answer that muster would not give: from a proxy, or from another program. */
@@ -117,10 +122,9 @@ export class Call {
   #failovers = state.failovers;
   #failures = 0;
 
-  /** `waitMs` is how long the server may take on purpose. */
-  constructor(waitMs = 0, signal?: AbortSignal) {
-    this.#limitMs = timeoutMs() + waitMs;
-    this.#waitMs = waitMs;
+  constructor({ ms, limitMs, signal }: Wait = { ms: 0, limitMs: Infinity }) {
+    this.#limitMs = Math.min(timeoutMs() + ms, limitMs);
+    this.#waitMs = ms;
     this.#signal = signal;
   }
 

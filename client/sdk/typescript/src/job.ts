@@ -74,7 +74,9 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 
   constructor(kind: string, { args, run, ...options }: JobSpec<Args, Result, Input>) {
     checkName(kind, "the kind");
-    checkOptions(kind, options);
+    const checked = checkOptions(kind, options);
+    for (const name of ["at", "idempotencyKey", "traceparent"])
+      if (name in checked) throw invalid(`${kind}: ${name} is an option of a submit, not of job()`);
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
       throw invalid(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
     this.kind = kind;
@@ -103,7 +105,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     return (await this.#submit([args], options, false))[0];
   }
 
-  /** Submits a job for each element, or none if any args are wrong. */
+  /** Submits a job for each element. If any args are not JSON or fail the schema, none is sent. */
   submitMany(args: Iterable<Input>, options: InSql): Promise<SubmittedInSql[]>;
   submitMany(
     args: Iterable<Input>,
@@ -118,8 +120,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   #submit(all: Input[], { sql, ...own }: Partial<InSql>, many: boolean): Promise<unknown[]> {
     const { kind, schema } = this;
     const submission = { kind, args: all, options: mergeOptions(this.options, own) };
-    const hooks = state.config.hooks?.map((hook) => hook.submit?.bind(hook));
-    return around(hooks, submission, async () => {
+    return around("submit", submission, async () => {
       const options = checkOptions(kind, submission.options);
       const jsonb = sql !== undefined;
       const args: string[] = [];

@@ -6,7 +6,6 @@ import { around } from "./hooks.js";
 import type { AnyJob, ProgressReport, Run } from "./job.js";
 import { encode } from "./json.js";
 import { validate } from "./schema.js";
-import { state } from "./state.js";
 
 /** A job as the worker hands it out. */
 export interface JobLine {
@@ -36,7 +35,8 @@ export interface Reporter {
   report(token: string, report: Report): void;
 }
 
-const PROGRESS_EVERY_MS = 100;
+const HOLD_MS = 100;
+const CODE_MAX = 256;
 const TEXT_MAX = 65_536; // muster keeps no more of a log
 const VALUE_MAX_BYTES = 15 << 20; // the worker would end the process for a much longer line
 const OWN_FRAMES = /^ +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]\n/gm;
@@ -47,18 +47,26 @@ const STOP_MESSAGES: Record<string, string> = {
   drain: "the worker is stopping",
 };
 
+/** Database drivers count in BigInts. */
+const toNumber = (count: unknown) => (typeof count === "bigint" ? Number(count) : count);
+
 function encodeForLine(value: unknown, name: string): string {
   const json = encode(value, name);
   if (Buffer.byteLength(json) <= VALUE_MAX_BYTES) return json;
   throw invalid(`${name} is too large; keep the data in a file or database, and pass on its name`);
 }
 
-function fault(type: "error" | "park", error: unknown, code?: string): Answer {
-  const { code: own, name, message, cause } = Object(error);
-  let text = typeof message === "string" && message ? message : format("%s", error);
+function fault(type: "error" | "park", error: unknown, ownCode?: string): Answer {
+  const { code, name, message, cause, errors } = Object(error);
+  const isText = (value: unknown) => typeof value === "string" && value.trim();
+  // A refused connection to "localhost" is an AggregateError without a message.
+  let text: string = [message, errors?.[0]?.message].find(isText) ?? format("%s", error);
   if (cause?.message && !text.includes(cause.message)) text += `: ${cause.message}`;
-  code ??= [own, name].find((word) => typeof word === "string" && word.trim()) ?? "Error";
-  return [type, JSON.stringify({ code, message: text.slice(0, TEXT_MAX) })];
+  const word: string = [ownCode, code, name].find(isText) ?? "Error";
+  return [
+    type,
+    JSON.stringify({ code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) }),
+  ];
 }
 
 export class JobRun implements Run {
@@ -77,13 +85,14 @@ export class JobRun implements Run {
   readonly #args: unknown;
   readonly #reporter: Reporter;
   #controller: AbortController | undefined;
+  #hasTakenSignal = false;
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   #heldLog = "";
   #heldCheckpoint = "";
-  #progressAt = -Infinity;
-  #heldProgress: string | undefined;
-  #progressTimer: NodeJS.Timeout | undefined;
+  #heldProgress = "";
+  #nextProgressAt = 0;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(line: JobLine, reporter: Reporter) {
     this.id = line.id;
@@ -102,6 +111,7 @@ export class JobRun implements Run {
 
   /** Made on first use, because it costs more than all the rest of an empty job. */
   get signal(): AbortSignal {
+    this.#hasTakenSignal = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
   }
@@ -111,42 +121,52 @@ export class JobRun implements Run {
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
     this.#heldCheckpoint = encodeForLine(value, "checkpoint");
-    if (!this.#reporter.congested) this.#sendHeld();
+    this.#sendHeld();
   };
 
   /** May be called for every row: of reports in quick succession, only the last is sent. */
   readonly progress = (report: ProgressReport): void => {
     if (typeof report !== "object" || !report)
       throw invalid("progress() needs { done, total, text } or { percent, text }");
-    this.#heldProgress = JSON.stringify(report);
-    const waitMs = this.#progressAt + PROGRESS_EVERY_MS - performance.now();
-    if (waitMs <= 0) this.#sendProgress();
-    else this.#progressTimer ??= setTimeout(() => this.#sendProgress(), waitMs);
+    const { done, total, percent, text } = report as Record<string, unknown>;
+    this.#heldProgress = JSON.stringify({
+      done: toNumber(done),
+      total: toNumber(total),
+      percent,
+      text: typeof text === "string" ? text.slice(0, TEXT_MAX) : text,
+    });
+    this.#sendHeld();
   };
-
-  #sendProgress(): void {
-    if (this.#heldProgress === undefined) return;
-    clearTimeout(this.#progressTimer);
-    this.#report(["progress", this.#heldProgress]);
-    this.#heldProgress = this.#progressTimer = undefined;
-    this.#progressAt = performance.now();
-  }
 
   /** Of a flood of output, only the end waits to be sent. */
   write(text: string): void {
     this.#heldLog += text;
-    if (!this.#reporter.congested) this.#sendHeld();
-    else if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
+    if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
+    this.#sendHeld();
   }
 
-  #sendHeld(): void {
-    if (this.#heldCheckpoint) this.#report(["checkpoint", this.#heldCheckpoint]);
-    if (this.#heldLog) this.#report(["log", JSON.stringify(this.#heldLog.slice(-TEXT_MAX))]);
-    this.#heldLog = this.#heldCheckpoint = "";
+  /** Sends what may be sent now, and comes back for the rest. */
+  #sendHeld(all = false): void {
+    if (this.ended) return;
+    if (all || !this.#reporter.congested) {
+      if (this.#heldCheckpoint) this.#report("checkpoint", this.#heldCheckpoint);
+      if (this.#heldLog) this.#report("log", JSON.stringify(this.#heldLog.slice(-TEXT_MAX)));
+      this.#heldLog = this.#heldCheckpoint = "";
+      if (this.#heldProgress && (all || performance.now() >= this.#nextProgressAt)) {
+        this.#report("progress", this.#heldProgress);
+        this.#heldProgress = "";
+        this.#nextProgressAt = performance.now() + HOLD_MS;
+      }
+    }
+    if (this.#timer || !(this.#heldCheckpoint || this.#heldLog || this.#heldProgress)) return;
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      this.#sendHeld();
+    }, HOLD_MS);
   }
 
-  #report(report: Report): void {
-    if (!this.ended) this.#reporter.report(this.token, report);
+  #report(...report: Report): void {
+    this.#reporter.report(this.token, report);
   }
 
   /** Aborts the signal. Its reason is an AbortError whose `code` is the worker's word. */
@@ -171,15 +191,14 @@ export class JobRun implements Run {
   async perform(job: AnyJob | undefined): Promise<Answer> {
     let answer: Answer;
     try {
-      const hooks = state.config.hooks?.map((hook) => hook.run?.bind(hook));
-      const result = await around<Run, unknown>(hooks, this, () => this.#call(job));
+      const result = await around("run", this, () => this.#call(job));
       if (this.#unhandled) throw this.#unhandled.error;
       answer = this.#answerToResult(result);
     } catch (error) {
       answer = this.#answerToError(this.#unhandled ? this.#unhandled.error : error);
     }
-    this.#sendProgress();
-    this.#sendHeld();
+    this.#sendHeld(true);
+    clearTimeout(this.#timer);
     this.ended = true;
     return answer;
   }
@@ -193,7 +212,10 @@ export class JobRun implements Run {
       if (error instanceof MusterError) throw new Park(error.message, { code: "invalid_args" });
       throw error; // the schema itself has failed, as when it asks a database
     }
-    return await job.handler(args as never, this);
+    const result = await job.handler(args as never, this);
+    // It may have left a loop such as `while (!signal.aborted)`, with its work half done.
+    if (this.#hasTakenSignal) this.signal.throwIfAborted();
+    return result;
   }
 
   /** The work is done, so a result that cannot be stored must not make it run again. */

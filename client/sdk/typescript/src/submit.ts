@@ -52,8 +52,11 @@ function readAnswers(text: string, count: number, url: string): (Stored | Failur
       if (typeof id === "string") return { id, watchToken, duplicate };
       return failureOf(error.code, error.message);
     });
-    // muster ends its answer early only with an error, which then holds for the rest.
-    const complete = lines.length === count || "error" in (answers.at(-1) as object);
+    // muster ends its answer early only with an error that holds for the rest.
+    const last = answers.at(-1) as Stored | Failure;
+    const complete =
+      lines.length === count ||
+      ("error" in last && (last.temporary || last.error.code === "denied"));
     if (complete && lines.length <= count) return answers;
   } catch {} // not muster's JSON
   return [foreignFailure(url, 200)];

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Backend } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
+import type { Wait } from "./http.js";
 import { type Attempt, hasEnded, type JobInfo, type JobState } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { decode, encode } from "./json.js";
@@ -112,9 +113,9 @@ class Fake implements Backend {
   }
 
   /** Waiting for a job runs it, since nobody else would. */
-  async get(id: string, waitMs: number): Promise<JobInfo> {
+  async get(id: string, wait?: Wait): Promise<JobInfo> {
     const entry = this.#find(id);
-    for (let runs = 0; waitMs && !hasEnded(entry.job.state); runs++) {
+    for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
       if (runs === RUNS_MAX) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
       await this.attempt(entry);
     }

@@ -14,6 +14,8 @@ test("each way to end a handler has its outcome", async () => {
     [fail(new TypeError("no")), "scheduled", "TypeError", /^no$/],
     [fail(Object.assign(new Error("no"), { code: "ENOENT" })), "scheduled", "ENOENT"],
     [fail(new Error("a", { cause: new Error("b") })), "scheduled", "Error", /^a: b$/],
+    [fail(new AggregateError([new Error("a")])), "scheduled", "AggregateError", /^a$/],
+    [fail({ code: "c".repeat(999) }), "scheduled", "c".repeat(256)],
     [fail(undefined), "scheduled", "Error", /undefined/],
     [fail(new Park("no", { code: "no_user" })), "parked", "no_user"],
     [fail(new Snooze("1m")), "scheduled"],
@@ -48,7 +50,8 @@ test("retries get the checkpoint, and jobs run the jobs that they submit", async
     maxAttempts: 2,
     async run(_, { checkpoint, saveCheckpoint, progress, id }) {
       await mail.submit(undefined, { idempotencyKey: id });
-      for (const done of [1, 2, 3]) progress({ done, total: 4 });
+      const text = "x".repeat(1e5);
+      for (const done of [1, 2, 3]) progress({ done, total: 4n as never, text });
       saveCheckpoint({ page: 2n ** 60n });
       assert.throws(() => saveCheckpoint([Number.NaN]), /checkpoint\[0\] is NaN/);
       throw new Error(`after ${Object(checkpoint).page}`);
@@ -57,6 +60,7 @@ test("retries get the checkpoint, and jobs run the jobs that they submit", async
   await walk.submit();
   const [walked, mailed] = await jobs.run();
   assert.deepEqual([walked?.progress?.percent, mailed?.attempts[0]?.log], [75, "sent 1\n"]);
+  assert.equal(walked?.progress?.text?.length, 65_536);
   assert.deepEqual(await jobs.run(), [walked]);
   assert.deepEqual([walked?.state, walked?.error?.message], ["parked", `after ${2n ** 60n}`]);
   assert.equal(jobs.all.length, 2);

@@ -27,9 +27,17 @@ work([
       await once(signal, "abort");
     },
   }),
+  job("leave", {
+    async run(_, { signal }) {
+      while (!signal.aborted) await setTimeout(1);
+    },
+  }),
   job("flood", {
-    run(_, { log }) {
+    async run(_, { log, saveCheckpoint, signal }) {
       for (let i = 1; i <= 5000; i++) log("x".repeat(1000), i);
+      saveCheckpoint("saved");
+      await once(signal, "abort");
+      throw signal.reason;
     },
   }),
   job("late", { run: () => void setTimeout(1).then(() => Promise.reject(new Error("late"))) }),

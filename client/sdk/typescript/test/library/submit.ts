@@ -87,12 +87,19 @@ for (const transport of [nodeTransport, undefined]) {
       assert.ok(error instanceof SubmitManyError);
       const outcomes = error.results.map((result) => ("id" in result ? result.id : result.code));
       assert.deepEqual(outcomes, ["a", "too_big", "c", "d"]);
+      assert.match(error.message, /index 1: .* args are too large/);
       assert.deepEqual(requests[1], requests[0]);
       const later = requests.slice(2).map(({ lines }) => lines); // the first asks for a broker
       assert.deepEqual(
         later,
         requests[0]?.lines.slice(2).map((line) => [line]),
       );
+    });
+
+    check("one job's error at the end of a cut answer does not hold for the rest", async (t) => {
+      const cut: Step = (response) => response.end(lines([refused("invalid")]));
+      await serve(t, cut, accept);
+      assert.equal((await echo.submitMany(["a", "b"]))[1]?.id, "b");
     });
 
     check("the error says whether the job may exist", async (t) => {
@@ -162,10 +169,31 @@ for (const transport of [nodeTransport, undefined]) {
     check("wrong input sends nothing", async (t) => {
       const { requests } = await serve(t, accept);
       await assert.rejects(echo.submitMany([1, Number.NaN]), /echo: args\[1\] is NaN/);
+      await assert.rejects(echo.submit(1, { idempotencyKey: "" }), /idempotencyKey is empty/);
       await assert.rejects(getJob("../queues"), /is not the ID of a job/);
       configure({ url: "localhost:7680" });
       await assert.rejects(echo.submit(1), /use an address such as http:/);
       assert.deepEqual(requests, []);
+    });
+
+    check("a wait that was interrupted asks for the state at once", async (t) => {
+      const ended: Step = (response) => response.end('{"state":"completed","attempts":[]}');
+      const { requests } = await serve(t, hangUp, ended);
+      assert.equal((await waitFor(ID)).state, "completed");
+      assert.deepEqual(
+        requests.map(({ path }) => path),
+        [`/v1/jobs/${ID}?wait=30000ms`, `/v1/jobs/${ID}`],
+      );
+    });
+
+    check("retries end with the timeout of a wait", async (t) => {
+      const late: Step = (response) => {
+        skip(t, 2000);
+        response.destroy();
+      };
+      const { requests } = await serve(t, late, problem(404, "not_found"));
+      await assert.rejects(waitFor(ID, { timeout: "1s" }), { code: "unreachable" });
+      assert.equal(requests.length, 1);
     });
 
     check("a signal ends the wait", async (t) => {

@@ -75,7 +75,7 @@ test("wrong definitions are refused", () => {
     ["a", { queue: "_q" }, /a: queue "_q" is not a valid name/],
     ["a", { runTimeout: "1.5s" }, /a: runTimeout is "1.5s"; use whole numbers with units/],
     ["a", { delay: 5000 }, /a: delay is 5000/],
-    ["a", { idempotencyKey: "" }, /a: idempotencyKey is empty/],
+    ["a", { idempotencyKey: "k" }, /a: idempotencyKey is an option of a submit/],
     ["a", { delay: "" }, /a: delay is ""/],
     ["a", { maxAttempts: "3" }, /a: maxAttempts must be a whole number/],
     ["a", { attempts: 3 }, /unknown option "attempts"; the options are .*maxAttempts/],

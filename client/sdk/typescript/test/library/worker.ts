@@ -19,7 +19,7 @@ test("a process keeps its jobs apart", { timeout: 60_000 }, async (t) => {
   const read = async () => decode((await lines.next()).value) as Record<string, string>;
   const start = (token: string, kind: string, args = "{}") =>
     channel.write(`{"id":"1","token":"${token}","kind":"${kind}","args":${args}}\n`);
-  const kinds = ["talk", "wait", "forget", "flood", "late"];
+  const kinds = ["talk", "wait", "forget", "leave", "flood", "late"];
   assert.deepEqual(await read(), { hello: 1, slots: 10, kinds, queues: ["q", "default"] });
 
   start("late", "late");
@@ -29,22 +29,26 @@ test("a process keeps its jobs apart", { timeout: 60_000 }, async (t) => {
 
   start("a", "talk", '"a"');
   start("b", "talk", "9007199254740993");
-  for (const kind of ["forget", "flood"]) start(kind, kind);
+  for (const kind of ["forget", "leave", "flood"]) start(kind, kind);
+  const drain = (token: string) => channel.write(`{"stop":"drain","token":"${token}"}\n`);
+  drain("leave");
   for (const reason of ["drain", "timeout"]) start(reason, "wait");
   for (const token of ["drain", "timeout", "late"])
     channel.write(`{"stop":"${token}","token":"${token}"}\n`);
   const answers: Record<string, unknown> = {};
   const logs: Record<string, string> = {};
-  while (Object.keys(answers).length < 6) {
+  while (Object.keys(answers).length < 7) {
     const { token = "", log, ...answer } = await read();
     if (log) logs[token] = (logs[token] ?? "") + log;
+    else if (answer.checkpoint) drain(token);
     else answers[token] = answer;
   }
   assert.deepEqual(answers, {
     a: { ok: "a" },
     b: { ok: 9007199254740993n },
     forget: { error: { code: "Error", message: "forgotten" } },
-    flood: { ok: null },
+    leave: { release: true },
+    flood: { release: true },
     drain: { release: true },
     timeout: { error: { code: "timeout", message: "the job has reached its time limit" } },
   });
