@@ -83,8 +83,9 @@ function headers(body: string | undefined): Record<string, string> {
 
 /** For an error that muster has reported. */
 export function failureOf(code: string, message: string): Failure {
-  const subject = code === "too_big" ? "its args are too large: " : "";
-  const error = new MusterError(code, subject + message.replace(FATE, ""));
+  const vague = code === "too_big" && !message.includes("max-");
+  const text = vague ? "its args exceed the broker's max-payload" : message.replace(FATE, "");
+  const error = new MusterError(code, text);
   return { error, temporary: !PERMANENT_CODES.includes(code), unsure: code === "timeout" };
 }
 

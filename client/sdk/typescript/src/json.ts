@@ -6,7 +6,7 @@ export type Path = readonly PropertyKey[];
 /** A value that arrives as something else, such as a Date as a string. A schema can restore it. */
 export interface Converted {
   path: Path;
-  what: string;
+  complaint: string;
   arrivesAs: string | number;
 }
 
@@ -111,9 +111,9 @@ class Encoder {
 
   #convert(what: string, arrivesAs: string | number): void {
     const { converted } = this.#options;
-    if (!converted)
-      this.#refuse(`is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`);
-    converted.push({ path: [...this.#path], what, arrivesAs });
+    const complaint = `is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`;
+    if (!converted) this.#refuse(complaint);
+    converted.push({ path: [...this.#path], complaint, arrivesAs });
   }
 
   #refuse(why: string): never {

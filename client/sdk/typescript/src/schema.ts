@@ -19,9 +19,8 @@ export interface Schema<Input = unknown, Output = Input> {
 
 const ISSUES_SHOWN = 5;
 
-function notRestored(root: string, { path, what, arrivesAs }: Converted): string {
-  const fate = `is ${what}, and would arrive as a ${typeof arrivesAs}`;
-  return `${formatPath(root, path)} ${fate}; convert it, or let the schema coerce it`;
+function notRestored(root: string, { path, complaint }: Converted): string {
+  return `${formatPath(root, path)} ${complaint}, or let the schema coerce it`;
 }
 
 function explain(root: string, issue: Issue, converted: readonly Converted[]): string {

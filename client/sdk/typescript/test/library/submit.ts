@@ -87,7 +87,7 @@ for (const transport of [nodeTransport, undefined]) {
       assert.ok(error instanceof SubmitManyError);
       const outcomes = error.results.map((result) => ("id" in result ? result.id : result.code));
       assert.deepEqual(outcomes, ["a", "too_big", "c", "d"]);
-      assert.match(error.message, /index 1: .* args are too large/);
+      assert.match(error.message, /index 1: .* args exceed/);
       assert.deepEqual(requests[1], requests[0]);
       const later = requests.slice(2).map(({ lines }) => lines); // the first asks for a broker
       assert.deepEqual(
