@@ -47,8 +47,8 @@ const STOP_MESSAGES: Record<string, string> = {
   drain: "the worker is stopping",
 };
 
-/** Database drivers count in BigInts. */
-const toNumber = (count: unknown) => (typeof count === "bigint" ? Number(count) : count);
+/** Database drivers count in BigInts or strings. */
+const toNumber = (count: unknown) => (count == null ? undefined : Number(count));
 
 function encodeForLine(value: unknown, name: string): string {
   const json = encode(value, name);
@@ -90,7 +90,7 @@ export class JobRun implements Run {
   #unhandled: { error: unknown } | undefined;
   #heldLog = "";
   #heldCheckpoint = "";
-  #heldProgress = "";
+  #heldProgress: object | undefined;
   #nextProgressAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -129,12 +129,12 @@ export class JobRun implements Run {
     if (typeof report !== "object" || !report)
       throw invalid("progress() needs { done, total, text } or { percent, text }");
     const { done, total, percent, text } = report as Record<string, unknown>;
-    this.#heldProgress = JSON.stringify({
+    this.#heldProgress = {
       done: toNumber(done),
       total: toNumber(total),
-      percent,
-      text: typeof text === "string" ? text.slice(0, TEXT_MAX) : text,
-    });
+      percent: toNumber(percent),
+      text: text == null ? undefined : String(text).slice(0, TEXT_MAX),
+    };
     this.#sendHeld();
   };
 
@@ -153,8 +153,8 @@ export class JobRun implements Run {
       if (this.#heldLog) this.#report("log", JSON.stringify(this.#heldLog.slice(-TEXT_MAX)));
       this.#heldLog = this.#heldCheckpoint = "";
       if (this.#heldProgress && (all || performance.now() >= this.#nextProgressAt)) {
-        this.#report("progress", this.#heldProgress);
-        this.#heldProgress = "";
+        this.#report("progress", JSON.stringify(this.#heldProgress));
+        this.#heldProgress = undefined;
         this.#nextProgressAt = performance.now() + HOLD_MS;
       }
     }
