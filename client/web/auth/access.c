@@ -107,7 +107,7 @@ static bool take_pass(const struct access_rules *rules, enum signed_token_kind k
         return refuse(
             v, 401,
             "this %s is not known: it was damaged, or muster web was started again since; "
-            "with --tokens it would last",
+            "with --tokens or --data it would last",
             what);
     if (!by || (kind == SIGNED_TOKEN_WATCH) != (pass.job != 0))
         return refuse(v, 401, "this %s is not known: it was damaged, or revoked", what);

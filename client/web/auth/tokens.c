@@ -1,10 +1,13 @@
 /* tokens.c: reads the tokens file, and finds the owner of a token. */
 #include "client/web/auth/tokens.h"
 
+#include <fcntl.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/text/words.h"
 #include "proto/conn/curve.h"
@@ -13,6 +16,7 @@
 #define LINE         "a line is NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
 #define SCHEDULE     "schedule="
 #define SECRET_BYTES 32
+#define SECRET_FILE  "watch-secret"
 
 _Static_assert(TOKEN_TEXT_BYTES == sizeof TOKEN_BEGIN + 2 * SECRET_BYTES, "a token has all bits");
 
@@ -210,7 +214,25 @@ int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_siz
     return MUSTER_EINVAL;
 }
 
-int tokens_of_anyone(struct tokens **ret)
+/* Replaces the secret with the one in the directory, or stores it there. Errors only mean that
+ * watch tokens end with this process; the history reports a directory that cannot be written. */
+static void keep_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES])
+{
+    char path[PATH_MAX];
+    uint8_t kept[TOKEN_HASH_BYTES];
+    (void)mkdir(dir, 0700);
+    (void)snprintf(path, sizeof path, "%s/" SECRET_FILE, dir);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    if (pread(fd, kept, sizeof kept, 0) == (ssize_t)sizeof kept)
+        memcpy(secret, kept, sizeof kept);
+    else
+        (void)!pwrite(fd, secret, sizeof kept, 0);
+    (void)close(fd);
+}
+
+int tokens_of_anyone(const char *dir, struct tokens **ret)
 {
     struct tokens *tokens = calloc(1, sizeof *tokens);
     struct token *token = calloc(1, sizeof *token);
@@ -218,6 +240,8 @@ int tokens_of_anyone(struct tokens **ret)
     if (tokens && token && sodium_init() >= 0) {
         *token = (struct token){.role = WEB_ROLE_OPERATE, .refs = 1};
         randombytes_buf(token->hash, sizeof token->hash);
+        if (dir)
+            keep_secret(dir, token->hash);
         make_key(token);
         if (strmap_put(&tokens->by_name, name_of(token), token) == 0)
             return 0;

@@ -48,8 +48,8 @@ int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_siz
 int tokens_read_any(const char *path, struct tokens **ret, char *why,
                     size_t why_size) MUSTER_MUSTCHECK;
 /* Creates the table for servers without tokens, with one nameless token for all requests from this
- * machine. Returns MUSTER_ENOMEM. */
-int tokens_of_anyone(struct tokens **ret) MUSTER_MUSTCHECK;
+ * machine. Its secret is kept in `dir`, unless that is NULL. Returns MUSTER_ENOMEM. */
+int tokens_of_anyone(const char *dir, struct tokens **ret) MUSTER_MUSTCHECK;
 void tokens_free(struct tokens **tokens);
 
 /* Replaces the tokens with a newer version, and frees *newer. Tokens that are the same in both keep

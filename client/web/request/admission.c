@@ -2,6 +2,7 @@
 #include "client/web/request/admission.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "client/web/http/problem.h"
 #include "client/web/request/audit.h"
@@ -26,7 +27,9 @@ int admission_begin(struct web *w, char *why, size_t why_size)
         .open = !o->tokens, .public_url = o->public_url, .base_path = o->base_path};
     if (o->tokens)
         return tokens_read(o->tokens, &w->rules.tokens, why, why_size);
-    int error = tokens_of_anyone(&w->rules.tokens);
+    char *dir = options_data_dir(o);
+    int error = tokens_of_anyone(dir, &w->rules.tokens);
+    free(dir);
     if (error)
         (void)snprintf(why, why_size, "%s", err_text(error));
     return error;

@@ -23,11 +23,14 @@ class Up(UpCase):
 
         parts = ("^musterd", "^muster-web", " scheduler", "^muster-worker")
         old = [self.part(up, name) for name in parts]
+        watched = self.http("jobs", {"kind": "other"})
         for pid in old:
             os.kill(pid, signal.SIGKILL)
         wait_for(lambda: all(self.part(up, name) not in (None, *old) for name in parts), "restarts")
         self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
         self.assertEqual(self.result()[0], 1)  # at the same URL
+        self.assertEqual(self.http("jobs/{id}?token={watch_token}".format(**watched))["state"],
+                         "ready")
 
         self.save("app.py", APP % 2)
         self.save("muster.yaml", "schedules: {a: {every: 1h, kind: other}}\n"

@@ -54,7 +54,7 @@ static int set_up(void **state)
     char path[] = "/tmp/muster-access-XXXXXX", why[300], hash_text[CURVE_TEXT_BYTES];
     uint8_t hash[TOKEN_HASH_BYTES];
     int fd = mkstemp(path);
-    if (fd < 0 || tokens_of_anyone(&anyone))
+    if (fd < 0 || tokens_of_anyone(NULL, &anyone))
         return -1;
     for (size_t i = 0; known[i].line; i++) {
         char line[200] = "", *end = strstr(known[i].line, "%s") ? line : NULL;

@@ -14,7 +14,7 @@ static struct tokens *tokens;
 static int set_up(void **state)
 {
     (void)state;
-    return tokens_of_anyone(&tokens);
+    return tokens_of_anyone(NULL, &tokens);
 }
 
 static int tear_down(void **state)
@@ -57,7 +57,7 @@ static void of_another_signer(void **state)
     struct tokens *others;
     struct signed_token read;
     char text[SIGNED_TOKEN_TEXT_BYTES];
-    assert_int_equal(tokens_of_anyone(&others), 0);
+    assert_int_equal(tokens_of_anyone(NULL, &others), 0);
     struct token *by = strmap_get(&others->by_name, SLICE_EMPTY);
     by->number = ((struct token *)strmap_get(&tokens->by_name, SLICE_EMPTY))->number;
     signed_token_write(by, SIGNED_TOKEN_WATCH, &(struct signed_token){1, 2}, text);
