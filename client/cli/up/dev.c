@@ -3,6 +3,7 @@
 #include "client/cli/up/dev.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
@@ -23,6 +24,10 @@ static bool read_config(struct up *up)
 
 void dev_begin(struct up *up)
 {
+    static atomic_bool unshared;
+    void *shared =
+        mmap(NULL, sizeof unshared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    up->code_broken = shared == MAP_FAILED ? &unshared : shared;
     file_watch_begin(&up->config_watch, up->config.path);
     (void)read_config(up);
 }
@@ -111,6 +116,7 @@ static void look_at_sources(struct up *up)
         return;
     dev_log(up, "info", "%s changed; reloading", changed);
     up->failed_start = (struct failed_start){0};
+    *up->code_broken = false;
     part_reload(up, PART_WORKER);
 }
 

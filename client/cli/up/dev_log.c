@@ -13,6 +13,7 @@
 #define TIME_PATTERN "????[-]??[-]??T??:??:??.???Z "
 #define LEVEL_AT     (sizeof "2000-01-01T00:00:00.000Z")
 #define TEXT_AT      (LEVEL_AT + sizeof "error")
+#define START_FAILED " cannot be started: "
 #define TEXT_MAX     (PIPE_BUF - 100)
 
 /* The first pattern that matches decides. */
@@ -28,6 +29,18 @@ static const struct {
     {"warn  *", true},
     {"error *", true},
 };
+
+/* An application that exits with status 1 has printed its error. Its developer knows neither the
+ * worker's command nor the channel. */
+static const char *reworded(const char *text)
+{
+    if (fnmatch("--app * cannot be started: it ended (exit status 1) before it said hello*", text,
+                0))
+        return text;
+    return strstr(text, "; the old code keeps running")
+               ? "your new code did not start; the previous version runs until you save a fix"
+               : "your code did not start; jobs wait until you save a fix";
+}
 
 void dev_log_clock(const struct cli *cli, char ret[DEV_CLOCK_BYTES])
 {
@@ -74,19 +87,32 @@ struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[
         return line;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
         if (fnmatch(rules[i].pattern, text + LEVEL_AT, 0) == 0)
-            return rules[i].shown ? format_line(cli, text + LEVEL_AT, text + TEXT_AT, room)
-                                  : SLICE_EMPTY;
+            return rules[i].shown
+                       ? format_line(cli, text + LEVEL_AT, reworded(text + TEXT_AT), room)
+                       : SLICE_EMPTY;
     return line;
+}
+
+static bool contains(struct slice line, const char *text)
+{
+    return memmem(line.data, line.len, text, strlen(text)) != NULL;
+}
+
+void dev_log_note_start(struct up *up, struct slice line)
+{
+    if (contains(line, START_FAILED))
+        *up->code_broken = true;
+    else if (contains(line, " can be started again"))
+        *up->code_broken = false;
 }
 
 bool dev_log_is_repeat(struct failed_start *first, struct slice line)
 {
-    static const char failed[] = " cannot be started: ";
     uint64_t hash = hash_bytes(line);
     for (size_t i = 0; first->over && i < first->count; i++)
         if (first->hashes[i] == hash)
             return true;
-    if (memmem(line.data, line.len, failed, strlen(failed)))
+    if (contains(line, START_FAILED))
         first->over = true;
     else if (!first->over && first->count < FAILED_START_LINES)
         first->hashes[first->count++] = hash;

@@ -14,6 +14,8 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
 /* Returns what to show for a line on a part's standard error: nothing, the line, or a text in
  * `room`. */
 struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[PIPE_BUF]);
+/* Sets `code_broken` if this line of the worker tells how a start of the application went. */
+void dev_log_note_start(struct up *up, struct slice line);
 /* Whether a line of a worker that is not ready only repeats the application's first failure. The
  * worker keeps trying, but one stack trace is enough. */
 bool dev_log_is_repeat(struct failed_start *first, struct slice line);

@@ -6,6 +6,7 @@
 #include "client/cli/cluster/monitor.h"
 #include "client/cli/term/table.h"
 #include "client/cli/up/dev_log.h"
+#include "client/cli/up/waiting_jobs.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
@@ -13,16 +14,21 @@
 #define MESSAGE_WIDTH 500
 #define BEHIND_MS     200
 #define WORD_BYTES    16
+#define TICK_TOPIC    "broker.stats" /* comes every second */
+#define SKIPPED_TOPIC "schedule.skipped"
 
 struct display {
     struct cli *cli;
     const char *url;
+    const atomic_bool *code_broken;
+    struct waiting_jobs waiting;
+    json_t *blockers; /* {schedule: the job that its last line named} */
 };
 
 /* "job.failed.mail" is "failed". */
 static void word_of(struct slice topic, char ret[WORD_BYTES])
 {
-    slice_skip(&topic, strlen("job."));
+    slice_skip(&topic, slice_is(topic, SKIPPED_TOPIC) ? strlen("schedule.") : strlen("job."));
     (void)snprintf(ret, WORD_BYTES, "%.*s", SLICE_FMT(topic));
     ret[strcspn(ret, ".")] = '\0';
 }
@@ -32,6 +38,12 @@ static void print_head(const struct cli *cli, const char *word)
     char clock[DEV_CLOCK_BYTES];
     dev_log_clock(cli, clock);
     printf("%s %s%-9s%s ", clock, table_state_colour(cli, word), word, cli_colour(cli, "reset"));
+}
+
+static void print_link(const struct display *d, struct slice id)
+{
+    printf("  %s%s/job?id=%.*s%s\n", cli_colour(d->cli, "dim"), d->url, SLICE_FMT(id),
+           cli_colour(d->cli, "reset"));
 }
 
 /* Returns 0 if there is no such time. */
@@ -95,8 +107,30 @@ static void print_job(const struct display *d, const char *word, const json_t *e
         print_span(", next in ", time_of(attempt, "ended_at"), time_of(job, "run_at"));
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
-    printf("  %s%s/job?id=%s%s\n", cli_colour(d->cli, "dim"), d->url, json_text(event, "id"),
-           cli_colour(d->cli, "reset"));
+    print_link(d, slice_str(json_text(event, "id")));
+}
+
+static void print_waiting(void *user, struct slice job)
+{
+    const struct display *d = user;
+    print_head(d->cli, "waiting");
+    printf("%.*s: no worker runs this kind in queue %.*s; check the spelling, or add a handler",
+           SLICE_FMT(field_text(job, "kind")), SLICE_FMT(field_text(job, "queue")));
+    print_link(d, field_text(job, "id"));
+}
+
+/* Once for each job that is in the way. Its kind may no longer be the schedule's. */
+static void print_skipped(const struct display *d, const json_t *event, const json_t *job)
+{
+    const char *schedule = json_text(event, "schedule"), *id = json_text(event, "id");
+    if (strcmp(json_text(event, "code"), "overlap") != 0 || !*json_text(job, "kind") ||
+        strcmp(json_text(d->blockers, schedule), id) == 0)
+        return;
+    (void)json_object_set_new(d->blockers, schedule, json_string(id));
+    print_head(d->cli, "skipped");
+    printf("schedule %s: no new runs until its earlier job (%s) ends or you cancel it", schedule,
+           json_text(job, "kind"));
+    print_link(d, slice_str(id));
 }
 
 static void show_event(const struct display *d, const char *word, const json_t *event)
@@ -110,15 +144,23 @@ static void show_event(const struct display *d, const char *word, const json_t *
     if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
         muster_get(d->cli->client, &id, 1, CLI_TIMEOUT_MS, &reply) == 0)
         job = msgpack_to_jansson(field_first(reply));
-    print_job(d, word, event, job);
+    if (strcmp(word, "skipped") == 0)
+        print_skipped(d, event, job);
+    else
+        print_job(d, word, event, job);
     json_decref(job);
     muster_reply_destroy(&reply);
 }
 
 static void on_events(void *user, struct slice topic, const struct msg_events *events)
 {
-    const struct display *d = user;
+    struct display *d = user;
     char word[WORD_BYTES];
+    if (slice_is(topic, TICK_TOPIC)) {
+        if (!*d->code_broken)
+            waiting_jobs_look(&d->waiting, d->cli, print_waiting, d);
+        return;
+    }
     word_of(topic, word);
     if (events->elided) {
         print_head(d->cli, word);
@@ -137,17 +179,22 @@ static void on_live(void *user)
     fputs(JOB_LINES_READY, stdout);
 }
 
-int job_lines_run(struct cli *cli, const char *url)
+int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_broken)
 {
-    struct display d = {cli, url};
+    struct display d = {
+        .cli = cli, .url = url, .code_broken = code_broken, .blockers = json_object()};
     struct monitor_options options = {
-        .topics = {{"job.completed", "job.failed", "job.parked", "job.cancelled", "job.expired"},
-                   5},
+        .topics = {{"job.completed", "job.failed", "job.parked", "job.cancelled", "job.expired",
+                    SKIPPED_TOPIC, TICK_TOPIC},
+                   7},
         .count = UINT64_MAX,
         .on_live = on_live,
         .on_events = on_events,
         .user = &d};
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     int status = cli_open(cli);
-    return status ? status : monitor_run(cli, &options);
+    status = status ? status : monitor_run(cli, &options);
+    waiting_jobs_fini(&d.waiting);
+    json_decref(d.blockers);
+    return status;
 }

@@ -1,12 +1,15 @@
-/* job_lines.h: the part of `muster dev` that prints a line for each job that ends or fails. */
+/* job_lines.h: the part of `muster dev` that prints a line when a job ends, fails or is stuck. */
 #ifndef CLIENT_CLI_UP_JOB_LINES_H
 #define CLIENT_CLI_UP_JOB_LINES_H
+
+#include <stdatomic.h>
 
 #include "client/cli/cli.h"
 
 #define JOB_LINES_READY "muster jobs: ready\n" /* from then on, no job is missed */
 
-/* Runs until the process is killed, or returns an exit status. `url` is that of web. */
-int job_lines_run(struct cli *cli, const char *url);
+/* Runs until the process is killed, or returns an exit status. `url` is that of web. While
+ * `code_broken` is set, a missing handler is no news. */
+int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_broken);
 
 #endif

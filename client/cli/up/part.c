@@ -119,6 +119,8 @@ static struct slice filter_out(void *user, struct slice line)
         addresses_take_broker(s->up, s->line);
     if (s->id == PART_WEB)
         addresses_take_web(s->up, s->line);
+    if (s->id == PART_WORKER && s->up->dev)
+        *s->up->code_broken = false;
     if (listens)
         addresses_take_channel(s->up, s->line);
     return SLICE_EMPTY;
@@ -127,6 +129,8 @@ static struct slice filter_out(void *user, struct slice line)
 static struct slice filter_err(void *user, struct slice line)
 {
     struct source *s = user;
+    if (s->id == PART_WORKER)
+        dev_log_note_start(s->up, line);
     if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
         dev_log_is_repeat(&s->up->failed_start, line))
         return SLICE_EMPTY;

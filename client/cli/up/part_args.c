@@ -174,7 +174,7 @@ int part_become(struct up *up, enum part_id id)
                          up->config.path);
     if (id == PART_JOB_LINES) {
         connect_cli(up);
-        return job_lines_run(up->cli, up->url);
+        return job_lines_run(up->cli, up->url, up->code_broken);
     }
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")

@@ -2,6 +2,7 @@
 #ifndef CLIENT_CLI_UP_UP_H
 #define CLIENT_CLI_UP_UP_H
 
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/types.h>
 
@@ -83,6 +84,7 @@ struct up {
     uint64_t config_look_ms;
     struct source_watch sources;
     struct failed_start failed_start;
+    atomic_bool *code_broken; /* its last start failed; shared with PART_JOB_LINES */
 };
 
 static inline const char *up_name(const struct up *up)
