@@ -161,11 +161,13 @@ class Command(Case):
         worker.signal(signal.SIGHUP)
         self.wait_output(worker, "jobs.cjs:2")
         self.write({"jobs.cjs": 'const { job } = require("muster-jobs");\nmodule.exports = '
-                                '{ all: [job("mode", { run: () => process.env.NODE_ENV })] };'})
+                                '{ all: [job("mode", { run: () => '
+                                '(console.log("for the log"), process.env.NODE_ENV) })] };'})
         worker.signal(signal.SIGHUP)
         worker.wait_ready(WORKER_READY)
         self.assertEqual(self.muster("submit", "mode", "--wait").out, '"production"\n')
         self.assertEqual(worker.stop(), 0)
+        self.assertNotIn("for the log", worker.out() + worker.log())
 
     def test_handlers_on_a_laptop(self):
         self.cluster.start_broker()

@@ -101,6 +101,7 @@ class Page(Case):
                                                 "{ pages: 1 }"])
         self.assertRegex(out, r"(?m)^. pass 1$")
         wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
+        wait_for(lambda: "\ngreeting Ada\n" in dev.out(), "the handler's console")
         dev.stop()
 
     @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")

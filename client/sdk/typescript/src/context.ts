@@ -13,11 +13,19 @@ function runningJob(): JobRun | undefined {
   return run?.ended ? undefined : run;
 }
 
+let echoes = false;
+
+/** For development: what jobs write to the console also goes to standard output. */
+export function echoConsole(): void {
+  echoes = true;
+}
+
 export function redirectConsole(): void {
   const stdout = new Writable({
     decodeStrings: false,
     write(text: string, _encoding, done) {
       runningJob()?.write(text);
+      if (echoes) process.stdout.write(text);
       done();
     },
   });

@@ -3,6 +3,7 @@
 import Module from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { echoConsole } from "../context.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
 import { findTsx } from "./tsx.js";
@@ -63,6 +64,7 @@ const tsx = findTsx(file);
 if (tsx) await import(tsx);
 else if (stripsTypes) treatTypeScriptAsModules();
 allowServerOnly();
+if (mode === "development") echoConsole();
 // Only remote.ts connects to this process, which must not outlive it.
 process.on("disconnect", () => process.exit(1));
 
