@@ -4,6 +4,7 @@ import unittest
 
 from lib.main import main
 from lib.pages import FENCED, TOP, Reader
+from lib.programs import wait_for
 
 
 class Readme(unittest.TestCase):
@@ -11,13 +12,14 @@ class Readme(unittest.TestCase):
         text = (TOP / "README.md").read_text(encoding="utf-8")
         reader = Reader()
         self.addCleanup(lambda: self.assertFalse(reader.close()))
-        reader.save("jobs.ts", dict(FENCED.findall(text))["ts"])
-        submit = re.search("`(await .*?)`", text)[1]
-        reader.save("submit.mts", 'import { greet } from "./jobs";\n'
-                    f"const sent = {submit};\n"
-                    "console.log(await sent.result(), (await sent.get()).attempts.length);")
+        for language, code in FENCED.findall(text):
+            if language == "ts":
+                reader.save(re.match("// (.*)", code)[1], code)
         reader.start_with_library(text)
-        self.assertEqual(reader.run("node --import tsx submit.mts"), "Hello, Ada 2\n")
+        submit = re.search(r"^npx tsx (\S+)", text, re.M)[1]
+        self.assertEqual(reader.run(f"node --import tsx {submit}"), "Hello, Ada\n")
+        wait_for(lambda: re.search("completed greet.*attempt 2", reader.programs[-1].out()),
+                 "the second attempt")
 
 
 if __name__ == "__main__":
