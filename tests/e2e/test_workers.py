@@ -36,8 +36,9 @@ class Workers(FleetCase):
         with self.load():
             program, host, other = map(self.start_worker, ("w1", "w2", "w3"))
             self.wait_work(program, host, other)
-            program.kill()
-            self.network["w2"].crash()
+            with self.busy(program, host):
+                program.kill()
+                self.network["w2"].crash()
             self.wait_told("worker.lost", program, host)
             self.network["w2"].boot()
             self.wait_work(self.start_worker("w1"), self.start_worker("w2"), other)

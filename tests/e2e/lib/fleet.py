@@ -113,6 +113,18 @@ class FleetCase(Case):
             return {worker.name for worker in workers} - begun
         wait_for(lambda: not idle(), lambda: f"jobs at {idle()}")
 
+    @contextlib.contextmanager
+    def busy(self, *workers):
+        """Within it, each of these programs has a job that does not end."""
+        holds = [self.cluster.folder / f"{worker.name}.hold" for worker in workers]
+        for hold in holds:
+            hold.with_suffix(".held").unlink(missing_ok=True)
+            hold.touch()
+        wait_for(lambda: all(hold.with_suffix(".held").exists() for hold in holds), "held jobs")
+        yield
+        for hold in holds:
+            hold.unlink()
+
     def told(self, event):
         """How often the broker's log has told this of each worker."""
         log = (self.cluster.folder / "broker.log").read_text()
@@ -141,11 +153,10 @@ class FleetCase(Case):
         self.assertEqual(self.told("worker.lost"), lost)
 
     def outlast(self, fault, *workers):
-        """It is longer than the lease of these workers: their jobs run again. Of several, one may
-        be idle when the fault begins, and get no more jobs if the client is cut off, too."""
+        """It is longer than the lease of these workers: their jobs run again."""
         before = len(self.lapses())
-        self.wait_work(*workers)
-        self.last_until("worker.lost", fault, *workers)
+        with self.busy(*workers):
+            self.last_until("worker.lost", fault, *workers)
         self.wait_work(*workers)
         again = {worker for _, worker in self.lapses()[before:]}
-        self.assertTrue(again & {worker.name for worker in workers}, again)
+        self.assertLessEqual({worker.name for worker in workers}, again)

@@ -6,9 +6,12 @@ import threading
 
 from lib.programs import wait_for
 
-EVERY = 0.1  # seconds; handlers take 1 s, so that each worker always has some
+EVERY = 0.1  # seconds; handlers take 1 s
 # The args of a job are its line, a number from 0. Handlers note which job was made of which line.
-HANDLER = 'read -r n; echo "$n $MUSTER_JOB_ID" >>"$GATES/lines"; exec sh "$HANDLERS/work.sh" 1'
+# They wait while their worker has a file `hold`, and note that, too.
+HANDLER = ('read -r n; echo "$n $MUSTER_JOB_ID" >>"$GATES/lines"; '
+           'while [ -e "$GATES/$WORKER.hold" ]; do : >"$GATES/$WORKER.held"; sleep 0.1; done; '
+           'exec sh "$HANDLERS/work.sh" 1')
 
 
 class Load:
