@@ -201,11 +201,9 @@ class Real(WebCase, Checks):
         """Each has the same effect as through HTTP."""
         def shown(job):
             job = self.get(f"/v1/jobs/{job}")
-            created = datetime.datetime.fromisoformat(job.pop("created_at"))
-            for key in "run_at", "expires_at":
-                job[key] = job[key] and (datetime.datetime.fromisoformat(job[key]) - created
-                                         + datetime.timedelta(seconds=30)).total_seconds() // 60
-            return {**job, "id": None, "waits": None}
+            times = [job.pop(key) for key in ("created_at", "run_at", "expires_at")]
+            return ({**job, "id": None, "waits": None},
+                    [datetime.datetime.fromisoformat(t).timestamp() if t else 0 for t in times])
 
         def over_http(**options):
             return self.ask("POST", "/v1/jobs", {"kind": "idle", "args": 1, **options}).json()["id"]
@@ -214,7 +212,11 @@ class Real(WebCase, Checks):
             with self.subTest(**options):
                 ours, theirs = client.submit("idle", 1, **options), over_http(**options)
                 self.assertEqual(ours == theirs, kind == "KEY")
-                self.assertEqual(shown(ours), shown(theirs))
+                (ours, our_times), (theirs, their_times) = shown(ours), shown(theirs)
+                self.assertEqual(ours, theirs)
+                between_submits = their_times[0] - our_times[0]
+                for our, their in zip(our_times, their_times):
+                    self.assertAlmostEqual(our, their, delta=between_submits + 1)
 
     def check_at_once(self, client, count):
         jobs = client.ask("submit_many", kind="meet", args=[{"count": count}] * count)

@@ -2,6 +2,7 @@
 import json
 import os
 import pty
+import shlex
 import signal
 import socket
 
@@ -94,7 +95,7 @@ class Jobs(App):
         self.hello()
         os.mkfifo(self.cluster.folder / "fifo")
         worker = self.launch('--app=exec 3>&-; echo "at $MUSTER_CHANNEL_SOCKET"; '
-                             f'read go <fifo; {" ".join(PYTHON)}')
+                             f'read go <fifo; {shlex.join(PYTHON)}')
         name = worker.wait_ready(r"^at (\S+)$").group(1)
         with socket.socket(socket.AF_UNIX) as other:
             other.settimeout(30)
