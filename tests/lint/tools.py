@@ -69,8 +69,8 @@ def mypy(tree):
         print("lint.mypy: all Python but tests is as old as the release: nothing to look at")
     for path in files:
         _, text = output("mypy", "--check-untyped-defs", "--ignore-missing-imports",
-                         "--follow-imports=silent", "--cache-dir=/dev/null", "--config-file=",
-                         "--no-error-summary", "--hide-error-context", path)
+                         "--follow-imports=silent", f"--cache-dir={tree.build / 'mypy'}",
+                         "--config-file=", "--no-error-summary", "--hide-error-context", path)
         yield from told(tree, "mypy", text)
 
 
