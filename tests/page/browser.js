@@ -59,6 +59,8 @@ export async function browse(address, test, { expected = /^$/, ...options } = {}
         await test(page, more);
         assert.deepEqual(complaints, []);
     } finally {
+        // A route's handler may still be fetching.
+        for (const page of context.pages()) await page.unrouteAll({ behavior: "ignoreErrors" });
         await browser.close();
     }
 }
