@@ -15,7 +15,9 @@ COPY worker worker
 COPY docs/completion docs/completion
 COPY docs/man docs/man
 COPY tests/bench tests/bench
-RUN cmake -S . -B build -G Ninja -DCMAKE_BUILD_TYPE=Release -DMUSTER_TESTS=OFF \
+# None compiles three times as fast, without optimization.
+ARG MUSTER_BUILD_TYPE=Release
+RUN cmake -S . -B build -G Ninja -DCMAKE_BUILD_TYPE=$MUSTER_BUILD_TYPE -DMUSTER_TESTS=OFF \
     && ninja -C build programs \
     && strip build/bin/muster*
 

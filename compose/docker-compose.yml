@@ -25,6 +25,8 @@ services:
     build:
       context: ..
       dockerfile: compose/Dockerfile
+      args:
+        MUSTER_BUILD_TYPE: ${MUSTER_BUILD_TYPE:-Release}
     command: [sh, /usr/share/muster/keys.sh]
     restart: "no"
     network_mode: none

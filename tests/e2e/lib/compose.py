@@ -53,7 +53,7 @@ class Containers(Cluster):
         self.endpoints = {"frontend": f"tcp://127.0.0.1:{port}"}
         self.environment.update(COMPOSE_PROJECT_NAME=self.project, MUSTER_PORT=str(port),
                                 MUSTER_FEED_PORT=str(feed), MUSTER_WEB_PORT=str(web),
-                                MUSTER_STANDBY_PORT=str(standby))
+                                MUSTER_STANDBY_PORT=str(standby), MUSTER_BUILD_TYPE="None")
 
     # ---- docker ----
 
