@@ -67,8 +67,9 @@ class Dev(UpCase):
         self.reaches(job, "running")
         began = quiet_time()
         dev.signal(signal.SIGINT)
-        self.assertEqual(dev.wait(), 0)
+        self.says(dev, "1 running job was stopped")  # the rest of the stop waits for the disk
         self.assertLess(quiet_time() - began, 2.5)
+        self.assertEqual(dev.wait(), 0)
         self.assertNothingRuns()
         self.assertNotRegex(dev.log(), r" info |joined|\d{4}-\d\d-\d\dT")
 
