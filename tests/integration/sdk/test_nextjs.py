@@ -135,7 +135,8 @@ def install(shop):
     tarballs = sdk.tarballs()
     shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
     sdk.run("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund",
-            *tarballs, cwd=shop)
+            "--fetch-timeout=45000", "--fetch-retries=4",  # else a stalled request takes 5 minutes
+            "--fetch-retry-maxtimeout=10000", *tarballs, cwd=shop)
 
 
 def install_and_test():
