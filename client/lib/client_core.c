@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/err.h"
 
 static struct client_submit *submit_of(struct list *link)
@@ -14,11 +15,6 @@ static struct client_submit *submit_of(struct list *link)
 static struct client_request *request_of(struct list *link)
 {
     return CONTAINER_OF(link, struct client_request, link);
-}
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 void client_core_init(struct client_core *c, const struct client_identity *who, uint64_t now_ms)

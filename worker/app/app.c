@@ -92,7 +92,7 @@ static uint64_t app_look_us(struct pool *pool)
 
     if (a->pending)
         return 0;
-    return earlier(processes_due(a), a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
+    return min_u64(processes_due(a), a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
 }
 
 /* take() does it, after it has read the answers that came in time. */

@@ -195,7 +195,7 @@ void channel_refuse(struct app_process *p, const char *rule, struct slice line)
     char excerpt[EXCERPT_BYTES + 1], why[APP_WHY_BYTES];
     bool stranger = !p->greeted && !p->app->options.command; /* its line may contain a token */
 
-    line.len = stranger ? 0 : earlier(line.len, 2 * EXCERPT_BYTES);
+    line.len = stranger ? 0 : min_u64(line.len, 2 * EXCERPT_BYTES);
     clean_line(line, excerpt, sizeof excerpt);
     snprintf(why, sizeof why, "wrote an invalid line on the channel (%.250s)%s%s", rule,
              *excerpt ? ": " : "", excerpt);

@@ -121,6 +121,6 @@ uint32_t dispatch_capacity(const struct app *a)
     }
     if (!shared || waits_for_empty(a))
         return 0;
-    return (uint32_t)earlier(shared + elsewhere, a->offer.slots) +
-           (uint32_t)earlier(waiting, a->offer.slots);
+    return (uint32_t)min_u64(shared + elsewhere, a->offer.slots) +
+           (uint32_t)min_u64(waiting, a->offer.slots);
 }

@@ -69,7 +69,7 @@ static void make_offer(struct app *a, struct app_hello *hello)
     a->slots = a->options.slots ? a->options.slots : hello->slots;
     a->offer = (struct pool_offer){
         .version = a->offer.version + 1,
-        .slots = (uint32_t)earlier((uint64_t)a->slots * a->options.processes, SLOTS_MAX),
+        .slots = (uint32_t)min_u64((uint64_t)a->slots * a->options.processes, SLOTS_MAX),
         .kinds = hello->kinds,
         .kind_count = hello->kind_count,
         .queues = hello->queues,
@@ -124,7 +124,7 @@ static void start_later(struct app *a, uint64_t first_us)
 {
     if (a->now_us < a->start_us)
         return; /* it was started together with one that has failed */
-    a->start_us = a->now_us + earlier(first_us << earlier(a->failures, 10), DELAY_MAX_US);
+    a->start_us = a->now_us + min_u64(first_us << min_u64(a->failures, 10), DELAY_MAX_US);
     a->failures++;
 }
 
@@ -343,9 +343,9 @@ void processes_tend(struct app *a)
 uint64_t processes_due(const struct app *a)
 {
     bool extra;
-    uint64_t due = earlier(a->memory_us, needs_process(a, &extra) ? a->start_us : NEVER);
+    uint64_t due = min_u64(a->memory_us, needs_process(a, &extra) ? a->start_us : NEVER);
 
     LIST_FOREACH (it, &a->processes)
-        due = earlier(due, process_at(it)->due_us);
+        due = min_u64(due, process_at(it)->due_us);
     return due;
 }

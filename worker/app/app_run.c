@@ -115,7 +115,7 @@ static void finish(struct app *a, struct app_run *r)
     if (job->decided && job->outcome != OUTCOME_COMPLETED)
         command_attempted(&a->command, job);
     if (p) {
-        job->run_us = (uint32_t)earlier(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
+        job->run_us = (uint32_t)min_u64(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
         idmap_remove(&a->runs, key_of(job->id, job->run));
         p->run_count--;
         if (!p->run_count)
@@ -171,7 +171,7 @@ void run_start(struct app_run *r, struct app_process *p)
     run_leave();
     atomic_store_explicit(&job->started_us, a->now_us, memory_order_relaxed);
     atomic_store_explicit(&job->alive_us, a->now_us, memory_order_relaxed);
-    a->deadline_us = earlier(a->deadline_us, job_deadline_us(job));
+    a->deadline_us = min_u64(a->deadline_us, job_deadline_us(job));
     r->due_us = NEVER;
     r->process = p;
     list_push_back(&p->runs, &r->link);
@@ -199,8 +199,8 @@ void run_tell_stop(struct app *a, struct app_run *r)
     (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", words[stop],
                      muster_run_token(enter(r), token));
     run_leave();
-    r->due_us = earlier(r->due_us, a->now_us + command_grace_ms(&a->command, stop) * 1000);
-    a->deadline_us = earlier(a->deadline_us, r->due_us);
+    r->due_us = min_u64(r->due_us, a->now_us + command_grace_ms(&a->command, stop) * 1000);
+    a->deadline_us = min_u64(a->deadline_us, r->due_us);
 }
 
 void run_stop_resumable(struct app *a, struct app_run *r)
@@ -261,9 +261,9 @@ static void expire_run(struct app *a, struct app_run *r)
     }
     if (r->due_us <= a->now_us)
         end_stuck(r);
-    a->deadline_us = earlier(a->deadline_us, r->due_us);
+    a->deadline_us = min_u64(a->deadline_us, r->due_us);
     if (atomic_load(&job->stop) < STOP_TIMEOUT)
-        a->deadline_us = earlier(a->deadline_us, job_deadline_us(job));
+        a->deadline_us = min_u64(a->deadline_us, job_deadline_us(job));
 }
 
 void runs_expire(struct app *a)

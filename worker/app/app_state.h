@@ -3,6 +3,7 @@
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "worker/app/app.h"
 #include "worker/app/app_hello.h"
@@ -122,11 +123,6 @@ static inline struct app_run *run_at(struct list *link)
 static inline bool is_late(const struct app_process *p)
 {
     return p->stage == APP_STARTING && p->due_us == NEVER;
-}
-
-static inline uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* ---- app_channel.c: the descriptors of a process ---- */

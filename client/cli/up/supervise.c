@@ -11,15 +11,11 @@
 #include "client/cli/up/dev_log.h"
 #include "client/cli/up/part.h"
 #include "client/cli/up/part_args.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
 #define ECHO_MS 200 /* launchers such as npm pass on a Ctrl-C that we have got already */
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- parts ---- */
 
@@ -91,7 +87,7 @@ static uint64_t start_due(struct up *up)
         if (p->state == PART_DUE && clock_ms() >= p->due_ms)
             part_start(up, id);
         if (p->state == PART_DUE)
-            next_ms = earlier(next_ms, p->due_ms);
+            next_ms = min_u64(next_ms, p->due_ms);
         if (holds_up(up, id))
             return next_ms;
     }
@@ -190,7 +186,7 @@ static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
     fds[count++] = (struct pollfd){.fd = signal_fd, .events = POLLIN};
     fds[count++] = (struct pollfd){.fd = up->quitting ? -1 : up->sources.fd, .events = POLLIN};
     uint64_t now = clock_ms();
-    (void)poll(fds, count, due_ms <= now ? 0 : (int)earlier(due_ms - now, INT_MAX));
+    (void)poll(fds, count, due_ms <= now ? 0 : (int)min_u64(due_ms - now, INT_MAX));
 }
 
 int supervise(struct up *up)
@@ -201,12 +197,12 @@ int supervise(struct up *up)
         return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
     while (!up->quitting || any_runs(up)) {
         uint64_t due_ms = up->dev && !up->quitting ? dev_turn(up) : UINT64_MAX;
-        due_ms = earlier(due_ms, stop_last(up));
+        due_ms = min_u64(due_ms, stop_last(up));
         if (up->announced || !up->config_broken)
-            due_ms = earlier(due_ms, start_due(up));
+            due_ms = min_u64(due_ms, start_due(up));
         if (up->quitting && !any_runs(up))
             break;
-        wait_until(up, signal_fd, earlier(due_ms, notify_deadline()));
+        wait_until(up, signal_fd, min_u64(due_ms, notify_deadline()));
         notify_alive(clock_ms());
         for (enum part_id id = 0; id < PART_COUNT; id++)
             part_relay(up, id);
