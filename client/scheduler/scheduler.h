@@ -9,7 +9,7 @@ struct scheduler_options {
     const char *broker; /* as given on the command line, for messages */
     const char *file;   /* NULL: only run what the broker has */
     const char *source; /* source of the file's schedules; not NULL with a file */
-    bool optional;      /* a missing or empty file has no schedules, and is no error */
+    bool optional;      /* treat a missing or empty file as having no schedules */
     bool force;         /* the file applies at once, even if it is an earlier version */
 };
 

@@ -26,7 +26,7 @@ enum trigger_step {
 struct msg trigger_message(struct trigger *t, const struct schedule_status *seen);
 /* Handles the body of the answer. */
 enum trigger_step trigger_take(struct trigger *t, struct slice body);
-/* Handles the row for its nominal time, which may be empty. If there is no job yet, try again. */
+/* Takes the ledger's row for this run; it may be empty. Call again while there is no job yet. */
 enum trigger_step trigger_look(struct trigger *t, struct slice row);
 
 #endif

@@ -1,5 +1,5 @@
-/* disk_reserve.h: space on PostgreSQL's disk for what happens to jobs when there is no other: a
- * table with empty pages, which are returned to the disk when it is full. */
+/* disk_reserve.h: a table of empty pages that reserves space on PostgreSQL's disk. When the disk is
+ * full, they are freed, so that changes to jobs can still be stored. */
 #ifndef BROKER_STORE_PG_DISK_RESERVE_H
 #define BROKER_STORE_PG_DISK_RESERVE_H
 

@@ -20,7 +20,7 @@ static const struct option_row rows[] = {
      offsetof(struct scheduler_values, source), 0, 0},
     {"name", OPTION_NAME, "NAME", "name of this scheduler in the broker's log",
      offsetof(struct scheduler_values, name), 0, 0},
-    {"optional", OPTION_FLAG, NULL, "a missing or empty FILE means no schedules, and is no error",
+    {"optional", OPTION_FLAG, NULL, "treat a missing or empty FILE as having no schedules",
      offsetof(struct scheduler_values, optional), 0, 0},
     {"force", OPTION_FLAG, NULL, "apply FILE at once, even if another scheduler has a newer one",
      offsetof(struct scheduler_values, force), 0, 0},

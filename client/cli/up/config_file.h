@@ -10,7 +10,7 @@
 
 struct config_file {
     const char *path; /* borrowed */
-    bool required;    /* it is an error if there is no such file */
+    bool required;    /* the file must exist */
     struct yaml_tree tree;
     uint64_t hashes[SECTION_COUNT]; /* of each section's content; 0: it is missing */
 };

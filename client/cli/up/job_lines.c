@@ -46,7 +46,7 @@ static void print_link(const struct display *d, struct slice id)
            cli_colour(d->cli, "reset"));
 }
 
-/* Returns 0 if there is no such time. */
+/* Returns 0 if the key is missing or its value is not a time. */
 static uint64_t time_of(const json_t *object, const char *key)
 {
     char why[TIME_WHY_SIZE];

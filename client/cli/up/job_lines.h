@@ -9,7 +9,7 @@
 #define JOB_LINES_READY "muster jobs: ready\n" /* from then on, no job is missed */
 
 /* Runs until the process is killed, or returns an exit status. `url` is that of web. While
- * `code_broken` is set, a missing handler is no news. */
+ * `code_broken` is set, jobs without a handler are not reported. */
 int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_broken);
 
 #endif
