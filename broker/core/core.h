@@ -126,6 +126,12 @@ enum waits_reason {
     WAITS_BEHIND,
     WAITS_RESTART,
     WAITS_CANNOT_START,
+    /* these have a sentence for each job, with figures */
+    WAITS_LIMIT,
+    WAITS_RATE,
+    WAITS_HOLD,
+    WAITS_TURN,
+    WAITS_GROUP,
     WAITS_COUNT
 };
 const char *waits_name(enum waits_reason reason);

@@ -133,7 +133,7 @@ struct event {
         } list;
         struct {
             int state; /* enum job_state, or -1 for any that has not ended */
-            struct slice queue, kind;
+            struct slice queue, kind, group;
             uint64_t upto; /* highest ID to cancel; 0: the current one */
             struct match_at from;
         } cancel_all;

@@ -15,6 +15,11 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_BEHIND] = "behind",
         [WAITS_RESTART] = "restart",
         [WAITS_CANNOT_START] = "cannot_start",
+        [WAITS_LIMIT] = "limit",
+        [WAITS_RATE] = "rate",
+        [WAITS_HOLD] = "hold",
+        [WAITS_TURN] = "turn",
+        [WAITS_GROUP] = "group",
     };
     return reason < WAITS_COUNT ? names[reason] : "";
 }
@@ -35,7 +40,7 @@ const char *waits_text(enum waits_reason reason)
         [WAITS_CANNOT_START] =
             "every worker that handles this kind failed to start it: muster workers says why",
     };
-    return reason < WAITS_COUNT ? texts[reason] : "";
+    return reason < WAITS_COUNT && texts[reason] ? texts[reason] : "";
 }
 
 static enum waits_reason waits_of(const struct core *core, const struct job_view *view,
