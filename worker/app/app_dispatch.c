@@ -20,6 +20,19 @@ static bool has_slot(const struct app *a)
     return a->runs.count < a->offer.slots;
 }
 
+/* Waiting suspects keep their slots if a process will be ready for them soon. */
+static uint32_t reserved_slots(const struct app *a)
+{
+    if (!a->waiting_count)
+        return 0;
+    LIST_FOREACH (it, &a->processes) {
+        const struct app_process *p = process_at(it);
+        if (p->extra && p->stage == APP_STARTING && !is_late(p))
+            return a->waiting_count;
+    }
+    return 0;
+}
+
 static bool takes_job(const struct app_process *p)
 {
     return p->stage == APP_SERVING && p->run_count < p->app->slots &&
@@ -30,7 +43,7 @@ static struct app_process *least_busy(const struct app *a)
 {
     struct app_process *best = NULL;
 
-    if (!has_slot(a) || waits_for_empty(a))
+    if (a->runs.count + reserved_slots(a) >= a->offer.slots || waits_for_empty(a))
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -108,7 +121,7 @@ void dispatch(struct app *a)
 uint32_t dispatch_capacity(const struct app *a)
 {
     uint64_t shared = 0, elsewhere = 0;
-    uint32_t waiting = a->waiting_count; /* they must not keep other jobs away */
+    uint32_t waiting = a->waiting_count - reserved_slots(a); /* must not keep other jobs away */
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
@@ -116,8 +129,6 @@ uint32_t dispatch_capacity(const struct app *a)
             shared += a->slots;
         else
             elsewhere += p->run_count;
-        if (p->extra && p->stage == APP_STARTING && !is_late(p))
-            waiting = 0; /* but they keep their slots if they can start soon */
     }
     if (!shared || waits_for_empty(a))
         return 0;
