@@ -29,7 +29,14 @@ static uint64_t needs(const struct msg *request)
                                                                   : 0;
     case MSG_LIST:
         return (request->list.before ? CAN_NEWEST : 0) | (searches(&request->list) ? CAN_FIND : 0) |
-               (request->list.key.len ? CAN_KEYED : 0);
+               (request->list.key.len ? CAN_KEYED : 0) |
+               (request->list.group_key.len ? CAN_FLOW : 0);
+    case MSG_CANCEL:
+        return request->cancel.group_key.len ? CAN_FLOW : 0;
+    case MSG_LIMIT_SET:
+    case MSG_LIMITS:
+    case MSG_GROUPS:
+        return CAN_FLOW;
     case MSG_SCHEDULE_FILE:
         return CAN_SCHEDULE_FILE;
     case MSG_DRAIN:

@@ -34,6 +34,7 @@ struct muster_reply {
     uint64_t after, epoch, turn;
     uint8_t cursor[64];
     size_t cursor_bytes;
+    char after_name[KEY_MAX_BYTES + 1];
     size_t route;      /* the one that answered */
     size_t next_route; /* for muster_cancel_all(): the one to ask for the next slice */
 };
@@ -44,7 +45,7 @@ enum call_state {
     CALL_ABANDONED /* belongs to the thread, since the caller has given up */
 };
 
-enum call_to { TO_ANY, TO_SHARD, TO_ROUTE };
+enum call_to { TO_ANY, TO_SHARD, TO_ROUTE, TO_LOWEST };
 
 struct question;
 
@@ -211,6 +212,7 @@ struct client_search {
     bool no_values;              /* do not search args and results for `text` */
     const struct access *within; /* only these queues; NULL: all */
     const char *key;             /* only jobs with this idempotency key; NULL: any */
+    const char *group_key;       /* only jobs of this group; NULL: any */
 };
 /* Whether a text is within the limits of LIST, in bytes and words. */
 bool client_search_fits(const char *text);
@@ -221,6 +223,11 @@ bool client_search_fits(const char *text);
 int client_list(muster_client_t *handle, const struct muster_filter *filter,
                 const struct client_search *search, uint64_t before, uint64_t timeout_ms,
                 muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* For muster's own programs: muster_cancel_all() for the jobs of one group; NULL: of any. */
+int client_cancel_all(muster_client_t *handle, const struct muster_filter *filter,
+                      const char *group_key, const muster_reply_t *before, uint64_t timeout_ms,
+                      muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* For muster's own programs: what a job has logged after `offset`. The answer comes when there is
  * something, when the job is not running, or after hold_ms. The body is a map. */
@@ -257,6 +264,10 @@ int client_take(muster_client_t *handle, struct call *call, uint64_t timeout_ms,
 
 /* Its argument is the state behind the handle. */
 void *client_io_main(void *client);
+
+/* Returns the route to the lowest shard, which has all groups; NULL while a broker that has never
+ * answered may have a lower one. */
+struct route *client_lowest_route(struct client *c);
 
 /* Gives the route its session. 0 or MUSTER_EIO. */
 int route_init(struct route *r, struct client *c, size_t index) MUSTER_MUSTCHECK;

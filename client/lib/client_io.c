@@ -36,6 +36,19 @@ static struct route *shard_route(struct client *c, size_t shard)
     return found ? found : all_known ? serving_route(c) : NULL;
 }
 
+struct route *client_lowest_route(struct client *c)
+{
+    size_t lowest = SIZE_MAX;
+    bool all_known = true;
+    for (size_t i = 0; i < c->route_count; i++) {
+        const struct route *r = &c->routes[i];
+        all_known = all_known && (r->welcomed || r->failed);
+        if (r->welcomed && r->broker.shard < lowest)
+            lowest = r->broker.shard;
+    }
+    return all_known || lowest == 0 ? shard_route(c, lowest) : NULL;
+}
+
 /* Returns the route to ask; NULL: none yet. */
 static struct route *route_for(struct client *c, const struct call *call)
 {
@@ -43,6 +56,8 @@ static struct route *route_for(struct client *c, const struct call *call)
         return &c->routes[0];
     if (call->to == TO_ROUTE)
         return &c->routes[call->where];
+    if (call->to == TO_LOWEST)
+        return client_lowest_route(c);
     return call->to == TO_SHARD ? shard_route(c, call->where) : serving_route(c);
 }
 

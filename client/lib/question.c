@@ -112,8 +112,8 @@ static size_t choose(struct question *q, const struct ask *a, struct target *ret
     ret[0] = (struct target){one ? TO_ROUTE : TO_ANY, one && route < c->route_count ? route : 0};
     if (c->route_count == 1 || a->whom == ASK_ANY || one)
         return 1;
-    if (a->whom == ASK_SHARD) {
-        ret[0] = (struct target){TO_SHARD, a->route};
+    if (a->whom == ASK_SHARD || a->whom == ASK_LOWEST) {
+        ret[0] = (struct target){a->whom == ASK_SHARD ? TO_SHARD : TO_LOWEST, a->route};
         return 1;
     }
     if (a->whom != ASK_OWNERS) {

@@ -10,6 +10,7 @@ enum ask_whom {
     ASK_ROUTE,     /* `route` */
     ASK_FROM,      /* the same, or the next one if another leads to the same broker */
     ASK_SHARD,     /* the one whose jobs' ids end in the byte `route` */
+    ASK_LOWEST,    /* the one with the lowest shard, which has all groups */
     ASK_CONNECTED, /* all that are connected, or the first that will be */
     ASK_EVERYBODY,
     ASK_OWNERS /* of `ids`: the message's ids are filled in for each */
@@ -54,6 +55,10 @@ struct ask ask_drain(const char *worker, bool drained);
 struct ask ask_stats(void);
 /* Any message, for the first broker, which has the schedules. */
 struct ask ask_first(const struct msg *request);
+
+/* Asks, and waits for the answer. *ret_reply is NULL until there is one. */
+int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* A question that was sent and not yet answered. */
 struct question;

@@ -30,9 +30,8 @@ void client_await_all(struct client *c, uint64_t until_ms)
         ;
 }
 
-/* Asks, and waits for the answer. *ret_reply is NULL until there is one. */
-static int ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
-               muster_reply_t **ret_reply)
+int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply)
 {
     struct client *c;
     struct question *q;
@@ -69,7 +68,7 @@ int muster_get(muster_client_t *client, const uint64_t *ids, size_t count, uint6
                muster_reply_t **ret_reply)
 {
     struct ask a = ask_get(ids, count);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_cancel(const uint64_t *ids, size_t count)
@@ -81,7 +80,7 @@ int muster_cancel(muster_client_t *client, const uint64_t *ids, size_t count, ui
                   muster_reply_t **ret_reply)
 {
     struct ask a = ask_cancel(ids, count);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_parked(enum muster_parked_action action, const uint64_t *ids, size_t count)
@@ -95,7 +94,7 @@ int muster_parked(muster_client_t *client, enum muster_parked_action action, con
                   size_t count, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_parked(action, ids, count);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 /* What does not exist has ended, too. */
@@ -124,7 +123,8 @@ static int wait_once(muster_client_t *client, const uint64_t *ids, size_t count,
 {
     uint64_t hold_ms = left_ms < REPLY_HOLD_MS ? left_ms : REPLY_HOLD_MS;
     struct ask a = ask_wait(ids, count, hold_ms + (hold_ms == 0)); /* 0 would be the longest */
-    return ask(client, &a, left_ms > UINT64_MAX / 4 ? MUSTER_FOREVER : left_ms + 1000, ret_reply);
+    return question_ask(client, &a, left_ms > UINT64_MAX / 4 ? MUSTER_FOREVER : left_ms + 1000,
+                        ret_reply);
 }
 
 int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -187,6 +187,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->ended = search->ended;
         m->no_values = search->no_values;
         m->key = slice_str(search->key);
+        m->group_key = slice_str(search->group_key);
         if (search->within)
             m->queues =
                 (struct strs){.items = search->within->patterns, .count = search->within->count};
@@ -202,7 +203,7 @@ int muster_list(muster_client_t *client, const struct muster_filter *filter, uin
                 muster_reply_t **ret_reply)
 {
     struct ask a = ask_list(filter, NULL, 0);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 int client_list(muster_client_t *client, const struct muster_filter *filter,
@@ -210,7 +211,7 @@ int client_list(muster_client_t *client, const struct muster_filter *filter,
                 muster_reply_t **ret_reply)
 {
     struct ask a = ask_list(filter, search, before);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_parked_all(enum muster_parked_action action, const struct muster_filter *filter)
@@ -231,7 +232,7 @@ int muster_parked_all(muster_client_t *client, enum muster_parked_action action,
                       muster_reply_t **ret_reply)
 {
     struct ask a = ask_parked_all(action, filter);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 /* Broker by broker: the reply of a slice says at which the next one is to be asked for. */
@@ -262,14 +263,22 @@ void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t 
     }
 }
 
-int muster_cancel_all(muster_client_t *client, const struct muster_filter *filter,
-                      const muster_reply_t *before, uint64_t timeout_ms, muster_reply_t **ret_reply)
+int client_cancel_all(muster_client_t *client, const struct muster_filter *filter,
+                      const char *group_key, const muster_reply_t *before, uint64_t timeout_ms,
+                      muster_reply_t **ret_reply)
 {
     struct ask a = ask_cancel_all(filter, before);
-    int error = ask(client, &a, timeout_ms, ret_reply);
+    a.request.cancel.group_key = slice_str(group_key);
+    int error = question_ask(client, &a, timeout_ms, ret_reply);
     if (!error && *ret_reply)
         ask_cancelled(client, &a, *ret_reply);
     return error;
+}
+
+int muster_cancel_all(muster_client_t *client, const struct muster_filter *filter,
+                      const muster_reply_t *before, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    return client_cancel_all(client, filter, NULL, before, timeout_ms, ret_reply);
 }
 
 struct ask ask_pause(const char *queue, bool paused)
@@ -285,7 +294,7 @@ int muster_pause(muster_client_t *client, const char *queue, bool paused, uint64
                  muster_reply_t **ret_reply)
 {
     struct ask a = ask_pause(queue, paused);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_drain(const char *worker, bool drained)
@@ -302,7 +311,7 @@ int client_drain(muster_client_t *client, const char *worker, bool drained, uint
                  muster_reply_t **ret_reply)
 {
     struct ask a = ask_drain(worker, drained);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_log(const struct log_place *place)
@@ -323,7 +332,7 @@ int client_log(muster_client_t *client, const struct log_place *place, uint64_t 
                muster_reply_t **ret_reply)
 {
     struct ask a = ask_log(place);
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 /* ---- without fields ---- */
@@ -336,7 +345,7 @@ struct ask ask_queues(void)
 int muster_queues(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_queues();
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_workers(void)
@@ -347,7 +356,7 @@ struct ask ask_workers(void)
 int muster_workers(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_workers();
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_stats(void)
@@ -358,7 +367,7 @@ struct ask ask_stats(void)
 int muster_stats(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_stats();
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 int muster_backup(muster_client_t *client, const char *directory, uint64_t token, uint64_t hold_ms,
@@ -377,13 +386,13 @@ int muster_backup(muster_client_t *client, const char *directory, uint64_t token
     m->hold_ms = hold_ms < REPLY_HOLD_MS ? hold_ms : REPLY_HOLD_MS;
     m->has = MSG_BIT(backup, hold_ms); /* 0 is told as well */
     a.patience_ms = m->hold_ms + WAIT_SLACK_MS;
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 int muster_snapshot(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = {.request.type = MSG_SNAPSHOT};
-    return ask(client, &a, timeout_ms, ret_reply);
+    return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
 struct ask ask_first(const struct msg *request)

@@ -196,6 +196,7 @@ static struct muster_reply *copy_reply(const struct msg *m)
     }
     r->more = m->reply.more;
     r->after = m->reply.after;
+    copy_text(r->after_name, sizeof r->after_name, m->reply.after_name);
     r->epoch = m->reply.epoch;
     r->turn = m->reply.turn;
     r->cursor_bytes = m->reply.cursor.len;

@@ -1,0 +1,190 @@
+/* limits.c: checks here what needs no broker, so that a mistake changes nothing at any of them. */
+#include "client/lib/limits.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+#include "proto/model/rate.h"
+
+#define COUNT_MAX    1000000 /* of concurrency and burst, as in messages.def */
+#define HOLD_MOST_MS 86400000
+#define RATE_BITS    (MSG_BIT(limit_set, rate_count) | MSG_BIT(limit_set, rate_period_ms))
+
+const char *const limit_setting_names[LIMIT_SETTINGS] = {"concurrency", "rate", "burst", "hold"};
+
+static const uint64_t setting_bits[LIMIT_SETTINGS] = {MSG_BIT(limit_set, concurrency), RATE_BITS,
+                                                      MSG_BIT(limit_set, burst),
+                                                      MSG_BIT(limit_set, hold_ms)};
+
+__attribute__((format(printf, 2, 3))) static int refuse(char *why, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, LIMIT_WHY_SIZE, format, args);
+    va_end(args);
+    return MUSTER_EINVAL;
+}
+
+/* ---- settings ---- */
+
+static int read_count(const char *text, unsigned least, uint64_t *ret, char *why)
+{
+    size_t digits = strspn(text, "0123456789");
+    *ret = strtoull(text, NULL, 10);
+    if (digits && !text[digits] && *ret >= least && *ret <= COUNT_MAX)
+        return 0;
+    return refuse(why, "\"%.40s\" is not a number from %u to %d", text, least, COUNT_MAX);
+}
+
+static int read_value(struct msg_limit_set *to, enum limit_setting setting, const char *text,
+                      char *why)
+{
+    switch (setting) {
+    case LIMIT_CONCURRENCY:
+        return read_count(text, 0, &to->concurrency, why);
+    case LIMIT_RATE:
+        return rate_read(text, &to->rate_count, &to->rate_period_ms, why);
+    case LIMIT_BURST:
+        return read_count(text, 1, &to->burst, why);
+    default:
+        return duration_read(text, HOLD_MOST_MS, &to->hold_ms, why);
+    }
+}
+
+int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, const char *text,
+                       bool flags, char why[LIMIT_WHY_SIZE])
+{
+    char mistake[LIMIT_WHY_SIZE];
+    bool none = strcmp(text, "none") == 0;
+    if (!none && read_value(to, setting, text, mistake))
+        return refuse(why, "%s%s: %s", flags ? "--" : "", limit_setting_names[setting], mistake);
+    if (!none || setting == LIMIT_HOLD) /* a hold of 0 lifts it */
+        to->has |= setting_bits[setting];
+    else
+        to->unset |=
+            setting_bits[setting] | (setting == LIMIT_RATE ? setting_bits[LIMIT_BURST] : 0);
+    return 0;
+}
+
+/* ---- whose limit ---- */
+
+const char *group_key_fault(const char *group_key)
+{
+    if (!*group_key)
+        return "must not be empty";
+    if (strlen(group_key) > KEY_MAX_BYTES)
+        return "longer than 256 bytes";
+    return utf8_is_text(slice_str(group_key)) ? NULL : "must be UTF-8; this may be Latin-1";
+}
+
+static int check_scope(const struct muster_limit *l, bool flags, char *why)
+{
+    const char *dashes = flags ? "--" : "", *name = l->queue ? l->queue : l->kind;
+    const char *group = flags ? "--group" : "group_key";
+    const char *each = flags ? "--each-group" : "each_group";
+    const char *fault = l->group_key ? group_key_fault(l->group_key) : NULL;
+    if ((l->group_key || l->each_group) && (l->kind || !l->queue))
+        return refuse(why, "%s needs %squeue%s: a group belongs to a queue, across its kinds",
+                      l->group_key ? group : each, dashes, l->kind ? ", and no kind" : "");
+    if (!name)
+        return refuse(why, "a limit needs %squeue or %skind", dashes, dashes);
+    if (l->queue && l->kind)
+        return refuse(why,
+                      "a limit takes either %squeue or %skind, not both; the limit of a kind "
+                      "applies in all queues",
+                      dashes, dashes);
+    if (!name_valid(slice_str(name)))
+        return refuse(why, "\"%.140s\" is not a valid name", name);
+    if (l->group_key && l->each_group)
+        return refuse(why, "%s cannot be combined with %s; set one limit for each", group, each);
+    return fault ? refuse(why, "%s: %s", group, fault) : 0;
+}
+
+int limit_read(const struct muster_limit *limit, bool flags, struct msg_limit_set *ret,
+               char why[LIMIT_WHY_SIZE])
+{
+    const char *const texts[LIMIT_SETTINGS] = {limit->concurrency, limit->rate, limit->burst,
+                                               limit->hold};
+    const char *dashes = flags ? "--" : "";
+    *ret = (struct msg_limit_set){.queue = slice_str(limit->queue),
+                                  .kind = slice_str(limit->kind),
+                                  .group_key = slice_str(limit->group_key),
+                                  .each_group = limit->each_group};
+    int error = check_scope(limit, flags, why);
+    for (enum limit_setting i = 0; i < LIMIT_SETTINGS && !error; i++)
+        error = texts[i] ? limit_read_setting(ret, i, texts[i], flags, why) : 0;
+    if (error)
+        return error;
+    if (!ret->has && !ret->unset)
+        return refuse(why, "nothing to set; specify %sconcurrency, %srate or %shold", dashes,
+                      dashes, dashes);
+    if (ret->burst && ret->unset & RATE_BITS)
+        return refuse(why, "%sburst needs a rate", dashes);
+    if (ret->each_group && ret->hold_ms)
+        return refuse(why, "%shold is for one group, a kind or a queue, not for each group",
+                      dashes);
+    if (ret->each_group)
+        ret->has &= ~setting_bits[LIMIT_HOLD]; /* there is none to lift */
+    return 0;
+}
+
+/* ---- requests ---- */
+
+struct ask ask_limit_set(const struct msg_limit_set *set)
+{
+    return (struct ask){.request = {.type = MSG_LIMIT_SET, .limit_set = *set},
+                        .whom = set->group_key.len || set->each_group ? ASK_LOWEST : ASK_EVERYBODY,
+                        .how.by = merge_first};
+}
+
+struct ask ask_limits(void)
+{
+    return (struct ask){.request.type = MSG_LIMITS, .whom = ASK_CONNECTED, .how.by = merge_lists};
+}
+
+struct ask ask_groups(const struct muster_group_filter *filter)
+{
+    return (struct ask){.request = {.type = MSG_GROUPS,
+                                    .groups = {.queue = slice_str(filter->queue),
+                                               .after = slice_str(filter->after),
+                                               .limit = filter->limit,
+                                               .group_key = slice_str(filter->group_key),
+                                               .limited = filter->limited}},
+                        .whom = ASK_LOWEST};
+}
+
+int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    struct msg_limit_set set;
+    char why[LIMIT_WHY_SIZE] = "the limit is NULL";
+    if (limit && !limit_read(limit, false, &set, why)) {
+        struct ask a = ask_limit_set(&set);
+        return question_ask(client, &a, timeout_ms, ret_reply);
+    }
+    if (ret_reply && (*ret_reply = calloc(1, sizeof **ret_reply))) {
+        (void)snprintf((*ret_reply)->code, sizeof(*ret_reply)->code, "%s", err_code(MUSTER_EINVAL));
+        (void)snprintf((*ret_reply)->text, sizeof(*ret_reply)->text, "%s", why);
+    }
+    return MUSTER_EINVAL;
+}
+
+int muster_limits(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_limits();
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}
+
+int muster_groups(muster_client_t *client, const struct muster_group_filter *filter,
+                  uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    if (ret_reply)
+        *ret_reply = NULL;
+    if (!filter || !filter->queue)
+        return MUSTER_EINVAL;
+    struct ask a = ask_groups(filter);
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}
