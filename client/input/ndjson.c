@@ -99,6 +99,10 @@ static int option_text(struct parser *p, enum job_option option, const struct wi
         (void)snprintf(text, JOB_OPTION_TEXT_BYTES, "%" PRIu64, t->uint);
         return 0;
     }
+    if (t->kind == WIRE_BOOL && option == JOB_OPTION_unique_key)
+        return wrong(p, MUSTER_EINVAL,
+                     "must be a text that is the same for submits that should be merged, such as "
+                     "\"doc:42\"");
     if (t->kind == WIRE_STR || !takes_json(&job_option_rows[option]))
         return text_value(p, t, text, JOB_OPTION_TEXT_BYTES);
     buf_reset(&p->line->meta);
@@ -151,6 +155,10 @@ static const char *own_name(struct slice key)
         {"max_retries", "max_attempts"},
         {"timeout", "run_timeout"},
         {"jobId", "idempotency_key"},
+        {"group", "group_key"},
+        {"unique", "unique_key"},
+        {"singletonKey", "unique_key"},
+        {"deduplication", "unique_key"},
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (slice_is(key, names[i][0]))
@@ -271,6 +279,9 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
             return p.near ? error : add_example(&p, error);
     }
     p.key = NULL;
+    char conflict[JOB_OPTIONS_CONFLICT_SIZE];
+    if (job_options_agree(&l->job.options, false, conflict))
+        return wrong(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
                        : wrong(&p, MUSTER_EINVAL, "no \"kind\"%s",
                                l->only ? "" : " here or on the command line");

@@ -23,6 +23,8 @@
 #define UNSAID_NUMBER   UNSAID_VALUE
 #define UNSAID_DURATION UNSAID_VALUE
 #define UNSAID_TIME     UNSAID_VALUE
+#define UNSAID_FLAG     UNSAID_VALUE
+#define UNSAID_UNTIL    UNSAID_VALUE
 #define UNSAID_BACKOFF  UNSAID_VALUE
 #define UNSAID_KEY      UNSAID_VALUE
 #define UNSAID_META     UNSAID_VALUE
@@ -60,6 +62,16 @@ static int read_duration(const struct job_option_row *row, const char *text, uin
     if (error || *ret >= row->least)
         return error;
     (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be above 0");
+    return MUSTER_EINVAL;
+}
+
+static int read_choice(const char *text, const char *zero, const char *one, uint64_t *ret,
+                       char *why)
+{
+    *ret = strcmp(text, one) == 0;
+    if (*ret || strcmp(text, zero) == 0)
+        return 0;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be %s or %s, not \"%.100s\"", zero, one, text);
     return MUSTER_EINVAL;
 }
 
@@ -112,6 +124,10 @@ static int read_value(const struct job_option_row *row, const char *text, struct
         return read_duration(row, text, &ret->number, why);
     case JOB_OPTION_IS_TIME:
         return time_read(text, &ret->number, why);
+    case JOB_OPTION_IS_FLAG:
+        return read_choice(text, "false", "true", &ret->number, why);
+    case JOB_OPTION_IS_UNTIL:
+        return read_choice(text, "started", "ended", &ret->number, why);
     case JOB_OPTION_IS_BACKOFF:
         return backoff_read(text, &parsed, why);
     case JOB_OPTION_IS_KEY:
@@ -136,6 +152,8 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
     options->values[option] = value;
     if (job_option_is_own(option, value.number))
         options->own |= JOB_OPTION_BIT(option);
+    else if (option >= JOB_OPTION_FLOW)
+        options->flow |= JOB_OPTION_BIT(option);
     return 0;
 }
 
@@ -143,9 +161,37 @@ void job_option_unset(struct job_options *options, enum job_option option)
 {
     options->values[option] = job_options_unsaid.values[option];
     options->own &= ~JOB_OPTION_BIT(option);
+    options->flow &= ~JOB_OPTION_BIT(option);
 }
 
 /* ---- all ---- */
+
+int job_options_agree(const struct job_options *options, bool flags,
+                      char why[JOB_OPTIONS_CONFLICT_SIZE])
+{
+    const struct job_value *values = options->values;
+    if (!options->flow)
+        return 0;
+    struct job_options_given given = {.debounce_ms = values[JOB_OPTION_debounce].number,
+                                      .debounce_max_ms = values[JOB_OPTION_debounce_max].number};
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        given.options |= values[i].number ? JOB_OPTION_BIT(i) : 0;
+    return job_options_conflict(given, flags, why);
+}
+
+/* A unique key without a group makes the job ordered, and of debounced args the last ones win. */
+bool job_options_in_order(const struct job_options *options)
+{
+    const struct job_value *values = options->values;
+    return values[JOB_OPTION_ordered].number || values[JOB_OPTION_debounce].number ||
+           (values[JOB_OPTION_unique_key].number && !values[JOB_OPTION_group_key].number);
+}
+
+/* Returns how many rows can be set. */
+static enum job_option rows_of(const struct job_options *options)
+{
+    return options->flow ? JOB_OPTIONS : JOB_OPTION_FLOW;
+}
 
 static int check(const struct job_value *value, const struct job_option_row *row)
 {
@@ -162,7 +208,9 @@ static int check(const struct job_value *value, const struct job_option_row *row
         return value->number > row->most ? MUSTER_ETOOBIG : 0;
     case JOB_OPTION_IS_TIME:
     case JOB_OPTION_IS_KEY:
-    case JOB_OPTION_IS_TRACE: /* no struct of a program has it */
+    case JOB_OPTION_IS_FLAG: /* no struct of a program has these three */
+    case JOB_OPTION_IS_UNTIL:
+    case JOB_OPTION_IS_TRACE:
         break;
     }
     return 0;
@@ -171,7 +219,7 @@ static int check(const struct job_value *value, const struct job_option_row *row
 int job_options_check(const struct job_options *options)
 {
     int error = 0;
-    for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
+    for (enum job_option i = 0; i < rows_of(options) && !error; i++)
         error = check(&options->values[i], &job_option_rows[i]);
     return error;
 }
@@ -185,8 +233,8 @@ static bool same_value(const struct job_value *a, const struct job_value *b)
 
 bool job_options_equal(const struct job_options *a, const struct job_options *b)
 {
-    bool same = a->own == b->own;
-    for (enum job_option i = 0; i < JOB_OPTIONS && same; i++)
+    bool same = a->own == b->own && a->flow == b->flow;
+    for (enum job_option i = 0; i < rows_of(a) && same; i++)
         same = job_option_rows[i].kind == JOB_OPTION_IS_KEY ||
                same_value(&a->values[i], &b->values[i]);
     return same;

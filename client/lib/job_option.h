@@ -11,15 +11,19 @@
 #define JOB_OPTION_TEXT_BYTES (META_MAX_BYTES + 1) /* the longest text */
 #define JOB_OPTION_WHY_SIZE   400
 
-/* For all texts of a job. */
+/* For all texts that job_options_copy() copies. */
 enum {
     JOB_OPTIONS_TEXT_BYTES = 0
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     +(JOB_OPTION_IS_##KIND == JOB_OPTION_IS_BACKOFF ? 3 * DURATION_TEXT_BYTES                      \
+      : JOB_OPTION_IS_##KIND == JOB_OPTION_IS_KEY   ? 0                                            \
       : JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND)   ? (most) + 1                                   \
                                                     : 0)
 #include "proto/model/job_options.def"
 };
+
+/* The first option of groups and unique jobs. A broker needs CAN_FLOW for these. */
+#define JOB_OPTION_FLOW JOB_OPTION_group_key
 
 struct job_value {
     const char *text; /* NULL: it is a number, or not set */
@@ -30,6 +34,8 @@ struct job_options {
     struct job_value values[JOB_OPTIONS];
     /* JOB_OPTION_BIT() of options that should have muster's own value instead of a default */
     uint32_t own;
+    /* the same of those from JOB_OPTION_FLOW on that are set, so that other jobs can skip them */
+    uint32_t flow;
 };
 
 /* No option is requested. */
@@ -42,7 +48,13 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
 /* Removes an option. */
 void job_option_unset(struct job_options *options, enum job_option option);
 
-/* The functions below ignore the idempotency key, which differs from job to job. */
+/* job_options_conflict() for these options. */
+int job_options_agree(const struct job_options *options, bool flags,
+                      char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
+/* Whether the job must be stored after the earlier ones of which this is true. */
+bool job_options_in_order(const struct job_options *options);
+
+/* The functions below ignore the values of the kind KEY, which differ from job to job. */
 
 /* Whether all values are allowed by the table. A number 0 means not set. */
 int job_options_check(const struct job_options *options) MUSTER_MUSTCHECK;

@@ -31,10 +31,10 @@ void outbox_init(struct outbox *o)
 static void batch_free(struct outbox_batch *b)
 {
     list_remove(&b->link);
-    buf_fini(&b->arg_lengths);
-    buf_fini(&b->args);
-    buf_fini(&b->key_lengths);
-    buf_fini(&b->keys);
+    for (size_t i = 0; i < OUTBOX_COLUMNS; i++) {
+        buf_fini(&b->columns[i].lengths);
+        buf_fini(&b->columns[i].values);
+    }
     buf_fini(&b->frame);
     free(b->jobs);
     free(b);
@@ -66,6 +66,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     memcpy(t->kind, job->kind, strlen(job->kind) + 1);
     t->notify = job->on_end != NULL;
     t->temporary_keys = job->temporary_key;
+    t->in_order = job_options_in_order(&job->options);
     return 0;
 }
 
@@ -85,10 +86,10 @@ static struct outbox_batch *batch_new(struct outbox *o)
     b->outbox = o;
     list_init(&b->link);
     list_init(&b->submit.link);
-    buf_init(&b->arg_lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
-    buf_init(&b->args, BATCH_BUFFER_MAX);
-    buf_init(&b->key_lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
-    buf_init(&b->keys, BATCH_JOBS_MAX * KEY_MAX_BYTES);
+    for (size_t i = 0; i < OUTBOX_COLUMNS; i++) {
+        buf_init(&b->columns[i].lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
+        buf_init(&b->columns[i].values, BATCH_BUFFER_MAX);
+    }
     buf_init(&b->frame, BATCH_BUFFER_MAX + FRAME_OVERHEAD_BYTES);
     return b;
 }
@@ -102,6 +103,8 @@ static void unopen(struct outbox *o, struct outbox_batch *b)
     *at = b->next;
     if (o->last == b)
         o->last = NULL;
+    if (o->in_order == b)
+        o->in_order = NULL;
     list_remove(&b->link);
     o->open_count--;
 }
@@ -121,10 +124,10 @@ void outbox_give_back(struct outbox_batch *b)
         batch_free(b);
         return;
     }
-    buf_clear(&b->arg_lengths, SPARE_BUFFER_BYTES);
-    buf_clear(&b->args, SPARE_BUFFER_BYTES);
-    buf_clear(&b->key_lengths, SPARE_BUFFER_BYTES);
-    buf_clear(&b->keys, SPARE_BUFFER_BYTES);
+    for (size_t i = 0; i < OUTBOX_COLUMNS; i++) {
+        buf_clear(&b->columns[i].lengths, SPARE_BUFFER_BYTES);
+        buf_clear(&b->columns[i].values, SPARE_BUFFER_BYTES);
+    }
     buf_clear(&b->frame, SPARE_BUFFER_BYTES);
     b->count = b->awaited = 0;
     b->bytes = 0;
@@ -135,7 +138,7 @@ void outbox_give_back(struct outbox_batch *b)
 
 size_t outbox_batch_bytes(const struct outbox_batch *b)
 {
-    return TEMPLATE_BYTES + b->arg_lengths.len + b->args.len + b->key_lengths.len + b->keys.len;
+    return TEMPLATE_BYTES + b->bytes;
 }
 
 /* Of what usually differs. */
@@ -182,6 +185,11 @@ static int open_batch(struct outbox *o, const struct new_job *job, struct outbox
         outbox_give_back(b);
         return error;
     }
+    if (b->template.in_order) { /* closed batches go in their order, and before this one */
+        if (o->in_order)
+            close_batch(o, o->in_order);
+        o->in_order = b;
+    }
     if (o->open_count == OUTBOX_OPEN_MAX)
         close_batch(o, batch_of(o->open.next));
     b->opened_after = o->taken;
@@ -194,13 +202,30 @@ static int open_batch(struct outbox *o, const struct new_job *job, struct outbox
     return 0;
 }
 
-/* When a batch gets its first key, its earlier jobs get empty ones. */
-static int backfill_keys(struct outbox_batch *b)
+/* Returns how many columns a job can have values in. */
+static size_t columns_of(const struct job_options *options)
 {
-    while (b->key_lengths.len < b->count * sizeof(uint32_t))
-        if (buf_u32(&b->key_lengths, 0))
-            return MUSTER_ENOMEM;
-    return 0;
+    return options->flow ? OUTBOX_COLUMNS : OUTBOX_GROUP_KEYS;
+}
+
+static size_t lengths_bytes(const struct job_options *options)
+{
+    return columns_of(options) * sizeof(uint32_t);
+}
+
+static bool is_used(const struct outbox_column *column, struct slice value)
+{
+    return value.len || column->lengths.len;
+}
+
+/* When a column gets its first value, the `count` earlier jobs get empty ones. */
+static bool reserve_value(struct outbox_column *column, uint32_t count, struct slice value)
+{
+    while (column->lengths.len < count * sizeof(uint32_t))
+        if (buf_u32(&column->lengths, 0))
+            return false;
+    return buf_reserve(&column->lengths, 4) &&
+           (!value.len || buf_reserve(&column->values, value.len));
 }
 
 static bool reserve_job(struct outbox_batch *b)
@@ -217,31 +242,38 @@ static bool reserve_job(struct outbox_batch *b)
 }
 
 /* All room first, so that a job is in with all its parts or not at all. */
-static int append(struct outbox_batch *b, const struct new_job *job, struct slice args,
-                  struct slice key)
+static int append(struct outbox_batch *b, const struct new_job *job,
+                  const struct slice values[OUTBOX_COLUMNS])
 {
-    bool keyed = key.len > 0 || b->key_lengths.len > 0;
-    if (!reserve_job(b) || !buf_reserve(&b->arg_lengths, 4) || !buf_reserve(&b->args, args.len) ||
-        (keyed && (backfill_keys(b) || !buf_reserve(&b->key_lengths, 4) ||
-                   (key.len && !buf_reserve(&b->keys, key.len)))))
+    size_t columns = columns_of(&job->options);
+    if (!reserve_job(b))
         return MUSTER_ENOMEM;
-    int error = buf_u32(&b->arg_lengths, (uint32_t)args.len);
-    error = error ? error : buf_append(&b->args, args.data, args.len);
-    if (keyed) {
-        error = error ? error : buf_u32(&b->key_lengths, (uint32_t)key.len);
-        error = error ? error : buf_append(&b->keys, key.data, key.len);
+    for (size_t i = 0; i < columns; i++)
+        if (is_used(&b->columns[i], values[i]) &&
+            !reserve_value(&b->columns[i], b->count, values[i]))
+            return MUSTER_ENOMEM;
+    for (size_t i = 0; i < columns; i++) {
+        if (!is_used(&b->columns[i], values[i]))
+            continue;
+        (void)buf_u32(&b->columns[i].lengths, (uint32_t)values[i].len);
+        (void)buf_append(&b->columns[i].values, values[i].data, values[i].len);
     }
-    assert(!error);
     b->jobs[b->count++] = (struct outbox_job){job->on_ack, job->on_end, job->user};
     b->listening = b->listening || job->on_ack || job->on_end;
     return 0;
 }
 
+static struct slice key_of(const struct new_job *job, enum job_option option)
+{
+    return slice_of(job->options.values[option].text, job->options.values[option].number);
+}
+
 int outbox_add(struct outbox *o, const struct new_job *job)
 {
-    const struct job_value *own = &job->options.values[JOB_OPTION_idempotency_key];
     struct slice args = job->args.data ? job->args : slice_of(empty_map, sizeof empty_map);
-    struct slice key = slice_of(own->text, own->number);
+    struct slice key = key_of(job, JOB_OPTION_idempotency_key);
+    const struct slice values[OUTBOX_COLUMNS] = {args, key, key_of(job, JOB_OPTION_group_key),
+                                                 key_of(job, JOB_OPTION_unique_key)};
     if (!job->kind || args.len == 0)
         return MUSTER_EINVAL;
     if (key.len > KEY_MAX_BYTES || args.len > BATCH_BUFFER_MAX / 2)
@@ -250,7 +282,8 @@ int outbox_add(struct outbox *o, const struct new_job *job)
     if (o->bytes >= OUTBOX_BYTES_MAX)
         return MUSTER_EFULL;
     struct outbox_batch *b = find_open(o, job);
-    size_t more = args.len + key.len + 8;
+    size_t more = args.len + key.len + values[OUTBOX_GROUP_KEYS].len +
+                  values[OUTBOX_UNIQUE_KEYS].len + lengths_bytes(&job->options);
     if (b && outbox_batch_bytes(b) + more > OUTBOX_BATCH_BYTES) {
         if (!outbox_has_room(o))
             return MUSTER_EFULL;
@@ -262,7 +295,7 @@ int outbox_add(struct outbox *o, const struct new_job *job)
         if (error)
             return error;
     }
-    int error = append(b, job, args, key);
+    int error = append(b, job, values);
     if (error && b->count == 0) {
         unopen(o, b);
         outbox_give_back(b);
@@ -302,9 +335,10 @@ static size_t cut_value(struct buf *lengths, struct buf *values, uint32_t index)
 static void remove_job(struct outbox_batch *b, uint32_t index)
 {
     struct outbox *o = b->outbox;
-    size_t less = cut_value(&b->arg_lengths, &b->args, index) + 8;
-    if (b->key_lengths.len)
-        less += cut_value(&b->key_lengths, &b->keys, index);
+    size_t less = lengths_bytes(&b->template.options);
+    for (size_t i = 0; i < OUTBOX_COLUMNS; i++)
+        if (b->columns[i].lengths.len)
+            less += cut_value(&b->columns[i].lengths, &b->columns[i].values, index);
     b->count--;
     memmove(b->jobs + index, b->jobs + index + 1, (b->count - index) * sizeof *b->jobs);
     b->bytes -= less;
@@ -382,6 +416,13 @@ void outbox_close_all(struct outbox *o)
         close_batch(o, batch_of(o->open.next));
 }
 
+static void put_column(const struct outbox_column *column, struct slice *ret_lengths,
+                       struct slice *ret_values)
+{
+    *ret_lengths = buf_slice(&column->lengths);
+    *ret_values = buf_slice(&column->values);
+}
+
 void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg *ret)
 {
     const struct outbox_template *t = &b->template;
@@ -393,9 +434,10 @@ void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg
     m->count = b->count;
     m->notify = t->notify;
     m->temporary_keys = t->temporary_keys;
+    m->in_order = t->in_order;
     job_options_encode(&t->options, m);
-    m->arg_lengths = buf_slice(&b->arg_lengths);
-    m->args = buf_slice(&b->args);
-    m->key_lengths = buf_slice(&b->key_lengths);
-    m->keys = buf_slice(&b->keys);
+    put_column(&b->columns[OUTBOX_ARGS], &m->arg_lengths, &m->args);
+    put_column(&b->columns[OUTBOX_KEYS], &m->key_lengths, &m->keys);
+    put_column(&b->columns[OUTBOX_GROUP_KEYS], &m->group_lengths, &m->group_keys);
+    put_column(&b->columns[OUTBOX_UNIQUE_KEYS], &m->unique_lengths, &m->unique_keys);
 }

@@ -24,7 +24,7 @@
 /* What all jobs of a batch have in common. */
 struct outbox_template {
     struct job_options options;
-    bool notify, temporary_keys;
+    bool notify, temporary_keys, in_order;
     char kind[NAME_MAX_BYTES + 1];
     char texts[JOB_OPTIONS_TEXT_BYTES]; /* of the options */
 };
@@ -43,6 +43,13 @@ struct outbox_verdict {
     size_t text_bytes, ids_bytes;
 };
 
+/* A value of each job: their lengths, and the values one after the other. */
+struct outbox_column {
+    struct buf lengths, values;
+};
+/* A batch has either group keys for all of its jobs or for none, and the same for unique keys. */
+enum { OUTBOX_ARGS, OUTBOX_KEYS, OUTBOX_GROUP_KEYS, OUTBOX_UNIQUE_KEYS, OUTBOX_COLUMNS };
+
 struct outbox_batch {
     struct outbox *outbox;     /* whose it is */
     struct list link;          /* in open, closed or spare, or the owner's */
@@ -52,10 +59,10 @@ struct outbox_batch {
     struct outbox_template template;
     /* how many had been taken when this one was opened */
     uint64_t opened_after;
-    uint32_t count, awaited; /* all jobs, and those that a thread waits for */
-    bool listening;          /* some job has a callback */
-    struct buf arg_lengths, args, key_lengths, keys;
-    struct buf frame; /* encoded: set by whoever sends it first */
+    uint32_t count, awaited;                      /* all jobs, and those that a thread waits for */
+    bool listening;                               /* some job has a callback */
+    struct outbox_column columns[OUTBOX_COLUMNS]; /* empty while no job has a value */
+    struct buf frame;                             /* encoded: set by whoever sends it first */
     struct outbox_verdict verdict;
     struct outbox_job *jobs;
     uint32_t jobs_cap;
@@ -67,9 +74,10 @@ struct outbox {
     struct list closed; /* oldest first */
     struct list spare;
     size_t open_count, closed_count, spare_count;
-    size_t bytes;              /* of args and keys in what is open and closed */
-    uint32_t awaited;          /* jobs in it that a thread waits for */
-    struct outbox_batch *last; /* open: the one that the last job went into, or NULL */
+    size_t bytes;                  /* of args and keys in what is open and closed */
+    uint32_t awaited;              /* jobs in it that a thread waits for */
+    struct outbox_batch *last;     /* open: the one that the last job went into, or NULL */
+    struct outbox_batch *in_order; /* the only open one whose jobs must keep their order, or NULL */
     struct outbox_batch *buckets[OUTBOX_BUCKETS]; /* the open ones by their templates */
     uint32_t batch_max; /* jobs in one batch: BATCH_JOBS_MAX if the owner does not say less */
     uint64_t taken;     /* batches taken so far: set by the owner */

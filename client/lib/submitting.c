@@ -76,11 +76,14 @@ static int try_add(struct client *c, const struct new_job *job)
     return error;
 }
 
-/* Checks what each job has for itself, because a broker refuses a whole message for one of them. */
-static int check_own(const struct new_job *job)
+/* Checks what each job has for itself, because a broker refuses a whole message for one of them.
+ * `why` is only written for options that contradict each other. */
+static int check_own(const struct new_job *job, char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_value *key = &job->options.values[JOB_OPTION_idempotency_key];
     if (job->args.data && wire_value_check(job->args))
+        return MUSTER_EINVAL;
+    if (job->options.flow && job_options_agree(&job->options, false, why))
         return MUSTER_EINVAL;
     return utf8_is_text(slice_of(key->text, key->number)) ? 0 : MUSTER_EINVAL;
 }
@@ -107,7 +110,8 @@ static int add_later(struct client *c, const struct new_job *job, uint64_t until
 int client_submit(muster_client_t *handle, const struct new_job *job)
 {
     struct client *c;
-    int error = check_own(job);
+    char why[JOB_OPTIONS_CONFLICT_SIZE];
+    int error = check_own(job, why);
     error = error ? error : client_enter(handle, &c);
     if (error)
         return error;
@@ -269,7 +273,7 @@ static int submit_wait(muster_client_t *client, const struct new_job *job, int e
     uint64_t until_ms = client_until(timeout_ms);
     struct waiting_submit *w = calloc(1, sizeof *w);
     struct client *c = NULL;
-    error = error ? error : w ? check_own(job) : MUSTER_ENOMEM;
+    error = error ? error : w ? check_own(job, w->text) : MUSTER_ENOMEM;
     error = error ? error : client_enter_to_wait(client, &c);
     bool entered = !error;
     if (entered) {

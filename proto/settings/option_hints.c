@@ -44,7 +44,8 @@ static const struct {
     {"max-attempts", {"retries", "retry", "attempts", "tries", "max-retries"}},
     {"at", {"eta"}},
     {"delay", {"countdown", "in"}},
-    {"idempotency-key", {"unique"}},
+    {"group", {"group-key"}},
+    {"unique", {"unique-key"}},
 };
 
 static const char *const *synonyms_of(const char *name)

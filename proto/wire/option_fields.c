@@ -1,5 +1,7 @@
-/* option_fields.c: the table, and the rules for `none`. */
+/* option_fields.c: the table, the rules for `none`, and which options go together. */
 #include "proto/wire/option_fields.h"
+
+#include <stdio.h>
 
 #include "proto/model/backoff.h"
 #include "proto/wire/msg.h"
@@ -14,7 +16,9 @@
 #define DURATION_AT(message, member) PLACE(message, member)
 #define TIME_AT(message, member)     PLACE(message, member)
 #define BACKOFF_AT(message, member)  PLACE(message, member##_kind)
-#define KEY_AT(message, member)      PLACE(message, keys)
+#define KEY_AT(message, member)      PLACE(message, member)
+#define FLAG_AT(message, member)     PLACE(message, member)
+#define UNTIL_AT(message, member)    PLACE(message, member)
 #define META_AT(message, member)     PLACE(message, member)
 #define TRACE_AT(message, member)    PLACE(message, member)
 
@@ -45,6 +49,7 @@
 const struct job_option_row job_option_rows[JOB_OPTIONS] = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     [JOB_OPTION_##key] = {#key,                                                                    \
+                          "--" flag,                                                               \
                           JOB_OPTION_IS_##KIND,                                                    \
                           unsaid,                                                                  \
                           least,                                                                   \
@@ -79,6 +84,54 @@ bool job_option_is_own(enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
     return !is_name(row) && value == row->unsaid;
+}
+
+/* Each rule is about a job with the first option: it `needs` the second, or else excludes it. */
+static const struct rule {
+    enum job_option first, second;
+    bool needs;
+    const char *verb, *rest;
+} rules[] = {
+#define NEEDS(first, second, rest)                                                                 \
+    {                                                                                              \
+        JOB_OPTION_##first, JOB_OPTION_##second, true, "needs", rest                               \
+    }
+#define EXCLUDES(first, second, rest)                                                              \
+    {                                                                                              \
+        JOB_OPTION_##first, JOB_OPTION_##second, false, "cannot be combined with", rest            \
+    }
+    NEEDS(ordered, group_key, ": jobs are ordered within a group"),
+    NEEDS(skip_parked, ordered, ": only an ordered job holds up its group when it is parked"),
+    NEEDS(unique_until, unique_key, ", which says which submits are merged"),
+    NEEDS(debounce, unique_key, ", which says which submits are merged"),
+    NEEDS(debounce_max, debounce, ""),
+    EXCLUDES(debounce, unique_until, " ended: a job that has started cannot get new args"),
+    EXCLUDES(debounce, delay, ": both say when the job starts"),
+    EXCLUDES(debounce, at, ": both say when the job starts"),
+};
+
+static int broken(const struct rule *rule, bool flags, char why[JOB_OPTIONS_CONFLICT_SIZE])
+{
+    const struct job_option_row *a = &job_option_rows[rule->first];
+    const struct job_option_row *b = &job_option_rows[rule->second];
+    (void)snprintf(why, JOB_OPTIONS_CONFLICT_SIZE, "%s %s %s%s", flags ? a->flag : a->key,
+                   rule->verb, flags ? b->flag : b->key, rule->rest);
+    return MUSTER_EINVAL;
+}
+
+int job_options_conflict(struct job_options_given given, bool flags,
+                         char why[JOB_OPTIONS_CONFLICT_SIZE])
+{
+    static const struct rule too_short = {JOB_OPTION_debounce_max, JOB_OPTION_debounce, false,
+                                          "must be at least as long as", ""};
+    uint32_t has = given.options, group = JOB_OPTION_BIT(JOB_OPTION_group_key);
+    if (has & JOB_OPTION_BIT(JOB_OPTION_unique_key) && !(has & group)) /* the key is its group */
+        has |= group | JOB_OPTION_BIT(JOB_OPTION_ordered);
+    for (const struct rule *r = rules; r < rules + sizeof rules / sizeof rules[0]; r++)
+        if (has & JOB_OPTION_BIT(r->first) && r->needs == !(has & JOB_OPTION_BIT(r->second)))
+            return broken(r, flags, why);
+    bool fits = !given.debounce_max_ms || given.debounce_max_ms >= given.debounce_ms;
+    return fits ? 0 : broken(&too_short, flags, why);
 }
 
 void job_option_put_backoff(struct msg_submit *ret, const struct backoff *b)

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/base/err.h"
 #include "proto/base/slice.h"
 #include "proto/model/job_options.h"
 
@@ -17,6 +18,8 @@ enum job_option_kind {
     JOB_OPTION_IS_NUMBER,
     JOB_OPTION_IS_DURATION,
     JOB_OPTION_IS_TIME,
+    JOB_OPTION_IS_FLAG,
+    JOB_OPTION_IS_UNTIL,
     JOB_OPTION_IS_BACKOFF,
     JOB_OPTION_IS_KEY,
     JOB_OPTION_IS_META,
@@ -25,7 +28,8 @@ enum job_option_kind {
 /* All others are numbers. */
 #define JOB_OPTION_HAS_TEXT(kind)                                                                  \
     ((kind) != JOB_OPTION_IS_NUMBER && (kind) != JOB_OPTION_IS_DURATION &&                         \
-     (kind) != JOB_OPTION_IS_TIME)
+     (kind) != JOB_OPTION_IS_TIME && (kind) != JOB_OPTION_IS_FLAG &&                               \
+     (kind) != JOB_OPTION_IS_UNTIL)
 
 /* Position in a message's struct. A backoff has four members, of which this is the first. */
 struct job_option_place {
@@ -34,7 +38,7 @@ struct job_option_place {
 };
 
 struct job_option_row {
-    const char *key;
+    const char *key, *flag;
     enum job_option_kind kind;
     uint64_t unsaid, least, most;
     struct job_option_place submit, schedule;
@@ -53,6 +57,18 @@ enum job_option job_option_of(struct slice key);
 bool job_option_is_none(enum job_option option, struct slice text);
 /* Whether a given value is muster's own: a number, or the number of bytes of a text. */
 bool job_option_is_own(enum job_option option, uint64_t value);
+
+/* The options of one job, as far as they can contradict each other. */
+struct job_options_given {
+    uint32_t options; /* JOB_OPTION_BIT() of those that are neither 0 nor empty */
+    uint64_t debounce_ms, debounce_max_ms;
+};
+#define JOB_OPTIONS_CONFLICT_SIZE 160
+
+/* Returns MUSTER_EINVAL if the options of groups and unique jobs do not go together, with a
+ * sentence that names them by their keys or, with `flags`, as on the command line. */
+int job_options_conflict(struct job_options_given given, bool flags,
+                         char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 
 /* Sets all four members of a SUBMIT's backoff. A jitter of 0 is sent too, as it is not the default.
  */

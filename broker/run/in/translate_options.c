@@ -110,6 +110,8 @@ static int take_option(struct request *r, enum job_option option, const struct a
         break;
     case JOB_OPTION_IS_NAME:
     case JOB_OPTION_IS_TIME:
+    case JOB_OPTION_IS_FLAG:
+    case JOB_OPTION_IS_UNTIL:
     case JOB_OPTION_IS_KEY:
         break; /* each has its own rules */
     }

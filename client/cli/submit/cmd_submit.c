@@ -18,7 +18,15 @@
 
 static const struct option_row rows[] = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    ROW(flag, OPTION_TEXT, argument, about, asked[JOB_OPTION_##key]),
+    {flag,                                                                                         \
+     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG ? OPTION_FLAG : OPTION_TEXT,                       \
+     argument,                                                                                     \
+     about,                                                                                        \
+     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG                                                    \
+         ? offsetof(struct submit_values, flagged[JOB_OPTION_##key])                               \
+         : offsetof(struct submit_values, asked[JOB_OPTION_##key]),                                \
+     0,                                                                                            \
+     0},
 #include "proto/model/job_options.def"
     ROW("key-by", OPTION_TEXT, "RULE",
         "with --file, derive each line's key from its place or content (place)", key_by),
@@ -31,14 +39,20 @@ static const struct option_row rows[] = {
     {0},
 };
 
+/* Returns NULL if the option was not given. */
+static const char *text_of(const struct submit_values *v, enum job_option option)
+{
+    return v->flagged[option] ? "true" : v->asked[option];
+}
+
 struct new_job submit_job(const struct submit_values *v, const char *kind)
 {
     struct new_job job = {.kind = kind, .options = job_options_unsaid};
     char why[JOB_OPTION_WHY_SIZE];
     int error = 0;
-    for (unsigned i = 0; i < JOB_OPTIONS; i++)
-        if (v->asked[i])
-            error |= job_option_set(&job.options, (enum job_option)i, v->asked[i], why);
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        if (text_of(v, i))
+            error |= job_option_set(&job.options, i, text_of(v, i), why);
     assert(!error);
     return job;
 }
@@ -94,9 +108,11 @@ static int check_values(const struct cli *cli, const struct submit_values *v)
 {
     struct job_options options = job_options_unsaid;
     char why[JOB_OPTION_WHY_SIZE];
-    for (unsigned i = 0; i < JOB_OPTIONS; i++)
-        if (v->asked[i] && job_option_set(&options, (enum job_option)i, v->asked[i], why))
-            return refuse_option(cli, (enum job_option)i, v->asked[i], why);
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
+        if (text_of(v, i) && job_option_set(&options, i, text_of(v, i), why))
+            return refuse_option(cli, i, text_of(v, i), why);
+    if (!v->file && job_options_agree(&options, true, why)) /* a line may add what is missing */
+        return cli_usage(cli, "submit", "%s", why);
     const char *key = v->asked[JOB_OPTION_idempotency_key];
     if (key && strlen(key) > key_room(v))
         return cli_usage(cli, "submit", "--idempotency-key: longer than %zu bytes, with --file",
@@ -163,8 +179,8 @@ const struct cli_command cmd_submit = {
         "\n"
         "--file reads one JSON object per line with the keys kind and args, and options as keys, "
         "such\n"
-        "as max_attempts for --max-attempts. Options on the command line apply to lines without "
-        "them.\n"
+        "as max_attempts for --max-attempts, group_key for --group and unique_key for --unique.\n"
+        "Options on the command line apply to lines without them.\n"
         "Invalid lines are reported and the others submitted; the exit status is then 1. With\n"
         "--idempotency-key, you can repeat the command to submit what is missing.\n"
         "\n"

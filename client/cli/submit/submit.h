@@ -7,6 +7,7 @@
 
 struct submit_values {
     const char *asked[JOB_OPTIONS]; /* the job's options as text */
+    bool flagged[JOB_OPTIONS];      /* and those that take no value */
     const char *file, *key_by;
     bool wait, ids;
 };

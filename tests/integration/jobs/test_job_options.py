@@ -20,6 +20,9 @@ SAMPLES = {
     "META": ("a note", lambda member: {member: b"a note"}),
     "TRACE": (wire.TRACEPARENT, lambda member: {member: wire.TRACEPARENT}),
 }
+# Options of groups and unique jobs, most of which need another one: test_submit_groups.py
+FLOW = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
+        "debounce_max")
 OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
 # What is shown as a time, and so differs a little from job to job.
 TIMES = {"delay": "run_at", "at": "run_at", "expires_in": "expires_at"}
@@ -99,7 +102,7 @@ class JobOptions(Case):
         text = (wire.SOURCE / "proto/model/job_options.def").read_text()
         self.assertEqual(len(wire.JOB_OPTIONS), len(re.findall("^JOB_OPTION", text, re.M)))
         for key, flag, kind, member, place in wire.JOB_OPTIONS:
-            if kind == "KEY":
+            if kind == "KEY" or key in FLOW:
                 continue  # shown by no job: test_duplicates.py
             option = {"key": key, "flag": f"--{flag}", "kind": kind, "member": member}
             ways = [self.by_flag, self.by_line, self.by_name, self.by_message]

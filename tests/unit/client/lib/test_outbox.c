@@ -74,8 +74,8 @@ static void test_gathers_while_one_is_on_its_way(void **state)
     box.gate = 1; /* acknowledged */
     struct outbox_batch *second = take();
     assert_int_equal(second->count, 2);
-    assert_memory_equal(second->args.data, "bcc", 3);
-    assert_int_equal(slice_u32_at(buf_slice(&second->arg_lengths), 1), 2);
+    assert_memory_equal(second->columns[OUTBOX_ARGS].values.data, "bcc", 3);
+    assert_int_equal(slice_u32_at(buf_slice(&second->columns[OUTBOX_ARGS].lengths), 1), 2);
     outbox_give_back(first);
     outbox_give_back(second);
 }
@@ -402,6 +402,8 @@ static void test_each_option_parts_batches(void **state)
         [JOB_OPTION_IS_NUMBER] = {"3", "none"},
         [JOB_OPTION_IS_DURATION] = {"3s", "none"},
         [JOB_OPTION_IS_TIME] = {"none", NULL},
+        [JOB_OPTION_IS_FLAG] = {"true", "false"},
+        [JOB_OPTION_IS_UNTIL] = {"ended", "started"},
         [JOB_OPTION_IS_BACKOFF] = {"fixed:3s", "none"},
         [JOB_OPTION_IS_META] = {"a", "b"},
         [JOB_OPTION_IS_TRACE] = {"00-" TRACE_ID "-00f067aa0ba902b7-01",
@@ -417,7 +419,7 @@ static void test_each_option_parts_batches(void **state)
                 job_option_set(&job.options, i, texts[job_option_rows[i].kind][t], why), 0);
             assert_int_equal(outbox_add(&box, &job), 0);
         }
-        if (box.open_count != sets)
+        if (box.open_count + box.closed_count != sets)
             fail_msg("%s: %zu batches of %zu", job_option_rows[i].key, box.open_count, sets);
         while (box.open_count)
             outbox_give_back(take());
