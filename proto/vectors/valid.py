@@ -224,6 +224,10 @@ def make_client():
         keys=b"order-9",
     )
     good("submit at a time", "SUBMIT", 7, **dict(SUBMIT, number=3, at_ms=1795338900123))
+    groups = dict(group_lengths=[1, 2], group_keys=b"abc", ordered=1, in_order=1)
+    good("submit of ordered jobs in two groups", "SUBMIT", 8, **SUBMIT, **groups)
+    unique = dict(unique_lengths=[1, 2], unique_keys=b"abc", debounce_ms=5000)
+    good("submit of debounced jobs", "SUBMIT", 9, **SUBMIT, **unique)
     good("submit acknowledged, all new", "SUBMIT_ACK", 5, number=1, count=2, first_id=ID)
     good(
         "submit acknowledged with a duplicate and a conflict",
@@ -282,6 +286,10 @@ def make_client():
     good("a queue has none any more", "DEFAULTS_SET", 54, queue="bulk", unset=2**64 - 1)
     good("defaults", "DEFAULTS", 55)
     good("handover", "HANDOVER", 56)
+    good("a limit", "LIMIT_SET", 57, queue="a", concurrency=2, rate_count=5, rate_period_ms=1000)
+    good("a group is held", "LIMIT_SET", 58, queue="sync", group_key="acme", hold_ms=30000)
+    good("limits", "LIMITS", 59)
+    good("the next page of groups", "GROUPS", 60, queue="sync", after="acme", limit=50)
     good("queues", "QUEUES", 30)
     good("workers", "WORKERS", 31)
     good("stats", "STATS", 32)

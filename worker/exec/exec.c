@@ -144,6 +144,8 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
     copy_name(job.kind, name);
     name.data = (const uint8_t *)muster_run_queue(x->run, &name.len);
     copy_name(job.queue, name);
+    name.data = (const uint8_t *)muster_run_group(x->run, &name.len);
+    snprintf(job.group, sizeof job.group, "%.*s", SLICE_FMT(name));
     name.data = (const uint8_t *)muster_run_schedule(x->run, &name.len);
     copy_name(job.schedule, name);
     run_nominal_time(x->run, job.nominal_time);
@@ -352,7 +354,7 @@ static void conclude(struct exec *x)
     } else if (x->end.error)
         could_not_start(x, MUSTER_EIO, x->end.error);
     else
-        exec_outcome(x->run, x->command, x->end.status, x->reports.again_ms, &x->output, &x->log);
+        exec_outcome(x->run, x->command, x->end.status, x->reports.snooze, &x->output, &x->log);
 }
 
 /* Starts the command; nothing is left of an earlier try. */

@@ -12,7 +12,6 @@
 #include "worker/exec/exit_status.h"
 #include "worker/exec/script_hints.h"
 #include "worker/lib/handler/pool.h"
-#include "worker/lib/handler/run.h"
 
 /* Exit statuses with a special meaning. Others are failures with the code exit_N. */
 static const struct exit_row {
@@ -86,7 +85,7 @@ static void complete(muster_run_t *run, const struct command *command, const str
 
 /* It was not asked to stop, or how it ended counts anyway. */
 static void conclude(muster_run_t *run, const struct command *command, int status,
-                     uint64_t again_ms, const char *message, const struct capture *output)
+                     struct snooze snooze, const char *message, const struct capture *output)
 {
     const struct exit_row *row = row_for(status);
     char code[EXIT_TEXT_BYTES];
@@ -95,7 +94,7 @@ static void conclude(muster_run_t *run, const struct command *command, int statu
     if (row->outcome == OUTCOME_COMPLETED)
         complete(run, command, output);
     else if (row->outcome == OUTCOME_SNOOZED)
-        muster_run_snooze(run, again_ms);
+        run_snooze(run, snooze);
     else if (row->outcome == OUTCOME_PARKED)
         muster_run_park(run, code, message);
     else
@@ -171,7 +170,7 @@ void exec_outcome_unstarted(muster_run_t *run, struct command *command, int syst
     muster_run_fail(run, "cannot_start", text, 0);
 }
 
-void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
+void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
                   const struct capture *output, const struct capture *log)
 {
     enum job_stop stop = run_stop(run);
@@ -195,5 +194,5 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, uint64
     if (stop == STOP_TIMEOUT)
         capture_last_line(log, message, sizeof message);
     if (counts || !exec_outcome_if_stopped(run, stop, "last line: ", message))
-        conclude(run, command, status, again_ms, message, output);
+        conclude(run, command, status, snooze, message, output);
 }

@@ -7,7 +7,7 @@
 
 #include "worker/exec/capture.h"
 #include "worker/exec/command.h"
-#include "worker/lib/handler/job.h"
+#include "worker/lib/handler/run.h"
 
 /* Whether this is the wait status of a shell that could not execute its command. */
 bool exec_not_executable(int status);
@@ -17,9 +17,9 @@ bool exec_is_shortage(int system_error);
 /* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
 void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);
 /* Sets the outcome for a wait status, with the result from standard output, and the log and message
- * from standard error. The reason for which it was asked to stop matters, too. `again_ms` is the
- * delay if the job is snoozed; 0: the job's own. */
-void exec_outcome(muster_run_t *run, struct command *command, int status, uint64_t again_ms,
+ * from standard error. The reason for which it was asked to stop matters, too. `snooze` counts
+ * if the status is 75. */
+void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
                   const struct capture *output, const struct capture *log);
 /* Gives the job back to the broker if processes or descriptors have run out while other jobs are
  * running: those will free some, so it is not a failure. Returns true if the job was given back. */

@@ -5,7 +5,6 @@
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 #include "worker/exec/progress_text.h"
-#include "worker/lib/handler/run.h"
 
 #define LINE_MAX_BYTES   (CHECKPOINT_MAX_BYTES * JSON_GROWTH + 1024)
 #define COMPLAINTS_BYTES 4096u
@@ -13,7 +12,7 @@
 
 static const char line_rule[] =
     "a line on descriptor 3 is \"progress 420/1000 TEXT\", \"progress 42%\", \"checkpoint JSON\", "
-    "\"log TEXT\", \"again DURATION\", or an object as with --serve";
+    "\"log TEXT\", \"again DURATION\", \"hold DURATION\", or an object as with --serve";
 static const char other_rule[] = "ignored, because \"id\" is not this job's";
 static const char length_rule[] = "a line on descriptor 3 is shorter than 394,240 bytes";
 static const char backwards_rule[] = "progress went backwards; the newest value is used anyway";
@@ -21,6 +20,8 @@ static const char checkpoint_rule[] = "a checkpoint must be one JSON value; the 
 static const char size_rule[] = "a checkpoint has up to 65,536 bytes; the previous one stays. Keep "
                                 "large data in a file or database, and save its name";
 static const char again_rule[] = "\"again\" needs a duration such as 0s or 90s";
+static const char hold_rule[] =
+    "\"hold\" needs a duration such as 30s, and may end with group, kind or queue";
 static const char memory_rule[] = "out of memory; the previous value stays";
 
 void report_lines_init(struct report_lines *h, muster_run_t *run, struct capture *log)
@@ -131,16 +132,36 @@ static void take_log(struct report_lines *h, struct slice text)
     report_alive(run_current());
 }
 
-static void take_again(struct report_lines *h, struct slice text)
+/* Returns 0 if the text is not a duration. */
+static uint64_t delay_ms_of(struct slice text)
 {
     char duration[DURATION_TEXT_BYTES];
     uint64_t ms;
 
     clean_line(text, duration, sizeof duration);
-    if (duration_parse(duration, &ms))
-        complain(h, again_rule, text);
+    return duration_parse(duration, &ms) ? 0 : run_delay_ms(ms);
+}
+
+static void take_again(struct report_lines *h, struct slice text)
+{
+    uint64_t delay_ms = delay_ms_of(text);
+
+    if (delay_ms)
+        h->snooze = (struct snooze){.delay_ms = delay_ms};
     else
-        h->again_ms = run_delay_ms(ms);
+        complain(h, again_rule, text);
+}
+
+static void take_hold(struct report_lines *h, struct slice text)
+{
+    struct slice rest = text, duration = progress_word(&rest), scope = progress_word(&rest);
+    struct snooze snooze = {delay_ms_of(duration),
+                            scope.len ? run_hold_scope(scope) : MUSTER_HOLD_GROUP};
+
+    if (snooze.delay_ms && snooze.hold && !rest.len)
+        h->snooze = snooze;
+    else
+        complain(h, hold_rule, text);
 }
 
 static const struct said_row {
@@ -151,6 +172,7 @@ static const struct said_row {
     {"checkpoint", take_checkpoint_text},
     {"log", take_log},
     {"again", take_again},
+    {"hold", take_hold},
 };
 
 void report_lines_take(struct report_lines *h, const struct serve_answer *said)

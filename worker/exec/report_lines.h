@@ -8,6 +8,7 @@
 
 #include "worker/exec/capture.h"
 #include "worker/lib/handler/report.h"
+#include "worker/lib/handler/run.h"
 #include "worker/serve/serve_line.h"
 
 struct report_lines {
@@ -17,7 +18,7 @@ struct report_lines {
     bool passing;        /* it is too long, so the rest is skipped */
     struct buf scratch;
     struct progress last;                /* total and done 0: none */
-    uint64_t again_ms;                   /* delay if the command exits with 75; 0: the job's own */
+    struct snooze snooze;                /* if the command exits with 75 */
     const char *broken[CAPTURE_REMARKS]; /* rules that were complained about */
     struct buf complaints;               /* one line for each */
 };

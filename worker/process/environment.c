@@ -25,6 +25,7 @@ static const struct {
     ROW("MUSTER_JOB_ID", job_id),
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),
+    ROW("MUSTER_GROUP", group),
     ROW("MUSTER_ATTEMPT", attempt),
     ROW("MUSTER_RUN_TIMEOUT_MS", run_timeout_ms),
     ROW("MUSTER_TOKEN", token),

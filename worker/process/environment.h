@@ -22,6 +22,7 @@ struct job_env {
     char job_id[JOB_ID_TEXT_BYTES]; /* the rest is for a single job */
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];
+    char group[KEY_MAX_BYTES + 1];
     char attempt[12];
     char run_timeout_ms[12];
     char token[32];
@@ -52,7 +53,7 @@ struct environment {
     char **variables; /* the inherited ones, with room for those of a command */
     size_t inherited;
     char *token; /* the inherited MUSTER_TOKEN, with which an application submits jobs; or NULL */
-    char told[sizeof(struct job_env) + 320]; /* including the names */
+    char told[sizeof(struct job_env) + 340]; /* including the names */
 };
 
 /* Copies this process's environment. Returns 0 or MUSTER_ENOMEM. */

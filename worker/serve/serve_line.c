@@ -19,20 +19,20 @@
 
 /* ---- a job ---- */
 
-/* Writes `meta` as a string, or as base64 if it is not text. */
-static int put_meta(struct slice meta, struct buf *out)
+/* Writes up to META_MAX_BYTES as a string, or as base64 if they are not text. */
+static int put_text(const char *key, struct slice text, struct buf *out)
 {
     struct buf value;
     int err;
 
-    if (!meta.len)
+    if (!text.len)
         return 0;
     buf_init(&value, META_MAX_BYTES + 8);
-    if (utf8_is_text(meta))
-        wire_str(&value, meta);
+    if (utf8_is_text(text))
+        wire_str(&value, text);
     else
-        wire_bin(&value, meta);
-    (void)buf_append(out, ",\"meta\":", 8);
+        wire_bin(&value, text);
+    (void)buf_printf(out, ",\"%s\":", key);
     err = value.error ? value.error : msgpack_to_json(buf_slice(&value), out);
     buf_fini(&value);
     return err;
@@ -75,12 +75,13 @@ static int put_checkpoint(const muster_run_t *run, struct buf *out)
 int serve_line_job(muster_run_t *run, struct buf *out)
 {
     char id[MUSTER_RUN_ID_BYTES], token[MUSTER_RUN_TOKEN_BYTES];
-    size_t kind_len, queue_len, args_len, meta_len;
+    size_t kind_len, queue_len, args_len, meta_len, group_len;
     /* names contain no characters that JSON would escape */
     const char *kind = muster_run_kind(run, &kind_len);
     const char *queue = muster_run_queue(run, &queue_len);
     const void *args = muster_run_args(run, &args_len);
     const void *meta = muster_run_meta(run, &meta_len);
+    const char *group = muster_run_group(run, &group_len);
     int err;
 
     (void)buf_printf(out,
@@ -91,7 +92,9 @@ int serve_line_job(muster_run_t *run, struct buf *out)
                      (unsigned long long)muster_run_timeout_ms(run));
     err = msgpack_to_json(slice_of(args, args_len), out);
     if (!err)
-        err = put_meta(slice_of(meta, meta_len), out);
+        err = put_text("meta", slice_of(meta, meta_len), out);
+    if (!err)
+        err = put_text("group_key", slice_of(group, group_len), out);
     if (!err)
         err = put_schedule(run, out);
     if (!err)
@@ -235,6 +238,24 @@ static int read_snooze(struct wire_reader *r, struct serve_answer *a, const stru
     return complain(c, "\"snooze\" is a duration such as \"10s\", or true");
 }
 
+static int read_hold(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token value;
+
+    if (wire_read(r, &value) == 0 && delay_of(&value, &a->delay_ms))
+        return 0;
+    return complain(c, "\"hold\" is a duration such as \"30s\"");
+}
+
+static int read_scope(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_token value;
+
+    a->scope =
+        wire_read(r, &value) == 0 && value.kind == WIRE_STR ? run_hold_scope(value.bytes) : 0;
+    return a->scope ? 0 : complain(c, "\"scope\" is \"group\", \"kind\" or \"queue\"");
+}
+
 static int read_true(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
     struct wire_token value;
@@ -255,6 +276,7 @@ static const struct verdict_row {
     [SERVE_OK] = {"ok", read_ok},
     [SERVE_ERROR] = {"error", read_fault},
     [SERVE_SNOOZE] = {"snooze", read_snooze},
+    [SERVE_HOLD] = {"hold", read_hold},
     [SERVE_PARK] = {"park", read_fault},
     [SERVE_DISCARD] = {"discard", read_true},
     [SERVE_RELEASE] = {"release", read_true},
@@ -293,6 +315,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))
         return wire_skip(r, &a->checkpoint);
+    if (slice_is(key.bytes, "scope"))
+        return read_scope(r, a, c);
     for (size_t i = 0; i < SERVE_VERDICTS; i++) {
         if (!slice_is(key.bytes, verdict_rows[i].key))
             continue;
@@ -326,7 +350,7 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
     if (err)
         return err;
     r.left = buf_slice(scratch);
-    *a = (struct serve_answer){.verdict = SERVE_NOTHING};
+    *a = (struct serve_answer){.verdict = SERVE_NOTHING, .scope = MUSTER_HOLD_GROUP};
     if (wire_read(&r, &map) || map.kind != WIRE_MAP)
         return complain(c, no_object);
     for (uint32_t i = 0; i < map.count; i++)
@@ -339,7 +363,7 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
 }
 
 static const char no_outcome[] =
-    "no outcome: \"ok\", \"error\", \"snooze\", \"park\", \"discard\" or \"release\"";
+    "no outcome: \"ok\", \"error\", \"snooze\", \"hold\", \"park\", \"discard\" or \"release\"";
 
 static bool says_nothing(const struct serve_answer *a)
 {

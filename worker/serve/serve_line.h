@@ -20,6 +20,7 @@ enum serve_verdict {
     SERVE_OK,
     SERVE_ERROR,
     SERVE_SNOOZE,
+    SERVE_HOLD,
     SERVE_PARK,
     SERVE_DISCARD,
     SERVE_RELEASE,
@@ -35,7 +36,8 @@ struct serve_answer {
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
-    uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE: delay; 0: the job's own */
+    uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
+    enum muster_hold_scope scope;      /* HOLD */
 };
 
 /* Appends the job as one line with its newline. Returns 0, MUSTER_EPROTO if the args are not one

@@ -39,6 +39,8 @@ void serve_outcome_answer(muster_run_t *run, const struct command *command,
         complete(run, command, a->result);
     else if (a->verdict == SERVE_SNOOZE && stop <= STOP_DRAIN)
         muster_run_snooze(run, a->delay_ms);
+    else if (a->verdict == SERVE_HOLD && stop <= STOP_DRAIN)
+        muster_run_hold(run, a->delay_ms, a->scope);
     else if (exec_outcome_if_stopped(run, stop, "",
                                      *a->message ? a->message : "it answered too late"))
         return;

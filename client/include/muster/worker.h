@@ -133,6 +133,8 @@ MUSTER_API const void *muster_run_meta(const muster_run_t *run, size_t *ret_byte
 /* The submitter's traceparent (W3C Trace Context), without a NUL at its end, or NULL and 0
  * bytes. */
 MUSTER_API const char *muster_run_traceparent(const muster_run_t *run, size_t *ret_bytes);
+/* The key of the job's group, UTF-8 without a NUL at its end, or NULL and 0 bytes. */
+MUSTER_API const char *muster_run_group(const muster_run_t *run, size_t *ret_bytes);
 /* The maximum size of the result, in bytes. */
 MUSTER_API size_t muster_run_result_max(const muster_run_t *run);
 
@@ -195,6 +197,15 @@ MUSTER_API int muster_run_discard(muster_run_t *run);
 /* Run again after this delay; 0: after the base delay of the job's backoff; 1: at once, after the
  * jobs that are ready now. This does not count as a failure. */
 MUSTER_API int muster_run_snooze(muster_run_t *run, uint64_t delay_ms);
+/* Which jobs a hold concerns. */
+enum muster_hold_scope {
+    MUSTER_HOLD_GROUP = 1, /* the job's group, or its kind if it has none */
+    MUSTER_HOLD_KIND,
+    MUSTER_HOLD_QUEUE
+};
+/* Snoozes the job, and for as long (at most 24 h) no worker gets another job of the scope: for an
+ * API that has answered 429. MUSTER_EINVAL if the delay is 0 or the scope is unknown. */
+MUSTER_API int muster_run_hold(muster_run_t *run, uint64_t delay_ms, enum muster_hold_scope scope);
 /* Run again at once, perhaps elsewhere. This does not count as a failure. */
 MUSTER_API int muster_run_release(muster_run_t *run);
 

@@ -120,6 +120,11 @@ struct slice job_traceparent(const struct job *job)
     return text.len && !traceparent_fault(text) ? text : SLICE_EMPTY;
 }
 
+struct slice job_group(const struct job *job)
+{
+    return own_part(job, job->batch->group_lengths, job->batch->group_keys);
+}
+
 struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
 {
     uint32_t count = (uint32_t)m->count;
@@ -134,6 +139,8 @@ struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
     b->checkpoints = m->checkpoints;
     b->traceparent_lengths = m->traceparent_lengths;
     b->traceparents = m->traceparents;
+    b->group_lengths = m->group_lengths;
+    b->group_keys = m->group_keys;
     if (!lanes_fill(b, m) || !jobs_fill(b, m) || !schedules_fill(b, m)) {
         job_batch_free(b);
         return NULL;

@@ -44,6 +44,7 @@ struct job_note {
     char signal[33];
     int exit_status; /* -1: it did not exit by itself */
     uint64_t delay_ms;
+    uint8_t hold; /* enum muster_hold_scope; 0: none */
     uint8_t *log;
     size_t log_len;
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */
@@ -97,6 +98,7 @@ struct job_batch {
     /* checkpoints: a column of lengths, and the values; empty if there are none */
     struct slice checkpoint_lengths, checkpoints;
     struct slice traceparent_lengths, traceparents; /* likewise */
+    struct slice group_lengths, group_keys;         /* likewise */
     void *owner;                                    /* the link by which it arrived */
     uint32_t result_max;                            /* maximum size of a result */
     void *frame;                                    /* contains args and names */
@@ -124,6 +126,8 @@ struct slice job_schedule(const struct job *job, uint64_t *ret_nominal_ms);
 struct slice job_checkpoint(const struct job *job);
 /* As in W3C Trace Context, or empty. */
 struct slice job_traceparent(const struct job *job);
+/* The key of its group, or empty. */
+struct slice job_group(const struct job *job);
 
 /* Tries to move the job out of STAGE_WAITING; returns true for the one caller that succeeds. */
 static inline bool job_claim(struct job *job, enum job_stage stage)

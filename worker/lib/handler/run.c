@@ -166,6 +166,12 @@ const char *muster_run_traceparent(const muster_run_t *run, size_t *ret_bytes)
     return give(job ? job_traceparent(job) : SLICE_EMPTY, ret_bytes);
 }
 
+const char *muster_run_group(const muster_run_t *run, size_t *ret_bytes)
+{
+    const struct job *job = own_job(run);
+    return give(job ? job_group(job) : SLICE_EMPTY, ret_bytes);
+}
+
 size_t muster_run_result_max(const muster_run_t *run)
 {
     const struct job *job = own_job(run);
@@ -331,6 +337,36 @@ int muster_run_snooze(muster_run_t *run, uint64_t delay_ms)
     if (!delay_ms)
         return decide(run, OUTCOME_SNOOZED);
     return decide_noted(run, OUTCOME_SNOOZED, NULL, NULL, delay_ms);
+}
+
+int muster_run_hold(muster_run_t *run, uint64_t delay_ms, enum muster_hold_scope scope)
+{
+    struct job *job;
+    int error = find_undecided(run, &job);
+
+    if (error)
+        return error;
+    if (!delay_ms || scope < MUSTER_HOLD_GROUP || scope > MUSTER_HOLD_QUEUE)
+        return MUSTER_EINVAL;
+    error = note_outcome(job, OUTCOME_SNOOZED, NULL, NULL, delay_ms);
+    if (!error)
+        job->note->hold = (uint8_t)scope;
+    return error;
+}
+
+int run_snooze(muster_run_t *run, struct snooze snooze)
+{
+    return snooze.hold ? muster_run_hold(run, snooze.delay_ms, snooze.hold)
+                       : muster_run_snooze(run, snooze.delay_ms);
+}
+
+uint8_t run_hold_scope(struct slice word)
+{
+    if (slice_is(word, "group"))
+        return MUSTER_HOLD_GROUP;
+    if (slice_is(word, "kind"))
+        return MUSTER_HOLD_KIND;
+    return slice_is(word, "queue") ? MUSTER_HOLD_QUEUE : 0;
 }
 
 int muster_run_release(muster_run_t *run)

@@ -40,6 +40,15 @@ static inline uint64_t run_delay_ms(uint64_t named_ms)
 {
     return named_ms ? named_ms : 1;
 }
+/* What a handler has asked for if its job is to run again later. */
+struct snooze {
+    uint64_t delay_ms; /* 0: the job's own */
+    uint8_t hold;      /* enum muster_hold_scope; 0: other jobs go on */
+};
+/* Calls muster_run_snooze() or muster_run_hold(). */
+int run_snooze(muster_run_t *run, struct snooze snooze);
+/* The enum muster_hold_scope for "group", "kind" or "queue"; otherwise 0. */
+uint8_t run_hold_scope(struct slice word);
 /* Sets an outcome that only the worker itself may set: OUTCOME_CANCELLED, OUTCOME_TIMEOUT.
  * Otherwise like muster_run_fail(). */
 int run_stopped(muster_run_t *run, enum outcome outcome, const char *code, const char *message);

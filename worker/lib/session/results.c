@@ -129,6 +129,7 @@ static int add_detail(const struct results *o, struct result_frame *f, const str
         .signal = slice_str(n->signal),
         .delay_ms = n->delay_ms,
         .log_bytes = n->log_bytes,
+        .hold = n->hold,
     };
 
     if (n->exit_status >= 0) {

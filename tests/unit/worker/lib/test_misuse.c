@@ -53,7 +53,11 @@ static void names_two_outcomes(muster_run_t *run, void *user)
     (void)user;
     expect(muster_run_complete(run, NULL, 5), MUSTER_EINVAL); /* names nothing */
     expect(muster_run_complete(run, "\xc0", SIZE_MAX), MUSTER_ETOOBIG);
+    expect(muster_run_hold(run, 0, MUSTER_HOLD_KIND), MUSTER_EINVAL);
+    expect(muster_run_hold(run, 5, 0), MUSTER_EINVAL);
+    expect(muster_run_hold(run, 5, MUSTER_HOLD_QUEUE + 1), MUSTER_EINVAL);
     expect(muster_run_park(run, NULL, NULL), 0);
+    expect(muster_run_hold(run, 5, MUSTER_HOLD_KIND), MUSTER_ESTATE);
     expect(muster_run_complete(run, NULL, 0), MUSTER_ESTATE);
     expect(muster_run_fail(run, "c", "m", 0), MUSTER_ESTATE);
     expect(muster_run_park(run, "c", "m"), MUSTER_ESTATE);
@@ -77,6 +81,7 @@ static void check_stale(muster_run_t *run, int wanted)
     expect(muster_run_park(run, "c", "m"), wanted);
     expect(muster_run_discard(run), wanted);
     expect(muster_run_snooze(run, 0), wanted);
+    expect(muster_run_hold(run, 5, MUSTER_HOLD_KIND), wanted);
     expect(muster_run_release(run), wanted);
     expect(muster_run_set_log(run, "x", 1), wanted);
     expect(muster_run_set_exit(run, 1, NULL), wanted);
@@ -88,6 +93,7 @@ static void check_stale(muster_run_t *run, int wanted)
     expect(muster_run_args(run, &bytes) == NULL, true);
     expect(muster_run_meta(run, &bytes) == NULL, true);
     expect(muster_run_schedule(run, &bytes) == NULL && bytes == 0, true);
+    expect(muster_run_group(run, &bytes) == NULL && bytes == 0, true);
     expect(muster_run_traceparent(run, &bytes) == NULL && bytes == 0, true);
     expect((int64_t)muster_run_nominal_time_ms(run), 0);
     expect(muster_run_attempt(run), 0);

@@ -56,6 +56,7 @@ static void answers_are_taken(void **state)
         {"{\"id\":\"a\",\"snooze\":\"0s\"}", SERVE_SNOOZE, "", "", 1}, /* not the job's own delay */
         {"{\"id\":\"a\",\"error\":{\"code\":\"E\",\"retry_after\":\"0s\"}}", SERVE_ERROR, "E", "",
          1},
+        {"{\"scope\":\"kind\",\"id\":\"a\",\"hold\":\"30s\"}", SERVE_HOLD, "", "", 30000},
         {"{\"id\":\"a\",\"snooze\":true}", SERVE_SNOOZE, "", "", 0},
         {"{\"id\":\"a\",\"park\":{\"code\":\"P\",\"message\":\"m\"}}", SERVE_PARK, "P", "m", 0},
         {"{\"id\":\"a\",\"discard\":true}", SERVE_DISCARD, "", "", 0},
@@ -167,6 +168,8 @@ static void others_are_explained(void **state)
         {"{\"id\":\"a\",\"park\":{\"code\":\"P\",\"retry_after\":\"1s\"}}",
          "\"park\" has an unknown"},
         {"{\"id\":\"a\",\"snooze\":10}", "\"snooze\""},
+        {"{\"id\":\"a\",\"hold\":30}", "\"hold\" is a duration"},
+        {"{\"id\":\"a\",\"hold\":\"1s\",\"scope\":\"all\"}", "\"scope\" is"},
         {"{\"id\":\"a\",\"snooze\":false}", "\"snooze\""},
         {"{\"id\":\"a\",\"snooze\":\"soon\"}", "\"snooze\""},
         {"{\"id\":\"a\",\"snooze\":\"1s\\u0000\"}", "\"snooze\""},
