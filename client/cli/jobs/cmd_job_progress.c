@@ -100,6 +100,12 @@ static int run_again(struct cli *cli, const void *values, char **args, int count
     return tell(cli, "job again", args, count);
 }
 
+static int run_hold(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return tell(cli, "job hold", args, count);
+}
+
 #define WHERE                                                                                      \
     "For commands that muster-worker --exec runs; no broker or key is needed. Errors go to the\n"  \
     "job's log and do not affect the job."
@@ -134,4 +140,14 @@ const struct cli_command cmd_job_again = {
         "Use it before exit status 75: the job runs again after this delay instead of the one\n"
         "of its backoff.\n" WHERE " Example:\n"
         "  muster job again 0s; exit 75",
+};
+
+const struct cli_command cmd_job_hold = {
+    .min_args = 1,
+    .max_args = 2,
+    .run = run_hold,
+    .details =
+        "Use it before exit status 75: for this long, no job of its group starts, or of its kind\n"
+        "if it has no group. SCOPE chooses: group, kind or queue.\n" WHERE " Example:\n"
+        "  muster job hold 30s kind; exit 75",
 };

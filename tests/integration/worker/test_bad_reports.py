@@ -26,6 +26,7 @@ RULES = {
     "length": "muster: a line on descriptor 3 is shorter than 394,240 bytes; it was: xxxx",
     "other": 'muster: ignored, because "id" is not this job\'s',
     "again": 'muster: "again" needs a duration such as 0s or 90s; it was: soon',
+    "hold": 'muster: "hold" needs a duration such as 30s, and may end with group, kind or queue',
 }
 CHILD = """
 import json, sys
@@ -61,9 +62,10 @@ class Bad(Reports):
             say() { printf '%s\n' "$@" >&3; }
             say 'progres 1/2' 'progress much' 'progress 5/0' 'progress 7/10' 'progress 3/10 three'
             say '' 'progress 2/10 two' 'what?' 'checkpoint {"page": 7}' 'checkpoint {page: 8}'
-            say 'again soon' 'progress little'
+            say 'again soon' 'progress little' 'hold 5s all'
             """)
-        self.expect_rules(log, "lines", "progress", "total", "backwards", "checkpoint", "again")
+        self.expect_rules(log, "lines", "progress", "total", "backwards", "checkpoint", "again",
+                          "hold")
         self.assertIn("; it was: 5/0", log[2])
         self.assertEqual([job["progress"][key] for key in ("done", "total", "text")],
                          [2, 10, "two"])
