@@ -36,7 +36,7 @@ const struct wire_desc wire_descs[WIRE_DESC_COUNT] = {
 #define MESSAGE(symbol, type, name)                                                                \
     _Static_assert((type) > 0 && (type) < MSG_TYPE_MAX, "type of " #symbol);
 #define FIELD(name, key, kind, field, need, max, about)                                            \
-    _Static_assert(((key) > 0 && (key) < 42) || ((key) >= 64 && (key) < 87),                       \
+    _Static_assert(((key) > 0 && (key) < 44) || ((key) >= 64 && (key) < 85),                       \
                    "key of " #name "." #field);
 #include "proto/wire/messages.def"
 
