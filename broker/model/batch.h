@@ -8,7 +8,9 @@
 #define BROKER_MODEL_BATCH_H
 
 #include "broker/model/job.h"
+#include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
+#include "broker/model/limit.h"
 #include "proto/model/access.h"
 #include "proto/model/schedule.h"
 
@@ -49,8 +51,11 @@ struct job_search {
     bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */
     uint64_t since_ms, until_ms; /* until_ms 0: now */
     const struct access *within; /* only these queues; NULL: all */
-    struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
+    struct slice key;   /* only the job of each queue that has this idempotency key; empty: any */
+    struct slice group; /* only jobs of this group; empty: any */
 };
+
+struct group_view;
 
 /* Everything about one job, for people. */
 struct job_view {
@@ -62,8 +67,11 @@ struct job_view {
     uint64_t started_ms, finished_ms; /* 0: not known */
     struct attempt *attempts;
     uint32_t attempt_count;
+    const struct group_view *group; /* of a blocked job; otherwise NULL */
     /* filled in by the core for a job in memory */
     uint8_t waits;            /* enum waits_reason, 0: none */
+    struct slice waits_text;  /* with figures; empty: the reason's own */
+    uint64_t waits_job;       /* that it waits behind, or that set the hold */
     bool running;             /* shown as running, by `worker` since started_ms */
     bool stall_unwatched;     /* the job runs on an older worker that does not enforce `stall` */
     bool stopping;            /* cancelled, but its run has not ended yet */
@@ -82,6 +90,7 @@ struct queue_counters {
     /* current numbers */
     uint64_t ready; /* stored as ready: includes the running ones */
     uint64_t scheduled, parked;
+    uint64_t blocked; /* not included in `scheduled` */
 };
 
 struct queue_info {
@@ -97,7 +106,7 @@ struct end_row {
     uint32_t lane;
     uint32_t run;
     uint64_t created_ms, started_ms, finished_ms;
-    uint16_t flags; /* JOB_HAS_ROW, JOB_NOTIFY and JOB_KEYED say which rows exist */
+    uint32_t flags; /* JOB_HAS_ROW, JOB_NOTIFY and JOB_KEYED say which rows exist */
     uint8_t priority;
     uint8_t state;       /* enum job_state when it ends; JOB_STATE_COUNT: deleted, no history */
     struct slice result; /* msgpack, or empty */
@@ -108,7 +117,26 @@ struct end_row {
     uint64_t done_number; /* with JOB_NOTIFY: out, number given to this end in its client session */
     bool by_hand;         /* a person cancelled or deleted it: its idempotency key is free again */
     bool ran;             /* it ended a run; by hand: one that goes on until OP_STOPPED */
+    bool doubt;           /* it may be running at a worker that has not reported since the start */
     void *job;            /* the core's own */
+};
+
+/* A band that has room for jobs that wait for their turn. */
+struct hungry_band {
+    uint32_t lane;
+    uint8_t priority;
+    uint32_t want; /* jobs */
+};
+
+/* What blocked jobs wait for, after a transaction that has changed it or at the start. */
+struct flow_report {
+    uint64_t agenda_ms; /* clock for delays: when OP_UNBLOCK has work; UINT64_MAX: never */
+    struct band_turns {
+        uint32_t lane;
+        uint8_t priority;
+        bool waiting; /* groups wait for nothing but room in this band */
+    } * bands;        /* those for which that may have changed */
+    uint32_t band_count;
 };
 
 /* Which total goes up with the update. */
@@ -169,6 +197,23 @@ struct op {
             const struct defaults *row; /* in the arena; without defaults, the row is deleted */
         } defaults;
         struct {
+            const struct limit_row *row; /* in the arena; if it says nothing, it is deleted */
+        } limit;
+        struct {
+            const struct limit_change *change; /* in the arena; result: EINVAL if it is refused */
+            struct limit_view *view; /* in the arena, filled in by the store; NULL: not wanted */
+        } group_limit;
+        struct {
+            uint64_t first_seq;              /* it may use this one, first_seq + 256, ... */
+            uint32_t most;                   /* so many */
+            const struct hungry_band *bands; /* in the arena */
+            uint32_t band_count;
+            bool settle; /* no unreported run from before the broker's start can be going on */
+            struct record *records; /* out: the jobs that are ready now, by rising seq */
+            uint32_t count;
+            uint32_t with_args; /* out: so many of the first ones have their args */
+        } unblock;
+        struct {
             uint32_t lane;
             uint8_t priority;
             uint64_t seq;
@@ -194,12 +239,14 @@ struct op {
             uint32_t lane, count;
             uint8_t priority;
             uint8_t state; /* JOB_READY, or JOB_SCHEDULED at due_ms */
-            uint16_t flags;
+            uint32_t flags;
             uint64_t first_id; /* ids first_id, first_id + 256, ...; a ready job's seq is its id */
             uint64_t created_ms, due_ms, delay_ms;
             struct slice arg_lengths, args; /* COL32 and bytes, in a blob that the batch holds */
             struct slice key_lengths, keys; /* empty: no idempotency keys */
-            bool temporary_keys;            /* as in SUBMIT */
+            struct job_keys job_keys;       /* in the same blob as args */
+            bool temporary_keys, in_order;  /* as in SUBMIT */
+            uint32_t *stored_flags; /* out, in the arena, if there are job_keys: of each job */
             /* no run from before the broker's start can still be going on */
             bool settled;
             uint8_t session[SESSION_ID_BYTES];
@@ -219,7 +266,10 @@ struct op {
             uint64_t expires_ms;           /* as in its spec, unless a person removed it */
             bool from_start;               /* delete its checkpoint */
             bool want;                     /* return the record with args */
+            bool starts;                   /* it is handed out when this is stored */
+            bool requeue;                  /* it is ready, but has to pass its group's gate again */
             const struct attempt *attempt; /* to record, or NULL */
+            const struct job_head *stored; /* out, in the arena, for a job with a group */
             struct record *record;         /* out with want */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */
@@ -279,11 +329,11 @@ struct op {
             uint64_t last; /* everything up to this one was examined */
         } list;
         struct {
-            struct slice queue, kind; /* empty: any */
-            uint64_t upto;            /* highest ID wanted */
-            uint32_t limit;           /* maximum number; for rows by ID, fewer are requested */
-            struct match_at {         /* position of the walk; all 0: the beginning */
-                bool by_id;           /* rows by ID, by seq, after the plain jobs of all lanes */
+            struct slice queue, kind, group; /* empty: any */
+            uint64_t upto;                   /* highest ID wanted */
+            uint32_t limit;   /* maximum number; for rows by ID, fewer are requested */
+            struct match_at { /* position of the walk; all 0: the beginning */
+                bool by_id;   /* rows by ID, by seq, after the plain jobs of all lanes */
                 uint8_t priority;
                 uint32_t lane;
                 uint64_t seq;       /* the last one examined */
@@ -316,6 +366,14 @@ struct op {
             struct queue_info *infos; /* out */
             uint32_t count;
         } queues;
+        struct {
+            struct slice queue, after, only;
+            bool limited;
+            uint32_t limit;
+            struct group_view *views; /* out */
+            uint32_t count;
+            struct slice last; /* out: the last one examined, if there are more */
+        } groups;
         struct {
             uint8_t session[SESSION_ID_BYTES];
             uint64_t number; /* OP_DONE_TAKEN: confirmed up to this one; OP_DONE: those after it */
@@ -369,9 +427,10 @@ struct client_number {
 };
 
 struct batch {
-    uint64_t number;  /* 1, 2, ... since the start */
-    uint64_t wall_ms; /* Unix ms when it was sealed */
-    uint64_t id_high; /* highest ID or sequence number drawn so far */
+    uint64_t number;         /* 1, 2, ... since the start */
+    uint64_t wall_ms;        /* Unix ms when it was sealed */
+    int64_t smooth_ahead_ms; /* how far the clock for delays was ahead of that */
+    uint64_t id_high;        /* highest ID or sequence number drawn so far */
     struct op *ops;
     uint32_t op_count, op_cap;
     struct blob **blobs; /* held until the batch is freed */
@@ -385,6 +444,7 @@ struct batch {
     uint64_t disk_used, disk_free;
     int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
     uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */
+    const struct flow_report *flow; /* in the arena of a transaction's last batch; NULL: no news */
 };
 
 struct batch *batch_new(void); /* NULL when out of memory */
@@ -436,6 +496,10 @@ struct boot {
     uint32_t worker_count;
     struct defaults *defaults;
     uint32_t defaults_count;
+    struct limit_row *limits;
+    uint32_t limit_count;
+    struct flow_report flow;
+    bool stopping; /* groups count cancelled runs that may still be going on */
     struct boot_schedule {
         uint32_t number;
         bool paused;

@@ -20,7 +20,14 @@ enum job_flag {
     JOB_ADVANCED = 512,         /* it has written a checkpoint since it last failed or was lost */
     JOB_STARTS_TOTAL = 1024,    /* its total_timeout counts from the start of this run */
     JOB_LOSS_COUNTED = 2048,    /* `losses` includes its last run, unless a worker still has it */
+    JOB_STARTED = 1 << 12,      /* it has a unique key, and has been handed out at least once */
+    JOB_GROUPED = 1 << 13,      /* it has a group, and so a row by ID */
+    JOB_BLOCKED = 1 << 14,      /* scheduled, but without a time: it waits in its group's line */
+    JOB_RESERVED = 1 << 15,     /* ready, and its group's rate keeps one start for it */
+    JOB_CHARGED = 1 << 16,      /* ready, and has used that start */
 };
+/* The store sets these, and the core follows it. */
+#define JOB_STORE_FLAGS (JOB_STARTED | JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
 #define GIVEN_BACK_MAX  3
 #define GIVEN_BACK_ONCE (JOB_GIVEN_BACK / GIVEN_BACK_MAX) /* the lower of its two bits */
 
@@ -38,7 +45,7 @@ struct job_head {
     uint32_t losses;   /* counted against MAX_LOSSES */
     uint32_t forgiven; /* failures and losses that no longer count, because it made progress */
     uint32_t attempts; /* attempts recorded, of any outcome */
-    uint16_t flags;    /* enum job_flag */
+    uint32_t flags;    /* enum job_flag */
     uint8_t priority;
     uint8_t state; /* enum job_state; a running job is stored as ready */
 };

@@ -35,6 +35,7 @@ struct client {
     uint8_t session[SESSION_ID_BYTES];
     bool exists, dirty;
     uint64_t stored_hour; /* in CLIENT_USE; only valid if it exists */
+    uint64_t gapless;     /* SUBMITs up to this number are known to be stored or confirmed */
     struct client_record record;
 };
 
@@ -66,6 +67,7 @@ struct store {
 
     /* for the current transaction */
     uint64_t now_ms;
+    uint64_t smooth_ms; /* the same by the clock for delays */
     uint64_t jumped_ms; /* when the broker started, or the clock last went ahead by a day */
     bool wrote;         /* there is something to commit */
     int refuse;         /* if not 0, submits are refused with this error */

@@ -5,9 +5,14 @@
  * engine knows how much that can be (engine_spread()). */
 #include "broker/store/room.h"
 
+#include "proto/base/text/text.h"
+
 /* Per row including its history, in addition to the payload, with half-full pages. */
 #define ROW_BYTES 256u
 #define KEY_BYTES 64u /* per row of an idempotency key, besides the queue name and the key */
+/* Per job that changes its group: GROUP, LINE, and the old and new row in TURN. */
+#define GROUP_PLACES 4
+#define GROUP_BYTES  (2 * ROW_BYTES + 4 * NAME_MAX_BYTES)
 /* For counters, lists of free pages, and one page per table; the minimum for small pages. */
 #define FIXED_BYTES  (1u << 20)
 #define FIXED_PLACES 32
@@ -38,6 +43,14 @@ static void add_schedule(struct need *n, const struct op *op)
     n->places += 2;
 }
 
+/* A group's name is in the job's row, in the group's, and in TURN. A unique key may be that name,
+ * has a row of its own, and may change the job that holds it. */
+static void add_groups(struct need *n, uint64_t rows, const struct job_keys *keys)
+{
+    n->bytes += rows * GROUP_BYTES + 2 * (3 * keys->group_keys.len + 5 * keys->unique_keys.len);
+    n->places += rows * (GROUP_PLACES + (keys->unique_lengths.len ? 2u : 0u));
+}
+
 /* Ids are ascending, so the jobs are adjacent in all tables, but their keys are scattered. */
 static void add_submit(struct need *n, const struct op *op, struct store *s)
 {
@@ -51,6 +64,8 @@ static void add_submit(struct need *n, const struct op *op, struct store *s)
         n->bytes += 2 * op->submit.keys.len + rows * (KEY_BYTES + 2 * queue);
         n->places += rows;
     }
+    if (job_keys_any(&op->submit.job_keys))
+        add_groups(n, rows, &op->submit.job_keys);
     if (op->submit.verdict)
         add_verdict(n, op->submit.verdict);
 }

@@ -116,6 +116,7 @@ static void group_unanswer(const struct group *g)
 static int run_batch(struct store *s, struct batch *b)
 {
     retain_time(s, b->wall_ms);
+    s->smooth_ms = (uint64_t)((int64_t)b->wall_ms + b->smooth_ahead_ms);
     /* Before the first id, only the shard is set, and may still change. */
     if (b->id_high && b->id_high >> SHARD_BITS < s->id_high_new >> SHARD_BITS)
         return store_misuse(s, "the highest id went back", b->id_high);

@@ -83,14 +83,14 @@ static void schedule(struct core *core, struct job *job, uint64_t delay_ms)
         delay_ms = ends > now ? ends - now : 0;
     job->head.due_ms = now + delay_ms;
     job->head.delay_ms = delay_ms;
-    job->head.flags = (uint16_t)(job->head.flags & ~JOB_AT);
+    job->head.flags &= ~(uint32_t)JOB_AT;
 }
 
 static void new_run(struct job *job)
 {
     job->head.run++;
-    job->head.flags = (uint16_t)(job->head.flags & ~(JOB_SPENT | JOB_LOSS_PARKED |
-                                                     JOB_LOSS_COUNTED | JOB_STARTS_TOTAL));
+    job->head.flags &=
+        ~(uint32_t)(JOB_SPENT | JOB_LOSS_PARKED | JOB_LOSS_COUNTED | JOB_STARTS_TOTAL);
 }
 
 /* It was handed out but not started, so its total_timeout begins with another run. */
@@ -104,7 +104,7 @@ void change_not_lost(struct job *job)
 {
     if (job->head.flags & JOB_LOSS_COUNTED)
         job->head.losses--;
-    job->head.flags = (uint16_t)(job->head.flags & ~JOB_LOSS_COUNTED);
+    job->head.flags &= ~(uint32_t)JOB_LOSS_COUNTED;
 }
 
 /* Call this before counting a failure or loss. If the job has written a checkpoint since the last
@@ -119,7 +119,7 @@ static void forgive(struct job *job)
         h->forgiven += h->failures + h->losses;
         h->failures = h->losses = 0;
     }
-    h->flags = (uint16_t)(h->flags & ~JOB_ADVANCED);
+    h->flags &= ~(uint32_t)JOB_ADVANCED;
 }
 
 /* It was parked, and goes on. */
@@ -194,7 +194,7 @@ void change_release(struct core *core, struct job *job, const struct run_end *en
 
 void change_give_back(struct core *core, struct job *job, const struct run_end *end)
 {
-    job->head.flags = (uint16_t)(job->head.flags + GIVEN_BACK_ONCE);
+    job->head.flags += GIVEN_BACK_ONCE;
     not_started(job);
     change_release(core, job, end);
 }
@@ -337,7 +337,7 @@ void change_revive(struct core *core, struct job *job, bool from_start)
     new_run(job);
     job->head.failures = job->head.losses = job->head.forgiven = 0;
     job->head.begun_ms = 0;
-    job->head.flags = (uint16_t)(job->head.flags & ~JOB_GIVEN_BACK);
+    job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
     job->head.seq = core_draw_ids(core, 1);
     job->head.due_ms = core->wall_ms;
     lift_deadline(core, job);
@@ -354,7 +354,7 @@ void change_adopt(struct core *core, struct job *job)
     if (!(job->head.flags & JOB_SPENT) || (was_parked && !job_move(core, job, JOB_EV_REVIVE)))
         return;
     change_not_lost(job);
-    job->head.flags = (uint16_t)(job->head.flags & ~(JOB_SPENT | JOB_LOSS_PARKED));
+    job->head.flags &= ~(uint32_t)(JOB_SPENT | JOB_LOSS_PARKED);
     update(core, job, job->head.seq, false);
     if (was_parked)
         revived(core, job);

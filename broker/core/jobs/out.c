@@ -196,6 +196,7 @@ void core_seal(struct core *core)
     if (core->open_asks)
         asks_last(b);
     b->wall_ms = core->wall_ms;
+    b->smooth_ahead_ms = (int64_t)(core_smooth_ms(core) - core->wall_ms);
     b->id_high = core->id_counter << 8 | core->options.shard;
     if (core->in_flight_count == 0)
         core->health.answered_ms = core_serving_ms(core);

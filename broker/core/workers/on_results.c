@@ -61,7 +61,7 @@ static void apply_fault(struct core *core, struct job *job, const struct run_end
 /* The run was started, whatever its outcome. */
 static void has_run(struct core *core, struct job *job)
 {
-    job->head.flags = (uint16_t)(job->head.flags & ~JOB_GIVEN_BACK);
+    job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
     if (job->session && job->session->faults.count > 0)
         start_failures_ran(core, job->session, job);
 }

@@ -305,7 +305,7 @@ static int check_table(struct verify *v, enum table table)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = checks[table](v, c.key, c.value);
+        error = checks[table] ? checks[table](v, c.key, c.value) : 0;
         if (error)
             break;
         v->rows[table]++;

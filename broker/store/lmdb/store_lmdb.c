@@ -16,7 +16,8 @@
 #include "broker/store/lmdb/lmdb_check.h"
 #include "broker/store/lmdb/lmdb_file.h"
 
-#define SHARED_TREE "small" /* for tables with a prefix */
+#define SHARED_TREE "small" /* for tables with a small letter as prefix */
+#define FLOW_TREE   "flow"  /* for those with a capital */
 /* An unused prefix, for tables that are missing in a copy made by an older version. */
 #define NO_TABLE '-'
 /* Address space, of which a process has 128 TiB. Independent of the disk size, which may grow. */
@@ -330,9 +331,10 @@ static int open_tables(struct lmdb_engine *l)
     if (!error)
         error = lmdb_begin(&l->base);
     for (int t = 0; t < TABLE_COUNT && !error; t++) {
-        const char *tree = tables[t].prefix ? SHARED_TREE : tables[t].name;
+        char prefix = tables[t].prefix;
+        const char *tree = !prefix ? tables[t].name : prefix >= 'a' ? SHARED_TREE : FLOW_TREE;
         unsigned make = l->txn_flags & MDB_RDONLY ? 0 : MDB_CREATE;
-        l->places[t].prefix = tables[t].prefix;
+        l->places[t].prefix = prefix;
         int rc = mdb_dbi_open(l->txn, tree, make, &l->places[t].dbi);
         if (rc == MDB_NOTFOUND && t > TABLE_HISTORY && !make) {
             l->places[t].dbi = l->places[TABLE_META].dbi;

@@ -74,8 +74,8 @@ static int measure(struct lmdb_engine *l, struct extent *ret)
 {
     for (int t = 0; t < TABLE_COUNT; t++) {
         MDB_stat stat;
-        if (l->places[t].prefix && t != TABLE_META)
-            continue; /* shares META's tree */
+        if (l->places[t].prefix && t != TABLE_META && t != TABLE_GROUP)
+            continue; /* shares the tree of one of these */
         int rc = mdb_stat(l->txn, l->places[t].dbi, &stat);
         if (rc)
             return lmdb_failed(&l->base, rc, "reading");

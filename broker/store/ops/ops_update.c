@@ -82,7 +82,7 @@ static int tell_parked(struct store *s, struct op *op, struct job_head *head,
         end.code = a->code;
         end.message = a->message;
     }
-    head->flags &= (uint16_t)~JOB_NOTIFY;
+    head->flags &= ~(uint32_t)JOB_NOTIFY;
     return client_end(s, spec->notify, &end, &op->update.done_number);
 }
 
@@ -140,7 +140,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     head.lane = present.head.lane;
     head.flags |= JOB_HAS_ROW;
     if (!(present.head.flags & JOB_NOTIFY))
-        head.flags &= (uint16_t)~JOB_NOTIFY;
+        head.flags &= ~(uint32_t)JOB_NOTIFY;
     if (head.state == JOB_RUNNING)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);

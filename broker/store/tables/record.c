@@ -17,7 +17,7 @@
 #define HEAD_BITS  9
 #define HEAD_BOUND 128
 
-#define SPEC_BOUND 128
+#define SPEC_BOUND 192
 
 static const uint32_t spec_bits = 0
 #define SPEC_NUMBER(bit, type, member, usual) | 1u << (bit)
@@ -36,9 +36,10 @@ size_t spec_bound(const struct job_spec *spec)
 uint64_t spec_format(const struct job_spec *spec)
 {
     uint64_t bits = job_spec_unusual(spec);
-    return bits >> 11  ? STORE_FORMAT_LONG_WORK
-           : bits >> 8 ? STORE_FORMAT_DEFAULTS
-                       : STORE_FORMAT_FIRST;
+    return bits >> 14   ? STORE_FORMAT_FLOW
+           : bits >> 11 ? STORE_FORMAT_LONG_WORK
+           : bits >> 8  ? STORE_FORMAT_DEFAULTS
+                        : STORE_FORMAT_FIRST;
 }
 
 static void encode_backoff(struct enc *e, const struct backoff *b)
@@ -143,7 +144,7 @@ bool job_decode(struct dec *d, struct record *ret)
     uint8_t packed = dec_u8(d);
     h->state = packed >> 4;
     h->priority = packed & 15;
-    h->flags = (uint16_t)dec_upto(d, UINT16_MAX);
+    h->flags = (uint32_t)dec_upto(d, UINT32_MAX);
     h->created_ms = dec_var(d);
     uint64_t mask = dec_upto(d, (1u << HEAD_BITS) - 1);
 #define FIELD(bit, member, usual, greatest)                                                        \
@@ -284,6 +285,8 @@ void queue_encode(struct enc *e, const struct queue_record *r)
 #define FIELD(member) enc_var(e, r->member);
     QUEUE_FIELDS(FIELD)
 #undef FIELD
+    if (r->counters.blocked)
+        enc_var(e, r->counters.blocked);
 }
 
 bool queue_decode(struct dec *d, struct queue_record *ret)
@@ -293,6 +296,7 @@ bool queue_decode(struct dec *d, struct queue_record *ret)
 #define FIELD(member) ret->member = dec_var(d);
     QUEUE_FIELDS(FIELD)
 #undef FIELD
+    ret->counters.blocked = d->at != d->end ? dec_var(d) : 0;
     return !d->bad && paused <= 1;
 }
 

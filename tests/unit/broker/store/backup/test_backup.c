@@ -132,7 +132,7 @@ static void a_backup_has_everything(void **state)
     assert_int_equal(v.problems, 0);
     for (int t = 0; t < TABLE_COUNT; t++) {
         assert_int_equal(v.rows[t], fx_rows(fx, (enum table)t));
-        if (t != TABLE_DONE && t != TABLE_KEY)
+        if (t != TABLE_DONE && t != TABLE_KEY && t < TABLE_LIMIT)
             assert_true(v.rows[t] > 0);
     }
     assert_int_equal(v.ready, b.manifest.ready);

@@ -1,0 +1,55 @@
+/* group.h: a group of jobs, and the rule that says when its next job may become ready. */
+#ifndef BROKER_MODEL_GROUP_H
+#define BROKER_MODEL_GROUP_H
+
+#include "broker/model/limit.h"
+
+/* Times are by the clock for delays. */
+struct group_state {
+    uint64_t active;   /* jobs that are stored as ready, or are stopping */
+    uint64_t reserved; /* those of them with JOB_RESERVED */
+    uint64_t blocked;  /* jobs in its line */
+    uint64_t owner;    /* ID of the ordered job that all others wait for; 0: none */
+    uint64_t paid_ns;  /* the state of its rate: see limit.h */
+    struct hold hold;
+    struct limit own; /* its exception from the queue's limit for each group */
+};
+
+/* The limit in force. Concurrency and rate are each the group's own, if it has one. */
+static inline struct limit group_limit(const struct group_state *g, const struct limit *each_group)
+{
+    struct limit l = g->own.rate_count ? g->own : *each_group;
+    const struct limit *cap = g->own.capped ? &g->own : each_group;
+    l.capped = cap->capped;
+    l.concurrency = cap->concurrency;
+    return l;
+}
+
+enum group_obstacle {
+    GROUP_FREE,  /* none */
+    GROUP_OWNED, /* another ordered job has not ended */
+    GROUP_FULL,  /* its concurrency is used up; an ordered job needs the group for itself */
+    GROUP_HELD,
+    GROUP_RATE,
+};
+
+struct group_verdict {
+    enum group_obstacle obstacle;
+    uint64_t until_ms; /* when it may go; UINT64_MAX: not before the group changes */
+};
+
+/* What keeps a job from becoming ready if it is the first in its group's line. */
+static inline struct group_verdict group_judge(const struct group_state *g, const struct limit *l,
+                                               uint64_t id, bool ordered, uint64_t now_ms)
+{
+    if (g->owner && g->owner != id)
+        return (struct group_verdict){GROUP_OWNED, UINT64_MAX};
+    if ((ordered && g->active > 0) || (l->capped && g->active >= l->concurrency))
+        return (struct group_verdict){GROUP_FULL, UINT64_MAX};
+    uint64_t rate_ms = l->rate_count ? rate_next_ms(l, g->paid_ns, g->reserved) : 0;
+    if (g->hold.until_ms > now_ms && g->hold.until_ms >= rate_ms)
+        return (struct group_verdict){GROUP_HELD, g->hold.until_ms};
+    return (struct group_verdict){rate_ms > now_ms ? GROUP_RATE : GROUP_FREE, rate_ms};
+}
+
+#endif

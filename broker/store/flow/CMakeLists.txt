@@ -1,0 +1,2 @@
+# Groups: which of their jobs become ready, and when.
+target_sources(muster_store PRIVATE flow_rows.c)

@@ -1,0 +1,110 @@
+/* flow_rows.c: the encodings of the records in GROUP, LINE, TURN and STOPPING. */
+#include "broker/store/flow/flow_rows.h"
+
+#include "proto/base/text/text.h"
+
+/* FIELD(member, maximum), in the order in which they are written. */
+#define GROUP_FIELDS(FIELD)                                                                        \
+    FIELD(state.active, UINT64_MAX)                                                                \
+    FIELD(state.reserved, UINT64_MAX)                                                              \
+    FIELD(state.blocked, UINT64_MAX)                                                               \
+    FIELD(state.owner, UINT64_MAX)                                                                 \
+    FIELD(state.paid_ns, UINT64_MAX)                                                               \
+    FIELD(state.hold.until_ms, UINT64_MAX)                                                         \
+    FIELD(state.hold.by, UINT64_MAX)                                                               \
+    FIELD(state.own.capped, 1)                                                                     \
+    FIELD(state.own.concurrency, UINT32_MAX)                                                       \
+    FIELD(state.own.rate_count, UINT32_MAX)                                                        \
+    FIELD(state.own.burst, UINT32_MAX)                                                             \
+    FIELD(state.own.rate_period_ms, RATE_AHEAD_NS / NS_PER_MS)                                     \
+    FIELD(line, UINT64_MAX)                                                                        \
+    FIELD(free_ms, UINT64_MAX)                                                                     \
+    FIELD(filed_len, KEY_TURN_BYTES)
+
+bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name)
+{
+    const uint8_t *nul = key.len ? memchr(key.data, 0, key.len) : NULL;
+    if (!nul)
+        return false;
+    *ret_queue = slice_of(key.data, (size_t)(nul - key.data));
+    *ret_name = slice_of(nul + 1, key.len - ret_queue->len - 1);
+    return ret_queue->len <= NAME_MAX_BYTES && ret_name->len <= KEY_MAX_BYTES;
+}
+
+struct slice key_filed(struct key *k, const struct group_record *r, struct slice group)
+{
+    k->len = 0;
+    key_add_bytes(k, slice_of(r->filed, r->filed_len));
+    if (r->filed_len == KEY_AGENDA_BYTES)
+        key_add_bytes(k, group);
+    return key_slice(k);
+}
+
+void group_encode(struct enc *e, const struct group_record *r)
+{
+#define FIELD(member, most) enc_var(e, r->member);
+    GROUP_FIELDS(FIELD)
+#undef FIELD
+    enc_raw(e, slice_of(r->filed, r->filed_len));
+}
+
+bool group_decode(struct dec *d, struct group_record *ret)
+{
+#define FIELD(member, most) ret->member = (__typeof__(ret->member))dec_upto(d, most);
+    GROUP_FIELDS(FIELD)
+#undef FIELD
+    struct slice filed = dec_raw(d, ret->filed_len);
+    if (filed.len)
+        memcpy(ret->filed, filed.data, filed.len);
+    return !d->bad && (!ret->state.own.rate_count || ret->state.own.rate_period_ms);
+}
+
+void line_encode(struct enc *e, const struct line_record *r)
+{
+    enc_var(e, r->due_ms);
+    enc_var(e, r->lane);
+    enc_var(e, r->priority);
+    enc_var(e, r->ordered);
+}
+
+bool line_decode(struct dec *d, struct slice key, struct line_record *ret)
+{
+    ret->id = key.len == KEY_LINE_BYTES ? key_u64_at(key, 9) : 0;
+    ret->due_ms = dec_var(d);
+    ret->lane = (uint32_t)dec_upto(d, UINT32_MAX);
+    ret->priority = (uint8_t)dec_upto(d, PRIORITY_COUNT - 1);
+    ret->ordered = dec_upto(d, 1) != 0;
+    return !d->bad && ret->id != 0 && ret->lane != 0;
+}
+
+/* The rest of a record is the key of a group. */
+static bool group_key_decode(struct dec *d, struct slice *ret)
+{
+    struct slice queue, name;
+    *ret = dec_rest(d);
+    return !d->bad && key_group_split(*ret, &queue, &name);
+}
+
+void turn_encode(struct enc *e, const struct turn_record *r)
+{
+    enc_var(e, r->since_ms);
+    enc_raw(e, r->group);
+}
+
+bool turn_decode(struct dec *d, struct turn_record *ret)
+{
+    ret->since_ms = dec_var(d);
+    return group_key_decode(d, &ret->group);
+}
+
+void stopping_encode(struct enc *e, const struct stopping_record *r)
+{
+    enc_var(e, r->epoch);
+    enc_raw(e, r->group);
+}
+
+bool stopping_decode(struct dec *d, struct stopping_record *ret)
+{
+    ret->epoch = dec_var(d);
+    return group_key_decode(d, &ret->group);
+}

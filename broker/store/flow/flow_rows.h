@@ -1,0 +1,103 @@
+/* flow_rows.h: the keys and records of the tables GROUP, LINE, TURN and STOPPING.
+ *
+ * A group's *key* is its queue's name, NUL, and its own name. Its *line* holds its blocked jobs.
+ * Each group has at most one row in TURN, which says what its first job waits for: a free worker
+ * (lane 1 and up), or a time (lane 0, the *agenda*). Without one, it waits for a job of its own. */
+#ifndef BROKER_STORE_FLOW_FLOW_ROWS_H
+#define BROKER_STORE_FLOW_FLOW_ROWS_H
+
+#include "broker/model/group.h"
+#include "broker/store/tables/codec.h"
+#include "broker/store/tables/keys.h"
+
+#define KEY_LINE_BYTES   17
+#define KEY_TURN_BYTES   17
+#define KEY_AGENDA_BYTES 12 /* before the group's key */
+
+struct group_record {
+    struct group_state state;
+    uint64_t line;    /* the number of its line: the ID of the job that began it; 0: it is empty */
+    uint64_t free_ms; /* since when no limit keeps its first job back; 0: one does */
+    /* the key of its row in TURN, on the agenda without the group's key; length 0: no row */
+    uint8_t filed[KEY_TURN_BYTES], filed_len;
+};
+
+/* A blocked job. */
+struct line_record {
+    uint64_t id; /* in the key */
+    uint64_t due_ms;
+    uint32_t lane;
+    uint8_t priority;
+    bool ordered;
+};
+
+/* A group that waits for a free worker. Rows on the agenda are empty, except the one whose group
+ * has no name: it stands for all groups of its queue from `group` on. */
+struct turn_record {
+    uint64_t since_ms;
+    struct slice group; /* its key */
+};
+
+/* A cancelled run that may still go on, and counts as an active job of its group. */
+struct stopping_record {
+    uint64_t epoch;     /* it is over once the workers from before this epoch have reported */
+    struct slice group; /* its key */
+};
+
+/* GROUP */
+static inline struct slice key_group(struct key *k, struct slice queue, struct slice name)
+{
+    k->len = 0;
+    key_add_bytes(k, queue);
+    key_add_u8(k, 0);
+    key_add_bytes(k, name);
+    return key_slice(k);
+}
+
+/* LINE. Ordered jobs stand in the order of their IDs, whatever their priority. */
+static inline struct slice key_line(struct key *k, uint64_t line, const struct line_record *job)
+{
+    key_u64(k, line);
+    key_add_u8(k, job->ordered ? 0 : job->priority);
+    key_add_u64(k, job->id);
+    return key_slice(k);
+}
+
+/* TURN: in each band, the group with the fewest active jobs comes first. */
+static inline struct slice key_turn(struct key *k, const struct line_record *first, uint64_t active)
+{
+    key_mark(k, first->lane, first->priority);
+    key_add_u32(k, active < UINT32_MAX ? (uint32_t)active : UINT32_MAX);
+    key_add_u64(k, first->id);
+    return key_slice(k);
+}
+
+/* TURN: the agenda */
+static inline struct slice key_agenda(struct key *k, uint64_t at_ms, struct slice group)
+{
+    key_u32(k, 0);
+    key_add_u64(k, at_ms);
+    key_add_bytes(k, group);
+    return key_slice(k);
+}
+
+/* Splits a group's key; false if it is not one. */
+bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name);
+/* The key of the group's row in TURN; empty if it has none. */
+struct slice key_filed(struct key *k, const struct group_record *r, struct slice group);
+
+/* Decoders return false for damaged records; slices borrow from the record. */
+#define GROUP_BOUND 160
+void group_encode(struct enc *e, const struct group_record *r);
+bool group_decode(struct dec *d, struct group_record *ret);
+#define LINE_BOUND 24
+void line_encode(struct enc *e, const struct line_record *r);
+bool line_decode(struct dec *d, struct slice key, struct line_record *ret);
+#define TURN_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
+void turn_encode(struct enc *e, const struct turn_record *r);
+bool turn_decode(struct dec *d, struct turn_record *ret);
+#define STOPPING_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
+void stopping_encode(struct enc *e, const struct stopping_record *r);
+bool stopping_decode(struct dec *d, struct stopping_record *ret);
+
+#endif
