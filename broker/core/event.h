@@ -7,6 +7,7 @@
 #define BROKER_CORE_EVENT_H
 
 #include "broker/model/batch.h"
+#include "broker/model/limit.h"
 #include "broker/model/schedule_def.h"
 #include "proto/model/access.h"
 
@@ -105,15 +106,17 @@ struct event {
             struct slice queue, kind;
             struct job_request asked;
             uint64_t at_ms; /* 0: now */
-            bool notify, temporary_keys;
+            bool notify, temporary_keys, in_order;
             uint32_t count;
             struct slice arg_lengths, args, key_lengths, keys;
+            struct job_keys job_keys;
             struct blob *frame;
         } submit;
         struct {
             struct defaults set; /* in addition to the existing ones */
             uint32_t unset;      /* JOB_OPTION_BIT() of defaults to be removed */
         } defaults;
+        struct limit_change limit_set;
         struct {
             bool metrics; /* also totals and histograms */
         } queues;
@@ -217,6 +220,7 @@ struct detail {
     uint64_t delay_ms;
     uint64_t log_bytes;
     bool has_delay;
+    uint8_t hold; /* enum hold_scope; 0: none */
 };
 
 #endif

@@ -265,6 +265,8 @@ static const struct rule jobs_rules[] = {
     RULE(lengths, jobs, checkpoint_lengths, checkpoints, 0),
     RULE(sizes, jobs, traceparent_lengths, traceparent_lengths, TRACEPARENT_BYTES),
     RULE(lengths, jobs, traceparent_lengths, traceparents, 0),
+    RULE(sizes, jobs, group_lengths, group_lengths, KEY_MAX_BYTES),
+    RULE(lengths, jobs, group_lengths, group_keys, 0),
     END,
 };
 static const struct rule results_rules[] = {
@@ -305,6 +307,10 @@ static const struct rule submit_rules[] = {
     RULE(lengths, submit, arg_lengths, args, 0),
     RULE(sizes, submit, key_lengths, key_lengths, KEY_MAX_BYTES),
     RULE(lengths, submit, key_lengths, keys, 0),
+    RULE(sizes, submit, group_lengths, group_lengths, KEY_MAX_BYTES),
+    RULE(lengths, submit, group_lengths, group_keys, 0),
+    RULE(sizes, submit, unique_lengths, unique_lengths, KEY_MAX_BYTES),
+    RULE(lengths, submit, unique_lengths, unique_keys, 0),
     END,
 };
 static const struct rule submit_ack_rules[] = {

@@ -8,6 +8,8 @@
 /* Ends that a client session has not confirmed; above this, SUBMIT gets BUSY. */
 #define DONE_BACKLOG_MAX 100000
 #define CLIENT_READ_COST 16 /* cost of reading a client session */
+#define DEBOUNCE_PERIODS 10 /* debounce_max, unless the submit gives it */
+#define EARLY_RETRY_MS   50 /* for a SUBMIT that came before its turn */
 
 struct submit_note { /* what the core needs when an OP_SUBMIT is stored */
     struct blob *frame;
@@ -140,7 +142,9 @@ static struct job_spec *spec_for(struct core *core, const struct client *c, cons
 
 static size_t submit_bytes(const struct op *op)
 {
-    return op->submit.args.len + op->submit.keys.len + 64 * (size_t)op->submit.count;
+    const struct job_keys *own = &op->submit.job_keys;
+    return op->submit.args.len + op->submit.keys.len + own->group_keys.len + own->unique_keys.len +
+           64 * (size_t)op->submit.count;
 }
 
 static void set_due(const struct core *core, struct op *op, const struct event *e)
@@ -172,6 +176,8 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.args = e->submit.args;
     op->submit.key_lengths = e->submit.key_lengths;
     op->submit.keys = e->submit.keys;
+    op->submit.job_keys = e->submit.job_keys;
+    op->submit.in_order = e->submit.in_order;
     op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
     op->owner = note;
@@ -271,6 +277,14 @@ static bool is_first(struct core *core, struct client *c, const struct event *e)
     return number_is_new(core, c, e);
 }
 
+/* The first period is the job's delay. */
+static void begin_debounce(struct job_request *asked)
+{
+    asked->delay_ms = asked->spec.debounce_ms;
+    if (!asked->spec.debounce_max_ms)
+        asked->spec.debounce_max_ms = DEBOUNCE_PERIODS * asked->spec.debounce_ms;
+}
+
 void core_on_submit(struct core *core, const struct event *e)
 {
     struct client *c = e->route ? client_on(core, e->route) : NULL;
@@ -282,7 +296,9 @@ void core_on_submit(struct core *core, const struct event *e)
         return;
     }
     struct event filled = *e;
-    if (e->submit.at_ms)
+    if (e->submit.asked.spec.debounce_ms)
+        begin_debounce(&filled.submit.asked);
+    if (e->submit.at_ms || e->submit.asked.spec.debounce_ms)
         filled.submit.asked.said |= JOB_OPTION_BIT(JOB_OPTION_delay); /* it gives a time */
     defaults_fill(core, e->submit.queue, e->submit.kind, &filled.submit.asked);
     take_in(core, c, &filled, lane);
@@ -388,7 +404,9 @@ static void answer(struct core *core, const struct op *op)
         client_entry_drop(core, c, e);
         work_for(core, EV_SUBMIT, c->route);
         uint32_t retry_ms = op->result == MUSTER_EINVAL ? 0 : 1000;
-        if (c->route)
+        if (c->route && op->result == MUSTER_EBUSY)
+            busy(core, c->route, op->submit.number, op->result, EARLY_RETRY_MS, WHY_SUBMIT_EARLY);
+        else if (c->route)
             busy(core, c->route, op->submit.number, op->result, retry_ms, WHY_NOT_STORED);
         return;
     }

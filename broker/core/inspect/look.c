@@ -18,6 +18,7 @@ void core_job_grant(const struct core *core, const struct job *job, struct job_g
     ret->checkpoint = job->checkpoint;
     ret->meta = job->spec->meta;
     ret->traceparent = job->spec->traceparent;
+    ret->group_key = job->spec->group_key;
     ret->schedule = job->spec->schedule;
     ret->nominal_ms = job->spec->nominal_ms;
 }

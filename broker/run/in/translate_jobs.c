@@ -4,6 +4,7 @@
 
 #include "broker/run/in/translate_parts.h"
 #include "proto/base/text/utf8.h"
+#include "proto/wire/option_fields.h"
 #include "proto/wire/wire.h"
 
 /* ---- SUBMIT ---- */
@@ -27,16 +28,57 @@ static int check_args(struct request *r, const struct msg_submit *submit)
     return 0;
 }
 
-static int check_keys(struct request *r, const struct msg_submit *submit)
+static int check_keys(struct request *r, const char *field, struct slice lengths, struct slice keys)
 {
-    const uint8_t *at = submit->keys.data;
-    for (uint32_t i = 0; submit->key_lengths.len && i < submit->count; i++) {
-        uint32_t len = slice_u32_at(submit->key_lengths, i);
-        if (len && !utf8_is_text(slice_of(at, len)))
-            return refuse(r, MUSTER_EINVAL, "keys: the key of job %u is not UTF-8 without NUL", i);
-        at += len;
+    for (uint32_t i = 0; lengths.len; i++) {
+        struct slice key = column_shift(&lengths, &keys);
+        if (key.len && !utf8_is_text(key))
+            return refuse(r, MUSTER_EINVAL, "%s: the key of job %u is not UTF-8 without NUL", field,
+                          i);
     }
     return 0;
+}
+
+#define GIVEN(option, value) ((value) ? JOB_OPTION_BIT(JOB_OPTION_##option) : 0)
+
+/* Each job is checked, since some may have keys and others not. */
+static int check_conflicts(struct request *r, const struct msg_submit *m, struct job_keys rest)
+{
+    char why[JOB_OPTIONS_CONFLICT_SIZE];
+    struct job_options_given given = {.debounce_ms = m->debounce_ms,
+                                      .debounce_max_ms = m->debounce_max_ms};
+    uint32_t shared = GIVEN(ordered, m->ordered) | GIVEN(skip_parked, m->skip_parked) |
+                      GIVEN(unique_until, m->unique_until) | GIVEN(debounce, m->debounce_ms) |
+                      GIVEN(debounce_max, m->debounce_max_ms);
+    if (!shared)
+        return 0;
+    shared |= GIVEN(delay, m->delay_ms) | GIVEN(at, m->at_ms);
+    for (uint32_t i = 0; i < m->count; i++) {
+        struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
+        struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
+        given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);
+        if (job_options_conflict(given, false, why))
+            return refuse(r, MUSTER_EINVAL, "%s", why);
+    }
+    return 0;
+}
+
+/* Groups, order and unique keys. */
+static int take_flow(struct request *r, const struct msg_submit *m)
+{
+    struct job_spec *spec = &r->event->submit.asked.spec;
+    spec->ordered = (uint32_t)m->ordered;
+    spec->skip_parked = (uint32_t)m->skip_parked;
+    spec->unique_until = (uint32_t)m->unique_until;
+    spec->debounce_ms = m->debounce_ms;
+    spec->debounce_max_ms = m->debounce_max_ms;
+    r->event->submit.in_order = m->in_order != 0;
+    r->event->submit.job_keys =
+        (struct job_keys){m->group_lengths, m->group_keys, m->unique_lengths, m->unique_keys};
+    int error = check_keys(r, "group_keys", m->group_lengths, m->group_keys);
+    if (!error)
+        error = check_keys(r, "unique_keys", m->unique_lengths, m->unique_keys);
+    return error ? error : check_conflicts(r, m, r->event->submit.job_keys);
 }
 
 static int take_when(struct request *r, const struct msg_submit *submit)
@@ -54,7 +96,7 @@ static int check_template(struct request *r, const struct msg_submit *submit)
     if (submit->number == 0)
         return refuse(r, MUSTER_EINVAL, "number: must be at least 1");
     if (submit->group.len)
-        return refuse(r, MUSTER_EINVAL, "group: not supported by this broker");
+        return refuse(r, MUSTER_EINVAL, "group: this field is reserved; use group_keys");
     int error = check_name(r, "queue", submit->queue);
     return error ? error : check_name(r, "kind", submit->kind);
 }
@@ -84,7 +126,9 @@ int take_submit(struct request *r)
     if (!error)
         error = take_when(r, submit);
     if (!error)
-        error = check_keys(r, submit);
+        error = take_flow(r, submit);
+    if (!error)
+        error = check_keys(r, "keys", submit->key_lengths, submit->keys);
     return error ? error : check_args(r, submit);
 }
 
@@ -100,6 +144,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .signal = from->signal,
         .exit_status = from->has & MSG_BIT(detail, exit_status) ? (int16_t)from->exit_status : -1,
         .delay_ms = from->delay_ms,
+        .hold = (uint8_t)from->hold,
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 

@@ -12,6 +12,7 @@ void jobs_frame_init(struct jobs_frame *f, size_t max_bytes)
     buf_init(&f->metas, BATCH_JOBS_MAX * META_MAX_BYTES);
     buf_init(&f->checkpoints, max_bytes);
     buf_init(&f->traceparents, BATCH_JOBS_MAX * TRACEPARENT_BYTES);
+    buf_init(&f->group_keys, BATCH_JOBS_MAX * KEY_MAX_BYTES);
 }
 
 void jobs_frame_fini(struct jobs_frame *f)
@@ -20,6 +21,7 @@ void jobs_frame_fini(struct jobs_frame *f)
     buf_fini(&f->metas);
     buf_fini(&f->checkpoints);
     buf_fini(&f->traceparents);
+    buf_fini(&f->group_keys);
 }
 
 static void put_u32(uint8_t *column, uint32_t index, uint32_t value)
@@ -47,6 +49,7 @@ static void reset(struct jobs_frame *f)
     buf_reset(&f->metas);
     buf_reset(&f->checkpoints);
     buf_reset(&f->traceparents);
+    buf_reset(&f->group_keys);
 }
 
 /* Returns the index of the lane in the message. Jobs of the same lane usually follow each other. */
@@ -128,6 +131,7 @@ static void add(struct jobs_frame *f, const struct job_grant *grant)
     put_u32(f->stalls, at, grant->stall_ms);
     add_rare(f->checkpoint_lengths, &f->checkpoints, grant->checkpoint, at);
     add_rare(f->traceparent_lengths, &f->traceparents, grant->traceparent, at);
+    add_rare(f->group_lengths, &f->group_keys, grant->group_key, at);
 }
 
 static struct slice column(const uint8_t *bytes, bool there, size_t size)
@@ -175,7 +179,10 @@ int jobs_frame_fill(struct jobs_frame *f, const struct core *core, struct job *c
     ret->checkpoints = buf_slice(&f->checkpoints);
     ret->traceparent_lengths = column(f->traceparent_lengths, f->traceparents.len != 0, words);
     ret->traceparents = buf_slice(&f->traceparents);
-    const struct buf *const all[] = {&f->args, &f->metas, &f->checkpoints, &f->traceparents};
+    ret->group_lengths = column(f->group_lengths, f->group_keys.len != 0, words);
+    ret->group_keys = buf_slice(&f->group_keys);
+    const struct buf *const all[] = {&f->args, &f->metas, &f->checkpoints, &f->traceparents,
+                                     &f->group_keys};
     int error = 0;
     for (size_t i = 0; i < sizeof all / sizeof all[0] && !error; i++)
         error = all[i]->error;

@@ -1,13 +1,14 @@
-/* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key or
- * time gets a row by id and an index entry. */
+/* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
+ * group or time gets a row by id and an index entry. */
 #include "broker/store/inner.h"
+#include "broker/store/tables/unique.h"
 
 #define ID_STEP 256 /* ids are counter << 8 | shard */
 
-/* The columns of a SUBMIT, checked for consistency. */
+/* The columns of a SUBMIT, checked for consistency, from the next job on. */
 struct columns {
     struct slice arg_lengths, args, key_lengths, keys;
-    size_t arg_at, key_at; /* positions of the next job's data */
+    struct job_keys job_keys;
 };
 
 static bool column_fits(struct slice lengths, struct slice bytes, uint32_t count)
@@ -20,12 +21,12 @@ static bool column_fits(struct slice lengths, struct slice bytes, uint32_t count
     return sum == bytes.len;
 }
 
-static struct slice next_of(struct slice lengths, struct slice bytes, uint32_t index, size_t *at)
+static bool keys_fit(struct slice lengths, struct slice keys, uint32_t count)
 {
-    size_t len = slice_u32_at(lengths, index);
-    struct slice piece = slice_of(bytes.data ? bytes.data + *at : NULL, len);
-    *at += len;
-    return piece;
+    bool fits = !lengths.len || column_fits(lengths, keys, count);
+    for (uint32_t i = 0; fits && lengths.len && i < count; i++)
+        fits = slice_u32_at(lengths, i) <= KEY_MAX_BYTES;
+    return fits;
 }
 
 static uint64_t id_at(const struct op *op, uint32_t index)
@@ -69,6 +70,26 @@ static int seen_before(struct store *s, struct batch *b, struct op *op, struct c
     }
     op->result = MUSTER_EINUSE;
     return error ? error : answer_again(s, b, op, key, &d);
+}
+
+/* Refuses a SUBMIT with in_order while a lower number is neither stored nor confirmed. */
+static int check_order(struct store *s, struct op *op, struct client *c)
+{
+    struct key k;
+    struct dec d;
+    if (c->gapless < c->record.confirmed)
+        c->gapless = c->record.confirmed;
+    if (c->gapless < op->submit.confirmed)
+        c->gapless = op->submit.confirmed;
+    for (; c->gapless < op->submit.number - 1; c->gapless++) {
+        int error =
+            row_get(s, TABLE_SUBMITTED, key_numbered(&k, op->submit.session, c->gapless + 1), &d);
+        if (error == MUSTER_ENOTFOUND)
+            op->result = MUSTER_EBUSY;
+        if (error)
+            return op->result ? 0 : error;
+    }
+    return 0;
 }
 
 static int note_number(struct store *s, const struct op *op, struct client *c)
@@ -119,17 +140,17 @@ static int submit_plain(struct store *s, struct op *op, struct lane *lane, struc
         struct enc patch = {frame + FRAME_OVERHEAD + JOB_ID_OFFSET};
         enc_u64(&patch, id);
         e.at = args_at;
-        enc_raw(&e, next_of(col->arg_lengths, col->args, i, &col->arg_at));
+        enc_raw(&e, column_shift(&col->arg_lengths, &col->args));
         struct slice key = key_ready(&k, lane->number, head.priority, id);
         error = row_put(s, &e, TABLE_READY, key, PUT_NEW);
     }
     return error;
 }
 
-/* Stores one job of a SUBMIT that has keys or a time, or comes from a schedule. A ready job with an
- * empty key is still a plain job. */
+/* Stores one job of a SUBMIT that has keys or a time, or comes from a schedule. A ready job with
+ * empty keys is still a plain job. */
 static int put_one(struct store *s, const struct op *op, struct lane *lane, uint64_t id, bool keyed,
-                   struct slice args)
+                   const struct job_spec *spec, struct slice args)
 {
     unsigned flags = op->submit.flags | (keyed ? JOB_KEYED : 0);
     struct job_head head = {.id = id,
@@ -141,10 +162,10 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
                             .flags = (uint16_t)flags,
                             .priority = op->submit.priority,
                             .state = op->submit.state};
-    if (head.state == JOB_READY && !keyed && !(head.flags & JOB_SCHEDULE)) {
+    if (head.state == JOB_READY && !keyed && !spec->group_key.len && !(head.flags & JOB_SCHEDULE)) {
         lane->queue->record.counters.ready++;
         int error = lane_use_priority(s, lane, head.priority);
-        return error ? error : ready_put_inline(s, &head, op->submit.spec, args);
+        return error ? error : ready_put_inline(s, &head, spec, args);
     }
     head.flags |= JOB_HAS_ROW;
     if (head.state == JOB_SCHEDULED) {
@@ -152,22 +173,24 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
         head.delay_ms = op->submit.delay_ms;
     }
     lane->rows++;
-    int error = job_put(s, &head, op->submit.spec, args);
+    int error = job_put(s, &head, spec, args);
     return error ? error : place_enter(s, lane, &head, 0);
 }
 
-/* *ret_new is false if the key was already used and nothing was written. */
+/* *ret_new is false if no job was stored: its idempotency key is in use, or it was merged into the
+ * holder of its unique key. That job then gets the idempotency key, so every unique job counts as
+ * keyed. */
 static int submit_one(struct store *s, struct op *op, struct lane *lane, struct columns *col,
                       uint32_t index, bool *ret_new)
 {
-    uint64_t id = id_at(op, index);
-    struct slice args = next_of(col->arg_lengths, col->args, index, &col->arg_at);
-    struct slice key = SLICE_EMPTY;
-    *ret_new = true;
-    if (col->key_lengths.len)
-        key = next_of(col->key_lengths, col->keys, index, &col->key_at);
-    if (key.len) {
-        uint8_t *outcome = &op->submit.outcomes[index];
+    const struct job_spec spec = job_keys_shift(&col->job_keys, op->submit.spec);
+    struct slice args = column_shift(&col->arg_lengths, &col->args);
+    struct slice key = column_shift(&col->key_lengths, &col->keys);
+    uint64_t holder = 0;
+    uint8_t outcome = SUBMIT_NEW;
+    int error = spec.unique_key.len ? unique_holder(s, lane->number, &spec, &holder) : 0;
+    uint64_t id = holder ? holder : id_at(op, index);
+    if (!error && key.len) {
         const struct claim c = {.queue = lane->queue_name,
                                 .key = key,
                                 .id = id,
@@ -175,12 +198,22 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
                                 .args = args,
                                 .settled = op->submit.settled,
                                 .temporary = op->submit.temporary_keys};
-        int error = key_claim(s, &c, outcome, &op->submit.ids[index]);
-        *ret_new = *outcome == SUBMIT_NEW;
-        if (error || !*ret_new)
-            return error;
+        error = key_claim(s, &c, &outcome, &id);
     }
-    return put_one(s, op, lane, id, key.len > 0, args);
+    if (!error && holder && outcome == SUBMIT_NEW) {
+        outcome = SUBMIT_DUPLICATE;
+        error = spec.debounce_ms ? unique_debounce(s, op, holder, args) : 0;
+    }
+    if (op->submit.outcomes) {
+        op->submit.outcomes[index] = outcome;
+        op->submit.ids[index] = id;
+    }
+    *ret_new = outcome == SUBMIT_NEW;
+    if (error || !*ret_new)
+        return error;
+    if (spec.unique_key.len)
+        error = unique_claim(s, lane->number, spec.unique_key, id);
+    return error ? error : put_one(s, op, lane, id, key.len || spec.unique_key.len, &spec, args);
 }
 
 /* If all jobs are new, outcomes and ids stay NULL. */
@@ -188,13 +221,11 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
                        struct columns *col, uint64_t *ret_new)
 {
     uint32_t count = op->submit.count;
-    if (col->key_lengths.len) {
+    if (col->key_lengths.len || col->job_keys.unique_lengths.len) {
         op->submit.outcomes = batch_alloc(b, count);
         op->submit.ids = batch_alloc(b, count * sizeof(uint64_t));
         if (!op->submit.outcomes || !op->submit.ids)
             return store_nomem(s);
-        for (uint32_t i = 0; i < count; i++)
-            op->submit.ids[i] = id_at(op, i);
     }
     int error = lane_touch(s, lane);
     *ret_new = 0;
@@ -219,14 +250,13 @@ static bool verdict_fits(const struct op *op)
 static int refusal(const struct store *s, const struct op *op, const struct lane *lane)
 {
     uint32_t count = op->submit.count;
+    const struct job_keys *own = &op->submit.job_keys;
     bool fits = column_fits(op->submit.arg_lengths, op->submit.args, count) &&
                 op->submit.priority < PRIORITY_COUNT && verdict_fits(op) &&
                 (op->submit.state == JOB_READY || op->submit.state == JOB_SCHEDULED);
-    if (fits && op->submit.key_lengths.len)
-        fits = column_fits(op->submit.key_lengths, op->submit.keys, count);
-    for (uint32_t i = 0; fits && op->submit.key_lengths.len && i < count; i++)
-        fits = slice_u32_at(op->submit.key_lengths, i) <= KEY_MAX_BYTES;
-    if (!fits)
+    if (!fits || !keys_fit(op->submit.key_lengths, op->submit.keys, count) ||
+        !keys_fit(own->group_lengths, own->group_keys, count) ||
+        !keys_fit(own->unique_lengths, own->unique_keys, count))
         return MUSTER_EINVAL;
     if (s->refuse)
         return s->refuse;
@@ -238,9 +268,10 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
     struct columns col = {.arg_lengths = op->submit.arg_lengths,
                           .args = op->submit.args,
                           .key_lengths = op->submit.key_lengths,
-                          .keys = op->submit.keys};
-    bool plain =
-        op->submit.state == JOB_READY && !col.key_lengths.len && !(op->submit.flags & JOB_SCHEDULE);
+                          .keys = op->submit.keys,
+                          .job_keys = op->submit.job_keys};
+    bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
+                 !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE);
     uint64_t fresh = op->submit.count;
     int error = queue_touch(s, lane->queue);
     if (!error && plain)
@@ -280,13 +311,14 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     if (!lane)
         return store_misuse(s, "a SUBMIT names a lane that is not there", op->submit.lane);
     op->result = refusal(s, op, lane);
-    if (op->result)
-        return 0;
-    if (op->submit.verdict)
+    if (!op->result && client && op->submit.in_order)
+        error = check_order(s, op, client);
+    if (!error && !op->result && op->submit.verdict)
         error = verdict_carry_out(s, op->submit.verdict, &op->result);
     if (error || op->result)
         return error;
-    error = format_need(s, spec_format(op->submit.spec));
+    bool grouped = job_keys_any(&op->submit.job_keys);
+    error = format_need(s, grouped ? STORE_FORMAT_FLOW : spec_format(op->submit.spec));
     if (!error)
         error = carry_out(s, b, op, lane);
     if (!error)

@@ -1,9 +1,11 @@
-/* claim.c: idempotency keys: (queue, key) -> the job that holds it.
+/* claim.c: idempotency keys, (queue, key), and unique keys, (lane, key) -> the job that holds it.
  *
- * Jobs do not know their keys. When someone cancels or deletes a job that has one, a row in the
- * same table (empty queue name, job's id) marks the key as free. Its `hash` is the broker epoch
- * from which this applies, once the runs from before that epoch are settled; 0: immediately. */
+ * Jobs do not know their idempotency keys. When someone cancels or deletes a job that has one, a
+ * row in the same table (empty queue name, job's id) marks the key as free. Its `hash` is the
+ * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
+ * immediately. */
 #include "broker/store/inner.h"
+#include "broker/store/tables/unique.h"
 #include "broker/store/tables/value_hash.h"
 
 #define TEMPORARY_AGE_MS 600000
@@ -166,4 +168,77 @@ int op_stopped(struct store *s, struct batch *b, struct op *op)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     r.hash = op->stopped.goes_on ? s->epoch + 1 : 0;
     return put(s, key, &r);
+}
+
+/* ---- unique keys ----
+ *
+ * A row counts only while its job exists, so nothing has to be done when the job ends. To
+ * key_is_over() it is a very old idempotency key. */
+
+/* Begins like the idempotency key of a queue whose name nobody can have. */
+static struct slice key_unique(struct key *k, uint32_t lane, struct slice key)
+{
+    k->len = 0;
+    key_add_u8(k, 1);
+    key_add_u8(k, 0);
+    key_add_u32(k, lane);
+    key_add_bytes(k, key);
+    return key_slice(k);
+}
+
+/* The submit says how long it may be merged: one that needs a run after it always gets one. */
+static bool absorbs(const struct store *s, const struct record *job, const struct job_spec *submit)
+{
+    bool expired = job->spec.expires_ms && job->spec.expires_ms <= s->now_ms;
+    if (expired || job->head.state == JOB_PARKED)
+        return false;
+    return submit->unique_until || !(job->head.flags & JOB_STARTED);
+}
+
+int unique_holder(struct store *s, uint32_t lane, const struct job_spec *spec, uint64_t *ret_id)
+{
+    struct key k;
+    struct key_record row;
+    struct record job;
+    *ret_id = 0;
+    int error = get(s, key_unique(&k, lane, spec->unique_key), &row);
+    if (!error)
+        error = job_get(s, row.id, &job);
+    if (!error && absorbs(s, &job, spec))
+        *ret_id = row.id;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+int unique_claim(struct store *s, uint32_t lane, struct slice key, uint64_t id)
+{
+    struct key k;
+    return put(s, key_unique(&k, lane, key), &(struct key_record){.id = id});
+}
+
+/* The core may have the job in memory, so its due time stays until the core reports it. */
+int unique_debounce(struct store *s, const struct op *op, uint64_t holder, struct slice args)
+{
+    struct record job;
+    int error = job_get(s, holder, &job);
+    if (error)
+        return error;
+    if (job.head.state == JOB_SCHEDULED && !(job.head.flags & JOB_BLOCKED)) {
+        const struct job_spec *first = job.spec.debounce_ms ? &job.spec : op->submit.spec;
+        uint64_t latest_ms = job.head.created_ms + first->debounce_max_ms;
+        job.spec.postponed_ms = op->submit.due_ms < latest_ms ? op->submit.due_ms : latest_ms;
+    }
+    return job_put(s, &job.head, &job.spec, args);
+}
+
+/* A person who runs the job now also changes its due time, and is obeyed. */
+void unique_postpone(const struct job_head *old, struct job_head *head, struct job_spec *spec)
+{
+    uint64_t until_ms = spec->postponed_ms;
+    spec->postponed_ms = 0;
+    if (until_ms <= old->due_ms || head->state != JOB_READY || head->due_ms != old->due_ms)
+        return;
+    head->state = JOB_SCHEDULED;
+    head->due_ms = until_ms;
+    head->delay_ms = until_ms - old->due_ms;
+    head->flags &= ~(uint32_t)JOB_AT;
 }
