@@ -23,14 +23,7 @@ static bool has_slot(const struct app *a)
 /* Waiting suspects keep their slots if a process will be ready for them soon. */
 static uint32_t reserved_slots(const struct app *a)
 {
-    if (!a->waiting_count)
-        return 0;
-    LIST_FOREACH (it, &a->processes) {
-        const struct app_process *p = process_at(it);
-        if (p->extra && p->stage == APP_STARTING && !is_late(p))
-            return a->waiting_count;
-    }
-    return 0;
+    return a->waiting_count && processes_expect_extra(a) ? a->waiting_count : 0;
 }
 
 static bool takes_job(const struct app_process *p)
@@ -84,21 +77,28 @@ static void dispatch_suspects(struct app *a)
     }
 }
 
+/* After a crash, until a process is ready. A job that waited here would overtake the suspects. */
+static bool is_recovering(const struct app *a)
+{
+    return a->suspects.count && !dispatch_capacity(a);
+}
+
 /* Returns false if the first job has to stay in the queue. */
 static bool dispatch_first(struct app *a)
 {
     struct job *job = a->queue;
     uintptr_t group_size = a->suspects.count ? (uintptr_t)idmap_get(&a->suspects, job->id) : 0;
-    bool known = app_hello_has_kind(&a->hello, job->lane->kind); /* the code may have changed */
     struct app_process *p = least_busy(a);
+    bool known = app_hello_has_kind(&a->hello, job->lane->kind); /* the code may have changed */
+    bool unwanted = !known || (!p && !group_size && is_recovering(a));
     struct app_run *r;
 
-    if (!p && !group_size && known && atomic_load(&job->stage) == STAGE_WAITING)
+    if (!p && !group_size && !unwanted && atomic_load(&job->stage) == STAGE_WAITING)
         return false;
     a->queue = job->next;
     if (!a->queue)
         a->queue_end = &a->queue;
-    if (!job_claim(job, STAGE_RUNNING) || !known) {
+    if (!job_claim(job, STAGE_RUNNING) || unwanted) {
         run_return(a, job);
         return true;
     }

@@ -265,6 +265,13 @@ static bool needs_process(const struct app *a, bool *ret_extra)
                            c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
 
+bool processes_expect_extra(const struct app *a)
+{
+    bool extra;
+
+    return count_processes(a).idle_extras || (a->now_us >= a->start_us && needs_process(a, &extra));
+}
+
 static void start_wanted(struct app *a)
 {
     bool extra;

@@ -411,18 +411,6 @@ static void conclude_orphan(struct app_run *r, muster_run_t *run, bool alone, bo
     muster_run_fail(run, p->cause == CAUSE_BAD_LINE ? "bad_output" : "process_died", text, 0);
 }
 
-/* Jobs that were prefetched must not overtake the suspects, so they go back with them. */
-static void return_queue(struct app *a)
-{
-    while (a->queue) {
-        struct job *job = a->queue;
-        a->queue = job->next;
-        (void)job_claim(job, STAGE_RUNNING); /* unless it was revoked */
-        run_return(a, job);
-    }
-    a->queue_end = &a->queue;
-}
-
 void runs_orphan(struct app_process *p)
 {
     bool alone = p->run_count == 1, culprit = alone && is_culprit(p);
@@ -434,6 +422,4 @@ void runs_orphan(struct app_process *p)
         conclude_orphan(r, enter(r), alone, culprit);
         finish(p->app, r);
     }
-    if (half && !culprit)
-        return_queue(p->app);
 }

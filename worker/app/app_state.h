@@ -185,6 +185,8 @@ void runs_orphan(struct app_process *p);
 void processes_read(struct app *a);
 /* Starts, replaces and ends them as needed, and writes to them. */
 void processes_tend(struct app *a);
+/* Whether a process for suspects is idle, is starting, or is about to be started. */
+bool processes_expect_extra(const struct app *a);
 /* When processes_tend() has something to do. */
 uint64_t processes_due(const struct app *a);
 /* Gives it no more jobs, and ends it after the last one. */

@@ -83,6 +83,8 @@ elif LOG == int(PLACE):  # the descriptor was free
     CHANNEL.connect("\0" + os.environ["MUSTER_CHANNEL_SOCKET"])
 else:
     CHANNEL = socket.socket(fileno=int(PLACE))
+while "gate" in HELLO and not is_open(HELLO["gate"]):
+    threading.Event().wait(0.02)
 print("a banner", flush=True)
 send(**HELLO)
 for text in CHANNEL.makefile("rb"):

@@ -165,7 +165,11 @@ class Trouble(App):
         self.start("--slots=6")
         jobs = [self.running("--max-attempts=1", gate=f"gate{i}")[0] for i in range(6)]
         later = self.put(gate="gate")
+        self.hello(gate="hello")
         os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
+        wait_for(lambda: all(self.show(job)["attempts"] for job in jobs), "they are given back")
+        self.wait_state(later, "ready")
+        self.cluster.open_gate("hello")
         pids = {job: int(pid) for _, job, pid in self.wait_handled("job", count=12, timeout=9)[6:]}
         self.assertCountEqual(pids, jobs)
         last, *ended = [job for job in jobs if pids[job] == pids[jobs[0]]]
