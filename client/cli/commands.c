@@ -86,6 +86,7 @@ static const struct synonym first_words[] = {
     {"failed", "parked list"},
     {"cron", "schedule list"},
     {"schedules", "schedule list"},
+    {"limits", "limit list"},
     {"version", "--version"},
 };
 

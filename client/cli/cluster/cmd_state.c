@@ -9,19 +9,13 @@
 #include "proto/json/json.h"
 
 static const struct table_column queue_columns[] = {
-    {"QUEUE", "queue", TABLE_TEXT},
-    {"PAUSED", "paused", TABLE_TEXT},
-    {"READY", "ready", TABLE_NUMBER},
-    {"RUNNING", "running", TABLE_NUMBER},
-    {"SCHEDULED", "scheduled", TABLE_NUMBER},
-    {"PARKED", "parked", TABLE_NUMBER},
-    {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
-    {"IN/S", "submitted_per_s", TABLE_RATE},
-    {"OUT/S", "completed_per_s", TABLE_RATE},
-    {"FAIL/S", "failed_per_s", TABLE_RATE},
-    {"WAIT", "wait_ms.p95", TABLE_MS},
-    {"RUN", "run_ms.p95", TABLE_MS},
-    {0},
+    {"QUEUE", "queue", TABLE_TEXT},           {"PAUSED", "paused", TABLE_TEXT},
+    {"READY", "ready", TABLE_NUMBER},         {"RUNNING", "running", TABLE_NUMBER},
+    {"SCHEDULED", "scheduled", TABLE_NUMBER}, {"BLOCKED", "blocked", TABLE_NUMBER},
+    {"PARKED", "parked", TABLE_NUMBER},       {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
+    {"IN/S", "submitted_per_s", TABLE_RATE},  {"OUT/S", "completed_per_s", TABLE_RATE},
+    {"FAIL/S", "failed_per_s", TABLE_RATE},   {"WAIT", "wait_ms.p95", TABLE_MS},
+    {"RUN", "run_ms.p95", TABLE_MS},          {0},
 };
 
 typedef int ask_fn(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply);
@@ -48,13 +42,23 @@ static int ask(struct cli *cli, ask_fn *question, bool of_one, json_t **ret_tree
     return status;
 }
 
-static void print_rows(const struct cli *cli, const json_t *tree,
-                       const struct table_column *columns, const char *none)
+static void print_queues(const struct cli *cli, json_t *rows)
 {
-    if (tree && json_array_size(tree) == 0)
-        cli_note(cli, "%s", none);
-    if (tree)
-        table_print(cli, columns, tree);
+    struct table_column columns[sizeof queue_columns / sizeof queue_columns[0]];
+    size_t i;
+    json_t *row;
+    json_array_foreach(rows, i, row)
+    {
+        /* a job that waits for its group's turn is not ready, but only lacks a worker */
+        json_t *waiting = json_object_get(row, "oldest_waiting_s");
+        if (json_number_value(waiting) > json_number_value(json_object_get(row, "oldest_ready_s")))
+            (void)json_object_set(row, "oldest_ready_s", waiting);
+    }
+    if (json_array_size(rows) == 0)
+        cli_note(cli, "no queues: a queue is created when its first job is submitted");
+    memcpy(columns, queue_columns, sizeof columns);
+    table_drop_unused(columns, rows, (const char *[]){"blocked", NULL});
+    table_print(cli, columns, rows);
 }
 
 static int run_queues(struct cli *cli, const void *values, char **args, int count)
@@ -64,8 +68,8 @@ static int run_queues(struct cli *cli, const void *values, char **args, int coun
     (void)count;
     json_t *tree;
     int status = ask(cli, muster_queues, false, &tree);
-    print_rows(cli, tree, queue_columns,
-               "no queues: a queue is created when its first job is submitted");
+    if (tree)
+        print_queues(cli, tree);
     json_decref(tree);
     return status;
 }
@@ -149,10 +153,13 @@ const struct cli_command cmd_queues = {
     .run = run_queues,
     .of_all = true,
     .details =
-        "READY, RUNNING, SCHEDULED and PARKED count jobs. OLDEST is how long the oldest ready job\n"
-        "has been waiting. IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts\n"
-        "failed per second over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute\n"
-        "waited, and ran, no longer than this. --json has more.",
+        "READY, RUNNING, SCHEDULED, BLOCKED and PARKED count jobs; BLOCKED ones wait in the line "
+        "of\n"
+        "their group. OLDEST is how long the oldest job has been ready, or waiting for its "
+        "group's\n"
+        "turn. IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per\n"
+        "second over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and\n"
+        "ran, no longer than this. --json has more.",
 };
 const struct cli_command cmd_stats = {
     .run = run_stats,

@@ -136,12 +136,14 @@ void event_text_beat(const struct cli *cli, const struct msg_beat *beat)
 
 static void print_queue(const struct cli *cli, const json_t *q)
 {
-    static const char *const counts[] = {"ready",     "running", "scheduled", "parked",
-                                         "completed", "failed",  "lost"};
+    static const char *const counts[] = {"ready",  "running",   "scheduled", "blocked",
+                                         "parked", "completed", "failed",    "lost"};
     bool paused = json_is_true(json_object_get(q, "paused"));
     printf("  queue %s%s%s:", json_text(q, "queue"), paused ? " " : "", paused ? "(paused)" : "");
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
         json_int_t count = json_integer_value(json_object_get(q, counts[i]));
+        if (!count && strcmp(counts[i], "blocked") == 0)
+            continue; /* most queues have no groups */
         const char *colour = count ? table_state_colour(cli, counts[i]) : "";
         printf("%s %s%" JSON_INTEGER_FORMAT " %s%s", i ? "," : "", colour, count, counts[i],
                *colour ? cli_colour(cli, "reset") : "");

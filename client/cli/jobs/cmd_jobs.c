@@ -229,7 +229,8 @@ static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct 
     bool more = true;
     int status = EXIT_DONE;
     while (more && !status) {
-        int error = muster_cancel_all(cli->client, &filter, before, cli_timeout_ms(cli), &reply);
+        int error = client_cancel_all(cli->client, &filter, v->found.group, before,
+                                      cli_timeout_ms(cli), &reply);
         if (error)
             progress_clear(&c->progress);
         status = error ? cli_reply_error(cli, error, reply, "") : add_slice(cli, c, reply);
@@ -313,7 +314,8 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     if (status)
         return status;
     progress_begin(&c.progress, !cli->json, 0, clock_ms());
-    status = search_given(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
+    bool by_listing = v->found.text || v->found.since.given || v->found.until.given;
+    status = by_listing ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
     if (cli->json)
         printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
     else if (c.running)
@@ -330,12 +332,13 @@ static int run_cancel(struct cli *cli, const void *values, char **args, int coun
     const struct cancel_values *v = values;
     bool filtered = v->queue || v->kind || v->state || search_given(&v->found);
     if (count > 0 ? filtered || v->all : !filtered && !v->all)
-        return cli_usage(cli, "cancel", "cancel needs IDs, or --queue, --kind or --all");
+        return cli_usage(cli, "cancel", "cancel needs IDs, or --queue, --kind, --group or --all");
     if (count == 0 && v->all && (v->queue || v->kind))
         return cli_usage(cli, "cancel", "--all cannot be combined with --queue or --kind");
-    if (count == 0 && !v->all && !v->queue && !v->kind)
-        return cli_usage(cli, "cancel",
-                         "--state, --text, --since and --until need --queue, --kind or --all");
+    if (count == 0 && !v->all && !v->queue && !v->kind && !v->found.group)
+        return cli_usage(
+            cli, "cancel",
+            "--state, --text, --since and --until need --queue, --kind, --group or --all");
     if (count == 0)
         return cancel_matching(cli, v);
     return each(cli, "cancel", cancel_some, cli, cli_timeout_ms(cli), args, count,

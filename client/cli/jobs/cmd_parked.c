@@ -241,7 +241,7 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
         return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
     if (!v->all && (v->queue || v->kind || search_given(&v->found)))
         return cli_usage(cli, order->command,
-                         "--queue, --kind, --text, --since and --until need --all");
+                         "--queue, --kind, --group, --text, --since and --until need --all");
     int status = search_check(cli, order->command, &v->found);
     if (!status && !v->all)
         status = cli_ids(cli, order->command, args, count, &ids);

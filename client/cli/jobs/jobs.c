@@ -15,7 +15,9 @@ static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},
     {"KIND", "kind", TABLE_TEXT},
     {"QUEUE", "queue", TABLE_TEXT},
+    {"GROUP", "group_key", TABLE_TEXT},
     {"STATE", "state", TABLE_TEXT},
+    {"WAITS", "held_back", TABLE_TEXT},
     {"PRIO", "priority", TABLE_NUMBER},
     {"FAILED", "failures", TABLE_NUMBER},
     {"LOST", "losses", TABLE_NUMBER},
@@ -43,6 +45,15 @@ static void add_error_text(json_t *job)
         (void)json_object_set_new(
             job, "error_text",
             json_sprintf("%s%s%s", code, message && *message ? ": " : "", message ? message : ""));
+}
+
+bool job_is_held_back(struct slice reason)
+{
+    static const char *const reasons[] = {"limit", "rate", "hold", "turn", "group"};
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
+        if (slice_is(reason, reasons[i]))
+            return true;
+    return false;
 }
 
 static void print_log(const struct cli *cli, const char *log)
@@ -120,6 +131,16 @@ static void print_progress(const struct cli *cli, const json_t *job)
     json_decref(value);
 }
 
+/* Most jobs have none of these. */
+static void print_group(const struct cli *cli, const json_t *job)
+{
+    static const char *const keys[] = {"group_key",    "ordered",  "skip_parked",  "unique_key",
+                                       "unique_until", "debounce", "debounce_max", "blocked"};
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        if (!json_is_false(json_object_get(job, keys[i])))
+            table_print_field(cli, TABLE_FIELD_WIDTH, keys[i], json_object_get(job, keys[i]));
+}
+
 bool jobs_print_one(const struct cli *cli, struct slice entry)
 {
     static const char *const plain[] = {"id",       "kind",       "queue",        "state",
@@ -142,6 +163,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     if (json_is_string(json_object_get(job, "unwatched")))
         printf("%-*s its worker is older and does not watch %s\n", TABLE_FIELD_WIDTH, "",
                json_string_value(json_object_get(job, "unwatched")));
+    print_group(cli, job);
     print_progress(cli, job);
     const json_t *waits = json_object_get(job, "waits");
     table_print_field(cli, TABLE_FIELD_WIDTH, "waits", json_object_get(waits, "reason"));
@@ -247,12 +269,20 @@ void jobs_flush(struct jobs_out *out)
         out->summed += json_array_size(out->page);
     json_array_foreach(out->page, index, job)
     {
+        const char *reason = json_text(json_object_get(job, "waits"), "reason");
+        if (job_is_held_back(slice_str(reason)))
+            (void)json_object_set_new(job, "held_back", json_string(reason));
         add_error_text(job);
         if (out->brief && !out->sum)
             print_brief(out, job);
     }
+    if (!out->widths[0]) { /* the first page decides */
+        memcpy(out->columns, job_columns, sizeof job_columns);
+        table_drop_unused(out->columns, out->page,
+                          (const char *[]){"group_key", "held_back", NULL});
+    }
     if (!out->brief)
-        table_print_part(out->cli, job_columns, out->page, out->widths);
+        table_print_part(out->cli, out->columns, out->page, out->widths);
     (void)json_array_clear(out->page);
 }
 

@@ -25,6 +25,7 @@ struct jobs_out {
     bool unhappy;     /* some job is parked, cancelled or expired */
     int status;       /* for the first job that was missing or in another state */
     json_t *page;     /* for people: not printed yet */
+    struct table_column columns[TABLE_COLUMNS_MAX];
     int widths[TABLE_COLUMNS_MAX]; /* of the table so far */
 };
 
@@ -51,6 +52,9 @@ typedef int jobs_ask_fn(void *user, const uint64_t *ids, size_t count, uint64_t 
                         muster_reply_t **ret_reply);
 int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
               uint64_t timeout_ms);
+
+/* Whether this is the reason of a job that waits because of a limit, a hold or its group. */
+bool job_is_held_back(struct slice reason);
 
 /* Prints a job with all details, for people. Returns false if it cannot be read. */
 bool jobs_print_one(const struct cli *cli, struct slice entry);

@@ -6,17 +6,20 @@
 #include <string.h>
 
 #include "client/lib/brokers_status.h"
+#include "client/lib/limits.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/search.h"
 
 bool search_given(const struct search_values *v)
 {
-    return v->text || v->since.given || v->until.given;
+    return v->group || v->text || v->since.given || v->until.given;
 }
 
 int search_check(const struct cli *cli, const char *command, const struct search_values *v)
 {
+    if (v->group && group_key_fault(v->group))
+        return cli_usage(cli, command, "--group: %s", group_key_fault(v->group));
     if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* it would match every job */
         return cli_usage(cli, command, "--text needs a word");
     if (!v->text || client_search_fits(v->text))
@@ -29,7 +32,7 @@ struct client_search search_of(const struct search_values *v)
 {
     uint64_t until_ms = v->until.given && !v->until.value ? 1 : v->until.value; /* 0: no limit */
     return (struct client_search){
-        .text = v->text, .since_ms = v->since.value, .until_ms = until_ms};
+        .group_key = v->group, .text = v->text, .since_ms = v->since.value, .until_ms = until_ms};
 }
 
 int search_whole(const struct cli *cli)

@@ -1,5 +1,5 @@
-/* search_options.h: the options --text, --since and --until, which find jobs for several commands.
- */
+/* search_options.h: the options --group, --text, --since and --until, which find jobs for several
+ * commands. */
 #ifndef CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
 #define CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
 
@@ -7,7 +7,7 @@
 #include "client/lib/client.h"
 
 struct search_values {
-    const char *text;
+    const char *group, *text;
     struct option_number since, until;
 };
 
@@ -17,16 +17,18 @@ struct search_values {
     }
 /* Their rows, for the struct of a command that has them in `member`. */
 #define SEARCH_ROWS(type, member)                                                                  \
-    SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                       \
-               "only jobs with all of these words in kind, args, error or result",                 \
-               offsetof(type, member.text)),                                                       \
+    SEARCH_ROW("group", OPTION_TEXT, "GROUP", "only jobs of this group",                           \
+               offsetof(type, member.group)),                                                      \
+        SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
+                   "only jobs with all of these words in kind, args, error or result",             \
+                   offsetof(type, member.text)),                                                   \
         SEARCH_ROW("since", OPTION_PAST, "TIME", "only jobs submitted at this time or later",      \
                    offsetof(type, member.since)),                                                  \
         SEARCH_ROW("until", OPTION_PAST, "TIME", "only jobs submitted before this time",           \
                    offsetof(type, member.until))
 
 bool search_given(const struct search_values *v);
-/* Returns 0, or the exit status after reporting what is wrong with the text. */
+/* Returns 0, or the exit status after reporting what is wrong with the group or the text. */
 int search_check(const struct cli *cli, const char *command, const struct search_values *v);
 struct client_search search_of(const struct search_values *v);
 

@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "client/cli/jobs/jobs.h"
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
@@ -134,7 +135,8 @@ static void draw_progress(struct wait_display *w, struct slice job)
 
 static void look_at_one(struct wait_display *w, struct slice job)
 {
-    char text[160] = "", reason[140];
+    char text[720] = "", reason[700], gist[sizeof w->said];
+    struct slice waits = field_value(job, "waits");
     enum job_state state = field_job_state(job);
     progress_clear(&w->line);
     say_attempts(w, job);
@@ -143,9 +145,12 @@ static void look_at_one(struct wait_display *w, struct slice job)
         (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(field_text(job, "worker")));
     else if (*reason && !waits_for_retry(job)) /* that was reported with the attempt */
         (void)snprintf(text, sizeof text, "waits: %s", reason);
-    if (*text && strcmp(text, w->said) != 0)
+    (void)snprintf(gist, sizeof gist, "%.150s", text);
+    if (job_is_held_back(field_text(waits, "reason"))) /* its figures change all the time */
+        (void)snprintf(gist, sizeof gist, "%.*s", SLICE_FMT(field_text(waits, "reason")));
+    if (*text && strcmp(gist, w->said) != 0)
         say(job, text);
-    (void)snprintf(w->said, sizeof w->said, "%s", text);
+    memcpy(w->said, gist, sizeof gist);
     draw_progress(w, job);
 }
 
@@ -157,11 +162,12 @@ static bool is_away(struct slice job)
     return slice_is(field_text(field_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
 }
 
-/* It will not run unless somebody does something. */
+/* It waits for more than a busy worker. */
 static bool is_stuck(struct slice job)
 {
     struct slice reason = field_text(field_value(job, "waits"), "reason");
-    return slice_is(reason, "no_worker") || slice_is(reason, "paused");
+    return slice_is(reason, "no_worker") || slice_is(reason, "paused") ||
+           (job_is_held_back(reason) && !slice_is(reason, "turn"));
 }
 
 void wait_display_put_obstacle(struct slice job, char *text, size_t size)

@@ -23,6 +23,7 @@ const char *table_state_colour(const struct cli *cli, const char *state)
         {"timeout", "red"},     {"snoozed", "blue"},   {"released", "yellow"},
         {"paused", "yellow"},   {"fired", "green"},    {"skipped", "yellow"},
         {"missed", "red"},      {"error", "red"},      {"owed", "red"},
+        {"blocked", "blue"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(rows[i].state, state) == 0)
@@ -185,6 +186,31 @@ static void measure(struct layout *l, const json_t *array)
             free(cell);
         }
     }
+}
+
+static bool is_used(const json_t *array, const char *key)
+{
+    size_t index;
+    json_t *object;
+    json_array_foreach(array, index, object)
+    {
+        const json_t *value = json_object_get(object, key);
+        if (json_is_string(value) || json_is_true(value) || json_number_value(value) > 0)
+            return true;
+    }
+    return false;
+}
+
+void table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys)
+{
+    struct table_column *to = columns;
+    for (; columns->title; columns++) {
+        bool optional = *keys && strcmp(*keys, columns->key) == 0;
+        keys += optional;
+        if (!optional || is_used(array, columns->key))
+            *to++ = *columns;
+    }
+    *to = *columns;
 }
 
 int table_width(const struct table_column *columns, const json_t *array)

@@ -67,6 +67,16 @@ static void restart_from(struct up *up, enum part_id first)
         up->stop_from = first;
 }
 
+static void set_again(struct up *up, enum section section, enum part_id id)
+{
+    const char *name = section_names[section];
+    if (!up->config.hashes[section])
+        dev_log(up, "warn", "the %s still apply; to remove them, write `%s: {}`", name, name);
+    up->parts[id].proven = false;
+    if (up->parts[id].pid)
+        part_stop(up, id);
+}
+
 static void apply_config(struct up *up)
 {
     static const struct {
@@ -89,13 +99,10 @@ static void apply_config(struct up *up)
         if (section == SECTION_WEB && !up->options->listen)
             up->listen[0] = '\0';
     }
-    if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS]) {
-        if (!up->config.hashes[SECTION_DEFAULTS])
-            dev_log(up, "warn", "the defaults still apply; to remove them, write `defaults: {}`");
-        up->parts[PART_DEFAULTS].proven = false;
-        if (up->parts[PART_DEFAULTS].pid)
-            part_stop(up, PART_DEFAULTS);
-    }
+    if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS])
+        set_again(up, SECTION_DEFAULTS, PART_DEFAULTS);
+    if (before[SECTION_LIMITS] != up->config.hashes[SECTION_LIMITS])
+        set_again(up, SECTION_LIMITS, PART_LIMITS);
     for (struct part *p = up->parts; p < up->parts + PART_COUNT; p++) {
         if (p->state == PART_IDLE && !p->proven)
             p->state = PART_DUE;

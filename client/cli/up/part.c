@@ -33,6 +33,7 @@ static const struct {
 } rows[PART_COUNT] = {
     [PART_BROKER] = {"the broker", "musterd: ready ", SECTION_BROKER, true},
     [PART_DEFAULTS] = {"muster defaults", NULL, SECTION_DEFAULTS, false},
+    [PART_LIMITS] = {"muster limit", NULL, SECTION_LIMITS, false},
     [PART_WEB] = {"muster web", "muster web: ready ", SECTION_WEB, true},
     [PART_JOB_LINES] = {"the display of jobs", JOB_LINES_READY, SECTION_WEB, false},
     [PART_SCHEDULER] = {"the scheduler", "muster scheduler: ready ", SECTION_SCHEDULES, true},
@@ -224,8 +225,8 @@ void part_ended(struct up *up, enum part_id id, int status)
     p->due_ms = 0;
     if (meant)
         return;
-    /* wrong defaults at a reload change nothing, and wait for the next one */
-    if (id == PART_DEFAULTS &&
+    /* wrong defaults or limits at a reload change nothing, and wait for the next one */
+    if (part_runs_once(id) &&
         (status == 0 || (!up->dev && up->announced && status == W_EXITCODE(EXIT_USAGE, 0)))) {
         p->state = PART_IDLE;
         p->proven = true;

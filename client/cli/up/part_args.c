@@ -118,12 +118,22 @@ static void add_command(struct words *w, const struct up *up, const char *comman
     add(w, command);
 }
 
-static void defaults_words(struct words *w, const struct up *up)
+static void add_replace(struct words *w, const struct up *up, const char *command)
 {
-    add_command(w, up, "defaults");
+    add_command(w, up, command);
     add(w, "set");
     add(w, "--replace");
     add_option(w, "file", up->config.path);
+}
+
+static void defaults_words(struct words *w, const struct up *up)
+{
+    add_replace(w, up, "defaults");
+}
+
+static void limits_words(struct words *w, const struct up *up)
+{
+    add_replace(w, up, "limit");
 }
 
 /* In production, a file that is missing or empty by mistake must not delete the schedules. */
@@ -144,6 +154,8 @@ bool part_wanted(const struct up *up, enum part_id id)
 {
     if (id == PART_DEFAULTS)
         return up->config.hashes[SECTION_DEFAULTS];
+    if (id == PART_LIMITS)
+        return up->config.hashes[SECTION_LIMITS];
     if (id == PART_JOB_LINES)
         return up->dev;
     return id != PART_WORKER || up->app || up->options->app_listen ||
@@ -162,9 +174,9 @@ static bool has_production_store(const struct up *up)
 int part_become(struct up *up, enum part_id id)
 {
     static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
-        [PART_BROKER] = broker_words, [PART_DEFAULTS] = defaults_words,
-        [PART_WEB] = web_words,       [PART_SCHEDULER] = scheduler_words,
-        [PART_WORKER] = worker_words,
+        [PART_BROKER] = broker_words,       [PART_DEFAULTS] = defaults_words,
+        [PART_LIMITS] = limits_words,       [PART_WEB] = web_words,
+        [PART_SCHEDULER] = scheduler_words, [PART_WORKER] = worker_words,
     };
     struct words w = {0};
     if (id == PART_BROKER && has_production_store(up))

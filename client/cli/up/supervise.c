@@ -142,10 +142,11 @@ static void reload(struct up *up)
 {
     if (!up->dev)
         read_config_again(up);
-    if (up->parts[PART_DEFAULTS].state == PART_IDLE)
-        up->parts[PART_DEFAULTS].state = PART_DUE;
-    for (enum part_id id = 0; id < PART_COUNT; id++)
+    for (enum part_id id = 0; id < PART_COUNT; id++) {
+        if (part_runs_once(id) && up->parts[id].state == PART_IDLE)
+            up->parts[id].state = PART_DUE;
         part_reload(up, id);
+    }
 }
 
 static int open_signals(void)

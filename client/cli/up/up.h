@@ -24,6 +24,7 @@ struct up_options {
 enum part_id {
     PART_BROKER,
     PART_DEFAULTS, /* sets them, and exits */
+    PART_LIMITS,   /* the same */
     PART_WEB,
     PART_JOB_LINES,
     PART_SCHEDULER,
@@ -90,6 +91,12 @@ struct up {
 static inline const char *up_name(const struct up *up)
 {
     return up->dev ? "dev" : "up";
+}
+
+/* Whether the part only hands a section to the broker. */
+static inline bool part_runs_once(enum part_id id)
+{
+    return id == PART_DEFAULTS || id == PART_LIMITS;
 }
 
 static inline bool begins(const char *text, const char *start)
