@@ -54,7 +54,9 @@ struct spans {
 struct queue_view {
     struct queue_info info;
     uint64_t running;
-    uint64_t oldest_ready_ms; /* 0: none is ready */
+    uint64_t oldest_ready_ms;   /* 0: none is ready */
+    uint64_t oldest_waiting_ms; /* of the jobs that wait only for a worker; 0: none does */
+    uint64_t holds;             /* that its jobs have asked for since the start */
     struct figures figures;
     const struct spans *spans; /* NULL unless metrics were requested */
 };
@@ -167,6 +169,11 @@ struct action {
             uint32_t count;
             bool one; /* only the one that was set, not a list */
         } defaults;
+        struct {
+            const struct limit_view *views;
+            uint32_t count;
+            bool one; /* only the one that was set, not a list */
+        } limits;
         struct batch *batch;
         struct {
             enum topic topic;

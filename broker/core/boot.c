@@ -72,6 +72,7 @@ void core_on_boot(struct core *core, const struct event *event)
     core->id_counter = boot->id_high >> 8;
     core->smooth_offset = (int64_t)event->wall_ms - (int64_t)event->now_ms;
     core->clock_second = core_serving_ms(core) / 1000;
+    limiters_boot(core, boot);
     boot_queues(core, boot);
     boot_lanes(core, boot);
     for (uint32_t i = 0; i < boot->worker_count; i++)

@@ -38,6 +38,7 @@ static void init_containers(struct core *core)
     strmap_init(&core->clients_by_id);
     schedules_init(core);
     defaults_init(core);
+    limiters_init(core);
 }
 
 struct core *core_new(const struct core_options *options)
@@ -140,6 +141,7 @@ void core_destroy(struct core **ref)
     defaults_fini(core);
     meters_fini(core);
     lanes_fini(core);
+    limiters_fini(core);
     heap_fini(&core->due);
     heap_fini(&core->due_at);
     free_jobs(core); /* after the heaps that contain them */
@@ -241,6 +243,7 @@ void core_on_tick(struct core *core, const struct event *event)
     (void)event;
     sessions_tick(core);
     doubt_tick(core);
+    limiters_tick(core);
     run_clock_tick(core);
     due_tick(core);
     waiters_tick(core);
@@ -282,6 +285,7 @@ uint64_t core_next_deadline(const struct core *core)
     next = sooner(next, core->waiters_due);
     next = sooner(next, schedules_deadline(core));
     next = sooner(next, figures_deadline(core));
+    next = sooner(next, limiters_deadline(core));
     if (core->open && core->open->op_count > 0 && !core->open_urgent &&
         core->in_flight_count < IN_FLIGHT_MAX)
         next = sooner(next, core->open_since_ms + LAZY_MS);

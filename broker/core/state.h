@@ -144,6 +144,7 @@ struct core {
         struct strmap of_kinds, of_queues; /* name -> struct defaults */
         uint64_t batch;                    /* the last one that changed them */
     } defaults;
+    struct limiters limiters;
 
     /* rates and latencies */
     struct list meters;

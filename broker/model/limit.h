@@ -84,18 +84,20 @@ static inline bool limit_apply(const struct limit_change *change, struct limit *
 #define NS_PER_MS     1000000u
 #define RATE_AHEAD_NS (UINT64_C(1) << 62) /* 146 years, so that no sum overflows */
 
+/* The time that so many starts take, at most a burst. Rounded up, so that the rate is never
+ * exceeded. */
+static inline uint64_t rate_span_ns(const struct limit *l, uint64_t starts)
+{
+    return starts * ((l->rate_period_ms * NS_PER_MS + l->rate_count - 1) / l->rate_count);
+}
+
 /* How many jobs may start at once: by default a tenth of a second's worth, at least 1. */
 static inline uint32_t limit_burst(const struct limit *l)
 {
-    uint64_t tenth = (uint64_t)l->rate_count * 100 / l->rate_period_ms;
-    return l->burst ? l->burst : tenth > UINT32_MAX ? UINT32_MAX : tenth ? (uint32_t)tenth : 1;
-}
-
-/* The time that so many starts take. Rounded up, so that the rate is never exceeded. */
-static inline uint64_t rate_span_ns(const struct limit *l, uint64_t starts)
-{
-    uint64_t each = (l->rate_period_ms * NS_PER_MS + l->rate_count - 1) / l->rate_count;
-    return starts > RATE_AHEAD_NS / each ? RATE_AHEAD_NS : starts * each;
+    uint64_t burst = l->burst ? l->burst : (uint64_t)l->rate_count * 100 / l->rate_period_ms;
+    uint64_t most = RATE_AHEAD_NS / rate_span_ns(l, 1);
+    burst = burst < most ? burst : most;
+    return burst > UINT32_MAX ? UINT32_MAX : burst ? (uint32_t)burst : 1;
 }
 
 /* When the next job may start, if `reserved` others may start before it and are not charged yet.

@@ -1,6 +1,7 @@
 /* boot.c: reads the core's initial state: the epoch of this start, names, counters, marks,
  * sessions, and jobs that may have been handed out before. */
 #include "broker/store/boot.h"
+#include "broker/store/tables/limit_rows.h"
 #include "broker/store/tables/meta.h"
 
 /* An array that grows within a page. */
@@ -77,6 +78,17 @@ static int read_defaults(struct booting *x, const struct cursor *c)
         return store_damaged(x->s, TABLE_DEFAULTS, c->key);
     to->name = page_copy(x->page, to->name);
     return to->name.len && page_spec(x->page, &to->asked.spec) ? 0 : store_nomem(x->s);
+}
+
+static int read_limit(struct booting *x, const struct cursor *c)
+{
+    struct limit_row *to = add(x);
+    if (!to)
+        return MUSTER_ENOMEM;
+    if (!limit_row_decode(c->key, c->value, to))
+        return store_damaged(x->s, TABLE_LIMIT, c->key);
+    to->name = page_copy(x->page, to->name);
+    return to->name.len ? 0 : store_nomem(x->s);
 }
 
 static int read_table(struct booting *x, enum table table, size_t size,
@@ -214,6 +226,10 @@ int boot_read(struct store *s, struct boot *ret)
         error = read_table(&x, TABLE_DEFAULTS, sizeof(struct defaults), read_defaults);
     ret->defaults = (struct defaults *)(void *)x.list.items;
     ret->defaults_count = error ? 0 : x.list.count;
+    if (!error)
+        error = read_table(&x, TABLE_LIMIT, sizeof(struct limit_row), read_limit);
+    ret->limits = (struct limit_row *)(void *)x.list.items;
+    ret->limit_count = error ? 0 : x.list.count;
     if (!error)
         error = read_all_doubt(&x);
     return error ? error : boot_schedules(s, x.page, ret);

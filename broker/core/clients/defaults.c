@@ -180,14 +180,18 @@ void core_on_defaults_set(struct core *core, const struct event *e)
 
 /* ---- reporting defaults ---- */
 
+int name_order(struct slice a, struct slice b)
+{
+    int order = memcmp(a.data, b.data, a.len < b.len ? a.len : b.len);
+    return order ? order : (a.len > b.len) - (a.len < b.len);
+}
+
 static int by_name(const void *a, const void *b)
 {
     const struct defaults *x = a, *y = b;
-    size_t len = x->name.len < y->name.len ? x->name.len : y->name.len;
     if (x->of_kind != y->of_kind)
         return x->of_kind ? -1 : 1;
-    int order = memcmp(x->name.data, y->name.data, len);
-    return order ? order : (x->name.len > y->name.len) - (x->name.len < y->name.len);
+    return name_order(x->name, y->name);
 }
 
 /* Leaves out queues that the sender's key does not include. Answers at once, because answers that

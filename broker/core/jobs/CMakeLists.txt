@@ -1,5 +1,5 @@
 # Who gets which job, and what becomes of it.
 target_sources(
   muster_core PRIVATE
-  change.c dispatch.c due.c idle.c ignore_reasons.c jobs.c lanes.c marks.c may_start.c meter.c out.c
-  rights.c runclock.c sessions.c start_failures.c window.c)
+  change.c dispatch.c due.c holds.c idle.c ignore_reasons.c jobs.c lanes.c limiter.c marks.c
+  may_start.c meter.c out.c rights.c runclock.c sessions.c start_failures.c window.c)

@@ -7,6 +7,7 @@
 
 void take_slot(struct core *core, struct job *job, struct session *s)
 {
+    const struct lane *lane = lane_at(core, job->head.lane);
     window_leave(core, job);
     job->place = PLACE_OUT;
     job->session = s;
@@ -17,7 +18,8 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     list_push_back(&s->jobs, &job->link);
     s->out++;
     core->out++;
-    lane_at(core, job->head.lane)->queue->out++;
+    lane->queue->out++;
+    limiters_count(core, lane, LIMITED_TAKES_SLOT);
     run_clock_add(core, job);
 }
 
@@ -35,12 +37,15 @@ void grant_stopping(struct core *core, struct job *job)
 
 static void sent(struct core *core, struct job *job)
 {
+    const struct lane *lane = lane_at(core, job->head.lane);
     job->unsent = false;
-    lane_at(core, job->head.lane)->queue->uncommitted_ends++;
+    lane->queue->uncommitted_ends++;
+    limiters_count(core, lane, LIMITED_STARTS_AFTER_COMMIT);
 }
 
 void ungrant(struct core *core, struct job *job)
 {
+    const struct lane *lane = lane_at(core, job->head.lane);
     list_remove(&job->link);
     list_remove(&job->clock);
     job->session->out--;
@@ -49,7 +54,8 @@ void ungrant(struct core *core, struct job *job)
         drain_tell(core, job->session, job->session->batch);
     core->dispatch_wanted = true; /* a slot is free, even if there was credit before */
     if (job->place == PLACE_OUT)
-        lane_at(core, job->head.lane)->queue->out--;
+        lane->queue->out--;
+    limiters_count(core, lane, LIMITED_FREES_SLOT);
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
@@ -78,6 +84,8 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
 {
     struct band *aside[ASIDE_MAX], *found = NULL;
     uint32_t count = 0;
+    if (limiter_closed(q->limiter))
+        return NULL;
     while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
         struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);
         if (may_start(core, s, band, prefetch)) {
@@ -94,8 +102,15 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
     return found;
 }
 
+/* If not, later jobs wait, too. Otherwise they would be prefetched again and again, and a job under
+ * a rate would never find a free slot. */
+static bool goes_now(const struct band *band, bool prefetch)
+{
+    return band_ready(band) && !(prefetch && lane_has_rate(band->lane));
+}
+
 /* Smooth weighted round robin, as in nginx. If it is a queue's turn, and its next job waits for a
- * mark, the queue keeps its turn. */
+ * mark or a free slot, the queue keeps its turn. */
 static struct band *pick_by_weight(struct core *core, struct session *s, bool prefetch)
 {
     struct session_queue *winner = NULL;
@@ -110,7 +125,7 @@ static struct band *pick_by_weight(struct core *core, struct session *s, bool pr
         if (!winner || sq->current > winner->current)
             winner = sq;
     }
-    if (winner && band_ready(winner->candidate)) {
+    if (winner && goes_now(winner->candidate, prefetch)) {
         winner->current -= total;
         return winner->candidate;
     }
@@ -126,7 +141,7 @@ static struct band *pick_in_order(struct core *core, struct session *s, bool pre
     for (uint32_t i = 0; i < s->queue_count; i++) {
         struct band *band = pick_band(core, s->queues[i].queue, s, prefetch);
         if (band)
-            return band_ready(band) ? band : NULL;
+            return goes_now(band, prefetch) ? band : NULL;
     }
     return NULL;
 }
@@ -184,6 +199,7 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         gather(core, s, job);
     }
     if (job->place == PLACE_OUT) {
+        limiters_count(core, band->lane, job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
         if (s->faults.count > 0)
             start_failures_granted(core, s, job);

@@ -98,7 +98,8 @@ struct run_end { /* how a run ended, as far as it is known */
     int16_t exit_status;
     uint64_t delay_ms;
     bool has_delay;
-    bool ran; /* for some time; it was not returned before it started */
+    uint8_t hold; /* enum hold_scope */
+    bool ran;     /* for some time; it was not returned before it started */
 };
 
 /* Ends the job in the state that `event` leads to. `end` may be NULL; its slices must be valid as

@@ -69,6 +69,7 @@ struct queue *queue_get(struct core *core, struct slice name)
     if (!q)
         return NULL;
     q->name = text_own(name);
+    q->limiter = limiter_find(core, LIMIT_OF_QUEUE, name);
     list_init(&q->lanes);
     heap_init(&q->open, band_less);
     if (!q->name.data || strmap_put(&core->queues, q->name, q) != 0) {
@@ -177,6 +178,8 @@ struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind,
     core->lanes[number] = lane;
     core->lane_count++;
     list_push_back(&queue->lanes, &lane->link);
+    list_init(&lane->of_kind);
+    limiter_join(core, lane);
     find_servers(core, lane);
     return lane;
 }
@@ -204,7 +207,8 @@ struct band *band_get(struct core *core, struct lane *lane, uint8_t priority)
 void band_refresh(struct core *core, struct band *band)
 {
     struct heap *open = &band->lane->queue->open;
-    bool eligible = lane_open(band->lane) && (band->loading || band_head(band));
+    bool eligible = lane_open(band->lane) && !limiter_closed(band->lane->limiter) &&
+                    (band->loading || band_head(band));
     if (!eligible && heap_has(&band->node)) {
         heap_remove(open, &band->node);
     } else if (eligible && heap_has(&band->node)) {
@@ -269,6 +273,7 @@ void lane_drop(struct core *core, struct lane *lane)
             list_remove(&band->touched_link);
     }
     list_remove(&lane->link);
+    list_remove(&lane->of_kind);
     strmap_remove(&core->lanes_by_name, lane->key);
     core->lanes[lane->number] = NULL;
     core->lane_count--;

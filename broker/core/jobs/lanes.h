@@ -9,6 +9,7 @@
 #include "proto/base/list.h"
 #include "proto/base/map.h"
 
+struct limiter;
 struct session;
 
 struct queue {
@@ -21,6 +22,8 @@ struct queue {
     uint32_t named;           /* sessions that name it; if not stored, it goes with the last */
     int64_t uncommitted_ends; /* ended runs that are not durable, minus those granted so */
     uint64_t batch;           /* the last batch that changed it */
+    struct limiter *limiter;  /* NULL: it has no limit and no hold */
+    uint64_t holds;           /* that its jobs have asked for since the start */
     struct meter *meter;      /* rates and latencies; NULL: nothing happened lately */
     struct spans *spans;      /* latencies since the start, for metrics; NULL: none */
 };
@@ -54,6 +57,8 @@ struct lane {
     struct slice kind;                  /* own memory */
     struct slice key;                   /* queue NUL kind: key in core->lanes_by_name; own memory */
     struct list link;                   /* in queue->lanes */
+    struct limiter *limiter;            /* of its kind, or NULL */
+    struct list of_kind;                /* in limiter->lanes */
     struct band *bands[PRIORITY_COUNT]; /* created when needed */
     uint32_t servers;                   /* number of sessions that would take its jobs */
     uint32_t shunners;                  /* how many of them fail to start this kind */

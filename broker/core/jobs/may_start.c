@@ -21,6 +21,24 @@ bool may_start(const struct core *core, struct session *s, const struct band *ba
     return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
 }
 
+static uint32_t room_of(const struct limiter *l, uint32_t most)
+{
+    if (!l)
+        return most;
+    if (l->closed)
+        return 0;
+    const struct limit *limit = &l->row.limit;
+    if (limit->capped && limit->concurrency - l->used < most)
+        most = limit->concurrency - l->used;
+    return limit->rate_count && limit_burst(limit) < most ? limit_burst(limit) : most;
+}
+
+uint32_t lane_room(const struct core *core, const struct lane *lane)
+{
+    (void)core;
+    return room_of(lane->limiter, room_of(lane->queue->limiter, UINT32_MAX));
+}
+
 bool is_expired(const struct core *core, const struct job_spec *spec)
 {
     return spec->expires_ms && core->wall_ms >= spec->expires_ms;
@@ -45,4 +63,20 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
             return WAITS_BEHIND;
     }
     return WAITS_NO_CREDIT;
+}
+
+enum waits_reason lane_limited(const struct core *core, const struct lane *lane,
+                               struct limit_view *ret, uint64_t *ret_next_ms)
+{
+    const struct limiter *l = lane->queue->limiter;
+    /* If both are closed, a rate says least about when the job will start. */
+    if (!limiter_closed(l) || (l->closed == WAITS_RATE && limiter_closed(lane->limiter)))
+        l = lane->limiter;
+    if (!limiter_closed(l))
+        return WAITS_NONE;
+    uint64_t now = core_smooth_ms(core);
+    *ret = (struct limit_view){l->row, l->used};
+    ret->row.hold = hold_shown(core, l->row.hold);
+    *ret_next_ms = core->wall_ms + (heap_has(&l->node) && l->wake_ms > now ? l->wake_ms - now : 0);
+    return l->closed == WAITS_HOLD && !ret->row.hold.until_ms ? WAITS_NONE : l->closed;
 }

@@ -5,6 +5,7 @@
 #ifndef BROKER_CORE_JOBS_MAY_START_H
 #define BROKER_CORE_JOBS_MAY_START_H
 
+#include "broker/core/jobs/limiter.h"
 #include "broker/core/jobs/sessions.h"
 
 /* The lane: jobs of a closed one are neither handed out nor kept in memory. After a change, call
@@ -13,6 +14,25 @@ static inline bool lane_open(const struct lane *lane)
 {
     return lane->servers > 0 && !lane->queue->paused;
 }
+
+/* The limit or hold of a queue or kind, or NULL. While it is closed, windows stay. A queue's is
+ * asked at each pick; a kind's keeps its bands out of their queues' `open`. limiter.c notices all
+ * changes. */
+static inline bool limiter_closed(const struct limiter *l)
+{
+    return l && l->closed;
+}
+
+/* Its jobs go only to free slots, because the start of a prefetched one could be at any time. */
+static inline bool lane_has_rate(const struct lane *lane)
+{
+    const struct limiter *a = lane->queue->limiter, *b = lane->limiter;
+    return (a && a->row.limit.rate_count) || (b && b->row.limit.rate_count);
+}
+
+/* The most jobs of the lane that its queue's and kind's limits allow now; UINT32_MAX: any number.
+ */
+uint32_t lane_room(const struct core *core, const struct lane *lane);
 
 /* The session: whether any message that starts a job may be sent to it, whether it counts as a
  * server of its lanes, and whether it gets jobs now. After a change, call session_refresh(). */
@@ -50,5 +70,10 @@ bool is_overdue(const struct core *core, const struct job_head *head, const stru
 
 /* For people: what holds back the ready jobs of the lane. */
 enum waits_reason lane_waits(const struct core *core, const struct lane *lane);
+/* The same for the limits of its queue and kind: WAITS_HOLD, WAITS_LIMIT, WAITS_RESTART or
+ * WAITS_RATE, with the limit (borrowed for the step) and the Unix time of a rate's next start; or
+ * WAITS_NONE. */
+enum waits_reason lane_limited(const struct core *core, const struct lane *lane,
+                               struct limit_view *ret, uint64_t *ret_next_ms);
 
 #endif

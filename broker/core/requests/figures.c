@@ -5,6 +5,7 @@
 #define LANES_AT_ONCE 10000 /* backlogs examined by one question; the next one continues */
 #define ROWS_AT_ONCE  20000 /* rows that it may read in addition to the first of each */
 #define ROWS_OF_LANE  256
+#define REFILL_MS     50 /* see binds() */
 
 /* ---- the oldest job that is not in memory ---- */
 
@@ -94,16 +95,29 @@ static uint64_t oldest_of_lane(const struct lane *lane)
     return oldest;
 }
 
-static uint64_t oldest_age(const struct core *core, const struct queue *q)
+/* A limit that binds is open for a moment after each end of a job, until the next one starts. */
+static bool binds(const struct core *core, const struct limiter *l)
 {
-    uint64_t oldest = UINT64_MAX;
+    return l && (l->closed || core_smooth_ms(core) < l->opened_ms + REFILL_MS);
+}
+
+static uint64_t age_ms(const struct core *core, uint64_t since_ms)
+{
+    return since_ms == UINT64_MAX ? 0 : core->wall_ms > since_ms ? core->wall_ms - since_ms : 1;
+}
+
+static void fill_ages(const struct core *core, const struct queue *q, struct queue_view *view)
+{
+    uint64_t ready = UINT64_MAX, waiting = UINT64_MAX;
     LIST_FOREACH (it, &q->lanes) {
-        uint64_t since = oldest_of_lane(CONTAINER_OF(it, const struct lane, link));
-        oldest = since < oldest ? since : oldest;
+        const struct lane *lane = CONTAINER_OF(it, const struct lane, link);
+        uint64_t since = view->info.counters.ready ? oldest_of_lane(lane) : UINT64_MAX;
+        ready = since < ready ? since : ready;
+        if (since < waiting && !binds(core, lane->limiter))
+            waiting = since;
     }
-    if (oldest == UINT64_MAX)
-        return 0;
-    return core->wall_ms > oldest ? core->wall_ms - oldest : 1;
+    view->oldest_ready_ms = age_ms(core, ready);
+    view->oldest_waiting_ms = q->paused || binds(core, q->limiter) ? 0 : age_ms(core, waiting);
 }
 
 /* ---- answering ---- */
@@ -181,7 +195,8 @@ static void fill_queue(const struct core *core, struct queue_view *view,
     view->running = running;
     meter_read(core, q, &view->figures);
     view->info.counters.ready = ready > running ? ready - running : 0;
-    view->oldest_ready_ms = view->info.counters.ready ? oldest_age(core, q) : 0;
+    view->holds = q->holds;
+    fill_ages(core, q, view);
 }
 
 /* Copies them, because the queue may be gone before the answer is written. All 0 if nothing has

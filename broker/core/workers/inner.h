@@ -42,9 +42,9 @@ enum ignore_reason result_refused(const struct core *core, const struct job *job
                                   const struct session *s, const struct access *access);
 /* A result without effect, which is counted as stale. */
 void result_stale(struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
-/* Applies an outcome to a job, whose last run this was. */
+/* Applies an outcome to a job, whose last run this was. `access` is that of the worker. */
 void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
-                   const struct run_end *end);
+                   const struct run_end *end, const struct access *access);
 void results_acknowledge(struct core *core, struct session *s);
 
 /* ---- run_timeouts.c ---- */

@@ -110,7 +110,7 @@ static void judge_result(struct core *core, struct session *s, const struct not_
     }
     if (jobs->frame && batch_hold(core_batch(core), jobs->frame) != 0)
         core_fail(core, "out of memory for late results");
-    apply_outcome(core, job, one->outcome, &one->end);
+    apply_outcome(core, job, one->outcome, &one->end, jobs->access);
 }
 
 /* A job that waits for another run, or was parked after losses, continues where its last run is

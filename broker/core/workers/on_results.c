@@ -30,6 +30,7 @@ struct run_end run_end_of(const struct event *e, uint32_t at, struct slice resul
     end.exit_status = d->exit_status;
     end.delay_ms = d->delay_ms;
     end.has_delay = d->has_delay;
+    end.hold = d->hold;
     return end;
 }
 
@@ -93,7 +94,7 @@ static void timed_out(struct core *core, struct job *job, struct run_end *end)
 }
 
 void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
-                   const struct run_end *given)
+                   const struct run_end *given, const struct access *access)
 {
     struct run_end end = *given;
     if (!job->started_wall_ms)
@@ -125,6 +126,8 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
         change_end(core, job, JOB_EV_DISCARD, &end);
         break;
     case OUTCOME_SNOOZED:
+        if (end.hold)
+            hold_for(core, job, &end, access);
         change_snooze(core, job, &end);
         break;
     default: /* released, or stopped because of a cancel that never reached this job */
@@ -228,7 +231,7 @@ static void one(struct core *core, struct results *r, uint32_t at)
         if (end.ran)
             measure(core, e, job, at);
         hold_frame(core, r);
-        apply_outcome(core, job, outcome, &end);
+        apply_outcome(core, job, outcome, &end, r->s->access);
     }
 }
 

@@ -13,7 +13,7 @@ static void end_overdue(struct core *core, struct job *job)
     if (job->place == PLACE_STOPPING) {
         job_stopped(core, job, NULL);
     } else {
-        apply_outcome(core, job, OUTCOME_TIMEOUT, &end);
+        apply_outcome(core, job, OUTCOME_TIMEOUT, &end, NULL);
         after = job->batch;
     }
     session_refresh(core, s);

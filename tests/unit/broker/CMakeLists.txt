@@ -5,8 +5,9 @@ muster_unit(core_crowd core/memory WRAP calloc realloc batch_copy)
 muster_unit(
   core_crowd
   core/clients/dones core/clients/waits core/inspect/health core/jobs/due core/jobs/job_states
-  core/jobs/marks core/jobs/start_failures core/jobs/window core/requests/cancel_all
-  core/requests/figures core/requests/questions core/restart core/schedules/schedules)
+  core/jobs/limiter core/jobs/marks core/jobs/start_failures core/jobs/window
+  core/requests/cancel_all core/requests/figures core/requests/questions core/restart
+  core/schedules/schedules)
 
 # The store's contract tests run on each engine.
 add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/schedules.c)

@@ -1,0 +1,62 @@
+/* limit_requests.c: LIMIT_SET and LIMITS. */
+#include <stdlib.h>
+
+#include "broker/core/clients/inner.h"
+
+void core_on_limit_set(struct core *core, const struct event *e)
+{
+    struct limit_change change = e->limit_set;
+    struct limit_row *to = &change.to;
+    if (!request_greeted(core, e))
+        return;
+    if (to->hold.until_ms)
+        to->hold.until_ms += core_smooth_ms(core);
+    enum ignore_reason why = limiter_change(core, &change);
+    if (why) {
+        request_refuse(core, e, why == WHY_LIMITS_FULL ? MUSTER_EFULL : MUSTER_EINVAL, why);
+        return;
+    }
+    const struct limiter *l = limiter_find(core, to->scope, to->name);
+    struct limit_view view = {.row = {.scope = to->scope, .name = to->name}};
+    if (l)
+        view = (struct limit_view){l->row, l->used};
+    limit_answer(core, core->limiters.batch, e->route, e->request, &view);
+}
+
+/* Kinds first, then each queue with the limit of its groups. */
+static int by_name(const void *a, const void *b)
+{
+    const struct limit_row *x = &((const struct limit_view *)a)->row;
+    const struct limit_row *y = &((const struct limit_view *)b)->row;
+    bool alike = (x->scope == LIMIT_OF_KIND) == (y->scope == LIMIT_OF_KIND);
+    int order = alike ? name_order(x->name, y->name) : 0;
+    return order ? order : x->scope - y->scope;
+}
+
+/* Leaves out queues that the sender's key does not include. Answers at once, like DEFAULTS. */
+void core_on_limits(struct core *core, const struct event *e)
+{
+    const struct strmap *maps = core->limiters.by_name;
+    size_t most = 1;
+    uint32_t count = 0;
+    if (!request_greeted(core, e))
+        return;
+    for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
+        most += maps[scope].count;
+    struct limit_view *views = core_memory(core, 0, most * sizeof *views);
+    if (!views)
+        return;
+    for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
+        size_t cursor = 0;
+        for (const struct limiter *l; (l = strmap_next(&maps[scope], &cursor));) {
+            if (scope != LIMIT_OF_KIND && !access_covers(e->access, l->row.name))
+                continue;
+            views[count] = (struct limit_view){l->row, l->used};
+            views[count++].row.hold = hold_shown(core, l->row.hold);
+        }
+    }
+    qsort(views, count, sizeof *views, by_name);
+    struct action *a = core_emit(core, ACT_REPLY_LIMITS, e->route, e->request);
+    a->limits.views = views;
+    a->limits.count = count;
+}

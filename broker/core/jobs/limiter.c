@@ -1,0 +1,276 @@
+/* limiter.c: keeps the limits and holds of queues and kinds, and opens and closes them. */
+#include "broker/core/jobs/limiter.h"
+
+#include <stdlib.h>
+
+#include "broker/core/jobs/inner.h"
+#include "proto/base/text/text.h"
+
+struct limiter *limiter_find(const struct core *core, enum limit_scope scope, struct slice name)
+{
+    return strmap_get(&core->limiters.by_name[scope], name);
+}
+
+/* ---- opening and closing ---- */
+
+static void refresh_bands(struct core *core, const struct limiter *l)
+{
+    LIST_FOREACH (it, &l->lanes) {
+        const struct lane *lane = CONTAINER_OF(it, const struct lane, of_kind);
+        for (int p = 0; p < PRIORITY_COUNT; p++)
+            if (lane->bands[p])
+                band_refresh(core, lane->bands[p]);
+    }
+}
+
+static void set_closed(struct core *core, struct limiter *l, enum waits_reason closed)
+{
+    bool turns = !closed != !l->closed;
+    l->closed = (uint8_t)closed;
+    if (turns && !closed) {
+        l->opened_ms = core_smooth_ms(core);
+        core->dispatch_wanted = true;
+    }
+    if (turns)
+        refresh_bands(core, l);
+}
+
+/* UINT64_MAX: never. */
+static void wake_at(struct core *core, struct limiter *l, uint64_t ms)
+{
+    struct heap *timed = &core->limiters.timed;
+    if (ms == l->wake_ms)
+        return;
+    if (heap_has(&l->node))
+        heap_remove(timed, &l->node);
+    l->wake_ms = ms;
+    if (ms != UINT64_MAX && heap_push(timed, &l->node) != 0)
+        core_fail(core, "out of memory for a limit");
+}
+
+/* Call this after any change of the limiter. */
+static void refresh(struct core *core, struct limiter *l)
+{
+    const struct limit *limit = &l->row.limit;
+    uint64_t now = core_smooth_ms(core), until = l->row.hold.until_ms;
+    uint64_t next = limit->rate_count ? rate_next_ms(limit, l->paid_ns, l->unsent) : 0;
+    /* A hold that is over stays closed until the tick has removed it. */
+    wake_at(core, l, until ? until : next > now ? next : UINT64_MAX);
+    set_closed(core, l,
+               until                                            ? WAITS_HOLD
+               : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
+               : limit->capped && !core->limiters.counted       ? WAITS_RESTART
+               : next > now                                     ? WAITS_RATE
+                                                                : WAITS_NONE);
+}
+
+/* A start that waits for a commit is charged when it is sent. Otherwise a slow disk would release
+ * many at once. */
+void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
+{
+    l->used += (uint32_t)((step == LIMITED_TAKES_SLOT) - (step == LIMITED_FREES_SLOT));
+    l->unsent +=
+        (uint32_t)((step == LIMITED_AWAITS_COMMIT) - (step == LIMITED_STARTS_AFTER_COMMIT));
+    if (l->row.limit.rate_count && (step == LIMITED_STARTS || step == LIMITED_STARTS_AFTER_COMMIT))
+        l->paid_ns = rate_charge(&l->row.limit, l->paid_ns, core_smooth_ms(core));
+    refresh(core, l);
+}
+
+/* ---- making and removing ---- */
+
+void limiter_join(struct core *core, struct lane *lane)
+{
+    lane->limiter = limiter_find(core, LIMIT_OF_KIND, lane->kind);
+    if (lane->limiter)
+        list_push_back(&lane->limiter->lanes, &lane->of_kind);
+}
+
+static void count_runs(const struct core *core, struct limiter *l)
+{
+    LIST_FOREACH (s, &core->sessions) {
+        LIST_FOREACH (it, &CONTAINER_OF(s, const struct session, link)->jobs) {
+            const struct job *job = CONTAINER_OF(it, const struct job, link);
+            const struct lane *lane = lane_at(core, job->head.lane);
+            bool its = lane->limiter == l || lane->queue->limiter == l;
+            l->used += its;
+            l->unsent += its && job->unsent;
+        }
+    }
+}
+
+static void limiter_free(struct limiter *l)
+{
+    text_disown(l->row.name);
+    free(l);
+}
+
+/* Without a limit or hold yet. NULL: the core has failed. */
+static struct limiter *limiter_new(struct core *core, enum limit_scope scope, struct slice name)
+{
+    struct limiter *l = calloc(1, sizeof *l);
+    if (l) {
+        l->row = (struct limit_row){.scope = (uint8_t)scope, .name = text_own(name)};
+        l->wake_ms = UINT64_MAX;
+        list_init(&l->lanes);
+    }
+    if (!l || !l->row.name.data || strmap_put(&core->limiters.by_name[scope], l->row.name, l)) {
+        if (l)
+            limiter_free(l);
+        core_fail(core, "out of memory for a limit");
+        return NULL;
+    }
+    struct queue *q = scope == LIMIT_OF_QUEUE ? queue_find(core, name) : NULL;
+    if (q)
+        q->limiter = l;
+    for (uint32_t i = 0; scope == LIMIT_OF_KIND && i < core->lane_cap; i++)
+        if (core->lanes[i] && slice_eq(core->lanes[i]->kind, name))
+            limiter_join(core, core->lanes[i]);
+    count_runs(core, l);
+    return l;
+}
+
+/* It must be open. */
+static void limiter_drop(struct core *core, struct limiter *l)
+{
+    struct queue *q = queue_find(core, l->row.name);
+    if (q && q->limiter == l)
+        q->limiter = NULL;
+    LIST_FOREACH_SAFE (it, &l->lanes) {
+        CONTAINER_OF(it, struct lane, of_kind)->limiter = NULL;
+        list_remove(it);
+    }
+    strmap_remove(&core->limiters.by_name[l->row.scope], l->row.name);
+    limiter_free(l);
+}
+
+/* ---- changing ---- */
+
+static void store(struct core *core, const struct limit_row *from)
+{
+    struct limit_row *row = batch_alloc(core_batch(core), sizeof *row);
+    if (!row) {
+        core_fail(core, "out of memory for a limit");
+        return;
+    }
+    *row = *from;
+    row->name = core_keep(core, from->name);
+    core_op(core, OP_LIMIT)->limit.row = row;
+    core->limiters.batch = core->batch_last;
+}
+
+static void set(struct core *core, struct limiter *l, const struct limit_row *to)
+{
+    core->limiters.with_limits += (uint32_t)(limit_any(&to->limit) - limit_any(&l->row.limit));
+    l->row.limit = to->limit;
+    l->row.hold = to->hold;
+    if (to->limit.rate_count && l->paid_ns > rate_spent_ns(&to->limit, core_smooth_ms(core)))
+        l->paid_ns = rate_spent_ns(&to->limit, core_smooth_ms(core));
+    refresh(core, l);
+    core->dispatch_wanted = true; /* also if it was open: there may be more room */
+    if (!limit_any(&to->limit) && !to->hold.until_ms)
+        limiter_drop(core, l);
+}
+
+enum ignore_reason limiter_change(struct core *core, const struct limit_change *change)
+{
+    struct limiter *l = limiter_find(core, change->to.scope, change->to.name);
+    struct limit_row to = {.scope = change->to.scope, .name = change->to.name};
+    if (l)
+        to = l->row;
+    bool had_limit = limit_any(&to.limit);
+    if (!limit_apply(change, &to.limit, &to.hold))
+        return WHY_BURST_ALONE;
+    if (!had_limit && limit_any(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
+        return WHY_LIMITS_FULL;
+    if (!l && (limit_any(&to.limit) || to.hold.until_ms))
+        l = limiter_new(core, to.scope, to.name);
+    if (l) {
+        store(core, &to);
+        set(core, l, &to);
+    }
+    return WHY_NONE;
+}
+
+/* ---- time ---- */
+
+/* Until then, workers may come back with runs that count. */
+static bool runs_are_known(const struct core *core)
+{
+    return !core->grace_until && core->doubt_count == 0 && core->not_resident == 0;
+}
+
+void limiters_tick(struct core *core)
+{
+    struct limiters *all = &core->limiters;
+    if (!all->counted && runs_are_known(core)) {
+        all->counted = true;
+        for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
+            size_t cursor = 0;
+            for (struct limiter *l; (l = strmap_next(&all->by_name[scope], &cursor));)
+                refresh(core, l);
+        }
+    }
+    while (heap_top(&all->timed) && !core->failed) {
+        struct limiter *l = CONTAINER_OF(heap_top(&all->timed), struct limiter, node);
+        struct limit_change lift = {LIMIT_HOLD, {.scope = l->row.scope, .name = l->row.name}};
+        if (l->wake_ms > core_smooth_ms(core))
+            break;
+        if (l->row.hold.until_ms)
+            (void)limiter_change(core, &lift);
+        else
+            refresh(core, l);
+    }
+}
+
+uint64_t limiters_deadline(const struct core *core)
+{
+    const struct limiters *all = &core->limiters;
+    if (!all->counted && all->with_limits > 0 && runs_are_known(core))
+        return core->now_ms;
+    if (!heap_top(&all->timed))
+        return UINT64_MAX;
+    uint64_t wake = CONTAINER_OF(heap_top(&all->timed), const struct limiter, node)->wake_ms;
+    return core->now_ms + (wake > core_smooth_ms(core) ? wake - core_smooth_ms(core) : 0);
+}
+
+/* ---- the broker's start and end ---- */
+
+static bool wakes_first(const struct heap_node *a, const struct heap_node *b)
+{
+    return CONTAINER_OF(a, const struct limiter, node)->wake_ms <
+           CONTAINER_OF(b, const struct limiter, node)->wake_ms;
+}
+
+void limiters_init(struct core *core)
+{
+    for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
+        strmap_init(&core->limiters.by_name[scope]);
+    heap_init(&core->limiters.timed, wakes_first);
+}
+
+void limiters_boot(struct core *core, const struct boot *boot)
+{
+    uint64_t latest = core_smooth_ms(core) + HOLD_MAX_MS; /* the clock may have been set back */
+    for (uint32_t i = 0; i < boot->limit_count; i++) {
+        struct limit_row row = boot->limits[i];
+        struct limiter *l = limiter_new(core, row.scope, row.name);
+        if (!l)
+            return;
+        if (row.hold.until_ms > latest)
+            row.hold.until_ms = latest;
+        /* Nothing is saved up, since a whole burst may have started just before a crash. */
+        l->paid_ns = row.limit.rate_count && row.scope != LIMIT_OF_EACH_GROUP ? UINT64_MAX : 0;
+        set(core, l, &row);
+    }
+}
+
+void limiters_fini(struct core *core)
+{
+    heap_fini(&core->limiters.timed);
+    for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
+        size_t cursor = 0;
+        for (struct limiter *l; (l = strmap_next(&core->limiters.by_name[scope], &cursor));)
+            limiter_free(l);
+        strmap_fini(&core->limiters.by_name[scope]);
+    }
+}

@@ -1,0 +1,100 @@
+/* translate_limits.c: LIMIT_SET. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/run/in/translate_parts.h"
+#include "proto/model/rate.h"
+
+#define BIT(field) MSG_BIT(limit_set, field)
+#define RATE_BITS  (BIT(rate_count) | BIT(rate_period_ms))
+
+static int take_scope(struct request *r, const struct msg_limit_set *m, struct limit_row *to)
+{
+    bool of_group = m->has & BIT(group_key);
+    to->scope = m->kind.len     ? LIMIT_OF_KIND
+                : of_group      ? LIMIT_OF_GROUP
+                : m->each_group ? LIMIT_OF_EACH_GROUP
+                                : LIMIT_OF_QUEUE;
+    to->name = m->kind.len ? m->kind : m->queue;
+    to->group = m->group_key;
+    if (!m->kind.len == !m->queue.len)
+        return refuse(r, MUSTER_EINVAL, "a limit is for either a queue or a kind: name one");
+    if (m->kind.len && (of_group || m->each_group))
+        return refuse(r, MUSTER_EINVAL, "groups belong to a queue: name it instead of the kind");
+    if (of_group && m->each_group)
+        return refuse(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
+    if (of_group && !m->group_key.len)
+        return refuse(r, MUSTER_EINVAL, "group_key: must not be empty");
+    if (of_group)
+        return refuse(r, MUSTER_EINVAL, "group_key: not supported by this broker");
+    int error = check_name(r, m->kind.len ? "kind" : "queue", to->name);
+    if (error || access_is_whole(&r->sender->access))
+        return error;
+    if (m->queue.len)
+        return check_access(r, m->queue);
+    return refuse(r, MUSTER_EDENIED,
+                  "the key %s is for some queues only, and the limit of a kind concerns all",
+                  r->sender->name);
+}
+
+static uint8_t parts_of(uint64_t fields)
+{
+    return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
+           (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
+           (fields & BIT(hold_ms) ? LIMIT_HOLD : 0);
+}
+
+static int check_values(struct request *r, const struct msg_limit_set *m)
+{
+    if (!parts_of(m->has | m->unset))
+        return refuse(r, MUSTER_EINVAL, "nothing to set or unset");
+    if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
+        return refuse(r, MUSTER_EINVAL,
+                      "rate: needs a count and a period, both above 0; to start nothing, set the "
+                      "concurrency to 0");
+    if (m->has & BIT(burst) && !m->burst)
+        return refuse(r, MUSTER_EINVAL, "burst: must be at least 1");
+    if (m->each_group && m->hold_ms)
+        return refuse(r, MUSTER_EINVAL, "hold: cannot be for each group; hold the queue instead");
+    return 0;
+}
+
+/* The group comes last, so that its name cannot push anything out of the line. */
+static void describe(struct request *r, const struct msg_limit_set *m)
+{
+    static const char *const names[] = {"concurrency", "rate", "burst", "hold"};
+    char values[4][RATE_TEXT_BYTES], text[4 * (RATE_TEXT_BYTES + 16)] = "";
+    size_t len = 0;
+    snprintf(values[0], sizeof values[0], "%" PRIu64, m->concurrency);
+    rate_format(m->rate_count, m->rate_period_ms, values[1]);
+    snprintf(values[2], sizeof values[2], "%" PRIu64, m->burst);
+    duration_format(m->hold_ms, values[3]);
+    for (unsigned i = 0; i < 4; i++)
+        if (parts_of(m->has | m->unset) >> i & 1)
+            len += (size_t)snprintf(text + len, sizeof text - len, " %s=%s", names[i],
+                                    parts_of(m->has) >> i & 1 ? values[i] : "none");
+    about(r, "set limit %s=%.*s%s%s%.*s", m->kind.len ? "kind" : "queue",
+          SLICE_FMT(m->kind.len ? m->kind : m->queue), text,
+          m->group_key.len ? " group="
+          : m->each_group  ? " each_group"
+                           : "",
+          SLICE_FMT(m->group_key));
+}
+
+int take_limit_set(struct request *r)
+{
+    const struct msg_limit_set *m = &r->msg->limit_set;
+    struct limit_change *change = &r->event->limit_set;
+    *change = (struct limit_change){
+        .parts = parts_of(m->has | m->unset),
+        .to.limit = {.capped = m->has & BIT(concurrency),
+                     .concurrency = (uint32_t)m->concurrency,
+                     .rate_count = (uint32_t)m->rate_count,
+                     .rate_period_ms = m->rate_period_ms,
+                     .burst = (uint32_t)m->burst},
+        .to.hold.until_ms = m->hold_ms,
+    };
+    describe(r, m);
+    int error = take_scope(r, m, &change->to);
+    return error ? error : check_values(r, m);
+}

@@ -1,0 +1,21 @@
+/* limit_rows.h: table LIMIT: the limits and holds of kinds, queues and "each group". */
+#ifndef BROKER_STORE_TABLES_LIMIT_ROWS_H
+#define BROKER_STORE_TABLES_LIMIT_ROWS_H
+
+#include "broker/model/limit.h"
+#include "broker/store/tables/codec.h"
+
+struct store;
+
+/* A limit with its hold, as part of a record of at most LIMIT_BYTES_MAX. */
+#define LIMIT_BYTES_MAX (6 * (size_t)VAR_BYTES_MAX)
+void limit_encode(struct enc *e, const struct limit *l, const struct hold *h);
+void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold);
+
+/* Returns false if the row is damaged. The name is borrowed from the key. */
+bool limit_row_decode(struct slice key, struct slice value, struct limit_row *ret);
+/* Without such a row, limit and hold are 0. Returns 0, or the store's error. */
+int limit_row_get(struct store *s, enum limit_scope scope, struct slice name,
+                  struct limit_row *ret);
+
+#endif

@@ -1,0 +1,370 @@
+/* Limits and holds of queues and kinds, in virtual time. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/core/inspect/health.h"
+#include "broker/core/state.h"
+#include "tests/unit/broker/core/crowd.h"
+
+#define CLIENT 1
+#define WORKER 2
+
+static struct crowd crowd;
+static enum limit_scope scope; /* most tests run for both the queue q and the kind a */
+static struct queue_view queue;
+static struct limit_view told;
+static uint32_t told_count, commits;
+
+static void on_action(const struct action *a)
+{
+    if (a->type == ACT_REPLY_QUEUES)
+        queue = a->reply.queues[0];
+    if (a->type == ACT_REPLY_LIMITS && (told_count = a->limits.count))
+        told = a->limits.views[0];
+}
+
+static void on_committed(const struct batch *b)
+{
+    for (uint32_t i = 0; i < b->op_count; i++)
+        commits += b->ops[i].type != OP_IDLE && b->ops[i].type != OP_CLIENT;
+}
+
+static int start(void **state)
+{
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    options.lease_ms = options.heartbeat_ms = 100 * (uint64_t)HOLD_MAX_MS; /* nobody is lost */
+    scope = *(enum limit_scope *)*state;
+    crowd_start(&crowd, &options);
+    crowd.on_action = on_action;
+    crowd.on_committed = on_committed;
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    crowd_stop(&crowd);
+    return 0;
+}
+
+static void step(struct event e)
+{
+    harness_step(&crowd.h, &e);
+    harness_settle(&crowd.h);
+}
+
+static void pass(uint64_t ms)
+{
+    harness_advance(&crowd.h, ms, true);
+}
+
+static void change(uint8_t parts, struct limit limit, uint64_t hold_ms)
+{
+    struct limit_row to = {.scope = (uint8_t)scope,
+                           .name = slice_str(scope == LIMIT_OF_KIND ? "a" : "q"),
+                           .limit = limit,
+                           .hold.until_ms = hold_ms};
+    step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {parts, to}});
+}
+
+static void set_concurrency(uint32_t most)
+{
+    change(LIMIT_CONCURRENCY, (struct limit){.capped = true, .concurrency = most}, 0);
+}
+
+static void set_rate(uint32_t per_s)
+{
+    change(LIMIT_RATE, (struct limit){.rate_count = per_s, .rate_period_ms = 1000}, 0);
+}
+
+static void ask(enum event_type type)
+{
+    step((struct event){.type = type, .route = CLIENT});
+}
+
+/* The worker snoozes its last job with a hold. */
+static uint64_t hold(uint64_t ms, enum hold_scope what, uint32_t runs_ago)
+{
+    uint32_t at = --crowd.held_count;
+    struct result_text text = {
+        .id = crowd.held[at], .run = crowd.runs[at] - runs_ago, .outcome = OUTCOME_SNOOZED};
+    struct detail detail = {.exit_status = -1, .delay_ms = ms, .has_delay = true, .hold = what};
+    struct event e = event_results(WORKER, crowd.hello, ++crowd.results, &text, 1);
+    e.results.details = &detail;
+    step(e);
+    event_release(&e);
+    return text.id;
+}
+
+static enum hold_scope asked_scope(void)
+{
+    return scope == LIMIT_OF_KIND ? HOLD_GROUP : HOLD_QUEUE; /* these jobs have no group */
+}
+
+static void crash(void)
+{
+    harness_crash(&crowd.h);
+    harness_settle(&crowd.h);
+    crowd_greet(&crowd);
+}
+
+static void test_concurrency_counts_prefetched_and_stopping_jobs(void **state)
+{
+    (void)state;
+    set_concurrency(5); /* before queue and kind exist */
+    crowd_submit(&crowd, "a", 50, 8, 0);
+    crowd_hello(&crowd, 2, 20);
+    assert_int_equal(crowd.given, 5);
+    struct event cancel = event_ids(EV_CANCEL, CLIENT, crowd.held, 1);
+    step(cancel);
+    event_release(&cancel);
+    assert_int_equal(crowd.given, 5);
+    crowd_complete(&crowd, 2);
+    assert_int_equal(crowd.given, 7);
+    ask(EV_LIMITS);
+    assert_int_equal(told.used, 5);
+}
+
+static void test_a_change_applies_to_jobs_that_run_and_wait(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "a", 50, 8, 0);
+    crowd_hello(&crowd, 10, 10);
+    set_concurrency(3);
+    assert_int_equal(told.used, 10);
+    crowd_complete(&crowd, 7);
+    assert_int_equal(crowd.held_count, 3);
+    set_concurrency(6);
+    assert_int_equal(crowd.held_count, 6);
+    set_concurrency(0);
+    crowd_complete(&crowd, 6);
+    assert_int_equal(crowd.held_count, 0);
+    change(LIMIT_CONCURRENCY, (struct limit){0}, 0);
+    assert_int_equal(crowd.held_count, 10);
+    crash();
+    ask(EV_LIMITS);
+    assert_int_equal(told_count, 0);
+}
+
+static void test_other_kinds_pass_a_full_kind(void **state)
+{
+    (void)state;
+    set_concurrency(1);
+    crowd_submit(&crowd, "a", 5, 8, 0);
+    crowd_submit(&crowd, "b", 5, 8, 0);
+    crowd_hello(&crowd, 10, 10);
+    assert_int_equal(crowd.given, scope == LIMIT_OF_KIND ? 6 : 1);
+}
+
+static void test_a_rate_is_used_and_never_exceeded(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++)
+        crowd_submit(&crowd, "a", 500, 8, 0);
+    set_rate(7);
+    crowd_hello(&crowd, 2000, 2000);
+    for (uint64_t ms = 0; ms <= 2000; ms += 50, pass(50))
+        assert_in_range(crowd.given, 1 + ms * 699 / 100000, 1 + ms * 7 / 1000);
+    set_rate(1000); /* with a burst of 100 */
+    pass(1000);
+    assert_in_range(crowd.given, 15 + 999, 15 + 1100);
+}
+
+static void test_a_faster_rate_forgives_the_wait_of_a_slow_one(void **state)
+{
+    (void)state;
+    change(LIMIT_RATE, (struct limit){.rate_count = 1, .rate_period_ms = 3600000}, 0);
+    crowd_submit(&crowd, "a", 5, 8, 0);
+    crowd_hello(&crowd, 5, 5);
+    set_rate(10);
+    pass(100);
+    assert_int_equal(crowd.given, 2);
+}
+
+/* Jobs without a rate must not take the slot that it waits for, either. */
+static void test_nothing_under_a_rate_is_prefetched(void **state)
+{
+    (void)state;
+    set_rate(1000);
+    crowd_submit(&crowd, "a", 3, 8, 0);
+    crowd_submit(&crowd, "b", 20, 8, 0);
+    crowd_hello(&crowd, 2, 10);
+    assert_int_equal(crowd.given, 2);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(crowd.held_count, scope == LIMIT_OF_KIND ? 10 : 2);
+}
+
+static void test_a_slow_disk_does_not_bunch_starts(void **state)
+{
+    (void)state;
+    static const struct job_text jobs[5] = {{"1", ""}, {"2", ""}, {"3", ""}, {"4", ""}, {"5", ""}};
+    struct submit_text text = {.number = 1, .queue = "q", .kind = "a", .jobs = jobs, .count = 5};
+    text.spec = job_spec_default;
+    text.spec.total_timeout_ms = 60000; /* its first start is committed */
+    set_rate(10);
+    struct event e = event_submit(CLIENT, &text);
+    step(e);
+    event_release(&e);
+    crowd_hello(&crowd, 5, 5);
+    harness_advance(&crowd.h, 1000, false);
+    harness_settle(&crowd.h);
+    pass(99);
+    assert_int_equal(crowd.given, 2);
+    pass(1);
+    assert_int_equal(crowd.given, 3);
+}
+
+static void test_after_a_restart_concurrency_waits_for_all_workers(void **state)
+{
+    (void)state;
+    set_concurrency(2);
+    crowd_submit(&crowd, "a", 50, 8, 0);
+    crowd_hello(&crowd, 2, 2);
+    crash();
+    /* Another worker takes the place of the one that still runs two jobs. */
+    struct slice q = slice_str("q"), any = slice_str("*");
+    struct event hello =
+        event_hello(WORKER, &(struct hello_text){.session = (const uint8_t *)"a second worker",
+                                                 .number = 1,
+                                                 .results_next = 1,
+                                                 .parts = 1,
+                                                 .slots = 9,
+                                                 .name = "x",
+                                                 .queues = &q,
+                                                 .kinds = &any,
+                                                 .queue_count = 1,
+                                                 .kind_count = 1});
+    step(hello);
+    event_release(&hello);
+    crowd_credit(&crowd, 9);
+    pass(crowd.h.options.restart_grace_ms - 1);
+    assert_int_equal(crowd.given, 2);
+    pass(2);
+    assert_int_equal(crowd.given, 4);
+}
+
+static void test_after_a_restart_a_rate_has_nothing_saved_up(void **state)
+{
+    (void)state;
+    set_rate(100);
+    crowd_submit(&crowd, "a", 50, 8, 0);
+    crash();
+    crowd_hello(&crowd, 50, 50);
+    assert_int_equal(crowd.given, 0);
+    pass(30);
+    assert_int_equal(crowd.given, 3);
+}
+
+static void test_a_hold_outlasts_a_restart_and_costs_nothing(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "a", 9, 8, 0);
+    crowd_hello(&crowd, 2, 2);
+    uint64_t id = hold(30000, asked_scope(), 0);
+    hold(20000, asked_scope(), 0); /* the later one wins */
+    ask(EV_QUEUES);
+    assert_int_equal(queue.holds, 2);
+    crash();
+    crowd_return(&crowd, 2, 2);
+    ask(EV_LIMITS);
+    assert_int_equal(told.row.scope, scope);
+    assert_int_equal(told.row.hold.by, id);
+    assert_int_equal(told.row.hold.until_ms, harness_wall_ms(&crowd.h) + 30000);
+    pass(1000);
+    commits = 0;
+    pass(18000);
+    assert_int_equal(commits, 0);
+    pass(10999);
+    assert_int_equal(crowd.given, 2);
+    pass(1);
+    assert_int_equal(crowd.given, 4);
+    crash();
+    assert_int_equal(crowd.h.boot.limit_count, 0);
+}
+
+static void test_a_hold_lasts_at_most_a_day_and_can_be_lifted(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "a", 9, 8, 0);
+    crowd_hello(&crowd, 1, 1);
+    hold(3 * (uint64_t)HOLD_MAX_MS, asked_scope(), 0);
+    ask(EV_LIMITS);
+    assert_int_equal(told.row.hold.until_ms, harness_wall_ms(&crowd.h) + HOLD_MAX_MS);
+    change(LIMIT_HOLD, (struct limit){0}, 0);
+    assert_int_equal(crowd.given, 2);
+}
+
+static void test_a_stale_result_holds_nothing(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "a", 9, 8, 0);
+    crowd_hello(&crowd, 1, 1);
+    hold(1000, asked_scope(), 1);
+    ask(EV_LIMITS);
+    assert_int_equal(told_count, 0);
+}
+
+static void test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers(void **state)
+{
+    (void)state;
+    struct health health;
+    set_concurrency(2);
+    crowd_submit(&crowd, "a", 9, 8, 0);
+    crowd_hello(&crowd, 5, 5);
+    pass(20000);
+    core_get_health(crowd.h.core, &health);
+    assert_int_equal(health.count, 0);
+    ask(EV_QUEUES);
+    assert_int_equal(queue.oldest_ready_ms, 20000);
+    assert_int_equal(queue.oldest_waiting_ms, 0);
+    set_concurrency(6); /* now the worker is too small */
+    pass(1000);
+    ask(EV_QUEUES);
+    assert_int_equal(queue.oldest_waiting_ms, 21000);
+    step((struct event){.type = EV_PAUSE, .route = CLIENT, .pause = {slice_str("q"), true}});
+    ask(EV_QUEUES);
+    assert_int_equal(queue.oldest_waiting_ms, 0);
+}
+
+static void test_the_largest_rates_do_not_overflow(void **state)
+{
+    (void)state;
+    const uint64_t now = HARNESS_START_WALL_MS, year = 31622400000;
+    struct limit slow = {.rate_count = 1, .rate_period_ms = year, .burst = 1000000};
+    struct limit fast = {.rate_count = 1000000000, .rate_period_ms = 1};
+    assert_true(rate_next_ms(&slow, rate_spent_ns(&slow, now), 0) > now);
+    assert_true(rate_next_ms(&slow, rate_charge(&slow, 0, now), 0) <= now);
+    assert_true(rate_next_ms(&fast, rate_charge(&fast, 0, now), 0) <= now);
+}
+
+int main(void)
+{
+    static enum limit_scope of_queue = LIMIT_OF_QUEUE, of_kind = LIMIT_OF_KIND;
+#define BOTH(test)                                                                                 \
+    {#test " (queue)", test, start, stop, &of_queue},                                              \
+    {                                                                                              \
+#test " (kind)", test, start, stop, &of_kind                                               \
+    }
+    const struct CMUnitTest tests[] = {
+        BOTH(test_concurrency_counts_prefetched_and_stopping_jobs),
+        BOTH(test_a_change_applies_to_jobs_that_run_and_wait),
+        BOTH(test_other_kinds_pass_a_full_kind),
+        BOTH(test_a_rate_is_used_and_never_exceeded),
+        BOTH(test_a_faster_rate_forgives_the_wait_of_a_slow_one),
+        BOTH(test_nothing_under_a_rate_is_prefetched),
+        BOTH(test_a_slow_disk_does_not_bunch_starts),
+        BOTH(test_after_a_restart_concurrency_waits_for_all_workers),
+        BOTH(test_after_a_restart_a_rate_has_nothing_saved_up),
+        BOTH(test_a_hold_outlasts_a_restart_and_costs_nothing),
+        BOTH(test_a_hold_lasts_at_most_a_day_and_can_be_lifted),
+        BOTH(test_a_stale_result_holds_nothing),
+        BOTH(test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers),
+        cmocka_unit_test(test_the_largest_rates_do_not_overflow),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
