@@ -229,7 +229,7 @@ int client_trouble(muster_client_t *handle, char *ret, size_t ret_size)
     return error;
 }
 
-const char *client_awaited(muster_client_t *handle)
+const char *client_awaited(muster_client_t *handle, bool *ret_lowest)
 {
     const char *endpoint = NULL;
     struct client *c;
@@ -238,6 +238,12 @@ const char *client_awaited(muster_client_t *handle)
     for (size_t i = 0; i < c->route_count && !endpoint; i++)
         if (!c->routes[i].connected && c->routes[i].keyed.unanswered)
             endpoint = c->routes[i].endpoint;
+    const struct route *lowest = client_lowest_route(c);
+    bool for_groups = !endpoint && !lowest->connected && c->grouped.unanswered;
+    if (for_groups)
+        endpoint = lowest->endpoint;
+    if (ret_lowest)
+        *ret_lowest = for_groups;
     client_unlock(c);
     return endpoint;
 }

@@ -195,7 +195,7 @@ static int take_options(struct client *c, const struct muster_client_options *o,
         return MUSTER_EINVAL;
     }
     if (o->batch)
-        c->outbox.batch_max = o->batch;
+        c->outbox.batch_max = c->grouped.batch_max = o->batch;
     int error = curve_client_read(o->key, o->server_key, &c->curve, &c->secured, why, why_bytes);
     if (error)
         return error;
@@ -222,6 +222,7 @@ static void free_inside(struct client *c)
     for (size_t i = 0; i < c->route_count; i++)
         route_fini(&c->routes[i]);
     outbox_fini(&c->outbox);
+    outbox_fini(&c->grouped);
     buf_fini(&c->scratch);
     if (c->context)
         (void)zmq_ctx_term(c->context);
@@ -274,6 +275,7 @@ int muster_client_new(const struct muster_client_options *options, muster_client
         return MUSTER_ENOMEM;
     c->wake_fd = c->loop_fd = -1;
     outbox_init(&c->outbox);
+    outbox_init(&c->grouped);
     list_init(&c->calls);
     list_init(&c->abandoned);
     list_init(&c->told_batches);

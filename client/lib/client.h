@@ -3,7 +3,8 @@
  *
  * A handle has a route for each broker, with a session, a socket and a state machine. One thread
  * drives all of them. Jobs are collected in one outbox or, if their idempotency keys belong to one
- * of several brokers, in the outbox of its route. Each batch goes to one route and stays there.
+ * of several brokers, in the outbox of its route; those with a group or unique key have an outbox
+ * for the lowest shard. Each batch goes to one route and stays there.
  *
  * client.c creates and destroys handles, submitting.c submits, calls.c asks one broker, question.c
  * several, requests.c has the questions, client_io.c is the thread, route.c handles one broker, and
@@ -100,6 +101,7 @@ struct client {
 
     /* protected by the lock */
     struct outbox outbox;
+    struct outbox grouped;        /* with several brokers: jobs with a group or unique key */
     struct list calls, abandoned; /* struct call */
     uint64_t next_request;
     uint64_t added, settled; /* jobs */
@@ -175,6 +177,9 @@ bool client_connected(const struct client *c);
 /* Returns why none does: MUSTER_ENOBROKER, MUSTER_EDENIED (it refuses this key) or
  * MUSTER_EHANDSHAKE. Call with the lock held. */
 int client_absence(const struct client *c);
+/* Returns the route to the lowest shard, which has all groups; or one that has never answered, if
+ * it may lead to a lower one. Call with the lock held. */
+struct route *client_lowest_route(const struct client *c);
 /* Whether there may now be room for a job that had none. Call with the lock held. */
 bool client_has_room(const struct client *c);
 
@@ -249,8 +254,9 @@ bool client_answered(muster_client_t *handle, const struct call *call);
 /* Whether that broker answers now. */
 bool client_first_connected(muster_client_t *handle);
 /* Returns the endpoint of a broker that cannot be reached and that jobs wait for, because their
- * idempotency keys belong to it; NULL if there is none. Valid as long as the handle. */
-const char *client_awaited(muster_client_t *handle);
+ * idempotency keys belong to it or because it may have the lowest shard, which sets *ret_lowest if
+ * that is not NULL. Returns NULL if there is none. Valid as long as the handle. */
+const char *client_awaited(muster_client_t *handle, bool *ret_lowest);
 /* Explains why there is no connection to a broker, for the first one that cannot be reached:
  * returns the error as in client_absence(), and a text, which is "" if nothing is known yet. */
 int client_trouble(muster_client_t *handle, char *ret, size_t ret_size);
@@ -264,10 +270,6 @@ int client_take(muster_client_t *handle, struct call *call, uint64_t timeout_ms,
 
 /* Its argument is the state behind the handle. */
 void *client_io_main(void *client);
-
-/* Returns the route to the lowest shard, which has all groups; NULL while a broker that has never
- * answered may have a lower one. */
-struct route *client_lowest_route(struct client *c);
 
 /* Gives the route its session. 0 or MUSTER_EIO. */
 int route_init(struct route *r, struct client *c, size_t index) MUSTER_MUSTCHECK;

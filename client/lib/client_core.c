@@ -241,11 +241,11 @@ static struct client_submit *find_submit(struct client_core *c, uint64_t number)
     return NULL;
 }
 
-static void refuse(struct client_core *c, struct client_submit *s, const struct msg *m, int error,
-                   struct slice text)
+void client_core_refuse(struct client_core *c, struct client_submit *s, int error,
+                        struct slice text)
 {
     unlink_submit(c, s);
-    struct client_action *a = inbound(c, CLIENT_DO_REFUSED, m);
+    struct client_action *a = inbound(c, CLIENT_DO_REFUSED, NULL);
     a->submit = s;
     a->error = error;
     a->text = text;
@@ -258,7 +258,8 @@ static void on_submit_ack(struct client_core *c, const struct msg *m, uint64_t n
     if (!s)
         return; /* a repeated SUBMIT was answered twice */
     if (m->submit_ack.count != s->count) {
-        refuse(c, s, m, MUSTER_EPROTO, slice_str("SUBMIT_ACK has another count than its SUBMIT"));
+        client_core_refuse(c, s, MUSTER_EPROTO,
+                           slice_str("SUBMIT_ACK has another count than its SUBMIT"));
         return;
     }
     unlink_submit(c, s);
@@ -272,7 +273,7 @@ static void on_busy(struct client_core *c, const struct msg *m, uint64_t now_ms)
         return;
     int error = err_parse(m->busy.reason);
     if (m->busy.retry_ms == 0) {
-        refuse(c, s, m, error, m->busy.text);
+        client_core_refuse(c, s, error, m->busy.text);
         return;
     }
     set_state(c, s, CLIENT_SUBMIT_DEFERRED);
@@ -339,7 +340,7 @@ static void on_error(struct client_core *c, const struct msg *m, uint64_t now_ms
     LIST_FOREACH (it, &c->submits) {
         if (submit_of(it)->request != m->request)
             continue;
-        refuse(c, submit_of(it), m, error, m->error.text);
+        client_core_refuse(c, submit_of(it), error, m->error.text);
         return;
     }
     reply_to(c, m);

@@ -141,6 +141,9 @@ bool client_core_has_room(const struct client_core *c, size_t bytes);
 void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t now_ms);
 /* Accepts a request. It is linked here until REPLIED or DROPPED returns it. */
 void client_core_request(struct client_core *c, struct client_request *r, uint64_t now_ms);
+/* Returns a SUBMIT as REFUSED instead of sending it; call it for CLIENT_DO_SUBMIT. */
+void client_core_refuse(struct client_core *c, struct client_submit *s, int error,
+                        struct slice text);
 /* Forgets a request. A late answer is ignored. */
 void client_core_cancel(struct client_core *c, struct client_request *r);
 

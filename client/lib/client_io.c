@@ -36,17 +36,24 @@ static struct route *shard_route(struct client *c, size_t shard)
     return found ? found : all_known ? serving_route(c) : NULL;
 }
 
-struct route *client_lowest_route(struct client *c)
+struct route *client_lowest_route(const struct client *c)
 {
-    size_t lowest = SIZE_MAX;
-    bool all_known = true;
-    for (size_t i = 0; i < c->route_count; i++) {
-        const struct route *r = &c->routes[i];
-        all_known = all_known && (r->welcomed || r->failed);
-        if (r->welcomed && r->broker.shard < lowest)
-            lowest = r->broker.shard;
+    struct route *lowest = NULL, *unknown = NULL;
+    for (struct route *r = c->routes; r < c->routes + c->route_count; r++) {
+        if (!r->welcomed)
+            unknown = unknown && !r->failed ? unknown : r;
+        else if (!lowest || r->broker.shard < lowest->broker.shard ||
+                 (r->broker.shard == lowest->broker.shard && !lowest->connected))
+            lowest = r;
     }
-    return all_known || lowest == 0 ? shard_route(c, lowest) : NULL;
+    return lowest && (!unknown || lowest->broker.shard == 0) ? lowest : unknown;
+}
+
+/* Returns that route if it can answer now, if only with its refusal of this client; else NULL. */
+static struct route *answering_lowest(const struct client *c)
+{
+    struct route *r = client_lowest_route(c);
+    return r->connected || r->failed || c->stop ? r : NULL;
 }
 
 /* Returns the route to ask; NULL: none yet. */
@@ -57,7 +64,7 @@ static struct route *route_for(struct client *c, const struct call *call)
     if (call->to == TO_ROUTE)
         return &c->routes[call->where];
     if (call->to == TO_LOWEST)
-        return client_lowest_route(c);
+        return answering_lowest(c);
     return call->to == TO_SHARD ? shard_route(c, call->where) : serving_route(c);
 }
 
@@ -129,7 +136,8 @@ static void give_to(struct route *r, struct outbox_batch *b, uint64_t now_ms)
     struct client *c = r->client;
     outbox_take(b->outbox, b);
     b->submit.request = c->next_request++;
-    b->submit.order = r->keyed.taken = ++c->outbox.taken;
+    b->submit.order = ++c->outbox.taken;
+    r->keyed.taken = b->outbox->taken = b->submit.order;
     r->notify_open += b->template.notify;
     client_core_submit(&r->core, &b->submit, now_ms);
 }
@@ -154,13 +162,14 @@ static bool take_next(struct client *c, uint64_t now_ms)
     return r;
 }
 
-/* The same for batches that belong to this route, even if its broker cannot be reached. */
-static bool take_keyed(struct route *r, uint64_t now_ms)
+/* The same for an outbox whose batches belong to this route, even if its broker cannot be reached.
+ */
+static bool take_for(struct route *r, struct outbox *o, uint64_t now_ms)
 {
-    r->keyed.gate = client_core_gate(&r->core, r->keyed.taken);
-    struct outbox_batch *b = outbox_peek(&r->keyed);
-    bool room = b && !is_held(r->client, &r->keyed) && has_room(r, b);
-    r->keyed.stuck = b && !room;
+    o->gate = client_core_gate(&r->core, o->taken);
+    struct outbox_batch *b = outbox_peek(o);
+    bool room = b && !is_held(r->client, o) && has_room(r, b);
+    o->stuck = b && !room;
     if (room)
         give_to(r, b, now_ms);
     return room;
@@ -173,8 +182,11 @@ static void take_batches(struct client *c, uint64_t now_ms)
     while (take_next(c, now_ms))
         took = true;
     for (size_t i = 0; i < c->route_count; i++)
-        while (take_keyed(&c->routes[i], now_ms))
+        while (take_for(&c->routes[i], &c->routes[i].keyed, now_ms))
             took = true;
+    struct route *lowest = answering_lowest(c);
+    while (lowest && take_for(lowest, &c->grouped, now_ms))
+        took = true;
     if (!took)
         return;
     client_changed(c);
@@ -211,8 +223,10 @@ static void take_work(struct client *c, uint64_t now_ms)
     show_routes(c);
     for (size_t i = 0; i < c->route_count && (c->stop || c->failed); i++)
         outbox_close_all(&c->routes[i].keyed);
-    if (c->stop || c->failed)
+    if (c->stop || c->failed) {
         outbox_close_all(&c->outbox);
+        outbox_close_all(&c->grouped);
+    }
     take_calls(c, now_ms);
     take_batches(c, now_ms);
     c->asleep = true;

@@ -65,6 +65,14 @@ static void send_message(struct route *r, const struct msg *message)
 
 static void send_submit(struct route *r, struct outbox_batch *b, uint64_t confirmed)
 {
+    if (b->template.options.flow && !(r->core.capabilities & CAN_FLOW)) {
+        client_core_refuse(
+            &r->core, &b->submit, MUSTER_EUNKNOWN_TYPE,
+            slice_str("the broker is too old for groups and unique jobs; upgrade it"));
+        return;
+    }
+    if (b->template.in_order) /* only `confirmed` tells that an earlier SUBMIT was refused */
+        buf_reset(&b->frame);
     if (b->frame.len == 0) {
         struct msg message;
         outbox_message(b, confirmed, &message);
@@ -93,6 +101,9 @@ static void on_refused(struct route *r, const struct client_action *a)
 {
     struct verdict v = {.error = a->error, .text = a->text};
     told_batch(r, batch_of(a->submit), &v);
+    client_lock(r->client);
+    client_wake(r->client); /* if no message caused this, the next batch needs another turn */
+    client_unlock(r->client);
 }
 
 /* For callers, who ask why nobody answers. */
@@ -112,6 +123,9 @@ static void show_trouble(struct route *r)
 
 static void on_deferred(struct route *r, const struct client_action *a)
 {
+    bool behind = a->submit->number > client_core_confirmed(&r->core) + 1;
+    if (behind && batch_of(a->submit)->template.in_order)
+        return; /* the earlier one has the real reason */
     client_lock(r->client);
     r->client->putting_off = a->error;
     copy_text(r->why, sizeof r->why, a->text);

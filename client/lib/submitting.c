@@ -28,16 +28,26 @@ static struct route *owner_of(const struct client *c, const struct new_job *job)
     return best;
 }
 
+/* Whether the job needs the broker that has all groups and unique keys, of several. */
+static bool is_for_lowest(const struct client *c, const struct new_job *job)
+{
+    return job->options.flow && c->route_count > 1;
+}
+
 /* Returns the outbox that collects jobs like this one. */
 static struct outbox *outbox_for(struct client *c, const struct new_job *job)
 {
+    if (is_for_lowest(c, job))
+        return &c->grouped;
     struct route *owner = owner_of(c, job);
     return owner ? &owner->keyed : &c->outbox;
 }
 
 bool client_has_room(const struct client *c)
 {
-    bool elsewhere = false; /* the job without room belongs to one broker */
+    bool elsewhere = c->grouped.wanted; /* the job without room belongs to one broker */
+    if (c->welcomed && elsewhere && outbox_has_room(&c->grouped))
+        return true;
     for (size_t i = 0; c->welcomed && i < c->route_count; i++) {
         const struct outbox *o = &c->routes[i].keyed;
         if (o->wanted && outbox_has_room(o))
@@ -132,6 +142,10 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
     bool removed = outbox_remove(o, on_ack, user);
     for (size_t i = 0; i < c->route_count && !removed; i++) {
         o = &c->routes[i].keyed;
+        removed = outbox_remove(o, on_ack, user);
+    }
+    if (!removed) {
+        o = &c->grouped;
         removed = outbox_remove(o, on_ack, user);
     }
     if (removed) {
@@ -233,7 +247,7 @@ void client_waited_ack(void *user, const struct muster_ack *ack)
 /* Returns why there is no acknowledgement yet. Call with the lock held. */
 static int late_error(const struct client *c, const struct new_job *job)
 {
-    const struct route *owner = owner_of(c, job);
+    const struct route *owner = is_for_lowest(c, job) ? client_lowest_route(c) : owner_of(c, job);
     if (c->stop)
         return MUSTER_ECLOSED;
     if (owner && !owner->connected)

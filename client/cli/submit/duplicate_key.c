@@ -43,7 +43,7 @@ static void print_json(FILE *out, json_t *object, const struct holder *h)
     cli_print_tree(out, object);
 }
 
-void duplicate_key_tell(const struct cli *cli, uint64_t id)
+void duplicate_key_tell(const struct cli *cli, uint64_t id, const char *note)
 {
     struct holder h = ask(cli, id);
     if (cli->json) {
@@ -52,7 +52,7 @@ void duplicate_key_tell(const struct cli *cli, uint64_t id)
     }
     fprintf(stderr, "%s duplicate: ", h.id);
     cli_put(stderr, word_of(&h), "");
-    (void)fputc('\n', stderr);
+    fprintf(stderr, "%s\n", note);
 }
 
 int duplicate_key_tell_conflict(const struct cli *cli, uint64_t id, const char *text)

@@ -49,6 +49,7 @@ struct bulk {
     uint64_t left_from;   /* the first line that was not sent; 0: all were */
     uint64_t answered_ms; /* when the last answer arrived, or nothing was outstanding */
     const char *away;     /* a broker that jobs wait for, as reported */
+    bool for_lowest;      /* because of their groups or unique keys */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -107,15 +108,13 @@ static uint64_t show_progress(struct bulk *b)
  * once. */
 static const char *check_away(struct bulk *b)
 {
-    const char *away = client_awaited(b->cli->client);
+    const char *away = client_awaited(b->cli->client, &b->for_lowest);
     if (!away || away == b->away)
         return away;
     b->away = away;
     progress_clear(&b->progress);
-    cli_remark(b->cli,
-               "jobs are waiting for the broker at %s, which does not answer; their idempotency "
-               "keys belong to it",
-               away);
+    cli_remark(b->cli, "jobs are waiting for the broker at %s, which does not answer; %s", away,
+               b->for_lowest ? SUBMIT_FOR_LOWEST : "their idempotency keys belong to it");
     return away;
 }
 
@@ -133,9 +132,9 @@ static int check_patience(struct bulk *b)
         return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s no longer answers",
                          b->cli->broker);
     if (away)
-        return cli_error(b->cli, MUSTER_ENOBROKER,
-                         "the broker at %s, to which idempotency keys belong, does not answer",
-                         away);
+        return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s%s", away,
+                         b->for_lowest ? " does not answer"
+                                       : ", to which idempotency keys belong, does not answer");
     if (status.error)
         return cli_error(b->cli, status.error, "the broker takes no new jobs at the moment: %s",
                          err_text(status.error));

@@ -27,6 +27,7 @@ struct single {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool acked, ended;
+    const char *merged; /* what it means if the job is a duplicate, or "" */
     struct muster_ack ack;
     char text[1025];
     char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
@@ -85,26 +86,26 @@ static bool await_ack(struct single *s)
     uint64_t left = cli_timeout_ms(s->cli), quiet = left < QUIET_MS ? left : QUIET_MS;
     if (await(s, &s->acked, quiet))
         return true;
-    const char *away = client_awaited(s->cli->client);
+    bool lowest;
+    const char *away = client_awaited(s->cli->client, &lowest);
     if (away)
-        cli_remark(s->cli,
-                   "the job is waiting for the broker at %s, which does not answer; its "
-                   "idempotency key belongs to it",
-                   away);
+        cli_remark(s->cli, "the job is waiting for the broker at %s, which does not answer; %s",
+                   away, lowest ? SUBMIT_FOR_LOWEST : "its idempotency key belongs to it");
     return await(s, &s->acked, left - quiet);
 }
 
 /* Reports why there is no acknowledgement. */
 static int tell_unacknowledged(const struct single *s)
 {
-    const char *away = client_awaited(s->cli->client);
+    bool lowest;
+    const char *away = client_awaited(s->cli->client, &lowest);
     struct muster_client_status status;
     (void)muster_client_status(s->cli->client, &status);
     if (away && status.connected)
         return cli_error(s->cli, MUSTER_ENOBROKER,
-                         "the job was not acknowledged: the broker at %s, to which its idempotency "
-                         "key belongs, does not answer",
-                         away);
+                         "the job was not acknowledged: the broker at %s%s", away,
+                         lowest ? " does not answer; " SUBMIT_FOR_LOWEST
+                                : ", to which its idempotency key belongs, does not answer");
     char why[512] = "";
     if (!status.connected) {
         char text[CLI_ABSENCE_BYTES];
@@ -167,7 +168,7 @@ static int tell_id(const struct single *s)
     else if (!s->ack.duplicate)
         printf("{\"id\":\"%s\",\"duplicate\":false}\n", id);
     if (s->ack.duplicate)
-        duplicate_key_tell(s->cli, s->ack.id);
+        duplicate_key_tell(s->cli, s->ack.id, s->merged);
     return EXIT_DONE;
 }
 
@@ -265,7 +266,7 @@ static int wait_duplicate(struct single *s)
     muster_reply_t *reply;
     int ignored, status;
     if (!s->cli->json)
-        duplicate_key_tell(s->cli, s->ack.id);
+        duplicate_key_tell(s->cli, s->ack.id, s->merged);
     int error = wait_display_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
     if (error == MUSTER_ETIMEOUT)
         status = late(s);
@@ -379,6 +380,14 @@ static int prepare(struct cli *cli, const char *word, struct buf *packed)
     return status || cli->client ? status : cli_open(cli);
 }
 
+/* With an idempotency key too, the acknowledgement does not say which of the keys was known. */
+static const char *merged_note(const struct submit_values *v)
+{
+    if (!v->asked[JOB_OPTION_unique_key] || v->asked[JOB_OPTION_idempotency_key])
+        return "";
+    return "; this submit was merged into it, because it has the same unique key";
+}
+
 int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count)
 {
     struct buf packed;
@@ -395,6 +404,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     job.on_ack = on_ack;
     job.on_end = v->wait ? on_end : NULL;
     job.user = &s;
+    s.merged = merged_note(v);
     status = send_single(&s, &job);
     if (!status)
         status = v->wait ? wait_single(&s, &job) : tell_id(&s);

@@ -10,9 +10,10 @@
  * reached gets nothing new, and what it may already have is never given to another one. Jobs keep
  * their order only within a broker. Jobs with an idempotency key go to the broker determined by
  * queue, key and the set of endpoints (as written here, in any order), and wait if it cannot be
- * reached. Requests by ID go to the brokers that have the jobs; for other requests, see below. If
- * two endpoints answer with the same shard, they lead to the same broker, and whichever is
- * connected is used.
+ * reached. Jobs with a group or unique key go to the lowest shard instead, and wait while it cannot
+ * be reached or is not known. Requests by ID go to the brokers that have the jobs; for other
+ * requests, see below. If two endpoints answer with the same shard, they lead to the same broker,
+ * and whichever is connected is used.
  *
  * If a handle is NULL or not a client, functions return MUSTER_EINVAL; if it was destroyed,
  * MUSTER_ECLOSED; if it belongs to the parent process, MUSTER_ESTATE. Functions with a timeout
@@ -103,7 +104,7 @@ MUSTER_API int muster_client_status(muster_client_t *client,
 struct muster_ack {
     int error;        /* 0: the job is on disk */
     uint64_t id;      /* if error is 0; with MUSTER_ECONFLICT, the job that has the key, or 0 */
-    bool duplicate;   /* the idempotency key was used before; `id` is that of the first job */
+    bool duplicate;   /* `id` is that of an earlier job with its idempotency or unique key */
     const char *text; /* on an error: for people; valid during the callback */
 };
 
@@ -188,11 +189,12 @@ MUSTER_API int muster_submit_wait(muster_client_t *client, const struct muster_j
  * MUSTER_ENOMEM; *ret_job is then NULL. */
 MUSTER_API int muster_job_new(const char *kind, muster_job_t **ret_job);
 /* Sets an option: "queue", "priority", "delay", "at", "max_attempts", "backoff", "run_timeout",
- * "expires_in", "idempotency_key", "meta", or one of later versions. Values are written as on the
- * command line: "5", "1h30m", "exponential:2s:1h". "none" selects muster's own value instead of the
- * broker's default for the kind or queue; for options that are names or texts, it is an ordinary
- * text. On MUSTER_EINVAL and MUSTER_ETOOBIG the option is unchanged, and `why` (unless why_bytes is
- * 0) says what is wrong. */
+ * "expires_in", "idempotency_key", "meta", "stall", "total_timeout", "traceparent", "group_key",
+ * "ordered", "skip_parked", "unique_key", "unique_until", "debounce" or "debounce_max". Values are
+ * written as on the command line: "5", "1h30m", "exponential:2s:1h"; a flag is "true" or "false".
+ * "none" selects muster's own value instead of the broker's default for the kind or queue; for
+ * options that are names or texts, it is an ordinary text. On MUSTER_EINVAL and MUSTER_ETOOBIG the
+ * option is unchanged, and `why` (unless why_bytes is 0) says what is wrong. */
 MUSTER_API int muster_job_set(muster_job_t *job, const char *name, const char *value, char *why,
                               size_t why_bytes);
 /* Sets the args, a msgpack value; an empty map by default. On MUSTER_EINVAL, MUSTER_ETOOBIG and
@@ -201,7 +203,9 @@ MUSTER_API int muster_job_set_args(muster_job_t *job, const void *args, size_t a
 /* The same as in struct muster_job. Returns MUSTER_EINVAL if `job` is NULL. */
 MUSTER_API int muster_job_set_callbacks(muster_job_t *job, muster_ack_fn *on_ack,
                                         muster_end_fn *on_end, void *user);
-/* Like muster_submit(). */
+/* Like muster_submit(). Options that contradict each other are MUSTER_EINVAL, which
+ * muster_job_submit_wait() explains. If the broker is too old for groups and unique jobs, the
+ * acknowledgement has MUSTER_EUNKNOWN_TYPE. Ordered jobs are stored in the order of the calls. */
 MUSTER_API int muster_job_submit(muster_client_t *client, const muster_job_t *job,
                                  bool nonblocking);
 /* Like muster_submit_wait(). */

@@ -109,9 +109,8 @@ int submit_trouble(const struct web *w)
     int error = muster_client_status(w->client, &status);
     if (error)
         return error;
-    /* with several brokers, only the one that the job's idempotency key belongs to may be
-     * unavailable */
-    bool away = !status.connected || client_awaited(w->client);
+    /* with several brokers, only the one that the job belongs to may be unavailable */
+    bool away = !status.connected || client_awaited(w->client, NULL);
     return away ? MUSTER_ENOBROKER : status.error ? status.error : MUSTER_ETIMEOUT;
 }
 

@@ -27,6 +27,7 @@ static void on_hello(struct auto_broker *b, const struct msg *m)
                                      .feed = slice_str("tcp://127.0.0.1:1"),
                                      .broker = slice_str("fake"),
                                      .shard = b->shard,
+                                     .capabilities = b->old ? 0 : CAN_FLOW,
                                      .window = 64,
                                      .window_bytes = 8 << 20};
     answer(b, &w);
@@ -68,9 +69,13 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
     b->submits++;
     b->confirmed = s->confirmed;
     fake_broker_must(s->number < sizeof b->taken / sizeof *b->taken, "too many SUBMITs");
-    if (took(&b->busy)) {
+    bool refuses = took(&b->refuse);
+    if (refuses)
+        b->refused = s->number;
+    if (refuses || (s->in_order && s->confirmed < b->refused) || took(&b->busy)) {
         struct msg y = {.type = MSG_BUSY};
-        y.busy = (struct msg_busy){.number = s->number, .reason = slice_str("busy"), .retry_ms = 1};
+        y.busy = (struct msg_busy){
+            .number = s->number, .reason = slice_str("busy"), .retry_ms = !refuses};
         answer(b, &y);
         return;
     }

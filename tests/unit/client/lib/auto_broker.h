@@ -23,6 +23,9 @@ struct auto_broker {
     atomic_bool end_jobs; /* tell the end of jobs that ask for it, before the acknowledgement */
     atomic_bool one_id;   /* acknowledge all jobs under the id 256 */
     atomic_bool mute;     /* answer nothing */
+    atomic_bool old;      /* have no capabilities */
+    /* refuse this many SUBMITs for good; those `in_order` are BUSY until that is confirmed */
+    atomic_int refuse;
     /* what it saw */
     atomic_int hellos, goodbyes, submits, jobs, resent, done_acks;
     atomic_ullong confirmed;
@@ -31,6 +34,7 @@ struct auto_broker {
     atomic_bool stop;
     uint64_t taken[16384];      /* by number of SUBMIT: first id + 1 */
     uint64_t next_id, next_end; /* the last id that was given out */
+    uint64_t refused;           /* number of the last SUBMIT that was */
     uint8_t shard;
     bool known;
 };

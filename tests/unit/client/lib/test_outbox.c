@@ -427,6 +427,37 @@ static void test_each_option_parts_batches(void **state)
     }
 }
 
+static void add_grouped(const char *kind, const char *group, const char *ordered)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    assert_int_equal(job_option_set(&job.options, JOB_OPTION_group_key, group, why), 0);
+    assert_int_equal(job_option_set(&job.options, JOB_OPTION_ordered, ordered, why), 0);
+    assert_int_equal(outbox_add(&box, &job), 0);
+}
+
+/* Groups share a message, and only the jobs that are not ordered join an earlier one. */
+static void test_ordered_jobs_keep_their_order(void **state)
+{
+    char seen[100] = "";
+    struct msg m;
+    (void)state;
+    add_grouped("a", "1", "true");
+    add_grouped("a", "22", "true");
+    add_grouped("c", "3", "false");
+    add_grouped("b", "4", "true");
+    add_grouped("a", "5", "true");
+    add_grouped("c", "6", "false");
+    for (struct outbox_batch *b; (b = take()); outbox_give_back(b)) {
+        outbox_message(b, 0, &m);
+        assert_int_equal(m.submit.group_lengths.len, 4 * m.submit.count);
+        (void)snprintf(seen + strlen(seen), 20, "%.*s%s ", SLICE_FMT(m.submit.group_keys),
+                       m.submit.in_order ? "!" : "");
+    }
+    assert_string_equal(seen, "122! 4! 36 5! ");
+    assert_int_equal(box.bytes, 0);
+}
+
 static void test_temporary_keys_have_their_own_batch(void **state)
 {
     (void)state;
@@ -455,6 +486,7 @@ int main(void)
         TEST(test_zero_is_said_where_it_is_not_the_default),
         TEST(test_own_value_is_said),
         TEST(test_each_option_parts_batches),
+        TEST(test_ordered_jobs_keep_their_order),
         TEST(test_temporary_keys_have_their_own_batch),
     };
     return cmocka_run_group_tests_name("outbox", tests, NULL, NULL);

@@ -426,15 +426,104 @@ static void test_a_key_whose_broker_never_came(void **state)
     struct muster_client_options options = {.brokers = &endpoints, .broker_count = 1};
     assert_int_equal(muster_client_new(&options, &client, NULL, 0), 0);
     assert_true(connected(2));
-    assert_null(client_awaited(client));
+    assert_null(client_awaited(client, NULL));
     job.idempotency_key = key_of(&brokers[0]);
     assert_int_equal(muster_submit_wait(client, &job, 20, &ack, NULL, 0), MUSTER_ENOBROKER);
-    assert_string_equal(client_awaited(client), brokers[0].endpoint);
+    assert_string_equal(client_awaited(client, NULL), brokers[0].endpoint);
     job.on_ack = count_ack;
     assert_int_equal(muster_submit(client, &job), 0);
     assert_int_equal(muster_client_destroy(&client), 0);
     assert_int_equal(failed, 1);
     assert_int_equal(brokers[0].jobs, 0);
+}
+
+/* ---- groups ---- */
+
+static struct new_job ordered_job(const char *kind)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = {.kind = kind, .options = job_options_unsaid, .on_ack = count_ack};
+    assert_int_equal(job_option_set(&job.options, JOB_OPTION_group_key, "acme", why), 0);
+    assert_int_equal(job_option_set(&job.options, JOB_OPTION_ordered, "true", why), 0);
+    return job;
+}
+
+/* A new client, which has the lowest shard in the middle of its list. */
+static void connect_again(void)
+{
+    const char *endpoints[] = {brokers[2].endpoint, brokers[0].endpoint, brokers[1].endpoint};
+    struct muster_client_options options = {.brokers = endpoints, .broker_count = BROKERS};
+    muster_client_destroy(&client);
+    assert_int_equal(muster_client_new(&options, &client, NULL, 0), 0);
+}
+
+static void test_groups_wait_for_the_lowest_shard(void **state)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = ordered_job("k");
+    struct muster_job plain = MUSTER_JOB("k");
+    bool lowest = false;
+    (void)state;
+    brokers[0].mute = true;
+    connect_again();
+    assert_true(connected(2));
+    job.user = &lowest;
+    assert_int_equal(client_submit(client, &job), 0);
+    assert_int_equal(muster_submit_wait(client, &plain, PATIENCE_MS, NULL, NULL, 0), 0);
+    assert_string_equal(client_awaited(client, &lowest), brokers[0].endpoint);
+    assert_true(lowest);
+    assert_true(client_take_back(client, count_ack, &lowest));
+
+    assert_int_equal(job_option_set(&job.options, JOB_OPTION_idempotency_key, "a", why), 0);
+    brokers[0].mute = false;
+    for (int i = 0; i < 3000; i++) {
+        job.options.values[JOB_OPTION_idempotency_key].text = &"abcdefgh"[i % 8];
+        assert_int_equal(client_submit(client, &job), 0);
+    }
+    assert_int_equal(muster_client_flush(client, PATIENCE_MS, NULL), 0);
+    assert_int_equal(by_shard[shards[0]], 3000);
+
+    brokers[0].mute = true;
+    connect_again();
+    assert_int_equal(client_submit(client, &job), 0);
+    assert_int_equal(muster_client_destroy(&client), 0);
+    assert_int_equal(failed, 1);
+}
+
+static void test_ordered_jobs_go_on_after_a_refusal(void **state)
+{
+    struct new_job first = ordered_job("a"), second = ordered_job("b"), third = ordered_job("c");
+    (void)state;
+    muster_client_destroy(&client);
+    brokers[0].mute = true; /* so that the first two are sent together */
+    brokers[0].refuse = 1;
+    connect_again();
+    assert_int_equal(client_submit(client, &first), 0);
+    assert_int_equal(client_submit(client, &second), 0);
+    assert_int_equal(client_submit(client, &third), 0);
+    brokers[0].mute = false;
+    assert_int_equal(muster_client_flush(client, PATIENCE_MS, NULL), 0);
+    assert_int_equal(failed, 1);
+    assert_int_equal(acked, 2);
+}
+
+static void test_an_old_broker_gets_no_group(void **state)
+{
+    char text[100];
+    struct muster_job plain = MUSTER_JOB("k");
+    muster_job_t *job;
+    (void)state;
+    muster_client_destroy(&client);
+    brokers[0].old = true;
+    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(muster_job_new("k", &job), 0);
+    assert_int_equal(muster_job_set(job, "unique_key", "a", NULL, 0), 0);
+    assert_int_equal(muster_job_submit_wait(client, job, PATIENCE_MS, NULL, text, sizeof text),
+                     MUSTER_EUNKNOWN_TYPE);
+    assert_non_null(strstr(text, "too old for groups and unique jobs"));
+    assert_int_equal(muster_submit_wait(client, &plain, PATIENCE_MS, NULL, NULL, 0), 0);
+    assert_int_equal(brokers[0].submits, 1);
+    muster_job_destroy(&job);
 }
 
 /* Other versions and other machines have to choose alike. */
@@ -458,6 +547,9 @@ int main(void)
         TEST(test_one_that_never_answers_stops_nobody),
         TEST(test_ids_are_answered_by_their_brokers_in_order),
         TEST(test_lists_are_one_list),
+        TEST(test_groups_wait_for_the_lowest_shard),
+        TEST(test_ordered_jobs_go_on_after_a_refusal),
+        TEST(test_an_old_broker_gets_no_group),
         TEST(test_two_ways_to_a_shard_are_one_shard),
         TEST(test_a_broker_named_twice_is_listed_once),
         TEST(test_wrong_brokers_are_refused),
