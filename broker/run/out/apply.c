@@ -213,15 +213,7 @@ void apply_stop_jobs(struct broker *b, const struct action *a)
 
 void apply_submit_ack(struct broker *b, const struct action *a)
 {
-    if (a->route == 0) {
-        intake_stored(b->intake, a);
-        return;
-    }
     struct msg msg = {.type = MSG_SUBMIT_ACK};
-    msg.submit_ack.number = a->submit_ack.number;
-    msg.submit_ack.count = a->submit_ack.count;
-    if (a->submit_ack.outcomes)
-        msg.submit_ack.outcomes = slice_of(a->submit_ack.outcomes, a->submit_ack.count);
     if (a->submit_ack.ids) {
         buf_reset(&b->body);
         for (uint32_t i = 0; i < a->submit_ack.count; i++)
@@ -230,6 +222,15 @@ void apply_submit_ack(struct broker *b, const struct action *a)
     } else {
         msg.submit_ack.first_id = a->submit_ack.first_id;
     }
+    sql_views_note_ids(b->sql_views, msg.submit_ack.ids, b->wall_ms); /* debounce has no event */
+    if (a->route == 0) {
+        intake_stored(b->intake, a);
+        return;
+    }
+    msg.submit_ack.number = a->submit_ack.number;
+    msg.submit_ack.count = a->submit_ack.count;
+    if (a->submit_ack.outcomes)
+        msg.submit_ack.outcomes = slice_of(a->submit_ack.outcomes, a->submit_ack.count);
     if (!send(b, SIDE_CLIENT, a, &msg))
         core_ack_unsent(b->core, a);
 }

@@ -1,6 +1,9 @@
 /* intake.c: the thread gives the loop everything that it has read, and waits until the core has
  * answered all of it. Jobs that were stored have left the inbox by then; those that are still there
- * were refused. */
+ * were refused.
+ *
+ * Any SUBMIT can be refused for now while a later one is stored. So a row that has to follow
+ * another one goes in the same SUBMIT, or is passed over until that one has left the inbox. */
 #include "broker/run/pg/intake.h"
 
 #include <pthread.h>
@@ -11,6 +14,7 @@
 
 #include "broker/run/log.h"
 #include "broker/run/pg/intake_submit.h"
+#include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 
 #define BUSY_MS   10    /* between two reads while jobs arrive */
@@ -22,6 +26,7 @@
 #define COUNT_MS  1000  /* between two counts of the rows */
 #define HANGS_MS  3000  /* after so long without an answer, jobs count as not being taken */
 #define HELD_MS   1000  /* so do jobs that the core refuses for at least this long */
+#define PASSED_MS 100   /* until a row is read again whose predecessor was not read with it */
 #define LINES_MAX 10    /* refusals that are logged one by one between two counts */
 
 struct submit {
@@ -52,6 +57,8 @@ struct intake {
     /* only used by the thread */
     struct inbox *inbox;
     struct draft draft;
+    uint64_t awaited[INBOX_ROWS]; /* `before` of each row that this read has passed over */
+    uint32_t awaited_count;
     bool alone;               /* one job per SUBMIT, to find out which one is refused */
     bool found;               /* the last read found rows, so there may be more */
     bool asleep;              /* muster.submit() has to wake the thread */
@@ -157,6 +164,21 @@ static int end_submit(struct intake *x)
     return s->frame ? 0 : MUSTER_ENOMEM;
 }
 
+static bool is_in_draft(const struct intake *x, uint64_t id)
+{
+    size_t end = x->ids.len / 8;
+    for (size_t i = 1; i <= x->draft.count; i++)
+        if (slice_u64_at(buf_slice(&x->ids), end - i) == id)
+            return true;
+    return false;
+}
+
+static int pass_over(struct intake *x, const struct inbox_row *row)
+{
+    x->awaited[x->awaited_count++] = row->before;
+    return 0;
+}
+
 static int take_row(void *user, const struct inbox_row *row)
 {
     char why[WHY_BYTES] = "";
@@ -164,9 +186,13 @@ static int take_row(void *user, const struct inbox_row *row)
     x->found = true;
     if (row->fault)
         return refuse_row(x, row->id, row->kind, row->fault);
+    if (row->before && (x->alone || !is_in_draft(x, row->before)))
+        return pass_over(x, row);
     int error = x->alone ? end_submit(x) : 0;
     if (!error)
         error = draft_add(&x->draft, row, why, sizeof why);
+    if (error == MUSTER_EFULL && row->before)
+        return pass_over(x, row);
     if (error == MUSTER_EFULL) {
         error = end_submit(x);
         if (!error)
@@ -226,6 +252,21 @@ static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
     return error;
 }
 
+/* Whether a row that was passed over can go now, because the one before it has become a job. */
+static bool awaited_is_stored(struct intake *x)
+{
+    qsort(x->awaited, x->awaited_count, sizeof x->awaited[0], order_u64);
+    for (const struct submit *s = x->submits; s < x->submits + x->count; s++) {
+        for (uint32_t i = s->first; i < s->first + s->count && !s->error; i++) {
+            uint64_t id = slice_u64_at(buf_slice(&x->ids), i);
+            if (x->outcomes[i] != SUBMIT_CONFLICT &&
+                bsearch(&id, x->awaited, x->awaited_count, sizeof id, order_u64))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Frees the frames that were not handed over. */
 static void drop_frames(struct intake *x)
 {
@@ -238,7 +279,7 @@ static int look(struct intake *x)
 {
     bool alone = false;
     x->found = false;
-    x->count = 0;
+    x->count = x->awaited_count = 0;
     draft_reset(&x->draft);
     buf_reset(&x->ids);
     int error = inbox_read(x->inbox, take_row, x);
@@ -250,8 +291,10 @@ static int look(struct intake *x)
         return error;
     for (uint32_t i = 0; i < x->count && !error; i++)
         error = judge(x, &x->submits[i], &alone);
-    if (alone)
+    if (alone || (x->awaited_count && awaited_is_stored(x)))
         inbox_step_back(x->inbox);
+    else if (x->awaited_count)
+        x->whole_ms = min_u64(x->whole_ms, clock_ms() + (x->held_ms ? HELD_MS : PASSED_MS));
     x->alone = alone;
     return error;
 }

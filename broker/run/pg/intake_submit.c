@@ -12,7 +12,7 @@
 
 #define VALUE_MAX (1u << 30) /* PostgreSQL's limit */
 #define KEPT_MAX  (1u << 20) /* larger buffers are freed after use */
-#define BUFFERS   9
+#define BUFFERS   13
 
 #define JSON_PER_BYTE 8 /* of msgpack: PostgreSQL writes "false, " for one byte */
 #define MEMORY_PER_BYTE                                                                            \
@@ -22,8 +22,10 @@
 
 static struct buf *const *buffers_of(struct draft *d, struct buf *ret[BUFFERS])
 {
-    struct buf *all[] = {&d->kind, &d->options, &d->arg_lengths, &d->args,  &d->key_lengths,
-                         &d->keys, &d->one,     &d->frame,       &d->packed};
+    struct buf *all[] = {&d->kind,        &d->options,       &d->arg_lengths, &d->args,
+                         &d->key_lengths, &d->keys,          &d->one,         &d->frame,
+                         &d->packed,      &d->group_lengths, &d->group_keys,  &d->unique_lengths,
+                         &d->unique_keys};
     memcpy(ret, all, sizeof all);
     return ret;
 }
@@ -99,7 +101,7 @@ static int put_option(struct draft *d, struct slice key, const struct wire_token
         d->asked.has |= MSG_BIT(submit, temporary_keys);
         return 0;
     }
-    if (option == JOB_OPTIONS || option == JOB_OPTION_idempotency_key) {
+    if (option == JOB_OPTIONS || job_option_rows[option].kind == JOB_OPTION_IS_KEY) {
         snprintf(why, why_size, "options: there is no option \"%.*s\"", SLICE_FMT(key));
         return MUSTER_EINVAL;
     }
@@ -143,6 +145,17 @@ static int put_options(struct draft *d, struct slice json, char *why, size_t why
 static int put(struct buf *b, struct slice bytes)
 {
     return buf_append(b, bytes.data, bytes.len);
+}
+
+static bool put_value(struct buf *lengths, struct buf *values, struct slice value)
+{
+    return buf_u32(lengths, (uint32_t)value.len) == 0 && put(values, value) == 0;
+}
+
+/* A column is left out if all of its values are empty. */
+static struct slice lengths_of(const struct buf *lengths, const struct buf *values)
+{
+    return values->len ? buf_slice(lengths) : SLICE_EMPTY;
 }
 
 /* Rounded down, so that no job starts early. */
@@ -211,9 +224,11 @@ int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t wh
     if (error)
         return error;
     d->count++;
-    error = buf_u32(&d->arg_lengths, (uint32_t)d->one.len) || put(&d->args, buf_slice(&d->one)) ||
-            buf_u32(&d->key_lengths, (uint32_t)row->key.len) || put(&d->keys, row->key);
-    return error ? MUSTER_ENOMEM : 0;
+    bool added = put_value(&d->arg_lengths, &d->args, buf_slice(&d->one)) &&
+                 put_value(&d->key_lengths, &d->keys, row->key) &&
+                 put_value(&d->group_lengths, &d->group_keys, row->group_key) &&
+                 put_value(&d->unique_lengths, &d->unique_keys, row->unique_key);
+    return added ? 0 : MUSTER_ENOMEM;
 }
 
 struct blob *draft_end(struct draft *d)
@@ -226,6 +241,10 @@ struct blob *draft_end(struct draft *d)
     msg.submit.args = buf_slice(&d->args);
     msg.submit.key_lengths = buf_slice(&d->key_lengths);
     msg.submit.keys = buf_slice(&d->keys);
+    msg.submit.group_lengths = lengths_of(&d->group_lengths, &d->group_keys);
+    msg.submit.group_keys = buf_slice(&d->group_keys);
+    msg.submit.unique_lengths = lengths_of(&d->unique_lengths, &d->unique_keys);
+    msg.submit.unique_keys = buf_slice(&d->unique_keys);
     struct blob *frame = wire_encode(&d->frame, &msg) ? NULL : blob_copy(buf_slice(&d->frame));
     draft_reset(d);
     return frame;

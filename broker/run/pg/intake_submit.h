@@ -17,6 +17,7 @@ struct draft {
     struct msg_submit asked; /* the options; its texts point into `packed` */
     struct buf kind, options, packed; /* options: JSON; packed: the same as msgpack */
     struct buf arg_lengths, args, key_lengths, keys;
+    struct buf group_lengths, group_keys, unique_lengths, unique_keys;
     struct buf one;   /* the args of the row that is being added */
     struct buf frame; /* the whole message */
 };

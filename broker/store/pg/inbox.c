@@ -115,17 +115,19 @@ static uint64_t number_at(const PGresult *rows, int row, int column)
 }
 
 /* Jobs submitted before there was any broker go to the first one that looks, even if their
- * transactions commit later. Our transaction's number makes them count as new. */
+ * transactions commit later; those with a group go to the lowest shard. Our transaction's number
+ * makes them count as new. */
 static int begin_look(struct inbox *i)
 {
     PGresult *rows;
-    int error =
-        db_rows(&i->db, &rows, NULL,
-                "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
-                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
-                "NOT " IS_STORED " AND"
-                " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
-                i->shard);
+    int error = db_rows(
+        &i->db, &rows, NULL,
+        "WITH ours AS (UPDATE muster.inbox SET tx = pg_current_xact_id(), shard = least(%u,"
+        " (SELECT min(shard) FROM muster.intake WHERE options ?| '{group_key, unique_key}'))"
+        " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
+        "NOT " IS_STORED " AND"
+        " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
+        i->shard);
     if (error)
         return error;
     error = keep(&i->seen, PQgetvalue(rows, 0, 0));
@@ -154,7 +156,10 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
                                       .options = text_at(rows, n, 5),
                                       .waited_ms = number_at(rows, n, 6),
                                       .fault =
-                                          PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7)};
+                                          PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7),
+                                      .group_key = text_at(rows, n, 8),
+                                      .unique_key = text_at(rows, n, 9),
+                                      .before = number_at(rows, n, 10)};
         error = take(user, &row);
     }
     i->before = i->at;
@@ -167,15 +172,21 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
     return error;
 }
 
+/* The keys are taken out of the options, so that jobs of different groups can share a SUBMIT. */
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
     int error = i->looks ? 0 : begin_look(i);
     if (!error)
-        error =
-            db_rows(&i->db, &rows, (const char *)i->done.data,
-                    "SELECT * FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u)", i->shard,
-                    i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS, ROWS_BYTES, i->args_max);
+        error = db_rows(
+            &i->db, &rows, (const char *)i->done.data,
+            "SELECT id, tx, kind, args, key,"
+            " coalesce((keyed - 'group_key' - 'unique_key')::text, options), age_ms, fault,"
+            " keyed ->> 'group_key', keyed ->> 'unique_key', muster.row_before(%u, id, keyed)"
+            " FROM (SELECT *, CASE WHEN strpos(options, '_key\"') > 0 THEN options::jsonb END"
+            " AS keyed FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u) OFFSET 0) r",
+            i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS, ROWS_BYTES,
+            i->args_max);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);

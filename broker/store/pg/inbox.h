@@ -13,8 +13,10 @@ struct inbox;
 struct inbox_row {
     uint64_t id;
     struct slice kind, args, key, options; /* args and options: JSON */
-    uint64_t waited_ms;                    /* since muster.submit() was called */
-    const char *fault; /* why it was not read, which leaves the texts empty; NULL: it was */
+    struct slice group_key, unique_key;    /* these two are not in `options` */
+    uint64_t before;    /* a row that has to become a job before this one; 0: none */
+    uint64_t waited_ms; /* since muster.submit() was called */
+    const char *fault;  /* why it was not read, which leaves the texts empty; NULL: it was */
 };
 
 #define INBOX_ROWS      1000  /* maximum number per read */

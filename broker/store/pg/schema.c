@@ -122,15 +122,18 @@ static int migrate(struct db *db, struct buf *ret_text)
 
 /* ---- readers ---- */
 
-/* Not a migration, because it may have to wait for an administrator. */
+/* Not a migration, because it may have to wait for an administrator. Views of an older version get
+ * the new columns, if this role may change them. */
 static int create_views(struct db *db, struct buf *ret_text)
 {
     uint64_t count;
     bool usable;
     struct buf fix;
     int error = db_ask(db, &count, 1,
-                       "SELECT count(*) FROM pg_views WHERE schemaname = 'muster_views'"
-                       " AND viewname IN ('jobs', 'runs')");
+                       "SELECT count(*) FROM pg_class v JOIN pg_class own USING (relname)"
+                       " WHERE v.relnamespace = to_regnamespace('muster_views') AND"
+                       " own.relnamespace = 'muster'::regnamespace AND relname IN ('jobs', 'runs')"
+                       " AND (v.relnatts >= own.relnatts OR NOT pg_has_role(v.relowner, 'USAGE'))");
     if (error || count == 2)
         return error;
     buf_init(&fix, ret_text->max);

@@ -38,11 +38,14 @@ class Wrong(Rows):
                    ('{"traceparent": 55}', "must be a text"), ('{"delay": "1s"}', "whole number"),
                    ('{"priority": 1.5}', "whole number"), ('{"at": 1e100000}', "numbers"),
                    ('{"idempotency_key": "a"}', "no option"), ('{"dealy": 1}', "no option"),
-                   ('{"temporary_keys": 2}', "temporary_keys")]
+                   ('{"temporary_keys": 2}', "temporary_keys"),
+                   ('{"ordered": 1, "group_key": ""}', "ordered needs group_key"),
+                   ('{"ordered": 2, "group_key": "g"}', "ordered")]
         cases = [("options", f"'{value}'", words) for value, words in options] + [
             ("options", "jsonb_build_object('meta', repeat('x', 20000))", "small object"),
             ("options", "jsonb_build_object('meta', repeat('x', 2000000))", "small object"),
             ("options", "jsonb_build_object(repeat('é', 300), 1)", "no option"),
+            ("options", "jsonb_build_object('unique_key', repeat('x', 5000))", "unique.*256"),
             ("kind", "''", "kind"), ("kind", "repeat('é', 64)", "kind"),
             ("kind", "repeat('k', 1000000)", "kind: too long"),
             ("key", "repeat('k', 1000000)", "key: too long"),

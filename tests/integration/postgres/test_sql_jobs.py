@@ -1,4 +1,5 @@
 """Jobs from SQL: muster.submit() in the caller's own transaction, whatever ends in the middle."""
+import itertools
 import json
 import os
 import random
@@ -6,7 +7,7 @@ import re
 import threading
 import time
 
-from jobs.test_job_options import OF_EACH_JOB, SAMPLES, TIMES
+from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES
 from test_postgres import Shared
 
 from lib import wire
@@ -120,6 +121,17 @@ def edge_cases():
     for second in (-1, 1, 253402300799, 253402300800):
         yield f"submit('k', at => to_timestamp({second}))", None, {"at": second * 1000}
     yield "submit('k', at => now(), delay => '1 h')", None, {"at": 1000, "delay": 3600000}
+    for name in ("group_key", "unique_key"):
+        for key in ("é" * 128, "é" * 128 + "x"):
+            yield f"submit('k', {name} => '{key}')", None, {name: key}
+    flow = (("group_key", "g", "g"), ("ordered", True, 1), ("skip_parked", True, 1),
+            ("unique_key", "u", "u"), ("unique_until", "ended", 1), ("debounce", "2 s", 2000),
+            ("debounce_max", "1 s", 1000), ("debounce_max", "2 s", 2000), ("delay", "1 h", 3600000))
+    for some in (some for count in (1, 2, 3) for some in itertools.combinations(flow, count)):
+        options = {name: in_row for name, _, in_row in some}
+        named = ", ".join(f"{name} => '{in_call}'" for name, in_call, _ in some)
+        if len(options) == len(some):
+            yield f"submit('k', {named})", None, options
     for key in ("k" * 256, "k" * 257, "é" * 128, "é" * 129):
         yield f"submit('k', queue => 'one', idempotency_key => '{key}')", key, {}
     for size, count in ((254, 9), (254, 10), (253, 10), (255, 1)):
@@ -139,8 +151,8 @@ class Arguments(FromSql):
     def test_each_is_as_by_flag(self):
         self.cluster.start_broker()
         for key, flag, kind, *_ in wire.JOB_OPTIONS:
-            if kind == "KEY":
-                continue
+            if kind == "KEY" or key in FLOW:
+                continue  # test_sql_groups.py
             with self.subTest(key):
                 text = SAMPLES[kind][0]
                 own = self.sql(f"SELECT muster.submit('k', {key} => '{text}')")
@@ -171,6 +183,11 @@ class Arguments(FromSql):
                 ("submit('k', stall => '-1 s')", "wrong stall"),
                 ("submit('k', total_timeout => '0')", "wrong total_timeout"),
                 ("submit('k', traceparent => '00')", "wrong traceparent.*00-4bf9"),
+                ("submit('k', group_key => '')", "wrong group_key.*1 to 256"),
+                ("submit('k', ordered => true)", "wrong ordered.*group_key"),
+                ("submit('k', unique_key => 'u', unique_until => 'done')", "started or ended"),
+                ("submit('k', unique_key => 'u', debounce => '0')", "wrong debounce"),
+                ("submit('k', unique_key => 'u', debounce => '1 s', at => now())", "without delay"),
                 ("submit('k', '{to: 1}')", "invalid input syntax for type json"),
                 ("submit_many('k', '{}')", "wrong args.*an array"),
         ):

@@ -162,6 +162,8 @@ class Migrate(Empty):
                  "GRANT SELECT ON muster.jobs TO analyst;"
                  "REVOKE EXECUTE ON FUNCTION muster.put FROM PUBLIC;"
                  "GRANT EXECUTE ON FUNCTION muster.put TO app;"
+                 "REVOKE EXECUTE ON FUNCTION muster.submit_many FROM PUBLIC;"
+                 "CREATE VIEW public.uses_it AS SELECT muster.submit('viewed');"
                  "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
         old = self.cluster.start("old", [programs / "musterd", *self.cluster.broker_command()[1:]])
         old.wait_ready(READY)
@@ -171,12 +173,24 @@ class Migrate(Empty):
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
         self.assertIn("before 3", self.migrate(store=self.address))
         self.assertTrue(self.may("app", "SELECT muster.submit('k', backoff => 'fixed:1s')"))
-        self.assertTrue(self.may("analyst", "TABLE muster.jobs"))
+        self.assertTrue(self.may("app", "SELECT muster.submit('k', group_key => 'g')"))
+        self.assertFalse(self.may("app", "SELECT muster.submit_many('k', '[1]')"))
+        self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
+                         "submit_4")
+        viewed = self.sql("TABLE public.uses_it")
+        self.assertTrue(self.may("analyst", "SELECT group_key FROM muster.jobs"))
         self.assertFalse(self.may("analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
                                              " '{}')"))
         self.assert_takes_jobs()
-        self.assertEqual([self.by_key(key)["state"] for key in (stored, pending)],
-                         ["ready", "scheduled"])
+        self.assertEqual([self.by_key(key)["state"] for key in (stored, pending, viewed)],
+                         ["ready", "scheduled", "ready"])
+
+    def test_the_views_of_readers_get_new_columns(self):
+        self.migrate()
+        self.sql("SET ROLE broker; DROP VIEW muster_views.jobs;"
+                 "CREATE VIEW muster_views.jobs AS SELECT id, kind FROM muster.jobs")
+        self.migrate()
+        self.assertEqual(self.sql("SELECT count(waits) FROM muster_views.jobs"), "0")
 
 
 if __name__ == "__main__":
