@@ -21,4 +21,9 @@ struct job *job_from_view(struct core *core, const struct job_view *view);
 void job_seen(struct core *core, struct job *job);
 bool view_ended(const struct job_view *view);
 
+/* ---- waits.c ---- */
+/* After view_overlay(): says if a limit, a hold or its group keeps the job back. `whole`: the
+ * reader may see all queues. */
+void view_explain(struct core *core, struct job_view *view, bool whole);
+
 #endif

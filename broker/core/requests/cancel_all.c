@@ -2,6 +2,7 @@
  * each is then cancelled as by ID. The answer says where the slice ended, and the client continues
  * from there, so nothing needs to be remembered here. */
 #include "broker/core/requests/inner.h"
+#include "broker/model/group_view.h"
 
 /* Jobs per slice: one commit, which takes the store some milliseconds. */
 #define SLICE_PLAIN 4096
@@ -51,6 +52,7 @@ static void cancel_running(struct core *core, const struct event *e, struct canc
             struct job *job = CONTAINER_OF(ji, struct job, link);
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || job->head.id > x->upto ||
+                !group_selects(e->cancel_all.group, job->spec->group_key) ||
                 !access_selects(e->access, e->cancel_all.queue, e->cancel_all.kind,
                                 lane->queue->name, lane->kind))
                 continue;
@@ -74,14 +76,16 @@ static void ask_store(struct core *core, const struct event *e, const struct can
     *x = *like;
     struct slice queue = core_keep(core, e->cancel_all.queue);
     struct slice kind = core_keep(core, e->cancel_all.kind);
+    struct slice group = core_keep(core, e->cancel_all.group);
     const struct access *access = access_for_store(core, e->access);
     struct op *op = core_op(core, OP_MATCH);
     op->match.queue = queue;
     op->match.kind = kind;
+    op->match.group = group;
     op->access = access;
     op->match.upto = x->upto;
     op->match.from = e->cancel_all.from;
-    if (x->state == JOB_SCHEDULED)
+    if (x->state == JOB_SCHEDULED || group.len) /* such jobs have rows by ID */
         op->match.from.by_id = true;
     op->match.limit = op->match.from.by_id ? SLICE_BY_ID : SLICE_PLAIN;
     op->owner = x;

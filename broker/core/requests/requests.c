@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/core/requests/inner.h"
+#include "broker/model/group_view.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/search.h"
 
@@ -124,12 +125,13 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
         op->list.search = e->list.search;
         op->list.search.text = core_keep(core, e->list.search.text);
         op->list.search.key = core_keep(core, e->list.search.key);
+        op->list.search.group = core_keep(core, e->list.search.group);
         op->list.search.within = access_for_store(core, e->list.search.within);
     }
     if (state == JOB_READY)
         leave_out_running(core, op);
     op->owner = r;
-    bool searches = op->list.search.text.len || op->list.search.ended;
+    bool searches = op->list.search.text.len || op->list.search.ended || op->list.search.group.len;
     core_add_read_cost(core, (searches ? SEARCH_COST : limit) + core->lane_count);
 }
 
@@ -169,6 +171,7 @@ static void list_running(struct core *core, const struct event *e)
             const struct job *job = CONTAINER_OF(ji, const struct job, link);
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || !is_between(job->head.id, e) ||
+                !group_selects(e->list.search.group, job->spec->group_key) ||
                 !access_selects(e->access, e->list.queue, e->list.kind, lane->queue->name,
                                 lane->kind) ||
                 !access_covers(e->list.search.within, lane->queue->name))
@@ -229,6 +232,7 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
     count = find_words(r, views, count);
     for (uint32_t i = 0; i < count; i++) {
         view_overlay(core, &views[i]);
+        view_explain(core, &views[i], r->whole);
         views[i].order = i < r->effects.len ? r->effects.data[i] : ORDER_NONE;
     }
     struct action *a = core_emit(core, ACT_REPLY_JOBS, r->route, r->request);

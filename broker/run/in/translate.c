@@ -11,7 +11,7 @@
 
 /* Describes jobs by ID, or by filter. */
 static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
-                       struct slice kind)
+                       struct slice kind, struct slice group)
 {
     char first[JOB_ID_TEXT_BYTES] = "";
     r->translator->by_ids = ids.len > 0;
@@ -22,7 +22,8 @@ static void about_jobs(struct request *r, const char *verb, struct slice ids, st
         else
             about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
     } else {
-        about(r, "%s all queue=%.*s kind=%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind));
+        about(r, "%s all queue=%.*s kind=%.*s%s%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind),
+              group.len ? " group=" : "", SLICE_FMT(group));
     }
 }
 
@@ -74,6 +75,7 @@ static int take_cancel_all(struct request *r)
     r->event->cancel_all.state = cancel->state.len ? (int)state : -1;
     r->event->cancel_all.queue = cancel->queue;
     r->event->cancel_all.kind = cancel->kind;
+    r->event->cancel_all.group = cancel->group_key;
     r->event->cancel_all.upto = 0;
     r->event->cancel_all.from = (struct match_at){0};
     if (cancel->cursor.len && cancel_cursor_decode(cancel->cursor, &r->event->cancel_all.from,
@@ -86,7 +88,7 @@ static int take_cancel_all(struct request *r)
 int take_cancel(struct request *r)
 {
     const struct msg_cancel *cancel = &r->msg->cancel;
-    about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind);
+    about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key);
     if ((cancel->ids.len != 0) == (cancel->all != 0))
         return refuse(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
     if (cancel->all)
@@ -129,7 +131,8 @@ static int take_search(struct request *r, const struct msg_list *list)
                                   .ended = list->ended != 0,
                                   .since_ms = list->since,
                                   .until_ms = list->until,
-                                  .key = list->key};
+                                  .key = list->key,
+                                  .group = list->group_key};
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
     if (!text_search_begin(&words, list->text))
@@ -163,7 +166,7 @@ int take_parked(struct request *r)
                                         [PARKED_RUN_NOW] = "run now",
                                         [PARKED_FROM_START] = "run from the start",
                                         [PARKED_RETRY_FROM_START] = "retry from the start"};
-    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind);
+    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind, SLICE_EMPTY);
     if ((parked->ids.len != 0) == (parked->all != 0))
         return refuse(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
     r->event->parked.action = (uint8_t)parked->action;

@@ -120,16 +120,19 @@ static void put_error(struct map_writer *map, struct slice code, struct slice me
     wire_map_end(&inner);
 }
 
-static void put_waits(struct map_writer *map, uint8_t waits)
+static void put_waits(struct map_writer *map, const struct job_view *view)
 {
+    enum waits_reason waits = view->waits;
     struct buf *out = put_key(map, "waits");
     if (waits == WAITS_NONE || waits >= WAITS_COUNT) {
         wire_nil(out);
         return;
     }
     struct map_writer inner = wire_map_begin(out);
-    put_cstr(&inner, "reason", waits_name((enum waits_reason)waits));
-    put_cstr(&inner, "text", waits_text((enum waits_reason)waits));
+    put_cstr(&inner, "reason", waits_name(waits));
+    put_text(&inner, "text",
+             view->waits_text.len ? view->waits_text : slice_str(waits_text(waits)));
+    put_id(put_key(&inner, "job"), view->waits_job);
     wire_map_end(&inner);
 }
 
@@ -142,11 +145,13 @@ static void put_times(struct map_writer *map, const struct job_view *view)
 {
     const struct job_head *head = &view->head;
     bool waits = head->state == JOB_SCHEDULED || head->state == JOB_READY;
+    uint64_t due_ms =
+        head->due_ms > view->spec.postponed_ms ? head->due_ms : view->spec.postponed_ms;
     uint64_t finished_ms = view->finished_ms;
     if (!finished_ms && head->state == JOB_PARKED)
         finished_ms = head->due_ms; /* parked since */
     put_time(map, "created_at", head->created_ms);
-    put_time(map, "run_at", waits ? head->due_ms : 0);
+    put_time(map, "run_at", waits && !(head->flags & JOB_BLOCKED) ? due_ms : 0);
     put_time(map, "started_at", view->started_ms);
     put_time(map, "finished_at", finished_ms);
 }
@@ -236,6 +241,18 @@ static void put_spec(struct map_writer *map, const struct job_view *view)
 #define PUT_DURATION put_duration
 }
 
+static void put_group_and_unique(struct map_writer *map, const struct job_spec *spec)
+{
+    const char *until = spec->unique_until ? "ended" : "started";
+    put_text(map, "group_key", spec->group_key);
+    put_bool(map, "ordered", spec->ordered);
+    put_bool(map, "skip_parked", spec->skip_parked);
+    put_text(map, "unique_key", spec->unique_key);
+    put_cstr(map, "unique_until", spec->unique_key.len ? until : NULL);
+    put_limit(map, "debounce", spec->debounce_ms);
+    put_limit(map, "debounce_max", spec->debounce_max_ms);
+}
+
 /* What an order did to it; nothing if the request was not an order. */
 static void put_changed(struct map_writer *map, const struct job_view *view)
 {
@@ -275,12 +292,14 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_text(&map, "schedule", view->spec.schedule);
     put_time(&map, "nominal_time", view->spec.nominal_ms);
     put_spec(&map, view);
+    put_group_and_unique(&map, &view->spec);
     put_text(&map, "unwatched", slice_str(view->stall_unwatched ? "stall" : ""));
     put_number(&map, "failures", head->failures);
     put_number(&map, "losses", head->losses);
     put_value(&map, "result", view->result);
     put_error(&map, view->code, view->message);
-    put_waits(&map, view->waits);
+    put_bool(&map, "blocked", head->flags & JOB_BLOCKED);
+    put_waits(&map, view);
     put_bool(&map, "stopping", view->stopping);
     put_text(&map, "worker", view->worker);
     wire_array(put_key(&map, "attempts"), view->attempt_count);
@@ -408,6 +427,7 @@ static void put_queue(struct buf *out, const struct queue_view *q)
     put_number(&map, "ready", c->ready);
     put_number(&map, "running", q->running);
     put_number(&map, "scheduled", c->scheduled);
+    put_number(&map, "blocked", c->blocked);
     put_number(&map, "parked", c->parked);
     put_number(&map, "completed", c->completed);
     put_number(&map, "failed", c->failed);
@@ -415,6 +435,8 @@ static void put_queue(struct buf *out, const struct queue_view *q)
     put_number(&map, "cancelled", c->cancelled);
     put_number(&map, "expired", c->expired);
     put_float(&map, "oldest_ready_s", (double)q->oldest_ready_ms / 1000);
+    put_float(&map, "oldest_waiting_s", (double)q->oldest_waiting_ms / 1000);
+    put_number(&map, "holds", q->holds);
     reply_figures(&map, &q->figures);
     if (q->spans)
         put_metrics(&map, q);

@@ -6,6 +6,7 @@
  * stop after any number of rows, and `last` is an id up to which nothing was missed. */
 #include <stdlib.h>
 
+#include "broker/model/group_view.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"
 #include "proto/base/heap.h"
@@ -117,10 +118,12 @@ static bool runs(const struct op *op, uint64_t id)
            bsearch(&id, op->list.running, op->list.running_count, sizeof id, order_u64) != NULL;
 }
 
-static bool names_fit(const struct op *op, struct slice queue, struct slice kind)
+static bool names_fit(const struct op *op, struct slice queue, struct slice kind,
+                      struct slice group)
 {
     return access_selects(op->access, op->list.queue, op->list.kind, queue, kind) &&
-           access_covers(op->list.search.within, queue);
+           access_covers(op->list.search.within, queue) &&
+           group_selects(op->list.search.group, group);
 }
 
 /* ---- words ---- */
@@ -273,7 +276,8 @@ static int add_lanes(struct listing *l)
     int error = 0;
     size_t at = 0;
     for (struct lane *lane; !error && (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;) {
-        if (lane->dropped || !names_fit(l->op, lane->queue_name, lane->kind))
+        /* Plain jobs have no group. */
+        if (lane->dropped || !names_fit(l->op, lane->queue_name, lane->kind, SLICE_EMPTY))
             continue;
         for (uint8_t p = 0; p < PRIORITY_COUNT && !error; p++)
             if (lane->priorities & 1u << p)
@@ -336,9 +340,9 @@ static int list_history(struct listing *l, const struct stream *x)
     if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
         return 0;
     if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
-        search->within || search->ended || l->words.count) {
+        search->within || search->ended || search->group.len || l->words.count) {
         int error = history_peek(l->s, &x->entry, &job);
-        if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind) ||
+        if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind, job.group) ||
             !end_fits(op, job.finished_ms) || !history_has_words(l, &job))
             return error;
     }
@@ -357,7 +361,7 @@ static int list_record(struct listing *l, const struct record *r)
     bool wanted;
     int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
     if (error || !head_fits(l->op, &r->head) || runs(l->op, r->head.id) ||
-        !names_fit(l->op, lane->queue_name, lane->kind))
+        !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key))
         return error;
     error = record_has_words(l, r, lane, &wanted);
     if (error || !wanted)

@@ -3,6 +3,7 @@
  *
  * This order misses no job, however long the walk takes: a plain job that gets a row by id in the
  * meantime is found in the second half, and a row by id remains until its job ends. */
+#include "broker/model/group_view.h"
 #include "broker/store/inner.h"
 
 #define LOOK_MAX 20000 /* rows and lanes examined per call */
@@ -109,7 +110,8 @@ static int match_row(struct matching *m)
     if (!frame_open(TABLE_JOB, key, m->cursor.value, &d) || !job_decode(&d, &r))
         return store_damaged(m->s, TABLE_JOB, key);
     int error = lane_of_record(m->s, r.head.lane, TABLE_JOB, key, &lane);
-    bool wanted = r.head.state == JOB_SCHEDULED || r.head.state == JOB_READY;
+    bool wanted = (r.head.state == JOB_SCHEDULED || r.head.state == JOB_READY) &&
+                  group_selects(m->op->match.group, r.spec.group_key);
     return error || !wanted || !fits(m, lane) ? error : add(m, &r);
 }
 

@@ -188,7 +188,8 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
                                  .result = j->result,
                                  .code = j->code,
                                  .message = j->message,
-                                 .meta = spec.meta};
+                                 .meta = spec.meta,
+                                 .group = spec.group_key};
     return 0;
 }
 

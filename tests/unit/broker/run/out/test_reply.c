@@ -87,7 +87,7 @@ static void a_waiting_job(void **state)
              "\"backoff\":\"exponential:15s:6h\",\"run_timeout\":\"30m\",\"meta\":null,"
              "\"expires_at\":null,\"set_by\":{},\"failures\":0,"
              "\"losses\":0,\"result\":null,\"error\":null,\"waits\":{\"reason\":\"%s\","
-             "\"text\":\"%s\"},\"stopping\":false,\"worker\":null,\"attempts\":[]}",
+             "\"text\":\"%s\",\"job\":null},\"stopping\":false,\"worker\":null,\"attempts\":[]}",
              waits_name(WAITS_NO_WORKER), waits_text(WAITS_NO_WORKER));
     expect_job(wanted);
 }
@@ -232,6 +232,7 @@ static void queues(void **state)
                                              .paused = true,
                                              .counters = {.ready = 1,
                                                           .scheduled = 3,
+                                                          .blocked = 10,
                                                           .parked = 4,
                                                           .completed = 5,
                                                           .failed = 6,
@@ -240,17 +241,20 @@ static void queues(void **state)
                                                           .expired = 9}},
                                     .running = 2,
                                     .oldest_ready_ms = 1500,
+                                    .oldest_waiting_ms = 500,
+                                    .holds = 11,
                                     .figures = {.per_s = {10.5, 11.5, 12.5},
                                                 .per_s_1m = {13.5, 14.5, 15.5},
                                                 .latency = {[LATENCY_RUN] = {9, 1500, 2500, 1}}}};
     reply_queues(&out, &view, 1);
-    expect_json(
-        "[{\"queue\":\"mail\",\"paused\":true,\"ready\":1,\"running\":2,\"scheduled\":3,"
-        "\"parked\":4,\"completed\":5,\"failed\":6,\"lost\":7,\"cancelled\":8,\"expired\":9,"
-        "\"oldest_ready_s\":1.5,\"submitted_per_s\":10.5,\"completed_per_s\":11.5,"
-        "\"failed_per_s\":12.5,\"submitted_per_s_1m\":13.5,\"completed_per_s_1m\":14.5,"
-        "\"failed_per_s_1m\":15.5,\"wait_ms\":null,"
-        "\"run_ms\":{\"p50\":1.5,\"p95\":2.5,\"p99\":0.001},\"total_ms\":null}]");
+    expect_json("[{\"queue\":\"mail\",\"paused\":true,\"ready\":1,\"running\":2,\"scheduled\":3,"
+                "\"blocked\":10,\"parked\":4,\"completed\":5,\"failed\":6,\"lost\":7,\"cancelled\":"
+                "8,\"expired\":9,"
+                "\"oldest_ready_s\":1.5,\"oldest_waiting_s\":0.5,\"holds\":11,\"submitted_per_s\":"
+                "10.5,\"completed_per_s\":11.5,"
+                "\"failed_per_s\":12.5,\"submitted_per_s_1m\":13.5,\"completed_per_s_1m\":14.5,"
+                "\"failed_per_s_1m\":15.5,\"wait_ms\":null,"
+                "\"run_ms\":{\"p50\":1.5,\"p95\":2.5,\"p99\":0.001},\"total_ms\":null}]");
 }
 
 /* Cumulative, and the sum in seconds. */

@@ -1,0 +1,208 @@
+/* waits.c: says why a limit, a hold or a group keeps a job back, and what would let it go. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "broker/core/inspect/inner.h"
+#include "broker/model/group_view.h"
+#include "proto/base/text/text.h"
+#include "proto/model/rate.h"
+
+#define SENTENCE_BYTES 768   /* enough for a group's name, a kind, an ID and the words */
+#define SOON_MS        10000 /* a start before this is not named: it is over when somebody reads it */
+
+struct telling {
+    struct core *core;
+    struct job_view *view;
+    bool whole; /* the reader may see all queues */
+};
+
+__attribute__((format(printf, 4, 5))) static void
+say(const struct telling *t, enum waits_reason reason, uint64_t job, const char *format, ...)
+{
+    char text[SENTENCE_BYTES];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    t->view->waits = (uint8_t)reason;
+    t->view->waits_job = job;
+    t->view->waits_text = core_copy(t->core, 0, slice_str(text));
+}
+
+static const char *plural(uint64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* ---- limits and holds, of a queue, kind or group ---- */
+
+static const char *scope_name(const struct limit_row *row)
+{
+    return row->scope == LIMIT_OF_KIND ? "kind" : row->scope == LIMIT_OF_QUEUE ? "queue" : "group";
+}
+
+static void say_hold(const struct telling *t, const struct limit_row *row)
+{
+    char until[TIME_TEXT_BYTES], id[JOB_ID_TEXT_BYTES] = "";
+    /* A job of any queue can hold a kind. */
+    uint64_t by = t->whole || row->scope != LIMIT_OF_KIND ? row->hold.by : 0;
+    time_format(row->hold.until_ms, until);
+    if (by)
+        job_id_format(by, id);
+    say(t, WAITS_HOLD, by, "%s %.*s is held until %s%s%s; muster limit set --hold 0s lifts that",
+        scope_name(row), SLICE_FMT(row->name), until, by ? " by job " : "", id);
+}
+
+static void say_rate(const struct telling *t, const struct limit_row *row, uint64_t next_ms)
+{
+    char rate[RATE_TEXT_BYTES], next[TIME_TEXT_BYTES] = "";
+    rate_format(row->limit.rate_count, row->limit.rate_period_ms, rate);
+    if (next_ms > t->core->wall_ms + SOON_MS)
+        time_format(next_ms, next);
+    say(t, WAITS_RATE, 0, "%s %.*s starts jobs at a rate of %s%s%s; muster limit set raises it",
+        scope_name(row), SLICE_FMT(row->name), rate, *next ? ", the next at " : "", next);
+}
+
+static void say_concurrency(const struct telling *t, const struct limit_view *l)
+{
+    const struct limit_row *row = &l->row;
+    uint32_t most = row->limit.concurrency;
+    bool group = row->scope == LIMIT_OF_GROUP;
+    if (most == 0)
+        say(t, WAITS_LIMIT, 0, "%s %.*s has a concurrency limit of 0; muster limit set raises it",
+            scope_name(row), SLICE_FMT(row->name));
+    else
+        say(t, WAITS_LIMIT, 0,
+            "%s %.*s %s %" PRIu64 " of %" PRIu32
+            " job%s%s; wait for one to end, or raise the limit "
+            "with muster limit set",
+            scope_name(row), SLICE_FMT(row->name), group ? "has" : "runs", l->used, most,
+            plural(most), group ? " ready or running" : "");
+}
+
+/* Returns false if no limit of its queue or kind keeps it back. */
+static bool say_lane_limit(const struct telling *t, const struct lane *lane)
+{
+    struct limit_view l;
+    uint64_t next_ms;
+    enum waits_reason reason = lane_limited(t->core, lane, &l, &next_ms);
+    if (reason == WAITS_HOLD)
+        say_hold(t, &l.row);
+    else if (reason == WAITS_RATE)
+        say_rate(t, &l.row, next_ms);
+    else if (reason == WAITS_LIMIT)
+        say_concurrency(t, &l);
+    else if (reason == WAITS_RESTART)
+        say(t, WAITS_LIMIT, 0,
+            "the broker restarted, and %s %.*s has a concurrency limit: nothing starts until the "
+            "workers have said what they run",
+            scope_name(&l.row), SLICE_FMT(l.row.name));
+    return reason != WAITS_NONE;
+}
+
+/* ---- groups ---- */
+
+static bool has_workers(enum waits_reason reason)
+{
+    return reason == WAITS_BEHIND || reason == WAITS_NO_CREDIT;
+}
+
+static void say_behind(const struct telling *t, const char *what, const char *detail)
+{
+    const struct group_view *g = t->view->group;
+    char id[JOB_ID_TEXT_BYTES];
+    job_id_format(g->first.id, id);
+    say(t, WAITS_GROUP, g->first.id, "job %s of group %.*s %s%s", id, SLICE_FMT(g->name), what,
+        detail);
+}
+
+/* Returns false unless the first job of the group is of a kind that cannot start. */
+static bool say_stuck_kind(const struct telling *t)
+{
+    struct limit_view l;
+    uint64_t next_ms;
+    char what[NAME_MAX_BYTES + 64];
+    const struct lane *lane = lane_at(t->core, t->view->group->first.lane);
+    if (!lane)
+        return false;
+    enum waits_reason reason = lane_waits(t->core, lane);
+    bool limited = lane->number != t->view->head.lane &&
+                   lane_limited(t->core, lane, &l, &next_ms) != WAITS_NONE &&
+                   l.row.scope == LIMIT_OF_KIND;
+    if (has_workers(reason) && !limited)
+        return false;
+    (void)snprintf(what, sizeof what, "goes first, and is of kind %.*s: ", SLICE_FMT(lane->kind));
+    say_behind(t, what,
+               has_workers(reason) ? "a limit or hold keeps that kind back" : waits_text(reason));
+    return true;
+}
+
+/* The ordered job that owns the group is not in its line. */
+static void say_owner(const struct telling *t)
+{
+    char due[TIME_TEXT_BYTES];
+    const struct job_head *owner = &t->view->group->first;
+    const struct job *job = job_find(t->core, owner->id);
+    time_format(owner->due_ms, due);
+    if (owner->state == JOB_PARKED)
+        say_behind(t, "is parked: retry or delete it", "");
+    else if (owner->state == JOB_SCHEDULED)
+        say_behind(t, "goes first, and its next attempt is at ", due);
+    else if (job && job->place == PLACE_OUT)
+        say_behind(t, "is running, and has to end first", "");
+    else if (!say_stuck_kind(t))
+        say_behind(t, "goes first, and has to end", "");
+}
+
+/* Nothing in the group keeps its first job back. */
+static void say_turn(const struct telling *t, const struct lane *lane)
+{
+    const struct group_view *g = t->view->group;
+    bool first = g->first.id == t->view->id;
+    if (!first && say_stuck_kind(t))
+        return;
+    t->view->waits = (uint8_t)lane_waits(t->core, lane);
+    if (!has_workers(t->view->waits) || say_lane_limit(t, lane))
+        return;
+    say(t, WAITS_TURN, first ? 0 : g->first.id,
+        "group %.*s has %" PRIu64 " job%s ready or running, and %" PRIu64
+        " in line; a free slot goes to the group with the fewest",
+        SLICE_FMT(g->name), g->state.active, plural(g->state.active), g->state.blocked);
+}
+
+static void say_group(const struct telling *t, const struct lane *lane)
+{
+    const struct group_view *g = t->view->group;
+    const struct limit_view l = {
+        {.scope = LIMIT_OF_GROUP, .name = g->name, .limit = g->limit, .hold = g->state.hold},
+        g->state.active};
+    enum group_obstacle obstacle = g->verdict.obstacle;
+    if (lane->queue->paused)
+        t->view->waits = WAITS_PAUSED;
+    else if (g->state.hold.until_ms && g->first.state != JOB_PARKED)
+        say_hold(t, &l.row);
+    else if (obstacle == GROUP_OWNED)
+        say_owner(t);
+    else if (obstacle == GROUP_RATE)
+        say_rate(t, &l.row, g->verdict.until_ms);
+    else if (obstacle != GROUP_FULL)
+        say_turn(t, lane);
+    else if (g->limit.capped && l.used >= g->limit.concurrency)
+        say_concurrency(t, &l);
+    else
+        say(t, WAITS_GROUP, g->first.id == t->view->id ? 0 : g->first.id,
+            "group %.*s has %" PRIu64 " job%s ready, running or stopping, and the next one is "
+            "ordered, so it runs alone",
+            SLICE_FMT(g->name), l.used, plural(l.used));
+}
+
+void view_explain(struct core *core, struct job_view *view, bool whole)
+{
+    const struct telling t = {core, view, whole};
+    const struct lane *lane = view->error ? NULL : lane_at(core, view->head.lane);
+    if (lane && view->group)
+        say_group(&t, lane);
+    else if (lane && has_workers(view->waits))
+        (void)say_lane_limit(&t, lane);
+}
