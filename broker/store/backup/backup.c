@@ -132,7 +132,7 @@ static void note(struct manifest *m, enum table table, struct slice key, struct 
     struct queue_record q;
     if (table == TABLE_QUEUE && queue_decode(&d, &q)) {
         m->ready += q.counters.ready;
-        m->scheduled += q.counters.scheduled;
+        m->scheduled += q.counters.scheduled + q.counters.blocked;
         m->parked += q.counters.parked;
     } else if (table == TABLE_META && slice_is(key, META_ID)) {
         struct slice id = dec_raw(&d, sizeof(m->store_id));

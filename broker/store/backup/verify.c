@@ -105,8 +105,10 @@ static void compare_counters(struct verify *v)
             verify_problem(v, TABLE_QUEUE, q->name, "a lane names this queue, and it has no row");
         compare(v, q, "ready", c->ready, q->ready);
         compare(v, q, "scheduled", c->scheduled, q->scheduled);
+        compare(v, q, "blocked", c->blocked, q->blocked);
         compare(v, q, "parked", c->parked, q->parked);
         compare(v, q, "bytes of parked jobs", q->record.parked_bytes, q->parked_bytes);
+        verify_balances(v, q);
     }
     at = 0;
     for (const struct lane_tally *l; (l = idmap_next(&v->lanes, &at, NULL)) != NULL;) {
@@ -256,7 +258,7 @@ static int check_key(struct verify *v, struct slice key, struct slice value)
     struct key_record r;
     bool good = key.len && memchr(key.data, 0, key.len) && frame_open(TABLE_KEY, key, value, &d) &&
                 key_decode(&d, &r);
-    return good ? 0 : verify_damaged(v, TABLE_KEY, key);
+    return good ? verify_unique_key(v, key, r.id) : verify_damaged(v, TABLE_KEY, key);
 }
 
 static int check_checkpoint(struct verify *v, struct slice key, struct slice value)
@@ -296,6 +298,11 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_LEDGER] = verify_ledger,
     [TABLE_DEFAULTS] = check_defaults,
     [TABLE_CHECKPOINT] = check_checkpoint,
+    [TABLE_LIMIT] = verify_limit,
+    [TABLE_GROUP] = verify_group,
+    [TABLE_LINE] = verify_line,
+    [TABLE_TURN] = verify_turn,
+    [TABLE_STOPPING] = verify_stopping,
 };
 
 static int check_table(struct verify *v, enum table table)
@@ -305,7 +312,7 @@ static int check_table(struct verify *v, enum table table)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = checks[table] ? checks[table](v, c.key, c.value) : 0;
+        error = checks[table](v, c.key, c.value);
         if (error)
             break;
         v->rows[table]++;

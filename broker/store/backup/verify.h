@@ -19,7 +19,7 @@ struct verify {
     uint64_t problems;
     char first[VERIFY_TEXT_BYTES]; /* the first of them */
     uint64_t rows[TABLE_COUNT], records;
-    uint64_t ready, scheduled, parked, finished; /* jobs */
+    uint64_t ready, scheduled, parked, finished; /* jobs; `scheduled` includes blocked ones */
     uint64_t epoch, id_high;
     uint8_t store_id[16];
 
@@ -48,7 +48,7 @@ int verify_records(struct verify *v) MUSTER_MUSTCHECK;
 void verify_problem(struct verify *v, enum table table, struct slice key, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* ---- between verify.c, verify_job.c and verify_schedule.c ---- */
+/* ---- between verify.c and the other verify_*.c ---- */
 
 /* Notes that an id or sequence number is in use. */
 void verify_saw_id(struct verify *v, uint64_t id);
@@ -56,6 +56,7 @@ void verify_saw_id(struct verify *v, uint64_t id);
  * reported when its own table is checked. */
 int verify_look_up(struct verify *v, enum table table, struct slice key, struct dec *ret,
                    bool *ret_good);
+int verify_look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good);
 
 /* Reports that the row cannot be decoded. Returns 0. */
 int verify_damaged(struct verify *v, enum table table, struct slice key);
@@ -69,7 +70,11 @@ struct queue_tally {
     struct slice name; /* owned */
     bool has_row;
     struct queue_record record;
-    uint64_t ready, scheduled, parked, parked_bytes;
+    uint64_t ready, scheduled, blocked, parked, parked_bytes;
+    struct limit each_group;
+    struct {
+        uint64_t active, blocked, reserved;
+    } balance; /* between its jobs and its groups; see verify_flow.c */
 };
 
 struct lane_tally {
@@ -91,5 +96,15 @@ int verify_schedule(struct verify *v, struct slice key, struct slice value);
 int verify_schedule_state(struct verify *v, struct slice key, struct slice value);
 int verify_schedule_gone(struct verify *v, struct slice key, struct slice value);
 int verify_ledger(struct verify *v, struct slice key, struct slice value);
+int verify_limit(struct verify *v, struct slice key, struct slice value);
+int verify_group(struct verify *v, struct slice key, struct slice value);
+int verify_line(struct verify *v, struct slice key, struct slice value);
+int verify_turn(struct verify *v, struct slice key, struct slice value);
+int verify_stopping(struct verify *v, struct slice key, struct slice value);
+/* The same for rows that are decoded already. */
+int verify_job_in_group(struct verify *v, struct slice key, const struct record *job);
+int verify_unique_key(struct verify *v, struct slice key, uint64_t id);
+/* Call this after all tables. */
+void verify_balances(struct verify *v, const struct queue_tally *q);
 
 #endif

@@ -19,7 +19,7 @@ int verify_look_up(struct verify *v, enum table table, struct slice key, struct 
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static int look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good)
+int verify_look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good)
 {
     struct key k;
     struct dec d;
@@ -42,7 +42,7 @@ static int check_reference(struct verify *v, struct slice key, uint64_t id)
 {
     struct record job;
     bool good;
-    int error = look_up_job(v, id, &job, &good);
+    int error = verify_look_up_job(v, id, &job, &good);
     if (error)
         return error;
     const struct job_head *h = &job.head;
@@ -76,6 +76,8 @@ int verify_ready(struct verify *v, struct slice key, struct slice value)
         verify_saw_id(v, good ? r.head.id : 0);
         if (good && r.head.flags & JOB_SCHEDULE)
             verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
+        if (good && r.spec.group_key.len)
+            verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
     }
     if (!good)
         return verify_damaged(v, TABLE_READY, key);
@@ -104,7 +106,7 @@ static int check_place(struct verify *v, struct slice key, const struct job_head
         verify_problem(v, TABLE_JOB, key, "its lane says otherwise than its state");
         return 0;
     }
-    if (h->state == JOB_SCHEDULED)
+    if (h->state == JOB_SCHEDULED && !(h->flags & JOB_BLOCKED))
         error = verify_look_up(v, TABLE_DUE, key_pair(&k, h->due_ms, h->id), &d, &good);
     else if (h->state == JOB_PARKED)
         error = verify_look_up(v, TABLE_PARKED, key_u64(&k, h->id), &d, &good);
@@ -135,11 +137,14 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     if (!lane)
         return 0;
     lane->rows_seen++;
-    lane->queue->scheduled += h->state == JOB_SCHEDULED;
+    bool blocked = h->flags & JOB_BLOCKED;
+    lane->queue->blocked += blocked;
+    lane->queue->scheduled += h->state == JOB_SCHEDULED && !blocked;
     lane->queue->parked += h->state == JOB_PARKED;
     v->scheduled += h->state == JOB_SCHEDULED;
     v->parked += h->state == JOB_PARKED;
-    return check_place(v, key, h);
+    int error = check_place(v, key, h);
+    return error ? error : verify_job_in_group(v, key, &r);
 }
 
 int verify_due(struct verify *v, struct slice key, struct slice value)
@@ -149,8 +154,9 @@ int verify_due(struct verify *v, struct slice key, struct slice value)
     bool good;
     if (key.len != 16 || !frame_open(TABLE_DUE, key, value, &d))
         return verify_damaged(v, TABLE_DUE, key);
-    int error = look_up_job(v, key_u64_at(key, 8), &r, &good);
-    if (!error && (!good || r.head.state != JOB_SCHEDULED || r.head.due_ms != key_u64_at(key, 0)))
+    int error = verify_look_up_job(v, key_u64_at(key, 8), &r, &good);
+    if (!error && (!good || r.head.state != JOB_SCHEDULED || r.head.flags & JOB_BLOCKED ||
+                   r.head.due_ms != key_u64_at(key, 0)))
         verify_problem(v, TABLE_DUE, key, "no job is due then");
     return error;
 }
@@ -165,7 +171,7 @@ int verify_parked(struct verify *v, struct slice key, struct slice value)
     if (key.len != 8 || !frame_open(TABLE_PARKED, key, value, &d) || !parked_decode(&d, &p))
         return verify_damaged(v, TABLE_PARKED, key);
     uint64_t id = key_u64_at(key, 0);
-    int error = look_up_job(v, id, &r, &good);
+    int error = verify_look_up_job(v, id, &r, &good);
     if (error)
         return error;
     if (!good || r.head.state != JOB_PARKED || r.head.lane != p.lane)
