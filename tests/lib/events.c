@@ -3,6 +3,7 @@
 #include "tests/lib/events.h"
 
 #include <assert.h>
+#include <stddef.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/limits.h"
@@ -48,11 +49,30 @@ static void add_text(struct columns *c, const char *text)
     buf_append(&c->bytes, text, text ? strlen(text) : 0);
 }
 
+static struct slice key_of(const struct job_text *job, size_t member)
+{
+    return slice_str(*(const char *const *)(const void *)((const char *)job + member));
+}
+
+/* The two columns for a member of struct job_text; empty if no job has it. */
+static void add_keys(struct columns *c, const struct submit_text *t, size_t member,
+                     struct slice *lengths, struct slice *keys)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < t->count; i++)
+        any = any || key_of(&t->jobs[i], member).len > 0;
+    for (uint32_t i = 0; any && i < t->count; i++)
+        buf_u32(&c->bytes, (uint32_t)key_of(&t->jobs[i], member).len);
+    column_end(c, lengths);
+    for (uint32_t i = 0; i < t->count; i++)
+        add_text(c, (const char *)key_of(&t->jobs[i], member).data);
+    column_end(c, keys);
+}
+
 struct event event_submit(route_t route, const struct submit_text *t)
 {
     struct event e = {.type = EV_SUBMIT, .route = route};
     struct columns c;
-    bool keyed = false;
     columns_init(&c);
     e.submit.number = t->number;
     e.submit.confirmed = t->confirmed;
@@ -63,25 +83,21 @@ struct event event_submit(route_t route, const struct submit_text *t)
     e.submit.at_ms = t->at_ms;
     e.submit.asked.expires_in_ms = t->expires_in_ms;
     e.submit.notify = t->notify;
+    e.submit.in_order = t->in_order;
     e.submit.asked.spec = t->spec;
     e.submit.asked.said = job_request_unusual(&e.submit.asked);
     e.submit.count = t->count;
-    for (uint32_t i = 0; i < t->count; i++) {
+    for (uint32_t i = 0; i < t->count; i++)
         buf_u32(&c.bytes, (uint32_t)strlen(t->jobs[i].args));
-        keyed = keyed || (t->jobs[i].key && t->jobs[i].key[0]);
-    }
     struct slice *lengths = &e.submit.arg_lengths, *args = &e.submit.args;
-    struct slice *key_lengths = &e.submit.key_lengths, *keys = &e.submit.keys;
+    struct job_keys *keys = &e.submit.job_keys;
     column_end(&c, lengths);
     for (uint32_t i = 0; i < t->count; i++)
         add_text(&c, t->jobs[i].args);
     column_end(&c, args);
-    for (uint32_t i = 0; keyed && i < t->count; i++)
-        buf_u32(&c.bytes, t->jobs[i].key ? (uint32_t)strlen(t->jobs[i].key) : 0);
-    column_end(&c, key_lengths);
-    for (uint32_t i = 0; keyed && i < t->count; i++)
-        add_text(&c, t->jobs[i].key);
-    column_end(&c, keys);
+    add_keys(&c, t, offsetof(struct job_text, key), &e.submit.key_lengths, &e.submit.keys);
+    add_keys(&c, t, offsetof(struct job_text, group), &keys->group_lengths, &keys->group_keys);
+    add_keys(&c, t, offsetof(struct job_text, unique), &keys->unique_lengths, &keys->unique_keys);
     e.submit.frame = columns_blob(&c);
     return e;
 }
@@ -92,6 +108,7 @@ static void add_details(struct columns *c, struct detail *details, const struct 
     for (uint32_t i = 0; i < count; i++) {
         details[i] = (struct detail){
             .exit_status = -1, .has_delay = texts[i].has_delay, .delay_ms = texts[i].delay_ms};
+        details[i].hold = texts[i].hold;
         details[i].log = slice_str(texts[i].log);
         details[i].log_bytes = texts[i].log_bytes;
         details[i].code = slice_of(NULL, texts[i].code ? strlen(texts[i].code) : 0);

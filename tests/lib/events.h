@@ -6,7 +6,8 @@
 #include "broker/core/event.h"
 
 struct job_text {
-    const char *args, *key; /* key NULL or empty: none */
+    const char *args;
+    const char *key, *group, *unique; /* NULL or empty: none */
 };
 
 struct submit_text {
@@ -14,7 +15,7 @@ struct submit_text {
     const char *queue, *kind;
     uint8_t priority;
     uint64_t delay_ms, at_ms, expires_in_ms;
-    bool notify;
+    bool notify, in_order;
     struct job_spec spec;
     const struct job_text *jobs;
     uint32_t count;
@@ -29,6 +30,7 @@ struct result_text {
     const char *log;           /* NULL: none; must outlive the event */
     uint64_t log_bytes;
     bool has_delay;
+    uint8_t hold; /* as in DETAIL */
     uint64_t delay_ms;
 };
 struct event event_results(route_t route, uint64_t hello, uint64_t number,
