@@ -9,7 +9,7 @@
 #include "proto/model/rate.h"
 
 #define SENTENCE_BYTES 768   /* enough for a group's name, a kind, an ID and the words */
-#define SOON_MS        10000 /* a start before this is not named: it is over when somebody reads it */
+#define SOON_MS        10000 /* an earlier start is not named: it would be over when it is read */
 
 struct telling {
     struct core *core;
