@@ -80,6 +80,8 @@ void core_on_boot(struct core *core, const struct event *event)
     defaults_boot(core, boot);
     schedules_boot(core, boot);
     boot_doubt(core, boot);
+    unblock_report(core, &boot->flow);
+    core->unblock.unsettled = boot->stopping;
     core->grace_until = core_serving_ms(core) + core->options.restart_grace_ms;
     due_tick(core); /* requests the first page of scheduled jobs */
 }

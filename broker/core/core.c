@@ -15,6 +15,7 @@ static void init_containers(struct core *core)
     list_init(&core->pool.free);
     list_init(&core->doubt);
     list_init(&core->touched);
+    list_init(&core->unblock.bands);
     list_init(&core->sessions);
     list_init(&core->lapsed);
     list_init(&core->hungry);
@@ -50,6 +51,7 @@ struct core *core_new(const struct core_options *options)
     core->rng.state = options->seed;
     core->asked_ms = UINT64_MAX;
     core->waiters_due = UINT64_MAX;
+    core->unblock.agenda_ms = UINT64_MAX;
     init_containers(core);
     core->scratch = batch_new();
     core->default_spec = malloc(sizeof *core->default_spec);
@@ -264,6 +266,7 @@ void core_on_turn(struct core *core, const struct event *event)
     slide_granted(core);
     dispatch(core);
     marks_advance(core);
+    unblock_ask(core);
     core_seal(core);
 }
 
@@ -286,6 +289,7 @@ uint64_t core_next_deadline(const struct core *core)
     next = sooner(next, schedules_deadline(core));
     next = sooner(next, figures_deadline(core));
     next = sooner(next, limiters_deadline(core));
+    next = sooner(next, unblock_deadline(core));
     if (core->open && core->open->op_count > 0 && !core->open_urgent &&
         core->in_flight_count < IN_FLIGHT_MAX)
         next = sooner(next, core->open_since_ms + LAZY_MS);
@@ -308,5 +312,5 @@ bool core_frontend_open(const struct core *core)
 
 bool core_wants_turn(const struct core *core)
 {
-    return core->dispatch_wanted || core_sealable(core);
+    return core->dispatch_wanted || core_sealable(core) || unblock_wanted(core);
 }

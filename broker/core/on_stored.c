@@ -82,6 +82,8 @@ void core_on_stored(struct core *core, const struct event *event)
     uint32_t at = 0; /* figures of queues come last, and are sent after all events */
     for (; at < b->op_count && b->ops[at].type != OP_QUEUES && !core->failed; at++)
         take_answer(core, &b->ops[at]);
+    if (b->flow)
+        unblock_report(core, b->flow);
     send_regrants(core, b);
     release_held(core, b);
     for (; at < b->op_count && !core->failed; at++)

@@ -5,6 +5,7 @@
 #include "broker/core/clients/clients.h"
 #include "broker/core/jobs/may_start.h"
 #include "broker/core/jobs/meter.h"
+#include "broker/core/jobs/unblock.h"
 #include "broker/core/schedules/schedules.h"
 #include "proto/base/err.h"
 
@@ -107,6 +108,7 @@ struct core {
     uint32_t idle_from;   /* lane where idle.c continues */
     uint64_t idle_due_ms;
     struct list touched; /* bands whose mark has to be checked */
+    struct unblock unblock;
 
     /* peers */
     struct strmap sessions_by_id;

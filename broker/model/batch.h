@@ -212,6 +212,7 @@ struct op {
             struct record *records; /* out: the jobs that are ready now, by rising seq */
             uint32_t count;
             uint32_t with_args; /* out: so many of the first ones have their args */
+            bool more;          /* out: it has left work on the agenda */
         } unblock;
         struct {
             uint32_t lane;
@@ -246,7 +247,7 @@ struct op {
             struct slice key_lengths, keys; /* empty: no idempotency keys */
             struct job_keys job_keys;       /* in the same blob as args */
             bool temporary_keys, in_order;  /* as in SUBMIT */
-            uint32_t *stored_flags; /* out, in the arena, if there are job_keys: of each job */
+            uint32_t *stored_flags; /* out, in the arena, if there are job_keys: of each new job */
             /* no run from before the broker's start can still be going on */
             bool settled;
             uint8_t session[SESSION_ID_BYTES];

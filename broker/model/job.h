@@ -61,6 +61,21 @@ static inline uint32_t job_given_back(const struct job_head *head)
     return (head->flags & JOB_GIVEN_BACK) / GIVEN_BACK_ONCE;
 }
 
+/* Whether the store has to know about its next start. */
+static inline bool job_start_counts(const struct job_head *head, const struct job_spec *spec)
+{
+    return head->flags & JOB_RESERVED || (spec->unique_key.len && !(head->flags & JOB_STARTED));
+}
+
+/* Core and store both apply such a start to their copy of the head. */
+static inline void job_note_start(struct job_head *head, const struct job_spec *spec)
+{
+    if (head->flags & JOB_RESERVED)
+        head->flags ^= JOB_RESERVED | JOB_CHARGED;
+    if (spec->unique_key.len)
+        head->flags |= JOB_STARTED;
+}
+
 enum attempt_outcome {
     ATTEMPT_COMPLETED,
     ATTEMPT_FAILED,

@@ -1,6 +1,7 @@
 /* boot.c: reads the core's initial state: the epoch of this start, names, counters, marks,
  * sessions, and jobs that may have been handed out before. */
 #include "broker/store/boot.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/tables/limit_rows.h"
 #include "broker/store/tables/meta.h"
 
@@ -232,6 +233,8 @@ int boot_read(struct store *s, struct boot *ret)
     ret->limit_count = error ? 0 : x.list.count;
     if (!error)
         error = read_all_doubt(&x);
+    if (!error)
+        error = turns_boot(s, x.page, ret);
     return error ? error : boot_schedules(s, x.page, ret);
 }
 

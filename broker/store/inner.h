@@ -44,6 +44,13 @@ struct pointers { /* a growing array */
     size_t count, cap;
 };
 
+/* What the current transaction has done to groups. */
+struct flow {
+    struct strmap edited;       /* key -> struct group, not written yet */
+    struct group *first, *last; /* the same as a list */
+    struct idmap bands;         /* lane << 8 | priority, if their rows in TURN have changed */
+};
+
 struct store {
     struct engine *engine;
     struct store_options options;
@@ -79,6 +86,7 @@ struct store {
     uint64_t trimmed_parked;
     struct pointers dirty_lanes, dirty_queues;
     struct strmap clients; /* session -> struct client */
+    struct flow flow;
     struct lane *last_lane;
 
     /* where sweeps continue; not stored, so a restart only delays them */
@@ -117,6 +125,9 @@ int row_put_empty(struct store *s, enum table table, struct slice key) MUSTER_MU
 /* Returns 0, MUSTER_ENOTFOUND (without a reason), or a fatal error. *ret is valid until the next
  * write. */
 int row_get(struct store *s, enum table table, struct slice key, struct dec *ret) MUSTER_MUSTCHECK;
+/* Like row_get(), for the first row from the key `from` on that has its first `same` bytes. */
+int row_first(struct store *s, enum table table, struct slice from, size_t same,
+              struct key *ret_key, struct dec *ret) MUSTER_MUSTCHECK;
 /* MUSTER_ENOTFOUND: there was no such row. */
 int row_del(struct store *s, enum table table, struct slice key) MUSTER_MUSTCHECK;
 /* Like row_del(), but also returns 0 if there was no such row. */

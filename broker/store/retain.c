@@ -2,7 +2,7 @@
  * jobs, client sessions not used for long, ledgers of dropped schedules. Each transaction deletes a
  * limited amount, which grows with what it adds, so that no backlog builds up and no commit takes
  * long. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 
 #define PARKED_SLICE  64
 #define PARKED_YOUNG  (7ull * 86400000) /* younger ones are never deleted to free space */
@@ -43,6 +43,8 @@ static int trim_job(struct store *s, uint64_t at_ms, uint64_t id)
         return error;
     struct job_head head = r.head;
     error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &lane);
+    if (!error && head.flags & JOB_GROUPED)
+        error = gate_end(s, lane, &r, NULL);
     if (!error)
         error = place_leave(s, lane, &head);
     if (!error)
@@ -111,12 +113,6 @@ static int look_at_key(struct store *s, struct cursor *c, bool *ret_gone)
     return key_is_over(s, c->key, &r, ret_gone);
 }
 
-static void copy_key(struct key *to, struct slice from)
-{
-    to->len = 0;
-    key_add_bytes(to, from);
-}
-
 /* Checks a few keys per call, in order, and starts over at the end. */
 static int sweep_keys(struct store *s)
 {
@@ -128,10 +124,10 @@ static int sweep_keys(struct store *s)
         error = cursor_seek(&c, key_slice(&s->key_cursor));
     for (uint32_t n = 0; n < slice && !error; n++) {
         bool over;
-        copy_key(&s->key_cursor, c.key);
+        key_copy(&s->key_cursor, c.key);
         error = look_at_key(s, &c, &over);
         if (!error && over) {
-            copy_key(&gone, c.key);
+            key_copy(&gone, c.key);
             error = row_drop(s, TABLE_KEY, key_slice(&gone));
             if (!error)
                 error = cursor_seek(&c, key_slice(&gone));

@@ -12,7 +12,7 @@
 #define KEY_BYTES 64u /* per row of an idempotency key, besides the queue name and the key */
 /* Per job that changes its group: GROUP, LINE, and the old and new row in TURN. */
 #define GROUP_PLACES 4
-#define GROUP_BYTES  (2 * ROW_BYTES + 4 * NAME_MAX_BYTES)
+#define GROUP_BYTES  (2 * ROW_BYTES + 4 * (NAME_MAX_BYTES + KEY_MAX_BYTES))
 /* For counters, lists of free pages, and one page per table; the minimum for small pages. */
 #define FIXED_BYTES  (1u << 20)
 #define FIXED_PLACES 32
@@ -43,12 +43,19 @@ static void add_schedule(struct need *n, const struct op *op)
     n->places += 2;
 }
 
-/* A group's name is in the job's row, in the group's, and in TURN. A unique key may be that name,
- * has a row of its own, and may change the job that holds it. */
+static void add_group_changes(struct need *n, uint64_t count)
+{
+    n->bytes += count * GROUP_BYTES;
+    n->places += count * GROUP_PLACES;
+}
+
+/* A job's row has its group and its unique key. That key may be the group, has a row of its own,
+ * and may change the job that holds it. */
 static void add_groups(struct need *n, uint64_t rows, const struct job_keys *keys)
 {
-    n->bytes += rows * GROUP_BYTES + 2 * (3 * keys->group_keys.len + 5 * keys->unique_keys.len);
-    n->places += rows * (GROUP_PLACES + (keys->unique_lengths.len ? 2u : 0u));
+    add_group_changes(n, rows);
+    n->bytes += 2 * (keys->group_keys.len + 3 * keys->unique_keys.len);
+    n->places += keys->unique_lengths.len ? 2 * rows : 0;
 }
 
 /* Ids are ascending, so the jobs are adjacent in all tables, but their keys are scattered. */
@@ -81,6 +88,16 @@ static void add_update(struct need *n, const struct op *op)
 {
     n->bytes += 2 * attempt_bytes(op->update.attempt) + 2 * ROW_BYTES;
     n->places += 6;
+    if (op->update.head.flags & JOB_GROUPED)
+        add_group_changes(n, 1);
+}
+
+/* Each job is like an update, and each step of a sweep is less than that. */
+static void add_unblock(struct need *n, const struct op *op)
+{
+    n->bytes += 2 * ROW_BYTES * (uint64_t)op->unblock.most;
+    n->places += 2 * (uint64_t)op->unblock.most;
+    add_group_changes(n, 2 * (uint64_t)op->unblock.most);
 }
 
 static void add_checkpoints(struct need *n, const struct op *op)
@@ -97,6 +114,8 @@ static void add_end(struct need *n, const struct op *op)
         n->bytes += ROW_BYTES + r->result.len + r->message.len + attempt_bytes(r->attempt);
         if (r->flags & JOB_HAS_ROW)
             n->places += 3 + r->by_hand;
+        if (r->flags & JOB_GROUPED)
+            add_group_changes(n, 1 + (uint64_t)r->by_hand);
         if (r->flags & JOB_NOTIFY)
             n->bytes += r->result.len + r->message.len + ROW_BYTES;
     }
@@ -109,6 +128,8 @@ static void add_stopped(struct need *n, const struct op *op, struct store *s)
     uint64_t log = op->stopped.log.len;
     n->bytes += log ? log + history_row_bytes(s, op->stopped.id) + ROW_BYTES : 0;
     n->places += log ? 2 : 1;
+    if (s->format >= STORE_FORMAT_FLOW)
+        add_group_changes(n, 1);
 }
 
 static void add_op(struct need *n, const struct op *op, struct store *s)
@@ -119,6 +140,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
         add_update(n, op);
     else if (op->type == OP_END)
         add_end(n, op);
+    else if (op->type == OP_UNBLOCK)
+        add_unblock(n, op);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
     else if (op->type == OP_STOPPED)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/store/boot.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/room.h"
@@ -40,6 +41,7 @@ static int tx_abort(struct store *s)
 {
     engine_abort(s->engine);
     clients_forget(s);
+    groups_forget(s);
     history_aborted(s);
     int error = engine_begin(s->engine);
     if (error)
@@ -51,17 +53,22 @@ static int tx_abort(struct store *s)
 
 static bool tx_changes(const struct store *s)
 {
-    return s->wrote || s->dirty_lanes.count || s->dirty_queues.count || s->id_high_new > s->id_high;
+    return s->wrote || s->dirty_lanes.count || s->dirty_queues.count || s->flow.first ||
+           s->id_high_new > s->id_high;
 }
 
 /* Writes the changes that are still in memory, then makes everything durable. If parked jobs fill
  * their space, old ones are also deleted when there are only questions: somebody may be asking for
- * room. */
-static int tx_commit(struct store *s)
+ * room. `last` is the last batch, or NULL. */
+static int tx_commit(struct store *s, struct batch *last)
 {
     int error = history_flush(s);
     if (!error && (tx_changes(s) || s->parked_full))
         error = retain(s);
+    if (!error)
+        error = groups_flush(s);
+    if (!error && last)
+        error = turns_report(s, last);
     if (!error)
         error = clients_flush(s);
     if (!error)
@@ -78,6 +85,7 @@ static int tx_commit(struct store *s)
     s->id_high = s->id_high_new;
     s->schedule_high = s->schedule_high_new;
     clients_forget(s);
+    groups_forget(s);
     history_committed(s);
     return 0;
 }
@@ -137,7 +145,7 @@ static int run_group(struct store *s, const struct group *g)
     int error = tx_begin(s);
     for (size_t i = 0; i < g->count && !error; i++)
         error = run_batch(s, g->batches[i]);
-    return error ? error : tx_commit(s);
+    return error ? error : tx_commit(s, g->count ? g->batches[g->count - 1] : NULL);
 }
 
 /* If the disk is full, commits the group without its submits: ends and updates free space, and may
@@ -236,7 +244,7 @@ static int load(struct store *s, void *arg)
         s->id_high_new = s->id_high;
         s->schedule_high_new = s->schedule_high;
         retain_time(s, s->options.now_ms);
-        error = tx_commit(s);
+        error = tx_commit(s, NULL);
     } else {
         engine_abort(s->engine);
     }
@@ -260,6 +268,8 @@ int store_open_engine(struct store **ret, struct engine *engine,
     idmap_init(&s->lanes);
     strmap_init(&s->queues);
     strmap_init(&s->clients);
+    strmap_init(&s->flow.edited);
+    idmap_init(&s->flow.bands);
     history_init(&s->history);
     int error = store_guarded(s, load, NULL);
     if (error) {
@@ -303,11 +313,13 @@ struct engine *store_detach(struct store **store)
     struct engine *engine = s->engine;
     *store = NULL;
     clients_forget(s);
+    groups_forget(s);
     state_clear(s);
     history_fini(&s->history);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);
     strmap_fini(&s->clients);
+    strmap_fini(&s->flow.edited);
     free(s->dirty_lanes.items);
     free(s->dirty_queues.items);
     buf_fini(&s->scratch);
@@ -328,7 +340,7 @@ static int raise_epoch(struct store *s)
     if (!error)
         error = meta_put_number(s, META_EPOCH, s->epoch + 1);
     if (!error)
-        error = tx_commit(s);
+        error = tx_commit(s, NULL);
     if (error)
         engine_abort(s->engine);
     else

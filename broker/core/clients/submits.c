@@ -309,6 +309,7 @@ static struct job_head head_of(const struct op *op, uint32_t at)
     uint64_t id = op->submit.first_id + 256 * (uint64_t)at;
     bool keyed = op->submit.key_lengths.len && slice_u32_at(op->submit.key_lengths, at) > 0;
     bool row = keyed || op->submit.state == JOB_SCHEDULED || (op->submit.flags & JOB_SCHEDULE) != 0;
+    uint32_t flags = op->submit.flags | (keyed ? JOB_KEYED : 0) | (row ? JOB_HAS_ROW : 0);
     return (struct job_head){
         .id = id,
         .seq = id,
@@ -317,22 +318,25 @@ static struct job_head head_of(const struct op *op, uint32_t at)
         .delay_ms = op->submit.delay_ms,
         .lane = op->submit.lane,
         .run = 1,
-        .flags = (uint16_t)(op->submit.flags | (keyed ? JOB_KEYED : 0) | (row ? JOB_HAS_ROW : 0)),
+        .flags = flags | (op->submit.stored_flags ? op->submit.stored_flags[at] : 0),
         .priority = op->submit.priority,
         .state = op->submit.state,
     };
 }
 
+/* `own` is the spec of a job with a group, otherwise NULL. */
 static void place_one(struct core *core, struct band *band, const struct op *op, uint32_t at,
-                      struct slice args)
+                      const struct job_spec *own, struct slice args)
 {
     const struct submit_note *note = op->owner;
+    if (own && op->submit.stored_flags[at] & JOB_BLOCKED)
+        return;
     if (op->submit.state == JOB_READY && !window_takes(core, band)) {
         band->complete = false; /* the job is only in the store */
         return;
     }
     struct job_head head = head_of(op, at);
-    struct job *job = job_new(core, &head, note->spec);
+    struct job *job = own ? job_load(core, &head, own) : job_new(core, &head, note->spec);
     if (!job)
         return;
     if (op->submit.state == JOB_SCHEDULED) {
@@ -346,11 +350,15 @@ static void place_one(struct core *core, struct band *band, const struct op *op,
 static void place_all(struct core *core, struct band *band, const struct op *op)
 {
     const uint8_t *args = op->submit.args.data;
+    struct job_keys keys = op->submit.job_keys;
+    struct job_spec own = {0};
     uint64_t placed = 0;
     for (uint32_t i = 0; i < op->submit.count; i++) {
         size_t len = slice_u32_at(op->submit.arg_lengths, i);
+        if (op->submit.stored_flags)
+            own = job_keys_shift(&keys, op->submit.spec);
         if (!op->submit.outcomes || op->submit.outcomes[i] == SUBMIT_NEW) {
-            place_one(core, band, op, i, slice_of(args, len));
+            place_one(core, band, op, i, own.group_key.len ? &own : NULL, slice_of(args, len));
             if (core_watches(core, TOPIC_JOB_SUBMITTED)) {
                 struct job_head head = head_of(op, i);
                 publish_job(core, TOPIC_JOB_SUBMITTED, 0, &head, SLICE_EMPTY, SLICE_EMPTY);
@@ -392,6 +400,7 @@ static void answer_inbox(struct core *core, const struct op *op)
     if (op->submit.outcomes)
         a->submit_ack.outcomes =
             core_copy(core, 0, slice_of(op->submit.outcomes, op->submit.count)).data;
+    a->submit_ack.ids = op->submit.ids; /* the batch is valid as long as this step's actions */
 }
 
 static void answer(struct core *core, const struct op *op)

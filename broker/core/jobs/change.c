@@ -63,6 +63,8 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
     op->update.expires_ms = job->spec->expires_ms;
     op->update.job = job;
     job->head.flags |= JOB_HAS_ROW;
+    if (job->head.flags & JOB_GROUPED)
+        unblock_after(core, job);
     job->changes++;
     job->batch = core->batch_last;
     return op;
@@ -365,12 +367,23 @@ void change_regrant(struct core *core, struct job *job)
     struct band *band = lane_at(core, job->head.lane)->bands[job->head.priority];
     if (job->head.flags & JOB_SPENT)
         new_run(job);
-    if (job_begins(job)) {
+    if (job_begins_total(job)) {
         job->head.begun_ms = core_smooth_ms(core);
         job->head.flags |= JOB_STARTS_TOTAL;
     }
     mark_raise(core, band, job->head.seq);
-    update(core, job, job->head.seq, false);
+    struct op *op = update(core, job, job->head.seq, false);
+    op->update.starts = job_start_counts(&job->head, job->spec);
+    op->update.want = op->update.starts && job->spec->unique_key.len; /* they may be newer */
+    job_note_start(&job->head, job->spec);
+}
+
+void change_requeue(struct core *core, struct job *job)
+{
+    if (job->head.flags & JOB_SPENT)
+        new_run(job);
+    (void)leave(core, job);
+    update(core, job, job->head.seq, false)->update.requeue = true;
 }
 
 static struct end_row *end_op(struct core *core)
@@ -399,6 +412,10 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
     row->priority = job->head.priority;
     row->state = job->head.state;
     row->ran = runs(job);
+    if (job->head.flags & JOB_GROUPED) {
+        row->doubt = job->place == PLACE_DOUBT;
+        unblock_after(core, job);
+    }
     lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
     row->job = job;
     job->changes++;
@@ -475,7 +492,11 @@ static void job_ended(struct core *core, const struct job *job, const struct don
 static void place_stored(struct core *core, struct job *job, const struct op *op)
 {
     const struct record *r = op->update.record;
-    if (job->head.state == JOB_READY) {
+    if (op->update.stored)
+        job->head = *op->update.stored;
+    if (job->head.flags & JOB_BLOCKED) {
+        job_forget(core, job);
+    } else if (job->head.state == JOB_READY) {
         if (r)
             job_set_args(job, op->memory, r->args, r->checkpoint);
         window_place(core, job);
@@ -504,6 +525,9 @@ static void was_gone(struct core *core, struct job *job)
 void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
+    const struct record *r = op->update.record;
+    if (r && op->update.starts)
+        job_set_args(job, op->memory, r->args, r->checkpoint);
     job->changes--;
     lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
     if (job->changes == 0 && job->place == PLACE_NONE) {

@@ -103,10 +103,12 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
 }
 
 /* If not, later jobs wait, too. Otherwise they would be prefetched again and again, and a job under
- * a rate would never find a free slot. */
+ * a rate, or a unique one, would never find a free slot. */
 static bool goes_now(const struct band *band, bool prefetch)
 {
-    return band_ready(band) && !(prefetch && lane_has_rate(band->lane));
+    if (!band_ready(band))
+        return false;
+    return !prefetch || !(lane_has_rate(band->lane) || job_begins_flow(band_head(band)));
 }
 
 /* Smooth weighted round robin, as in nginx. If it is a queue's turn, and its next job waits for a
@@ -189,6 +191,8 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
     struct job *job = band_head(band);
     if (is_overdue(core, &job->head, job->spec)) {
         change_overdue(core, job);
+    } else if (job->head.flags & JOB_CHARGED) {
+        change_requeue(core, job);
     } else if (job->head.flags & JOB_SPENT || job_begins(job)) {
         change_regrant(core, job);
         grant(core, job, s);

@@ -12,7 +12,8 @@ static bool asleep(const struct lane *lane)
 {
     for (uint8_t p = 0; p < PRIORITY_COUNT; p++) {
         const struct band *band = lane->bands[p];
-        if (band && (band->resident > 0 || band->loading || band->marked_coming > 0))
+        if (band && (band->resident > 0 || band->loading || band->marked_coming > 0 ||
+                     band->unblocking > 0))
             return false;
     }
     return true;

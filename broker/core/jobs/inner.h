@@ -127,7 +127,10 @@ void change_overdue(struct core *core, struct job *job);
 void change_adopt(struct core *core, struct job *job); /* no longer spent: a session lists it */
 /* A worker has or had its last run, which therefore does not count as a loss. */
 void change_not_lost(struct job *job);
-void change_regrant(struct core *core, struct job *job); /* a new run number for a spent job */
+/* Commits a start: a new run number for a spent job, and whatever job_begins() stands for. */
+void change_regrant(struct core *core, struct job *job);
+/* It has come back after using a start of its group's rate, and has to wait for another one. */
+void change_requeue(struct core *core, struct job *job);
 /* For many plain completions at once: fills in the row (the jobs must be OUT). `more` is what the
  * worker reported besides the result, and is kept with the attempt; NULL: nothing. */
 void change_complete_row(struct core *core, struct job *job, struct end_row *row,

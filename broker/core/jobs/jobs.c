@@ -168,7 +168,9 @@ void job_unplace(struct core *core, struct job *job)
 void job_stopped(struct core *core, struct job *job, const struct run_end *end)
 {
     bool logged = end && end->log.len;
-    if (logged || job->head.flags & JOB_KEYED) {
+    if (job->spec->group_key.len)
+        unblock_after(core, job);
+    if (logged || job->head.flags & (JOB_KEYED | JOB_GROUPED)) {
         struct op *op = core_op(core, OP_STOPPED);
         op->stopped.id = job->head.id;
         op->stopped.run = job->head.run;

@@ -78,9 +78,19 @@ struct job *job_find(const struct core *core, uint64_t id);
  * end or parking is stored. */
 bool job_is_leaving(const struct job *job);
 /* Whether its next start is the first, from which its total_timeout counts. */
-static inline bool job_begins(const struct job *job)
+static inline bool job_begins_total(const struct job *job)
 {
     return job->spec->total_timeout_ms && !job->head.begun_ms;
+}
+/* Whether its group's rate or its unique key depends on its next start. */
+static inline bool job_begins_flow(const struct job *job)
+{
+    return job->head.flags & JOB_GROUPED && job_start_counts(&job->head, job->spec);
+}
+/* Whether its next start has to be committed before it is sent. */
+static inline bool job_begins(const struct job *job)
+{
+    return job_begins_total(job) || job_begins_flow(job);
 }
 /* Removes it from memory, wherever it is. */
 void job_forget(struct core *core, struct job *job);

@@ -18,7 +18,7 @@ struct job *band_head(const struct band *band)
     return first;
 }
 
-/* A band whose next jobs are still being read may contain any. */
+/* A band whose next jobs are still being read or unblocked may contain any. */
 static uint64_t band_seq(const struct band *band)
 {
     const struct job *head = band_head(band);
@@ -199,6 +199,7 @@ struct band *band_get(struct core *core, struct lane *lane, uint8_t priority)
     band->complete = !(lane->stored & 1u << priority);
     list_init(&band->waiting);
     list_init(&band->touched_link);
+    list_init(&band->hunger_link);
     heap_init(&band->returned, job_less);
     lane->bands[priority] = band;
     return band;
@@ -208,7 +209,9 @@ void band_refresh(struct core *core, struct band *band)
 {
     struct heap *open = &band->lane->queue->open;
     bool eligible = lane_open(band->lane) && !limiter_closed(band->lane->limiter) &&
-                    (band->loading || band_head(band));
+                    (band->loading || band->turns || band_head(band));
+    if (band->turns)
+        unblock_touch(core, band);
     if (!eligible && heap_has(&band->node)) {
         heap_remove(open, &band->node);
     } else if (eligible && heap_has(&band->node)) {
@@ -267,10 +270,12 @@ void lane_drop(struct core *core, struct lane *lane)
 {
     for (int p = 0; p < PRIORITY_COUNT; p++) {
         struct band *band = lane->bands[p];
-        if (band && heap_has(&band->node))
+        if (!band)
+            continue;
+        if (heap_has(&band->node))
             heap_remove(&lane->queue->open, &band->node);
-        if (band)
-            list_remove(&band->touched_link);
+        list_remove(&band->touched_link);
+        list_remove(&band->hunger_link);
     }
     list_remove(&lane->link);
     list_remove(&lane->of_kind);

@@ -48,6 +48,11 @@ struct band {
     bool ready;             /* included in core->bands_ready */
     bool touched;           /* in core->touched: its mark is checked when the batch is sealed */
     struct list touched_link;
+    /* unblock.c */
+    bool turns;              /* blocked jobs in the store wait only for room here */
+    uint32_t freed;          /* changes of its grouped jobs in the open batch */
+    uint32_t unblocking;     /* jobs that the store has been asked for */
+    struct list hunger_link; /* in core->unblock.bands */
 };
 
 struct lane {

@@ -6,7 +6,7 @@
 
 static bool may_prefetch(const struct job *job)
 {
-    return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins(job);
+    return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins_total(job);
 }
 
 bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch)

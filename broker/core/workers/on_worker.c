@@ -138,6 +138,8 @@ bool held_keep(struct core *core, struct session *s, const struct access *access
         refused = result_refused(core, job, run, s, access);
     else if (job->place == PLACE_STOPPING) /* it may not know about the cancel yet */
         tell_stop(core, job);
+    if (!refused && job->head.state == JOB_PARKED && job->head.flags & JOB_GROUPED)
+        refused = WHY_SLOT_GONE;
     if (refused) {
         ignore(core, refused, job->head.id, run);
         return false;

@@ -2,7 +2,7 @@
  * only deletes one row and adds some bytes; jobs with a row by id cost more. */
 #include <stdlib.h>
 
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 
 /* Data about a job that ends, in addition to its end_row. */
 struct ending {
@@ -134,6 +134,8 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = keep_args(s, x, job.args);
     if (!error)
         error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &x->lane);
+    if (!error && head.flags & JOB_GROUPED)
+        error = gate_end(s, x->lane, &job, x->row);
     if (error)
         return error;
     x->history.lane = x->lane;

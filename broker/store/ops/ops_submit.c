@@ -1,6 +1,6 @@
 /* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
  * group or time gets a row by id and an index entry. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/tables/unique.h"
 
 #define ID_STEP 256 /* ids are counter << 8 | shard */
@@ -159,7 +159,7 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
                             .due_ms = op->submit.created_ms,
                             .lane = lane->number,
                             .run = 1,
-                            .flags = (uint16_t)flags,
+                            .flags = flags,
                             .priority = op->submit.priority,
                             .state = op->submit.state};
     if (head.state == JOB_READY && !keyed && !spec->group_key.len && !(head.flags & JOB_SCHEDULE)) {
@@ -173,7 +173,11 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
         head.delay_ms = op->submit.delay_ms;
     }
     lane->rows++;
-    int error = job_put(s, &head, spec, args);
+    int error = spec->group_key.len ? gate_submit(s, lane, &head, spec) : 0;
+    if (op->submit.stored_flags)
+        op->submit.stored_flags[(id - op->submit.first_id) / ID_STEP] = head.flags;
+    if (!error)
+        error = job_put(s, &head, spec, args);
     return error ? error : place_enter(s, lane, &head, 0);
 }
 
@@ -225,6 +229,11 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
         op->submit.outcomes = batch_alloc(b, count);
         op->submit.ids = batch_alloc(b, count * sizeof(uint64_t));
         if (!op->submit.outcomes || !op->submit.ids)
+            return store_nomem(s);
+    }
+    if (job_keys_any(&col->job_keys)) {
+        op->submit.stored_flags = batch_alloc(b, count * sizeof(uint32_t));
+        if (!op->submit.stored_flags)
             return store_nomem(s);
     }
     int error = lane_touch(s, lane);
@@ -300,6 +309,7 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     int error = 0;
     op->submit.outcomes = NULL;
     op->submit.ids = NULL;
+    op->submit.stored_flags = NULL;
     if (op->submit.number) {
         error = client_row_find(s, op->submit.session, &client);
         if (!error)

@@ -4,7 +4,7 @@
  * row in the same table (empty queue name, job's id) marks the key as free. Its `hash` is the
  * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
  * immediately. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/tables/unique.h"
 #include "broker/store/tables/value_hash.h"
 
@@ -162,6 +162,8 @@ int op_stopped(struct store *s, struct batch *b, struct op *op)
     int error =
         log.len ? history_add_log(s, op->stopped.id, op->stopped.run, log, op->stopped.log_bytes)
                 : 0;
+    if (!error)
+        error = gate_stopped(s, op->stopped.id, op->stopped.goes_on);
     if (!error)
         error = get(s, key, &r);
     if (error)

@@ -39,6 +39,20 @@ static inline void key_add_bytes(struct key *k, struct slice bytes)
     k->len += bytes.len;
 }
 
+static inline void key_copy(struct key *to, struct slice from)
+{
+    to->len = 0;
+    key_add_bytes(to, from);
+}
+
+/* The lowest key that follows `key`, which must be shorter than KEY_BYTES_MAX. */
+static inline struct slice key_after(struct key *k, struct slice key)
+{
+    key_copy(k, key);
+    key_add_u8(k, 0);
+    return key_slice(k);
+}
+
 /* LANE, SCHEDULE, SCHEDULE_STATE, SCHEDULE_GONE */
 static inline struct slice key_u32(struct key *k, uint32_t value)
 {

@@ -1,4 +1,5 @@
-/* places.c: indexes of jobs with a row by id: in the lane, by due time, or parked. */
+/* places.c: indexes of jobs with a row by id: in the lane, by due time, or parked. Blocked
+ * jobs are only counted here; their index is the line of their group. */
 #include "broker/store/inner.h"
 
 static void count_parked(struct store *s, struct queue *queue, uint64_t before)
@@ -8,6 +9,12 @@ static void count_parked(struct store *s, struct queue *queue, uint64_t before)
         s->queues_with_parked--;
     else if (!before && after)
         s->queues_with_parked++;
+}
+
+static uint64_t *gauge_of(struct queue *queue, const struct job_head *head)
+{
+    return head->flags & JOB_BLOCKED ? &queue->record.counters.blocked
+                                     : queue_gauge(queue, head->state);
 }
 
 static int leave_parked(struct store *s, struct queue *queue, uint64_t id)
@@ -34,10 +41,12 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
     int error = queue_touch(s, lane->queue);
     if (error)
         return error;
-    uint64_t *gauge = queue_gauge(lane->queue, head->state);
+    uint64_t *gauge = gauge_of(lane->queue, head);
     uint64_t before = lane->queue->record.counters.parked;
     if (gauge && *gauge)
         --*gauge;
+    if (head->flags & JOB_BLOCKED)
+        return 0;
     switch (head->state) {
     case JOB_READY:
     case JOB_RUNNING:
@@ -91,9 +100,11 @@ int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
     int error = queue_touch(s, lane->queue);
     if (error)
         return error;
-    uint64_t *gauge = queue_gauge(lane->queue, head->state);
+    uint64_t *gauge = gauge_of(lane->queue, head);
     if (gauge)
         ++*gauge;
+    if (head->flags & JOB_BLOCKED)
+        return 0;
     switch (head->state) {
     case JOB_READY:
         return enter_ready(s, lane, head);

@@ -81,6 +81,25 @@ int row_get(struct store *s, enum table table, struct slice key, struct dec *ret
     return frame_open(table, key, value, ret) ? 0 : store_damaged(s, table, key);
 }
 
+int row_first(struct store *s, enum table table, struct slice from, size_t same,
+              struct key *ret_key, struct dec *ret)
+{
+    struct cursor c;
+    int error = cursor_open(&c, s->engine, table);
+    if (!error)
+        error = cursor_seek(&c, from);
+    struct slice key = c.key, value = c.value;
+    cursor_close(&c);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? error : store_failed(s, error);
+    if (same && !key_starts(key, from.data, same))
+        return MUSTER_ENOTFOUND;
+    if (key.len >= KEY_BYTES_MAX || !frame_open(table, key, value, ret))
+        return store_damaged(s, table, key);
+    key_copy(ret_key, key);
+    return 0;
+}
+
 int row_del(struct store *s, enum table table, struct slice key)
 {
     int error = engine_del(s->engine, table, key);

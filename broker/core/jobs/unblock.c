@@ -1,0 +1,169 @@
+/* unblock.c: keeps the bands of grouped jobs supplied, with little more than workers can take. The
+ * later a job becomes ready, the better the store knows whose turn it is. */
+#include "broker/core/jobs/unblock.h"
+
+#include "broker/core/jobs/inner.h"
+#include "proto/base/compare.h"
+
+#define UNBLOCK_MAX     4096         /* jobs in one commit */
+#define AGENDA_FEW      64           /* from the agenda, unless it is behind */
+#define UNCOMMITTED_FEW (256u << 10) /* bytes of submits: 4,096 jobs at most */
+#define BANDS_MAX       256          /* in one commit */
+
+void unblock_touch(struct core *core, struct band *band)
+{
+    if (list_empty(&band->hunger_link))
+        list_push_back(&core->unblock.bands, &band->hunger_link);
+}
+
+void unblock_after(struct core *core, const struct job *job)
+{
+    struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
+    core->unblock.changes++;
+    core->unblock.unsettled = core->unblock.unsettled || job->place == PLACE_DOUBT;
+    if (!band)
+        return;
+    band->freed++;
+    unblock_touch(core, band);
+}
+
+static bool agenda_is_due(const struct core *core)
+{
+    return core->unblock.agenda_ms <= core_smooth_ms(core);
+}
+
+void unblock_report(struct core *core, const struct flow_report *report)
+{
+    core->unblock.agenda_ms = report->agenda_ms;
+    for (uint32_t i = 0; i < report->band_count; i++) {
+        struct lane *lane = lane_at(core, report->bands[i].lane);
+        struct band *band = lane ? band_get(core, lane, report->bands[i].priority) : NULL;
+        if (!band)
+            continue;
+        band->turns = report->bands[i].waiting;
+        band_refresh(core, band);
+        core->dispatch_wanted = true; /* other bands may have waited for this one */
+    }
+}
+
+/* Whether every worker from before the start has said what it runs, or has been given up. */
+static bool may_settle(const struct core *core)
+{
+    return core->unblock.unsettled && !core->grace_until && !core->doubt_count &&
+           !core->not_resident;
+}
+
+bool unblock_wanted(const struct core *core)
+{
+    const struct unblock *u = &core->unblock;
+    return core->in_flight_count < IN_FLIGHT_MAX &&
+           (u->changes || !list_empty(&u->bands) || may_settle(core) ||
+            (!u->asking && agenda_is_due(core)));
+}
+
+uint64_t unblock_deadline(const struct core *core)
+{
+    const struct unblock *u = &core->unblock;
+    if (u->agenda_ms == UINT64_MAX || u->asking || core->in_flight_count == IN_FLIGHT_MAX)
+        return UINT64_MAX;
+    return core->now_ms + (agenda_is_due(core) ? 0 : u->agenda_ms - core_smooth_ms(core));
+}
+
+static uint64_t free_credit(const struct core *core, const struct lane *lane)
+{
+    uint64_t sum = 0;
+    LIST_FOREACH (it, &core->hungry) {
+        const struct session *s = CONTAINER_OF(it, const struct session, hungry);
+        sum += session_handles(s, lane) ? s->offered : 0;
+    }
+    return sum;
+}
+
+/* How many jobs the band lacks: it should have one more than could be handed out now. If no group
+ * is known to wait for it, there can only be those that this batch frees. */
+static uint32_t hunger(const struct core *core, const struct band *band)
+{
+    if (!lane_open(band->lane) || !band->complete)
+        return 0;
+    uint64_t wanted = 1 + min_u64(free_credit(core, band->lane), lane_room(core, band->lane));
+    uint64_t has = (uint64_t)band->resident + band->unblocking;
+    return (uint32_t)min_u64(wanted > has ? wanted - has : 0,
+                             band->turns ? UNBLOCK_MAX : band->freed);
+}
+
+/* Returns how many jobs they want. Bands that do not fit stay in the list for the next commit. */
+static uint32_t find_hungry(struct core *core, struct hungry_band *bands, uint32_t *ret_count)
+{
+    uint32_t wanted = 0;
+    *ret_count = 0;
+    while (!list_empty(&core->unblock.bands) && wanted < UNBLOCK_MAX && *ret_count < BANDS_MAX) {
+        struct band *band = CONTAINER_OF(core->unblock.bands.next, struct band, hunger_link);
+        uint32_t want = hunger(core, band);
+        list_remove(&band->hunger_link);
+        band->freed = 0;
+        band->unblocking += want;
+        wanted += want;
+        if (want > 0)
+            bands[(*ret_count)++] = (struct hungry_band){band->lane->number, band->priority, want};
+    }
+    return wanted;
+}
+
+static struct band *band_of(const struct core *core, const struct hungry_band *hungry)
+{
+    return lane_at(core, hungry->lane)->bands[hungry->priority];
+}
+
+void unblock_ask(struct core *core)
+{
+    struct unblock *u = &core->unblock;
+    struct hungry_band bands[BANDS_MAX];
+    uint32_t count;
+    if (!unblock_wanted(core))
+        return;
+    bool settle = may_settle(core);
+    uint32_t most = find_hungry(core, bands, &count) + u->changes;
+    if (settle || (!u->asking && agenda_is_due(core)))
+        most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;
+    if (most == 0)
+        return;
+    most = (uint32_t)min_u64(most, UNBLOCK_MAX);
+    uint64_t first_seq = core_draw_ids(core, most);
+    /* This saves a commit. But the mark also passes all jobs that are being submitted, which a
+     * restart would put in doubt. */
+    for (uint32_t i = 0; i < count && core->uncommitted <= UNCOMMITTED_FEW; i++)
+        mark_raise(core, band_of(core, &bands[i]), first_seq + 256 * (uint64_t)(most - 1));
+    const void *kept = core_keep(core, slice_of(bands, count * sizeof *bands)).data;
+    struct op *op = core_op(core, OP_UNBLOCK);
+    op->unblock.first_seq = first_seq;
+    op->unblock.most = most;
+    op->unblock.bands = kept;
+    op->unblock.band_count = kept ? count : 0;
+    op->unblock.settle = settle;
+    u->changes = 0;
+    u->asking++;
+    u->unsettled = u->unsettled && !settle;
+}
+
+void on_stored_unblock(struct core *core, struct op *op)
+{
+    core->unblock.asking--;
+    core->unblock.behind = op->unblock.more;
+    for (uint32_t i = 0; i < op->unblock.band_count; i++) {
+        struct band *band = band_of(core, &op->unblock.bands[i]);
+        band->unblocking -= op->unblock.bands[i].want;
+        band_refresh(core, band);
+    }
+    for (uint32_t i = 0; i < op->unblock.count; i++) {
+        const struct record *r = &op->unblock.records[i];
+        if (job_find(core, r->head.id))
+            continue; /* a change of it is on its way, and that is placed when it is stored */
+        struct job *job = job_load(core, &r->head, &r->spec);
+        if (!job)
+            return;
+        if (i < op->unblock.with_args)
+            job_set_args(job, op->memory, r->args, r->checkpoint);
+        window_place(core, job);
+    }
+    core->dispatch_wanted = true;
+}

@@ -1,0 +1,58 @@
+/* flow.h: groups, for the rest of the store. Functions return 0 or a fatal error, unless noted.
+ *
+ * The store decides which jobs of a group become ready. It cannot tell ready jobs from running
+ * ones, and need not: if two are ready, at most two run, whatever was prefetched, lost or in doubt.
+ * The others are blocked: they wait in the group's line, and take no memory in the core. */
+#ifndef BROKER_STORE_FLOW_FLOW_H
+#define BROKER_STORE_FLOW_FLOW_H
+
+#include "broker/store/flow/flow_rows.h"
+#include "broker/store/inner.h"
+
+/* ---- gate.c: call these for every change of a job with a group. They may write. ---- */
+
+/* A new job, before its row is written. If it is ready, the gate may block it. */
+int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
+                const struct job_spec *spec) MUSTER_MUSTCHECK;
+/* The same for the head that an OP_UPDATE puts in place of `old`. */
+int gate_update(struct store *s, const struct lane *lane, const struct op *op,
+                const struct record *old, struct job_head *head) MUSTER_MUSTCHECK;
+/* A job leaves the store. `end` is NULL if it is deleted because of its age or size. */
+int gate_end(struct store *s, const struct lane *lane, const struct record *job,
+             const struct end_row *end) MUSTER_MUSTCHECK;
+/* As OP_STOPPED says; the job need not have a group. */
+int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
+
+/* ---- groups.c: table GROUP ---- */
+
+/* Writes the groups that this transaction has changed. Call it before reading GROUP or TURN. */
+int groups_flush(struct store *s) MUSTER_MUSTCHECK;
+/* Discards what is in memory, at the end of a transaction. */
+void groups_forget(struct store *s);
+/* Also returns MUSTER_ENOTFOUND. */
+int group_read(struct store *s, struct slice key, struct group_record *ret) MUSTER_MUSTCHECK;
+/* The limit in force for a group of this queue. */
+int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
+                   struct limit *ret) MUSTER_MUSTCHECK;
+/* Changes one group's own limit or hold. *ret_result is MUSTER_EINVAL if limit_apply() refuses.
+ * `ret_view` may be NULL; it borrows the names from `change`. */
+int group_limit_change(struct store *s, const struct limit_change *change,
+                       struct limit_view *ret_view, int *ret_result) MUSTER_MUSTCHECK;
+
+/* ---- turns.c: table TURN ---- */
+
+/* The job that goes next: the group's owner, if it has one. MUSTER_ENOTFOUND: the line is empty, or
+ * the owner is not in it. */
+int line_first(struct store *s, const struct group_record *group,
+               struct line_record *ret) MUSTER_MUSTCHECK;
+/* Call this after a change of the queue's limit for each group. */
+int each_group_changed(struct store *s, struct slice queue) MUSTER_MUSTCHECK;
+/* Unix ms: since when the band's oldest blocked job has waited only for a worker; 0: none does. */
+int turns_since(struct store *s, uint32_t lane, uint8_t priority,
+                uint64_t *ret_ms) MUSTER_MUSTCHECK;
+/* Sets b->flow at the end of a transaction, after groups_flush(). */
+int turns_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+/* Sets boot->flow and boot->stopping. */
+int turns_boot(struct store *s, struct page *page, struct boot *boot) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,152 @@
+/* groups.c: table GROUP. Many jobs of a transaction share a group, so groups are changed in memory,
+ * and each is filed and written once. */
+#include <stdlib.h>
+
+#include "broker/store/flow/inner.h"
+#include "broker/store/tables/limit_rows.h"
+
+#define EDITED_MAX 4096 /* groups in memory */
+
+int group_read(struct store *s, struct slice key, struct group_record *ret)
+{
+    struct dec d;
+    int error = row_get(s, TABLE_GROUP, key, &d);
+    return error || group_decode(&d, ret) ? error : store_damaged(s, TABLE_GROUP, key);
+}
+
+static int each_group_read(struct store *s, struct slice queue, struct limit *ret)
+{
+    struct limit_row row = {0};
+    int error = limit_row_get(s, LIMIT_OF_EACH_GROUP, queue, &row);
+    *ret = row.limit;
+    return error;
+}
+
+int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
+                   struct limit *ret)
+{
+    struct limit each_group;
+    int error = each_group_read(s, queue, &each_group);
+    *ret = group_limit(state, &each_group);
+    return error;
+}
+
+struct group_verdict group_verdict(const struct store *s, const struct group *g, uint64_t id,
+                                   bool ordered)
+{
+    struct limit limit = group_limit(&g->record.state, &g->each_group);
+    return group_judge(&g->record.state, &limit, id, ordered, s->smooth_ms);
+}
+
+/* Forgets a hold that is over, and starts that the present rate no longer counts. */
+static void update_times(const struct store *s, struct group *g)
+{
+    struct group_state *state = &g->record.state;
+    struct limit limit = group_limit(state, &g->each_group);
+    uint64_t most_ns = limit.rate_count ? rate_spent_ns(&limit, s->smooth_ms) : 0;
+    if (state->paid_ns > most_ns)
+        state->paid_ns = most_ns;
+    if (state->hold.until_ms <= s->smooth_ms)
+        state->hold = (struct hold){0};
+}
+
+static int load(struct store *s, struct group *g)
+{
+    struct slice queue, name;
+    if (!key_group_split(g->key, &queue, &name))
+        return store_damaged(s, TABLE_GROUP, g->key);
+    int error = group_read(s, g->key, &g->record);
+    g->stored = error == 0;
+    if (!error || error == MUSTER_ENOTFOUND)
+        error = each_group_read(s, queue, &g->each_group);
+    update_times(s, g);
+    return error;
+}
+
+int group_edit(struct store *s, struct slice key, struct group **ret)
+{
+    struct flow *flow = &s->flow;
+    *ret = strmap_get(&flow->edited, key);
+    if (*ret)
+        return 0;
+    struct group *g = calloc(1, sizeof(*g) + key.len);
+    if (!g)
+        return store_nomem(s);
+    g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
+    int error = flow->edited.count < EDITED_MAX ? 0 : groups_flush(s);
+    if (!error)
+        error = load(s, g);
+    if (!error && strmap_put(&flow->edited, g->key, g) != 0)
+        error = store_nomem(s);
+    if (error) {
+        free(g);
+        return error;
+    }
+    *(flow->first ? &flow->last->next : &flow->first) = g;
+    *ret = flow->last = g;
+    return 0;
+}
+
+/* A group exists only while something would be lost without it. */
+static int write_group(struct store *s, const struct group *g)
+{
+    struct enc e;
+    const struct group_state *state = &g->record.state;
+    if (!state->active && !state->blocked && !state->owner && !g->record.filed_len &&
+        !limit_any(&state->own))
+        return g->stored ? row_drop(s, TABLE_GROUP, g->key) : 0;
+    int error = format_need(s, STORE_FORMAT_FLOW);
+    if (!error)
+        error = row_begin(s, GROUP_BOUND, &e);
+    if (error)
+        return error;
+    group_encode(&e, &g->record);
+    return row_put(s, &e, TABLE_GROUP, g->key, PUT_SET);
+}
+
+static void free_first(struct flow *flow)
+{
+    struct group *g = flow->first;
+    flow->first = g->next;
+    strmap_remove(&flow->edited, g->key);
+    free(g);
+}
+
+int groups_flush(struct store *s)
+{
+    int error = 0;
+    while (s->flow.first && !error) {
+        error = group_file(s, s->flow.first);
+        if (!error)
+            error = write_group(s, s->flow.first);
+        free_first(&s->flow);
+    }
+    return error;
+}
+
+void groups_forget(struct store *s)
+{
+    while (s->flow.first)
+        free_first(&s->flow);
+    idmap_fini(&s->flow.bands);
+    idmap_init(&s->flow.bands);
+}
+
+int group_limit_change(struct store *s, const struct limit_change *change,
+                       struct limit_view *ret_view, int *ret_result)
+{
+    struct key k;
+    struct group *g;
+    int error = group_edit(s, key_group(&k, change->to.name, change->to.group), &g);
+    if (error)
+        return error;
+    struct group_state *state = &g->record.state;
+    *ret_result = limit_apply(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
+    update_times(s, g);
+    if (ret_view) {
+        *ret_view = (struct limit_view){.row = change->to, .used = state->active};
+        ret_view->row.limit = state->own;
+        ret_view->row.hold = state->hold;
+    }
+    return 0;
+}

@@ -1,0 +1,168 @@
+/* ops_unblock.c: makes blocked jobs ready: those whose time on the agenda has come, and then those
+ * whose turn it is in the bands that have room. */
+#include "broker/store/flow/inner.h"
+
+#define ID_STEP    256
+#define ARGS_BYTES (4u << 20) /* of one answer; the core reads further args like any backlog */
+
+struct unblocking {
+    struct store *s;
+    struct op *op;
+    struct page *page;
+    uint32_t steps_left; /* each step looks at one group, and may take one job */
+};
+
+/* Copies the job into the answer, before a write invalidates its slices. */
+static int answer_with(struct unblocking *u, const struct record *job)
+{
+    struct op *op = u->op;
+    bool with_args = page_used(u->page) < ARGS_BYTES;
+    struct record *r = &op->unblock.records[op->unblock.count++];
+    *r = (struct record){.head = job->head, .spec = job->spec};
+    if (!page_spec(u->page, &r->spec))
+        return store_nomem(u->s);
+    if (!with_args)
+        return 0;
+    op->unblock.with_args++;
+    r->args = page_copy(u->page, job->args);
+    if (r->args.len != job->args.len)
+        return store_nomem(u->s);
+    return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
+}
+
+static int take(struct unblocking *u, struct group *g, const struct line_record *first)
+{
+    struct store *s = u->s;
+    struct key k;
+    struct record job;
+    struct lane *lane = lane_row_find(s, first->lane);
+    int error = job_get(s, first->id, &job);
+    if (error == MUSTER_ENOTFOUND || (!error && !(lane && job.head.flags & JOB_BLOCKED)))
+        return store_damaged(s, TABLE_LINE, key_line(&k, g->record.line, first));
+    if (error)
+        return error;
+    struct job_head blocked = job.head;
+    gate_admit(g, &job.head, first->ordered);
+    job.head.seq = u->op->unblock.first_seq + (uint64_t)u->op->unblock.count * ID_STEP;
+    job.head.due_ms = waits_since(g, first);
+    error = answer_with(u, &job);
+    if (!error)
+        error = job_put(s, &job.head, &job.spec, job.args);
+    if (!error)
+        error = gate_move(s, g, &blocked, &job.head, first->ordered);
+    if (!error)
+        error = place_leave(s, lane, &blocked);
+    return error ? error : place_enter(s, lane, &job.head, 0);
+}
+
+/* Takes the group's first job if it may go, and files the group again. The limit for each group may
+ * have changed since it was filed. On the agenda, only groups without an active job may go. */
+static int step(struct unblocking *u, const struct key *row, struct slice key)
+{
+    struct key k;
+    struct group *g;
+    struct line_record first;
+    bool its_turn = key_u32_at(key_slice(row), 0) != 0;
+    u->steps_left--;
+    int error = group_edit(u->s, key, &g);
+    if (!error && !slice_eq(key_filed(&k, &g->record, g->key), key_slice(row)))
+        return store_damaged(u->s, TABLE_TURN, key_slice(row));
+    if (!error)
+        error = line_first(u->s, &g->record, &first);
+    if (!error && (its_turn || !g->record.state.active) &&
+        group_verdict(u->s, g, first.id, first.ordered).obstacle == GROUP_FREE)
+        error = take(u, g, &first);
+    return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
+}
+
+static int work_off_agenda(struct unblocking *u)
+{
+    struct key k;
+    struct dec d;
+    int error = 0;
+    while (!error) {
+        error = agenda_first(u->s, AGENDA_SWEEP_MS + 1, &k, &d);
+        if (error || key_u64_at(key_slice(&k), 4) > u->s->smooth_ms)
+            break;
+        if (u->steps_left == 0) {
+            u->op->unblock.more = true;
+            break;
+        }
+        error = step(u, &k, agenda_group(&k));
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* The first `early` jobs of the answer came from the agenda, and count for their bands. */
+static int feed_band(struct unblocking *u, const struct hungry_band *band, uint32_t early)
+{
+    const struct op *op = u->op;
+    struct key k;
+    struct turn_record turn;
+    uint32_t got = 0;
+    int error = 0;
+    for (uint32_t i = 0; i < early; i++)
+        got += op->unblock.records[i].head.lane == band->lane &&
+               op->unblock.records[i].head.priority == band->priority;
+    while (!error && got < band->want && u->steps_left > 0) {
+        uint32_t before = op->unblock.count;
+        error = turn_first(u->s, band->lane, band->priority, &k, &turn);
+        if (!error)
+            error = step(u, &k, turn.group);
+        got += op->unblock.count - before;
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* Files the next groups of a queue again, after its limit for each group has changed. */
+static int sweep(struct unblocking *u)
+{
+    struct store *s = u->s;
+    struct key row, from, last;
+    struct dec d;
+    struct turn_record position;
+    struct group *g;
+    int error = agenda_first(s, AGENDA_SWEEP_MS, &row, &d);
+    if (error || key_u64_at(key_slice(&row), 4) != AGENDA_SWEEP_MS)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    struct slice all = agenda_group(&row); /* what the keys of its groups begin with */
+    if (!turn_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
+        return store_damaged(s, TABLE_TURN, key_slice(&row));
+    key_copy(&last, position.group);
+    for (uint32_t n = 0; n < u->op->unblock.most && !error; n++) {
+        error = row_first(s, TABLE_GROUP, key_after(&from, key_slice(&last)), all.len, &last, &d);
+        if (!error)
+            error = group_edit(s, key_slice(&last), &g);
+    }
+    if (error)
+        return error == MUSTER_ENOTFOUND ? turn_drop(s, key_slice(&row)) : error;
+    u->op->unblock.more = true;
+    return agenda_put_sweep(s, slice_of(all.data, all.len - 1), key_slice(&last));
+}
+
+static int unblock(struct unblocking *u)
+{
+    const struct op *op = u->op;
+    int error = op->unblock.settle ? gate_settle(u->s) : 0;
+    if (!error)
+        error = groups_flush(u->s);
+    if (!error)
+        error = sweep(u);
+    if (!error)
+        error = groups_flush(u->s);
+    if (!error)
+        error = work_off_agenda(u);
+    uint32_t early = op->unblock.count;
+    for (uint32_t i = 0; i < op->unblock.band_count && !error; i++)
+        error = feed_band(u, &op->unblock.bands[i], early);
+    return error;
+}
+
+int op_unblock(struct store *s, struct batch *b, struct op *op)
+{
+    struct unblocking u = {.s = s, .op = op, .page = page_new(), .steps_left = op->unblock.most};
+    op->unblock.count = op->unblock.with_args = 0;
+    op->unblock.more = false;
+    op->unblock.records = batch_alloc(b, op->unblock.most * sizeof(struct record));
+    return page_answer(u.page, op, u.page && op->unblock.records ? unblock(&u) : store_nomem(s));
+}

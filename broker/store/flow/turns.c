@@ -1,0 +1,237 @@
+/* turns.c: table TURN, where each group is filed under what its first job waits for, and what the
+ * core is told about it. */
+#include "broker/store/flow/inner.h"
+
+#define BAND_KEY_BYTES 5
+#define LEVELS_SEEN    16 /* different numbers of active jobs that turns_since() looks at */
+
+int line_first(struct store *s, const struct group_record *group, struct line_record *ret)
+{
+    struct key from, k;
+    struct dec d;
+    uint64_t owner = group->state.owner;
+    if (!group->state.blocked)
+        return MUSTER_ENOTFOUND;
+    key_line(&from, group->line, &(struct line_record){.id = owner, .ordered = true});
+    int error = row_first(s, TABLE_LINE, key_slice(&from), owner ? from.len : 8, &k, &d);
+    if (error)
+        return error;
+    return line_decode(&d, key_slice(&k), ret) ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
+}
+
+/* ---- filing ---- */
+
+/* Remembers the band of a row that comes or goes; for the agenda, band 0. */
+static int note_band(struct store *s, struct slice key)
+{
+    uint32_t lane = key_u32_at(key, 0);
+    uint64_t band = lane ? (uint64_t)lane << 8 | key.data[4] : 0;
+    return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
+}
+
+/* `record` is NULL for a group on the agenda. */
+static int turn_put(struct store *s, struct slice key, const struct turn_record *record)
+{
+    struct enc e;
+    int error = note_band(s, key);
+    if (!error)
+        error = row_begin(s, TURN_BOUND, &e);
+    if (error)
+        return error;
+    if (record)
+        turn_encode(&e, record);
+    return row_put(s, &e, TABLE_TURN, key, PUT_SET);
+}
+
+int turn_drop(struct store *s, struct slice key)
+{
+    int error = note_band(s, key);
+    return error ? error : row_drop(s, TABLE_TURN, key);
+}
+
+/* An empty `key` removes the group from TURN. */
+static int move_to(struct store *s, struct group *g, struct slice key,
+                   const struct turn_record *record)
+{
+    struct key k;
+    struct slice old = key_filed(&k, &g->record, g->key);
+    if (slice_eq(old, key))
+        return 0;
+    int error = old.len ? turn_drop(s, old) : 0;
+    g->record.filed_len = !key.len ? 0 : record ? KEY_TURN_BYTES : KEY_AGENDA_BYTES;
+    if (error || !key.len)
+        return error;
+    memcpy(g->record.filed, key.data, g->record.filed_len);
+    return turn_put(s, key, record);
+}
+
+/* A group without jobs stays until its hold and its rate are over. */
+static int file_without_line(struct store *s, struct group *g)
+{
+    struct key k;
+    const struct group_state *state = &g->record.state;
+    uint64_t paid_ms = (state->paid_ns + NS_PER_MS - 1) / NS_PER_MS;
+    uint64_t over_ms = paid_ms > state->hold.until_ms ? paid_ms : state->hold.until_ms;
+    bool lingers = !state->active && !state->owner && over_ms > s->smooth_ms;
+    g->record.free_ms = 0;
+    return move_to(s, g, lingers ? key_agenda(&k, over_ms, g->key) : SLICE_EMPTY, NULL);
+}
+
+/* A group without an active job does not wait for a free worker. So a newcomer is never behind
+ * those with backlogs, and a kind that nobody handles shows up as ready. */
+int group_file(struct store *s, struct group *g)
+{
+    struct key k;
+    struct line_record first;
+    struct group_record *r = &g->record;
+    int error = line_first(s, r, &first);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? file_without_line(s, g) : error;
+    struct group_verdict v = group_verdict(s, g, first.id, first.ordered);
+    if (v.obstacle != GROUP_FREE) {
+        r->free_ms = 0;
+        bool timed = v.until_ms != UINT64_MAX;
+        return move_to(s, g, timed ? key_agenda(&k, v.until_ms, g->key) : SLICE_EMPTY, NULL);
+    }
+    if (!r->free_ms)
+        r->free_ms = s->now_ms;
+    if (!r->state.active)
+        return move_to(s, g, key_agenda(&k, s->smooth_ms, g->key), NULL);
+    struct turn_record turn = {.since_ms = waits_since(g, &first), .group = g->key};
+    return move_to(s, g, key_turn(&k, &first, r->state.active), &turn);
+}
+
+int agenda_put_sweep(struct store *s, struct slice queue, struct slice after)
+{
+    struct key all, k;
+    key_agenda(&k, AGENDA_SWEEP_MS, key_group(&all, queue, SLICE_EMPTY));
+    return turn_put(s, key_slice(&k), &(struct turn_record){.group = after});
+}
+
+int each_group_changed(struct store *s, struct slice queue)
+{
+    struct key k;
+    int error = groups_flush(s); /* they have a copy of the old limit */
+    return error ? error : agenda_put_sweep(s, queue, key_group(&k, queue, SLICE_EMPTY));
+}
+
+/* ---- reading ---- */
+
+/* The first row of a band from the key `from` on. */
+static int turn_from(struct store *s, struct slice from, struct key *ret_key,
+                     struct turn_record *ret)
+{
+    struct dec d;
+    int error = row_first(s, TABLE_TURN, from, BAND_KEY_BYTES, ret_key, &d);
+    if (!error && (ret_key->len != KEY_TURN_BYTES || !turn_decode(&d, ret)))
+        return store_damaged(s, TABLE_TURN, key_slice(ret_key));
+    return error;
+}
+
+int turn_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
+               struct turn_record *ret)
+{
+    struct key from;
+    return turn_from(s, key_mark(&from, lane, priority), ret_key, ret);
+}
+
+int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct dec *ret)
+{
+    struct key from;
+    int error = row_first(s, TABLE_TURN, key_agenda(&from, from_ms, SLICE_EMPTY), 4, ret_key, ret);
+    if (!error && ret_key->len <= KEY_AGENDA_BYTES)
+        return store_damaged(s, TABLE_TURN, key_slice(ret_key));
+    return error;
+}
+
+/* Among groups with equally many active jobs, the first has the oldest job. */
+int turns_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_ms)
+{
+    struct key from, k;
+    struct turn_record turn;
+    const struct line_record band = {.lane = lane, .priority = priority};
+    uint64_t active = 0;
+    int error = groups_flush(s);
+    *ret_ms = 0;
+    for (int n = 0; n < LEVELS_SEEN && !error; n++) {
+        error = turn_from(s, key_turn(&from, &band, active), &k, &turn);
+        if (error)
+            break;
+        if (!*ret_ms || turn.since_ms < *ret_ms)
+            *ret_ms = turn.since_ms;
+        active = (uint64_t)key_u32_at(key_slice(&k), BAND_KEY_BYTES) + 1;
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* ---- for the core ---- */
+
+/* ret->bands has room for all that were noted. */
+static int report(struct store *s, struct flow_report *ret)
+{
+    struct key k;
+    struct dec d;
+    struct turn_record turn;
+    int error = agenda_first(s, 0, &k, &d);
+    ret->agenda_ms = error ? UINT64_MAX : key_u64_at(key_slice(&k), 4);
+    size_t at = 0;
+    uint64_t noted;
+    while ((!error || error == MUSTER_ENOTFOUND) && idmap_next(&s->flow.bands, &at, &noted)) {
+        struct band_turns band = {.lane = (uint32_t)(noted >> 8), .priority = (uint8_t)noted};
+        if (!band.lane)
+            continue;
+        error = turn_first(s, band.lane, band.priority, &k, &turn);
+        band.waiting = error == 0;
+        ret->bands[ret->band_count++] = band;
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+int turns_report(struct store *s, struct batch *b)
+{
+    b->flow = NULL;
+    if (!s->flow.bands.count)
+        return 0;
+    struct flow_report *r = batch_alloc(b, sizeof(*r));
+    if (r)
+        r->bands = batch_alloc(b, s->flow.bands.count * sizeof(*r->bands));
+    if (!r || !r->bands)
+        return store_nomem(s);
+    b->flow = r;
+    return report(s, r);
+}
+
+/* Skips from band to band, so that the time does not depend on the number of groups. */
+static int note_all_bands(struct store *s)
+{
+    struct key from, k;
+    struct dec d;
+    key_mark(&from, 1, 0);
+    for (;;) {
+        int error = row_first(s, TABLE_TURN, key_slice(&from), 0, &k, &d);
+        if (error)
+            return error == MUSTER_ENOTFOUND ? 0 : error;
+        if (k.len != KEY_TURN_BYTES || k.bytes[4] >= PRIORITY_COUNT)
+            return store_damaged(s, TABLE_TURN, key_slice(&k));
+        error = note_band(s, key_slice(&k));
+        if (error)
+            return error;
+        key_mark(&from, key_u32_at(key_slice(&k), 0), k.bytes[4] + 1);
+    }
+}
+
+int turns_boot(struct store *s, struct page *page, struct boot *boot)
+{
+    struct key k;
+    struct dec d;
+    int error = row_first(s, TABLE_STOPPING, SLICE_EMPTY, 0, &k, &d);
+    boot->stopping = error == 0;
+    if (!error || error == MUSTER_ENOTFOUND)
+        error = note_all_bands(s);
+    if (error)
+        return error;
+    boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
+    error = boot->flow.bands ? report(s, &boot->flow) : store_nomem(s);
+    groups_forget(s);
+    return error;
+}
