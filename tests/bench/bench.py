@@ -39,18 +39,24 @@ def options():
                        help="compare queues whose jobs are in one PostgreSQL")
     group.add_argument("--language", choices=["node"],
                        help="compare muster's TypeScript library with BullMQ")
+    group.add_argument("--flow", action="store_const", const="flow",
+                       help="measure limits and groups")
+    parser.add_argument("--older", type=pathlib.Path, metavar="DIR",
+                        help="with --flow: the programs of another build, to compare plain jobs")
     parser.add_argument("--json", action="store_true", help="print JSON")
     parser.add_argument("--data", default="build", metavar="DIR",
                         help="where to put the data: not tmpfs (build)")
     parser.add_argument("--build", default="build", metavar="DIR", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    args.group = args.store or args.language
+    args.group = args.store or args.language or args.flow
     try:
         args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
     except ValueError as why:
         parser.error(str(why))
     if not os.path.isdir(args.data):
         parser.error(f"--data {args.data}: no such folder")
+    if args.older and not (args.flow and (args.older / "muster").is_file()):
+        parser.error(f"--older {args.older}: needs --flow, and muster and musterd in this folder")
     return parser, args
 
 
@@ -107,14 +113,16 @@ def main():
     build = pathlib.Path(args.build).resolve()
     data = pathlib.Path(args.data).resolve()
     bench = runs.Bench(build / "bin", build / "bench", packages.Packages(build / "peers"), data,
-                       args.jobs / runs.GROUPS[args.group][0].jobs if args.jobs else 1)
+                       args.jobs / runs.GROUPS[args.group][0].jobs if args.jobs else 1,
+                       args.older)
     rates, skipped, failed = measure(bench, args.runs, args.rounds)
     results = [report.summarize(run, bench.jobs(run), rates[run.name], skipped.get(run.name),
-                                failed.get(run.name)) for run in args.runs]
+                                failed.get(run.name), bench.remarks.get(run.name))
+               for run in args.runs]
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results), "results": results}
-    table = report.node_table if args.language else report.table
+    table = {"node": report.node_table, "flow": report.flow_table}.get(args.group, report.table)
     print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0
 

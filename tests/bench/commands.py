@@ -14,7 +14,7 @@ ANYWHERE = "tcp://127.0.0.1:*"
 
 @contextlib.contextmanager
 def started(command, folder, env):
-    """Gives the line that says it is ready, and ends the program."""
+    """Gives its PID and the line that says it is ready, and ends the program."""
     log = folder / f"{os.path.basename(command[0])}.log"
     with open(log, "wb") as out:
         process = servers.start([str(word) for word in command], out, env)
@@ -24,18 +24,25 @@ def started(command, folder, env):
             if process.poll() is not None or time.monotonic() > until:
                 raise servers.Failed(f"{command[0]} does not start: {log.read_text()[-500:]}")
             time.sleep(0.01)
-        yield ready[0]
+        yield process.pid, ready[0]
     finally:
         servers.stop(process)
 
 
+@contextlib.contextmanager
+def broker(programs, folder):
+    """Gives the environment for its clients and workers."""
+    command = [programs / "musterd", f"--data={folder}/data", f"--frontend={ANYWHERE}",
+               f"--backend={ANYWHERE}", f"--feed={ANYWHERE}"]
+    with started(command, folder, None) as (pid, ready):
+        ends = dict(re.findall(r"(\w+)=(tcp:\S+)", ready))
+        yield {**os.environ, "MUSTER_BROKER": ends["frontend"], "MUSTER_BACKEND": ends["backend"],
+               "BROKER_PID": str(pid)}
+
+
 def muster(programs, folder, command, jobs, seconds):
     """Jobs a second, from the first submit to the last end."""
-    broker = [programs / "musterd", f"--data={folder}/data", f"--frontend={ANYWHERE}",
-              f"--backend={ANYWHERE}", f"--feed={ANYWHERE}"]
-    with started(broker, folder, None) as ready:
-        ends = dict(re.findall(r"(\w+)=(tcp:\S+)", ready))
-        env = {**os.environ, "MUSTER_BROKER": ends["frontend"], "MUSTER_BACKEND": ends["backend"]}
+    with broker(programs, folder) as env:
         submit = [str(programs / "muster"), "submit"]
         (folder / "jobs").write_text('{"kind": "x"}\n' * (jobs - 1))
         with started([programs / "muster-worker", f"--exec=x={command}"], folder, env):

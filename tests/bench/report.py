@@ -9,7 +9,8 @@ import subprocess
 
 import runs
 
-KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes"}  # of a result, by its unit
+# of a result, by its unit
+KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes", "%": "percent", "slot": "slot"}
 
 
 def output(*command):
@@ -41,8 +42,10 @@ def best(results, prefix):
     return max(found, key=lambda result: result["jobs_per_s"]["median"], default=None)
 
 
-def summarize(run, jobs, rates, skipped, failed):
+def summarize(run, jobs, rates, skipped, failed, remark=None):
     result = {"name": run.name, "durable": run.durable, "batching": run.batching, "jobs": jobs}
+    if remark:
+        result["remark"] = remark
     if failed:
         result["failed"] = failed
     elif skipped:
@@ -78,7 +81,7 @@ def add_ratios(results):
 def add_beside(results):
     """The median of the rounds' ratios: the machine may change from round to round."""
     rounds = {one["name"]: one["jobs_per_s"]["rounds"] for one in results if "jobs_per_s" in one}
-    for run in runs.RUNS + runs.NODE_RUNS:
+    for run in runs.RUNS + runs.NODE_RUNS + runs.FLOW_RUNS:
         if run.beside in rounds and run.name in rounds:
             ratios = [ours / theirs for ours, theirs in zip(rounds[run.name], rounds[run.beside])]
             [result] = [one for one in results if one["name"] == run.name]
@@ -146,6 +149,25 @@ def node_table(report):
     return "\n".join([*heading(report), *markdown(rows), "",
                       "Redis has appendfsync always. A ratio is the median of the rounds' ratios.",
                       *(line for result in report["results"] for line in troubles(result))])
+
+
+def flow_row(result):
+    [run] = [run for run in runs.FLOW_RUNS if run.name == result["name"]]
+    cells, figure = [run.name, run.batching, f"{result['jobs']:,}"], result.get(KEYS[run.unit])
+    if not figure:
+        return cells + ["failed" if "failed" in result else "left out", "", ""]
+    ratio = f"{result['to_beside']:.3f} x {run.beside}" if "to_beside" in result else ""
+    return cells + [f"{figure['median']:,} {run.unit}", f"{figure['min']:,} to {figure['max']:,}",
+                    ratio]
+
+
+def flow_table(report):
+    results = report["results"]
+    rows = [["name", "work", "jobs", "median", "min to max", "ratio"], *map(flow_row, results)]
+    return "\n".join([*heading(report), *markdown(rows), "",
+                      "A ratio is the median of the rounds' ratios. In the last round:",
+                      *(f"{one['name']}: {one['remark']}" for one in results if "remark" in one),
+                      *(line for result in results for line in troubles(result))])
 
 
 def table(report):

@@ -1,10 +1,13 @@
 """What is measured: each system with the batching that serves it best, and how a run is made."""
 import dataclasses
+import functools
 import json
 
 import commands
+import flow
 import on_node
 import on_postgres
+import packages
 import servers
 
 PAYLOAD = 100
@@ -13,6 +16,7 @@ MUSTER = "muster"
 ENCRYPTED = "muster-curve"
 LIMIT = "limit-500"  # the bare limit with frames as muster's: about 500 jobs
 REDIS_ALWAYS = "redis-always"
+OLDER = "plain-older"
 PROCESSES = ("exec-", "xargs-")
 
 
@@ -32,7 +36,8 @@ class Run:
     beside: str = ""  # the run that it is compared with, round by round
     on_postgres: tuple = ()  # a row of on_postgres.QUEUES, and the rest
     on_node: object = None  # an on_node.Load
-    unit: str = "jobs/s"  # or MB
+    flow: object = None  # a workload of flow.py
+    unit: str = "jobs/s"  # a key of report.KEYS
 
 
 def redis(name, jobs, appendfsync, batch, durable, *rest):
@@ -113,7 +118,38 @@ NODE_RUNS = (
     *node_pair("memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500, 500,
                "MB"),
 )
-GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS}  # by --store or --language
+
+
+def flow_run(name, jobs, what, workload, beside="", unit="jobs/s", **more):
+    return Run(name, jobs, "synced", what, beside=beside, unit=unit,
+               flow=functools.partial(workload, **more))
+
+
+FLOW_RUNS = (
+    Run("plain", 2_000_000, "synced", "muster bench", bench=(), beside=OLDER),
+    Run(OLDER, 2_000_000, "synced", "the same with the programs of --older", bench=()),
+    flow_run("limit-none", 2_000_000, "no limit", flow.throughput),
+    flow_run("limit-loose", 2_000_000, "a concurrency that does not bind", flow.throughput,
+             "limit-none", limit=["--concurrency=1000000"]),
+    flow_run("groups-100", 1_000_000, "100 groups with backlogs", flow.throughput, key="group_key",
+             keys=100, backlog=True),
+    flow_run("each-group", 1_000_000, "a group for each job", flow.throughput, "each-key",
+             key="group_key"),
+    flow_run("each-key", 1_000_000, "an idempotency key for each job", flow.throughput,
+             key="idempotency_key"),
+    flow_run("ordered", 5_000, "one ordered group", flow.throughput, key="group_key", keys=1,
+             option="ordered=true"),
+    flow_run("waiting-blocked", 10_000_000, "blocked jobs, ten in a group", flow.waiting, unit="MB",
+             groups=True),
+    flow_run("waiting-paused", 10_000_000, "plain jobs in a paused queue", flow.waiting, unit="MB",
+             groups=False),
+    flow_run("newcomer", 1_000_000, "one job beside a tenant's backlog", flow.newcomer,
+             unit="slot"),
+    flow_run("rate-10/s", 100, "a queue's rate", flow.rate, unit="%", per_s=10),
+    flow_run("rate-1000/s", 10_000, "a queue's rate", flow.rate, unit="%", per_s=1000),
+)
+# by --store, --language or --flow
+GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS, "flow": FLOW_RUNS}
 
 
 def chosen(words, group=None):
@@ -131,12 +167,14 @@ def chosen(words, group=None):
 class Bench:
     """Makes runs; all that they write lies below `data`."""
 
-    def __init__(self, programs, load_programs, packages, data, scale):
+    def __init__(self, programs, load_programs, packages, data, scale, older=None):
         self.programs = programs
         self.load_programs = load_programs
         self.packages = packages
         self.data = data
         self.scale = scale
+        self.older = older  # the programs of another build
+        self.remarks = {}  # by the name of a run, from its last round
 
     def jobs(self, run):
         return max(1, round(run.jobs * self.scale))
@@ -146,6 +184,8 @@ class Bench:
         with servers.data_folder(self.data) as folder:
             if run.on_node:
                 return on_node.measure(self, run, folder, PAYLOAD)
+            if run.flow:
+                return flow.measure(self, run, folder, PAYLOAD)
             if run.on_postgres:
                 return on_postgres.measure(self, run, folder)
             if run.bench is not None:
@@ -174,6 +214,9 @@ class Bench:
         return result["jobs"] / result["seconds"]
 
     def muster(self, run, folder, env=None):
-        command = [str(self.programs / "muster"), "bench", "--json", "--jobs", str(self.jobs(run)),
+        programs = self.older if run.name == OLDER else self.programs
+        if not programs:
+            raise packages.Unavailable("--older names no programs")
+        command = [str(programs / "muster"), "bench", "--json", "--jobs", str(self.jobs(run)),
                    "--payload", str(PAYLOAD), "--data", str(folder), *(run.bench or ())]
         return float(json.loads(servers.call(command, RUN_S, env))["jobs_per_s"])

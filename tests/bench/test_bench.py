@@ -93,6 +93,18 @@ class Smoke(unittest.TestCase):
             self.assertGreater(rows[name]["to_beside"], 0)
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_limits_and_groups(self):
+        done = subprocess.run(
+            bench("--flow", "--only", "plain-older,limit,groups,ordered,newcomer,rate-1000",
+                  "--jobs", "2000", "--rounds", "1", data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"limit-loose .* x limit-none")
+        self.assertRegex(done.stdout, r"newcomer .* [12] slot")
+        self.assertRegex(done.stdout, r"ordered: [1-9].* commits a job")
+        self.assertIn("plain-older left out", done.stdout)
+        self.assertEqual(list(self.data.iterdir()), [])
+
     def test_an_interrupt_leaves_nothing_behind(self):
         process = subprocess.Popen(bench("--only", "limit-500", "--jobs", "100000000",
                                          data=self.data), stderr=subprocess.DEVNULL)

@@ -1,0 +1,155 @@
+"""./run bench --flow: what limits and groups cost, and how exact they are. Each workload gives its
+figure and a remark."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import struct
+import time
+
+import commands
+import servers
+
+RUN_S = 1800
+KIND = "bench.noop"
+SLOTS = 4
+
+
+class Broker:
+    """A private broker, with its clients and workers."""
+
+    def __init__(self, bench, folder, payload):
+        self.bench, self.folder, self.payload = bench, folder, payload
+        self.stack = contextlib.ExitStack()
+
+    def start(self):
+        """Ends all that runs, and gives the seconds until the broker is ready."""
+        self.stack.close()
+        begun = time.monotonic()
+        self.env = self.stack.enter_context(commands.broker(self.bench.programs, self.folder))
+        return time.monotonic() - begun
+
+    def muster(self, *words):
+        command = [str(self.bench.programs / "muster"), "--json", *words]
+        return json.loads(servers.call(command, 60, self.env))
+
+    def limit(self, *words):
+        self.muster("limit", "set", "--queue=default", *words)
+
+    def load(self, *words):
+        servers.call([str(self.bench.load_programs / "flow_load"), self.env["MUSTER_BROKER"],
+                      *map(str, words)], RUN_S)
+
+    def submit(self, jobs, *options):
+        self.load("submit", jobs, self.payload, *options)
+
+    def start_worker(self):
+        """That of muster bench, whose handler does nothing."""
+        worker = servers.start([str(self.bench.programs / "muster"), "bench-worker",
+                                self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
+        self.stack.callback(servers.stop, worker)
+        wait(lambda: self.muster("workers"), "the worker does not join")
+
+    def commits(self):
+        """LMDB's number of the last transaction, which is in one of the first two pages."""
+        page = os.sysconf("SC_PAGESIZE")
+        with open(self.folder / "data" / "data.mdb", "rb") as file:
+            head = file.read(2 * page)
+        return max(struct.unpack_from("Q", head, at + 144)[0] for at in (0, page))
+
+    def megabytes(self):
+        status = pathlib.Path(f"/proc/{self.env['BROKER_PID']}/status").read_text()
+        return int(re.search(r"RssAnon:\s*(\d+)", status)[1]) / 1024
+
+
+def wait(reached, trouble):
+    until = time.monotonic() + commands.START_S
+    while not reached():
+        if time.monotonic() > until:
+            raise servers.Failed(trouble)
+        time.sleep(0.01)
+
+
+def throughput(broker, jobs, limit=(), key="", keys=0, option="", backlog=False):
+    """Jobs a second, from the first submit to the last end. `keys` 0: each job has its own. With
+    `backlog`, the worker comes after the last submit."""
+    if limit:
+        broker.limit(*limit)
+    if not backlog:
+        broker.start_worker()
+    commits, begun = broker.commits(), time.monotonic()
+    broker.submit(jobs, *filter(None, [key and f"{key}={keys or jobs}", option]))
+    if backlog:
+        broker.start_worker()
+    broker.load("await", jobs)
+    took = time.monotonic() - begun
+    return jobs / took, f"{(broker.commits() - commits) / jobs:.3g} commits a job"
+
+
+def waiting(broker, jobs, groups):
+    """The broker's memory with jobs that may not start: ten in each group, or in a paused queue."""
+    if groups:
+        broker.limit("--each-group", "--concurrency=0")
+    else:
+        broker.submit(1)
+        broker.muster("pause", "default")
+    broker.start_worker()
+    broker.submit(jobs, *([f"group_key={max(1, jobs // 10)}"] if groups else []))
+    filled = broker.megabytes()
+    start_s = broker.start()
+    broker.start_worker()
+    time.sleep(1)  # what the start has caused is over
+    commits = broker.commits()
+    time.sleep(3)
+    return filled, (f"starts in {start_s * 1000:.0f} ms, with {broker.megabytes():.0f} MB; "
+                    f"{broker.commits() - commits} commits in 3 s")
+
+
+def newcomer(broker, jobs):
+    """Which free slot one job gets, beside the backlog of another group."""
+    log = broker.folder / "started"
+    log.touch()
+    handler = ('echo "$MUSTER_JOB_ID $MUSTER_GROUP" >>"$FOLDER/started"; '
+               'until [ -e "$FOLDER/$MUSTER_JOB_ID" ] || [ -e "$FOLDER/all" ]; do sleep 0.01; done')
+
+    def started(count):
+        wait(lambda: log.read_text().count("\n") >= count, "a free slot is not used")
+        return [line.split() for line in log.read_text().splitlines()]
+
+    broker.submit(max(jobs, 100), "group_key=1")
+    broker.stack.enter_context(commands.started(
+        [broker.bench.programs / "muster-worker", f"--slots={SLOTS}", f"--exec={KIND}={handler}"],
+        broker.folder, {**broker.env, "FOLDER": str(broker.folder)}))
+    broker.stack.callback((broker.folder / "all").touch)
+    started(SLOTS)
+    broker.muster("submit", KIND, "--group=newcomer")
+    for slot in range(1, 50):
+        (broker.folder / started(SLOTS)[slot - 1][0]).touch()
+        if started(SLOTS + slot)[-1][1] == "newcomer":
+            return slot, f"of a worker with {SLOTS} slots"
+    raise servers.Failed("the single job gets none of the next 49 free slots")
+
+
+def rate(broker, jobs, per_s):
+    """The percentage of a rate that is used. More than all of it is a failure."""
+    burst = max(1, per_s // 10)
+    jobs += burst
+    broker.limit(f"--rate={per_s}/s", "--concurrency=0")
+    broker.submit(jobs)
+    broker.start_worker()
+    begun = time.monotonic()
+    broker.limit(f"--concurrency={min(jobs, 1_000_000)}")
+    broker.load("await", jobs)
+    used = 100 * (jobs - burst) / per_s / (time.monotonic() - begun)
+    if used > 100:
+        raise servers.Failed(f"{used:.1f} % of the rate were used")
+    return used, f"{used:.1f} %, besides a burst of {burst}"
+
+
+def measure(bench, run, folder, payload):
+    broker = Broker(bench, folder, payload)
+    with broker.stack:
+        broker.start()
+        figure, bench.remarks[run.name] = run.flow(broker, bench.jobs(run))
+    return figure
