@@ -353,6 +353,8 @@ struct op {
                     uint64_t id, due_ms;
                 } * rows;
                 uint32_t row_count;
+                uint16_t turns;   /* bits of priorities in which groups wait for their turn */
+                uint64_t turn_ms; /* out: since when the first of those waits; 0: none */
             } * lanes;
             uint32_t count;
         } oldest;

@@ -3,6 +3,47 @@
 
 #include "broker/core/clients/inner.h"
 
+static void answer(struct core *core, uint64_t after, const struct event *e,
+                   const struct limit_view *view)
+{
+    struct limit_view *copy = core_memory(core, after, sizeof *copy);
+    if (!copy)
+        return;
+    *copy = *view;
+    copy->row.name = core_copy(core, after, view->row.name);
+    copy->row.hold = hold_shown(core, view->row.hold);
+    struct action *a = core_emit_after(core, after, ACT_REPLY_LIMITS, e->route, e->request);
+    a->limits.views = copy;
+    a->limits.count = 1;
+    a->limits.one = true;
+}
+
+static void ask_store(struct core *core, const struct event *e, const struct limit_change *change)
+{
+    struct request *r = request_new(core, e);
+    struct limit_view *view = batch_alloc(core_batch(core), sizeof *view);
+    struct op *op = r && view ? group_change(core, change) : NULL;
+    if (!op) {
+        core_fail(core, "out of memory for a limit");
+        return;
+    }
+    op->owner = r;
+    op->group_limit.view = view;
+}
+
+void on_stored_group_limit(struct core *core, struct op *op)
+{
+    const struct request *r = op->owner;
+    if (!r)
+        return; /* the hold of a handler */
+    struct event e = {.route = r->route, .request = r->request};
+    work_for(core, EV_LIMIT_SET, r->route);
+    if (op->result)
+        request_refuse(core, &e, MUSTER_EINVAL, WHY_BURST_ALONE);
+    else
+        answer(core, 0, &e, op->group_limit.view);
+}
+
 void core_on_limit_set(struct core *core, const struct event *e)
 {
     struct limit_change change = e->limit_set;
@@ -11,6 +52,10 @@ void core_on_limit_set(struct core *core, const struct event *e)
         return;
     if (to->hold.until_ms)
         to->hold.until_ms += core_smooth_ms(core);
+    if (to->scope == LIMIT_OF_GROUP) {
+        ask_store(core, e, &change);
+        return;
+    }
     enum ignore_reason why = limiter_change(core, &change);
     if (why) {
         request_refuse(core, e, why == WHY_LIMITS_FULL ? MUSTER_EFULL : MUSTER_EINVAL, why);
@@ -20,7 +65,7 @@ void core_on_limit_set(struct core *core, const struct event *e)
     struct limit_view view = {.row = {.scope = to->scope, .name = to->name}};
     if (l)
         view = (struct limit_view){l->row, l->used};
-    limit_answer(core, core->limiters.batch, e->route, e->request, &view);
+    answer(core, core->limiters.batch, e, &view);
 }
 
 /* Kinds first, then each queue with the limit of its groups. */

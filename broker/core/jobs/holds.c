@@ -1,5 +1,21 @@
-/* holds.c: what the hold of a handler holds, and how holds and limits are shown. */
+/* holds.c: what the hold of a handler holds, and changes of single groups, which the store makes.
+ */
 #include "broker/core/jobs/inner.h"
+
+struct op *group_change(struct core *core, const struct limit_change *from)
+{
+    struct limit_change *change = batch_alloc(core_batch(core), sizeof *change);
+    if (!change) {
+        core_fail(core, "out of memory for a limit");
+        return NULL;
+    }
+    *change = *from;
+    change->to.name = core_keep(core, from->to.name);
+    change->to.group = core_keep(core, from->to.group);
+    struct op *op = core_op(core, OP_GROUP_LIMIT);
+    op->group_limit.change = change;
+    return op;
+}
 
 void hold_for(struct core *core, const struct job *job, const struct run_end *end,
               const struct access *access)
@@ -12,6 +28,12 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
     change.to.hold.until_ms = core_smooth_ms(core) + (ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS);
     change.to.hold.by = job->head.id;
     lane->queue->holds++;
+    if (end->hold == HOLD_GROUP && job->spec->group_key.len) {
+        change.to.scope = LIMIT_OF_GROUP;
+        change.to.group = job->spec->group_key;
+        (void)group_change(core, &change);
+        return;
+    }
     /* A kind has jobs in any queue, so only a key for all queues may hold it. */
     if (end->hold != HOLD_QUEUE && access_is_whole(access)) {
         change.to.scope = LIMIT_OF_KIND;
@@ -26,20 +48,4 @@ struct hold hold_shown(const struct core *core, struct hold hold)
     if (hold.until_ms <= now)
         return (struct hold){0};
     return (struct hold){core->wall_ms + (hold.until_ms - now), hold.by};
-}
-
-void limit_answer(struct core *core, uint64_t after, route_t route, uint64_t request,
-                  const struct limit_view *view)
-{
-    struct limit_view *copy = core_memory(core, after, sizeof *copy);
-    if (!copy)
-        return;
-    *copy = *view;
-    copy->row.name = core_copy(core, after, view->row.name);
-    copy->row.group = core_copy(core, after, view->row.group);
-    copy->row.hold = hold_shown(core, view->row.hold);
-    struct action *a = core_emit_after(core, after, ACT_REPLY_LIMITS, route, request);
-    a->limits.views = copy;
-    a->limits.count = 1;
-    a->limits.one = true;
 }

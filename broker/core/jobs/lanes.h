@@ -69,6 +69,7 @@ struct lane {
     uint32_t shunners;                  /* how many of them fail to start this kind */
     uint16_t stored;                    /* bits of priorities that had rows at the start */
     uint64_t oldest_ms; /* ready time of the backlog's first job, if known; 0: none */
+    uint64_t turn_ms;   /* since when a blocked job waits only for a worker, if known */
     uint64_t batch;     /* the last batch with a SUBMIT to it */
     /* idle.c: since when it seems to be empty */
     uint64_t empty_batch, empty_ms; /* 0: it is not */

@@ -69,9 +69,7 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
               const struct access *access);
 /* A hold as people see it: in Unix time, and all 0 if it is over. */
 struct hold hold_shown(const struct core *core, struct hold hold);
-/* Answers a LIMIT_SET when batch `after` is durable. The view is copied, and its hold converted by
- * hold_shown(). */
-void limit_answer(struct core *core, uint64_t after, route_t route, uint64_t request,
-                  const struct limit_view *view);
+/* Adds an OP_GROUP_LIMIT with a copy of the change. NULL: the core has failed. */
+struct op *group_change(struct core *core, const struct limit_change *change);
 
 #endif

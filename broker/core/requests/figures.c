@@ -16,6 +16,15 @@ static bool band_asleep(const struct lane *lane, uint8_t priority)
     return band ? band->resident == 0 && !band->complete : (lane->stored & 1u << priority) != 0;
 }
 
+/* Bits of the priorities that have blocked jobs which wait only for a worker. */
+static uint16_t turns_of(const struct lane *lane)
+{
+    unsigned turns = 0;
+    for (uint8_t p = 0; p < PRIORITY_COUNT; p++)
+        turns |= lane->bands[p] && lane->bands[p]->turns ? 1u << p : 0;
+    return (uint16_t)turns;
+}
+
 /* Fills in the question about a lane; returns false if there is none. */
 static bool fill_oldest(const struct lane *lane, struct oldest_lane *ret, uint32_t *rows_left)
 {
@@ -33,7 +42,8 @@ static bool fill_oldest(const struct lane *lane, struct oldest_lane *ret, uint32
         *rows_left -= (uint32_t)wanted;
     ret->lane = lane->number;
     ret->max_rows = (uint32_t)wanted + 1;
-    return any;
+    ret->turns = turns_of(lane);
+    return any || ret->turns;
 }
 
 static void ask_oldest(struct core *core)
@@ -73,6 +83,7 @@ void on_stored_oldest(struct core *core, struct op *op)
         if (!lane)
             continue;
         lane->oldest_ms = 0;
+        lane->turn_ms = from->turn_ms;
         for (uint32_t r = 0; r < from->row_count; r++) {
             const struct oldest_row *row = &from->rows[r];
             bool older = lane->oldest_ms == 0 || row->due_ms < lane->oldest_ms;
@@ -113,6 +124,8 @@ static void fill_ages(const struct core *core, const struct queue *q, struct que
         const struct lane *lane = CONTAINER_OF(it, const struct lane, link);
         uint64_t since = view->info.counters.ready ? oldest_of_lane(lane) : UINT64_MAX;
         ready = since < ready ? since : ready;
+        if (lane->turn_ms && lane->turn_ms < since && turns_of(lane))
+            since = lane->turn_ms;
         if (since < waiting && !binds(core, lane->limiter))
             waiting = since;
     }

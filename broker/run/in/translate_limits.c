@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/run/in/translate_parts.h"
+#include "proto/base/text/utf8.h"
 #include "proto/model/rate.h"
 
 #define BIT(field) MSG_BIT(limit_set, field)
@@ -23,10 +24,8 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
         return refuse(r, MUSTER_EINVAL, "groups belong to a queue: name it instead of the kind");
     if (of_group && m->each_group)
         return refuse(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
-    if (of_group && !m->group_key.len)
-        return refuse(r, MUSTER_EINVAL, "group_key: must not be empty");
-    if (of_group)
-        return refuse(r, MUSTER_EINVAL, "group_key: not supported by this broker");
+    if (of_group && (!m->group_key.len || !utf8_is_text(m->group_key)))
+        return refuse(r, MUSTER_EINVAL, "group_key: must be 1 to 256 bytes of UTF-8 without NUL");
     int error = check_name(r, m->kind.len ? "kind" : "queue", to->name);
     if (error || access_is_whole(&r->sender->access))
         return error;

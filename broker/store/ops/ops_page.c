@@ -1,5 +1,5 @@
 /* ops_page.c: reads data that the core caches: the next rows of a lane, and what is due next. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 
 #define ROWS_FIRST 64
 
@@ -170,10 +170,29 @@ static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *la
     return error == MUSTER_ENOTFOUND || !error ? 0 : store_failed(s, error);
 }
 
+static int read_turns(struct store *s, struct oldest_lane *lane)
+{
+    int error = 0;
+    lane->turn_ms = 0;
+    for (uint8_t p = 0; p < PRIORITY_COUNT && !error; p++) {
+        uint64_t since_ms = 0;
+        if (lane->turns & 1u << p)
+            error = turns_since(s, lane->lane, p, &since_ms);
+        if (since_ms && (!lane->turn_ms || since_ms < lane->turn_ms))
+            lane->turn_ms = since_ms;
+    }
+    return error;
+}
+
 int op_oldest(struct store *s, struct batch *b, struct op *op)
 {
     struct cursor c;
-    int error = cursor_open(&c, s->engine, TABLE_READY);
+    int error = 0;
+    for (uint32_t i = 0; i < op->oldest.count && !error; i++)
+        error = read_turns(s, &op->oldest.lanes[i]);
+    if (error)
+        return error;
+    error = cursor_open(&c, s->engine, TABLE_READY);
     for (uint32_t i = 0; i < op->oldest.count && !error; i++) {
         struct oldest_lane *to = &op->oldest.lanes[i];
         const struct lane *lane = lane_row_find(s, to->lane);

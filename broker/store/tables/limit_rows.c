@@ -1,7 +1,7 @@
 /* limit_rows.c: reads and writes table LIMIT. */
 #include "broker/store/tables/limit_rows.h"
 
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 #include "proto/base/text/text.h"
 #include "proto/model/rate.h"
 
@@ -77,6 +77,13 @@ int op_limit(struct store *s, struct batch *b, struct op *op)
     const struct limit_row *row = op->limit.row;
     struct key k;
     struct slice key = key_limit(&k, row->scope, row->name);
-    return limit_any(&row->limit) || row->hold.until_ms ? put(s, key, row)
-                                                        : row_drop(s, TABLE_LIMIT, key);
+    int error = limit_any(&row->limit) || row->hold.until_ms ? put(s, key, row)
+                                                             : row_drop(s, TABLE_LIMIT, key);
+    return error || row->scope != LIMIT_OF_EACH_GROUP ? error : each_group_changed(s, row->name);
+}
+
+int op_group_limit(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    return group_limit_change(s, op->group_limit.change, op->group_limit.view, &op->result);
 }

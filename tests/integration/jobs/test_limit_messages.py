@@ -44,12 +44,13 @@ class Limits(KeyCase):
                 ({"queue": "a b", "concurrency": 1}, "queue: a name"),
                 ({"kind": "k", "each_group": 1, "concurrency": 1}, "groups belong to a queue"),
                 ({"queue": "q", "each_group": 1, "group_key": "g", **RATE}, "not both"),
-                ({"queue": "q", "group_key": "", **RATE}, "group_key: must not be empty"),
+                ({"queue": "q", "group_key": "", **RATE}, "group_key: must be 1 to 256 bytes"),
                 ({"queue": "q"}, "nothing to set"),
                 ({"queue": "q", "rate_count": 5}, "a count and a period"),
                 ({"queue": "q", "rate_count": 0, "rate_period_ms": 1}, "concurrency to 0"),
                 ({"queue": "q", "burst": 0, **RATE}, "at least 1"),
                 ({"queue": "q", "burst": 5, "concurrency": 1}, "a burst needs a rate"),
+                ({"queue": "q", "group_key": "g", "burst": 5}, "a burst needs a rate"),
                 ({"queue": "q", "each_group": 1, "hold_ms": 5}, "hold the queue instead")):
             with self.subTest(fields=fields):
                 self.admin.send("LIMIT_SET", 9, **fields)
@@ -86,6 +87,30 @@ class Limits(KeyCase):
                 self.assertEqual(limit, {**NOTHING, **held, "held_by": wire.id_text(job),
                                          "held_until": limit["held_until"]})
                 self.assertEqual(self.set(hold_ms=0, **held), held)
+
+    def test_one_group(self):
+        group = {"queue": "mine", "group_key": "Zoë\n"}
+        name = group["group_key"].encode()
+        self.assertEqual(self.set(concurrency=0, **group), {**group, "concurrency": 0})
+        self.set(queue="mine", each_group=1, concurrency=1)
+        jobs = self.admin.submit("a", [{}] * 4, queue="mine", group_lengths=[len(name)] * 4,
+                                 group_keys=name * 4)
+        worker = self.cluster.raw_worker(key=self.tenant, queues=["mine"], credit=1)
+        self.assertEqual(self.admin.ask("QUEUES")[0][0]["oldest_waiting_s"], 0)
+        self.set(unset=1 << 5, **group)
+        first = worker.jobs(1)
+        self.assertEqual(list(first), jobs[:1])
+        self.assertEqual(self.admin.ask("QUEUES")[0][0]["oldest_waiting_s"], 0)
+
+        detail = wire.nested("DETAIL", delay_ms=600000, hold=HOLD_GROUP)
+        worker.results(1, first, wire.SNOOZED, detail_lengths=[len(detail)], details=detail)
+        worker.expect("RESULTS_ACK")
+        self.assertEqual(self.set(concurrency=2, **group)["held_by"], wire.id_text(jobs[0]))
+        [queue] = self.admin.ask("QUEUES")[0]
+        self.assertEqual((queue["ready"], queue["running"], queue["holds"]), (0, 0, 1))
+        self.assertEqual(len(self.admin.ask("LIMITS")[0]), 1)
+        self.set(hold_ms=0, **group)
+        self.assertEqual(list(worker.jobs(1)), jobs[1:2])
 
 
 if __name__ == "__main__":

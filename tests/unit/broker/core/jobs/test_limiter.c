@@ -202,7 +202,7 @@ static void test_nothing_under_a_rate_is_prefetched(void **state)
 static void test_a_slow_disk_does_not_bunch_starts(void **state)
 {
     (void)state;
-    static const struct job_text jobs[5] = {{"1", ""}, {"2", ""}, {"3", ""}, {"4", ""}, {"5", ""}};
+    const struct job_text job = {.args = "1"}, jobs[] = {job, job, job, job, job};
     struct submit_text text = {.number = 1, .queue = "q", .kind = "a", .jobs = jobs, .count = 5};
     text.spec = job_spec_default;
     text.spec.total_timeout_ms = 60000; /* its first start is committed */
@@ -331,6 +331,25 @@ static void test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers(void **st
     assert_int_equal(queue.oldest_waiting_ms, 0);
 }
 
+static void test_a_group_that_waits_for_its_turn_waits_for_a_worker(void **state)
+{
+    (void)state;
+    const struct job_text job = {.args = "1", .group = "g"}, jobs[] = {job, job, job};
+    struct submit_text text = {.number = 1, .queue = "q", .kind = "a", .jobs = jobs, .count = 3};
+    text.spec = job_spec_default;
+    struct event e = event_submit(CLIENT, &text);
+    step(e);
+    event_release(&e);
+    crowd_hello(&crowd, 1, 1);
+    pass(5000);
+    ask(EV_QUEUES);
+    assert_int_equal(queue.oldest_waiting_ms, 5000);
+    crash(); /* with no job in memory but the one that runs */
+    crowd_return(&crowd, 1, 0);
+    ask(EV_QUEUES);
+    assert_int_equal(queue.oldest_waiting_ms, 5000);
+}
+
 static void test_the_largest_rates_do_not_overflow(void **state)
 {
     (void)state;
@@ -364,6 +383,8 @@ int main(void)
         BOTH(test_a_hold_lasts_at_most_a_day_and_can_be_lifted),
         BOTH(test_a_stale_result_holds_nothing),
         BOTH(test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers),
+        cmocka_unit_test_prestate_setup_teardown(
+            test_a_group_that_waits_for_its_turn_waits_for_a_worker, start, stop, &of_queue),
         cmocka_unit_test(test_the_largest_rates_do_not_overflow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
