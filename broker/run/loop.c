@@ -183,6 +183,8 @@ static void take_sql_submit(struct broker *b, struct intake_frame given)
     static struct principal database = {.name = "", .roles = (1u << ROLE_COUNT) - 1};
     const struct sender from = {.side = SIDE_CLIENT, .key = &database};
     struct event event;
+    if (!given.frame)
+        return;
     if (translate(&b->translator, &from, given.frame, &event, &b->refusal) == 0) {
         event.submit.number = given.number;
         event.submit.rows = given.rows;

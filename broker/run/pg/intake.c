@@ -2,8 +2,9 @@
  * answered all of it. Jobs that were stored have left the inbox by then; those that are still there
  * were refused.
  *
- * Any SUBMIT can be refused for now while a later one is stored. So a row that has to follow
- * another one goes in the same SUBMIT, or is passed over until that one has left the inbox. */
+ * A row that has to follow another one goes with it, or is passed over until that one has left the
+ * inbox. Their SUBMITs share a commit, so the store takes or refuses those of one queue alike. All
+ * other refusals come at once, and then the SUBMITs that follow are withheld. */
 #include "broker/run/pg/intake.h"
 
 #include <pthread.h>
@@ -33,6 +34,7 @@ struct submit {
     struct blob *frame;
     char kind[NAME_MAX_BYTES + 1]; /* for the log */
     uint32_t first, count;         /* of x->ids and x->outcomes */
+    bool follows, withheld;        /* it has a row with `before`; so it was not handed over */
     int error;
     uint32_t retry_ms; /* 0: it can never be taken */
     char why[WHY_BYTES];
@@ -52,6 +54,7 @@ struct intake {
     int given_fd, stop_fd;
     struct submit submits[INBOX_ROWS];
     uint32_t count;
+    bool any_refused;
     struct buf ids; /* COL64 */
     uint8_t outcomes[INBOX_ROWS];
     /* only used by the thread */
@@ -59,6 +62,7 @@ struct intake {
     struct draft draft;
     uint64_t awaited[INBOX_ROWS]; /* `before` of each row that this read has passed over */
     uint32_t awaited_count;
+    bool follows;             /* as for a SUBMIT, of the draft */
     bool alone;               /* one job per SUBMIT, to find out which one is refused */
     bool found;               /* the last read found rows, so there may be more */
     bool asleep;              /* muster.submit() has to wake the thread */
@@ -156,7 +160,8 @@ static int end_submit(struct intake *x)
     if (!x->draft.count)
         return 0;
     struct submit *s = &x->submits[x->count];
-    *s = (struct submit){.count = x->draft.count};
+    *s = (struct submit){.count = x->draft.count, .follows = x->follows};
+    x->follows = false;
     s->first = (uint32_t)(x->ids.len / 8) - s->count;
     snprintf(s->kind, sizeof s->kind, "%.*s", SLICE_FMT(buf_slice(&x->draft.kind)));
     s->frame = draft_end(&x->draft);
@@ -164,19 +169,12 @@ static int end_submit(struct intake *x)
     return s->frame ? 0 : MUSTER_ENOMEM;
 }
 
-static bool is_in_draft(const struct intake *x, uint64_t id)
+static bool is_taken(const struct intake *x, uint64_t id)
 {
-    size_t end = x->ids.len / 8;
-    for (size_t i = 1; i <= x->draft.count; i++)
-        if (slice_u64_at(buf_slice(&x->ids), end - i) == id)
+    for (size_t i = x->ids.len / 8; i > 0; i--)
+        if (slice_u64_at(buf_slice(&x->ids), i - 1) == id)
             return true;
     return false;
-}
-
-static int pass_over(struct intake *x, const struct inbox_row *row)
-{
-    x->awaited[x->awaited_count++] = row->before;
-    return 0;
 }
 
 static int take_row(void *user, const struct inbox_row *row)
@@ -186,13 +184,13 @@ static int take_row(void *user, const struct inbox_row *row)
     x->found = true;
     if (row->fault)
         return refuse_row(x, row->id, row->kind, row->fault);
-    if (row->before && (x->alone || !is_in_draft(x, row->before)))
-        return pass_over(x, row);
+    if (row->before && (x->alone || !is_taken(x, row->before))) {
+        x->awaited[x->awaited_count++] = row->before;
+        return 0;
+    }
     int error = x->alone ? end_submit(x) : 0;
     if (!error)
         error = draft_add(&x->draft, row, why, sizeof why);
-    if (error == MUSTER_EFULL && row->before)
-        return pass_over(x, row);
     if (error == MUSTER_EFULL) {
         error = end_submit(x);
         if (!error)
@@ -200,6 +198,7 @@ static int take_row(void *user, const struct inbox_row *row)
     }
     if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
         return refuse_row(x, row->id, row->kind, why);
+    x->follows = x->follows || row->before;
     return error ? error : buf_u64(&x->ids, row->id);
 }
 
@@ -236,13 +235,13 @@ static void hold(struct intake *x, const struct submit *s)
         memcpy(x->held_why, s->why, sizeof x->held_why);
 }
 
-/* *ret_alone: one of several jobs can never be accepted. */
+/* *ret_alone: one of several jobs can never be accepted, or may have held up the others. */
 static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
 {
     int error = 0;
     if (s->error && s->retry_ms)
         hold(x, s);
-    else if (s->error && s->count > 1)
+    else if (s->withheld || (s->error && s->count > 1))
         *ret_alone = true;
     else if (s->error)
         error = refuse(x, s, s->first, s->why);
@@ -278,7 +277,7 @@ static void drop_frames(struct intake *x)
 static int look(struct intake *x)
 {
     bool alone = false;
-    x->found = false;
+    x->found = x->follows = x->any_refused = false;
     x->count = x->awaited_count = 0;
     draft_reset(&x->draft);
     buf_reset(&x->ids);
@@ -386,6 +385,7 @@ static void answer(struct intake *x, uint64_t number, int error, uint32_t retry_
                    const uint8_t *outcomes)
 {
     struct submit *s = &x->submits[number - 1];
+    x->any_refused = x->any_refused || error;
     s->error = error;
     s->retry_ms = retry_ms;
     snprintf(s->why, sizeof s->why, "%s", why);
@@ -429,9 +429,15 @@ uint32_t intake_receive(struct intake *x)
     return count;
 }
 
-struct intake_frame intake_frame(const struct intake *x, uint32_t at)
+struct intake_frame intake_frame(struct intake *x, uint32_t at)
 {
-    const struct submit *s = &x->submits[at];
+    struct submit *s = &x->submits[at];
+    if (s->follows && x->any_refused) {
+        s->withheld = true;
+        blob_unref(s->frame);
+        answer(x, at + 1, MUSTER_EBUSY, 0, "", NULL);
+        return (struct intake_frame){0};
+    }
     struct slice rows = slice_of(x->ids.data + 8 * (size_t)s->first, 8 * (size_t)s->count);
     return (struct intake_frame){.frame = s->frame, .number = at + 1, .rows = rows};
 }

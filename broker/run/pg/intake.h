@@ -30,16 +30,17 @@ struct intake_status intake_status(struct intake *x);
 
 /* A SUBMIT of jobs from SQL. */
 struct intake_frame {
-    struct blob *frame; /* the caller has to release it */
+    struct blob *frame; /* the caller has to release it; NULL: skip this SUBMIT */
     uint64_t number;
     struct slice rows; /* IDs in the inbox (COL64); borrowed until the SUBMIT is answered */
 };
 
 /* Returns a descriptor that is readable when there are new SUBMITs; -1 without an intake. */
 int intake_fd(const struct intake *x);
-/* Returns the number of new SUBMITs. Take each with intake_frame(), once, and answer it. */
+/* Returns the number of new SUBMITs. Take each with intake_frame(), once, and answer it. Give them
+ * to the core in order and in one turn. */
 uint32_t intake_receive(struct intake *x);
-struct intake_frame intake_frame(const struct intake *x, uint32_t at);
+struct intake_frame intake_frame(struct intake *x, uint32_t at);
 
 /* Answers a SUBMIT that translate() has refused. */
 void intake_invalid(struct intake *x, uint64_t number, const struct refusal *refusal);
