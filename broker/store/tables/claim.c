@@ -232,7 +232,7 @@ int unique_debounce(struct store *s, const struct op *op, uint64_t holder, struc
     return job_put(s, &job.head, &job.spec, args);
 }
 
-/* A person who runs the job now also changes its due time, and is obeyed. */
+/* If the core has changed the due time, as after the clock went back, the stored times are void. */
 void unique_postpone(const struct job_head *old, struct job_head *head, struct job_spec *spec)
 {
     uint64_t until_ms = spec->postponed_ms;

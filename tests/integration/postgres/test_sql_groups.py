@@ -1,0 +1,93 @@
+"""Groups and unique jobs from SQL: their options, their order, and their shard."""
+import json
+
+from test_sql_jobs import FromSql
+
+from lib.main import main
+from lib.programs import wait_for
+from lib.wire import PARKED
+
+OPTIONS = "group_key ordered skip_parked unique_key unique_until debounce debounce_max".split()
+
+
+def ordered(n, kind="k", more=""):
+    return f"SELECT muster.submit('{kind}', '{n}', group_key => 'g', ordered => true{more});"
+
+
+class Groups(FromSql):
+    def args_by_id(self):
+        """A group's ordered jobs run in the order of their IDs."""
+        return [job["args"] for job in self.cluster.client().all_jobs()]
+
+    def test_options_and_views(self):
+        self.cluster.start_broker(sql_views=100)
+        for named, flags in (
+                ("group_key => 'é'", ["--group=é"]),
+                ("group_key => 'g', ordered => true, skip_parked => true",
+                 ["--group=g", "--ordered", "--skip-parked"]),
+                ("unique_key => 'u', unique_until => 'ended', ordered => false",
+                 ["--unique=u", "--unique-until=ended"]),
+                ("unique_key => 'd', debounce => '1 h', debounce_max => '2 h'",
+                 ["--unique=d", "--debounce=1h", "--debounce-max=2h"])):
+            key = self.sql(f"SELECT muster.submit('sql', {named})")
+            self.wait_empty()
+            ours, theirs = self.by_key(key), self.show(self.submit("cli", *flags))
+            self.assertEqual([ours[name] for name in OPTIONS], [theirs[name] for name in OPTIONS])
+
+        def shown(where):
+            return json.loads(self.sql(
+                "SELECT coalesce(json_agg(r), '[]') FROM (SELECT id, run_at, waits"
+                f" FROM muster.jobs WHERE {where}) r"))
+        blocked = wait_for(lambda: shown("kind = 'cli' AND group_key = 'g'"), "the view")[0]
+        self.assertIsNone(blocked["run_at"])
+        self.assertEqual(blocked["waits"]["reason"], self.show(blocked["id"])["waits"]["reason"])
+        wait_for(lambda: len(shown("unique_key = 'd'")) == 2, "the debounced jobs")
+        merged = self.sql("SELECT muster.submit('sql', '7', unique_key => 'd', debounce => '1 h')")
+        wait_for(lambda: shown("args = '7'"), "the new args in the view", 20)
+        self.assertEqual(self.by_key(merged)["id"], ours["id"])
+
+    def test_order_is_that_of_the_calls(self):
+        """Whichever transaction began first, and whatever is refused in between."""
+        early = self.session()
+        early.sql("BEGIN; SELECT pg_current_xact_id()")
+        self.sql(ordered(0))
+        early.sql(f"{ordered(1)} COMMIT")
+        self.sql(ordered(2) + ordered(f'"{"x" * 2000}"') + ordered(3) + ordered(4, kind="other")
+                 + "SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
+                 " generate_series(5, 1199) i), group_key => 'g', ordered => true)")
+        self.cluster.start_broker(max_payload=1024)
+        self.wait_empty(timeout=30)
+        self.assertEqual(self.args_by_id(), list(range(1200)))
+        self.assertIn("limit is 1024", self.sql("SELECT refused FROM muster.inbox"))
+
+    def test_rows_that_were_put_off_are_not_overtaken(self):
+        self.cluster.start_broker(parked_bytes=1)
+        parked, worker = self.submit("k"), self.cluster.raw_worker(credit=1)
+        worker.results(1, worker.jobs(1), outcome=PARKED)
+        self.wait_state(parked, "parked")
+        free = self.sql(ordered(0) + ordered(0, more=", queue => 'free'")).split()[1]
+        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "1", "the other queue")
+        self.assertEqual(self.by_key(free)["queue"], "free")
+        self.muster("parked", "delete", parked)
+        self.sql(ordered(1))
+        self.wait_empty(timeout=30)
+        self.assertEqual(self.args_by_id(), [0, 0, 1])
+
+    def test_they_wait_for_the_lowest_shard(self):
+        calls = ("SELECT muster.submit('k', group_key => i::text), muster.submit('k',"
+                 " unique_key => i::text), muster.submit('k') FROM generate_series(1, 20) i")
+        self.sql(calls)  # before any broker
+        self.sql("INSERT INTO muster.intake VALUES (1, true)")
+        self.cluster.start_broker(shard=2)
+        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "40", "the plain jobs")
+        self.sql(calls)
+        self.assertEqual(self.sql("SELECT shard, count(*) FROM muster.inbox"
+                                  " WHERE options ?| '{group_key, unique_key}' GROUP BY 1"), "1|80")
+        self.sql("DELETE FROM muster.intake WHERE shard = 1;"
+                 "UPDATE muster.inbox SET shard = NULL WHERE shard = 1")
+        self.wait_empty()
+        self.assertEqual(len(self.cluster.client().all_jobs()), 100)
+
+
+if __name__ == "__main__":
+    main()
