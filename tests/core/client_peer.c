@@ -3,17 +3,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "tests/core/peers.h"
 
 #define KEYS 12
 
-static void send(struct client *c, struct message *m)
+static void send(struct client_peer *c, struct message *m)
 {
     m->key = c->key;
     list_push_back(&c->up, &m->link);
 }
 
-static void update_confirmed(struct client *c)
+static void update_confirmed(struct client_peer *c)
 {
     uint64_t least = c->next_number;
     for (uint32_t i = 0; i < c->submit_count; i++)
@@ -22,7 +23,7 @@ static void update_confirmed(struct client *c)
     c->confirmed = least - 1;
 }
 
-static void hello(struct client *c)
+static void hello(struct client_peer *c)
 {
     struct message *m = message_new(EV_CLIENT_HELLO, c->route, 0);
     c->welcomed = false;
@@ -33,7 +34,7 @@ static void hello(struct client *c)
     send(c, m);
 }
 
-void client_begin(struct world *w, struct client *c)
+void client_begin(struct world *w, struct client_peer *c)
 {
     list_init(&c->up);
     list_init(&c->down);
@@ -48,7 +49,7 @@ void client_begin(struct world *w, struct client *c)
     client_connect(w, c);
 }
 
-void client_connect(struct world *w, struct client *c)
+void client_connect(struct world *w, struct client_peer *c)
 {
     LIST_FOREACH_SAFE (it, &c->up) {
         list_remove(it);
@@ -61,7 +62,7 @@ void client_connect(struct world *w, struct client *c)
 
 /* ---- submitting ---- */
 
-static void fill_jobs(struct world *w, struct client *c, struct submission *s)
+static void fill_jobs(struct world *w, struct client_peer *c, struct submission *s)
 {
     bool keyed = chance(w, 15);
     s->count = 1 + (uint32_t)rng_below(&w->rng, JOBS_MOST);
@@ -74,7 +75,7 @@ static void fill_jobs(struct world *w, struct client *c, struct submission *s)
     }
 }
 
-void client_submit(struct world *w, struct client *c)
+void client_submit(struct world *w, struct client_peer *c)
 {
     if (c->submit_count == SUBMITS_MOST || c->next_number > c->confirmed + CLIENT_WINDOW_SUBMITS)
         return;
@@ -99,9 +100,10 @@ void client_submit(struct world *w, struct client *c)
     if (chance(w, 10))
         s->spec.meta = slice_str("trace");
     fill_jobs(w, c, s);
+    flow_choose_options(w, s);
 }
 
-struct submission *client_submission(struct client *c, uint64_t number)
+struct submission *client_submission(struct client_peer *c, uint64_t number)
 {
     for (uint32_t i = 0; i < c->submit_count; i++)
         if (c->submits[i].number == number)
@@ -109,7 +111,7 @@ struct submission *client_submission(struct client *c, uint64_t number)
     return NULL;
 }
 
-static void send_submit(struct client *c, struct submission *s)
+static void send_submit(struct client_peer *c, struct submission *s)
 {
     struct message *m = message_new(EV_SUBMIT, c->route, 0);
     m->number = s->number;
@@ -118,9 +120,12 @@ static void send_submit(struct client *c, struct submission *s)
     send(c, m);
 }
 
-/* Sends what was not sent on this connection, or was refused. */
-void client_send(struct world *w, struct client *c)
+/* Sends what was not sent on this connection, or was refused. Calm, it keeps the order: otherwise
+ * SUBMITs that wait for an earlier one could take all the room. */
+void client_send(struct world *w, struct client_peer *c)
 {
+    if (w->calm) /* the number is the first member */
+        qsort(c->submits, c->submit_count, sizeof c->submits[0], order_u64);
     for (uint32_t i = 0; c->welcomed && i < c->submit_count; i++)
         if (!c->submits[i].sent || (!w->calm && chance(w, 2)))
             send_submit(c, &c->submits[i]);
@@ -128,7 +133,7 @@ void client_send(struct world *w, struct client *c)
 
 /* ---- what it hears ---- */
 
-static void welcomed(struct world *w, struct client *c, const struct message *m)
+static void welcomed(struct world *w, struct client_peer *c, const struct message *m)
 {
     if (c->welcomed || m->hello != c->hello)
         return;
@@ -138,7 +143,7 @@ static void welcomed(struct world *w, struct client *c, const struct message *m)
     client_send(w, c);
 }
 
-static void submit_acked(struct world *w, struct client *c, const struct message *m)
+static void submit_acked(struct world *w, struct client_peer *c, const struct message *m)
 {
     struct submission *s = client_submission(c, m->number);
     if (!s)
@@ -149,7 +154,7 @@ static void submit_acked(struct world *w, struct client *c, const struct message
     update_confirmed(c);
 }
 
-static void done_came(struct world *w, struct client *c, const struct message *m)
+static void done_came(struct world *w, struct client_peer *c, const struct message *m)
 {
     for (uint32_t i = 0; i < m->count; i++) {
         const struct item *item = &m->items[i];
@@ -169,7 +174,7 @@ static void done_came(struct world *w, struct client *c, const struct message *m
     }
 }
 
-void client_read(struct world *w, struct client *c)
+void client_read(struct world *w, struct client_peer *c)
 {
     if (list_empty(&c->down))
         return;
@@ -213,7 +218,7 @@ static void take_rows(struct message *m, const struct action *a)
 }
 
 /* What the core says becomes a message, and is judged as it leaves. */
-void client_take(struct world *w, struct client *c, const struct action *a)
+void client_take(struct world *w, struct client_peer *c, const struct action *a)
 {
     uint32_t count = 0;
     if (a->type == ACT_SUBMIT_ACK)
@@ -249,7 +254,7 @@ static const int requests[] = {EV_GET,   EV_CANCEL, EV_CANCEL,  EV_WAIT,  EV_PAR
                                EV_PAUSE, EV_QUEUES, EV_WORKERS, EV_STATS, EV_SNAPSHOT,
                                EV_LIST,  EV_PARKED, EV_CANCEL,  EV_DRAIN};
 
-void client_act(struct world *w, struct client *c)
+void client_act(struct world *w, struct client_peer *c)
 {
     if (!c->welcomed)
         return;
@@ -271,7 +276,7 @@ void client_act(struct world *w, struct client *c)
     send(c, m);
 }
 
-void client_goodbye(struct world *w, struct client *c)
+void client_goodbye(struct world *w, struct client_peer *c)
 {
     if (!c->welcomed || c->submit_count > 0)
         return;
@@ -286,7 +291,7 @@ void client_goodbye(struct world *w, struct client *c)
     client_begin(w, c);
 }
 
-void client_beat(struct world *w, struct client *c)
+void client_beat(struct world *w, struct client_peer *c)
 {
     if (c->silent || w->h.now_ms < c->beat_ms + 1000)
         return;

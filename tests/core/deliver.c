@@ -4,9 +4,6 @@
 
 #include "tests/core/peers.h"
 
-static const char *const queue_names[NAMES] = {"q0", "q1", "q2"};
-static const char *const kind_names[NAMES] = {"k0", "k1", "k2"};
-
 static struct worker *sender(struct world *w, const struct message *m)
 {
     for (int i = 0; i < WORKERS; i++)
@@ -15,7 +12,7 @@ static struct worker *sender(struct world *w, const struct message *m)
     return NULL;
 }
 
-static struct client *sending_client(struct world *w, const struct message *m)
+static struct client_peer *sending_client(struct world *w, const struct message *m)
 {
     for (int i = 0; i < CLIENTS; i++)
         if (w->clients[i].key == m->key)
@@ -52,6 +49,18 @@ static struct event worker_hello(struct world *w, const struct message *m)
     return event_hello(m->route, &t);
 }
 
+/* Of all the copies of a result, the first may count. */
+static void note_hold(struct world *w, const struct item *item)
+{
+    struct known_job *j = model_job(&w->model, item->id);
+    if (!item->hold || item->run <= j->hold.run)
+        return;
+    j->hold.run = item->run;
+    j->hold.scope = item->hold;
+    j->hold.asked_ms = w->h.now_ms;
+    j->hold.ms = item->delay_ms;
+}
+
 static struct event results(struct world *w, const struct message *m)
 {
     static struct result_text texts[BATCH_JOBS_MAX];
@@ -61,10 +70,12 @@ static struct event results(struct world *w, const struct message *m)
                                         .run = item->run,
                                         .outcome = item->outcome,
                                         .code = item->code,
+                                        .hold = item->hold,
                                         .has_delay = item->has_delay,
                                         .delay_ms = item->delay_ms};
         if (item->outcome == OUTCOME_COMPLETED)
             texts[i].result = "done";
+        note_hold(w, item);
         model_reported(&w->model, item->id, item->run, m->key);
     }
     return event_results(m->route, m->hello, m->number, texts, m->count);
@@ -103,14 +114,15 @@ static const char *padded(const struct world *w, const char *args, uint32_t at)
 static struct event submit(struct world *w, const struct message *m)
 {
     static struct job_text jobs[JOBS_MOST];
-    struct client *c = sending_client(w, m);
+    struct client_peer *c = sending_client(w, m);
     if (!c)
         return (struct event){.type = EV_TICK};
     const struct submission *s = client_submission(c, m->number);
     if (!s)
         s = late_copy(m->number);
     for (uint32_t i = 0; i < s->count; i++)
-        jobs[i] = (struct job_text){padded(w, s->args[i], i), s->keys[i]};
+        jobs[i] =
+            (struct job_text){padded(w, s->args[i], i), s->keys[i], s->groups[i], s->uniques[i]};
     return event_submit(m->route, &(struct submit_text){.number = s->number,
                                                         .confirmed = m->epoch,
                                                         .queue = queue_names[s->queue],
@@ -120,6 +132,7 @@ static struct event submit(struct world *w, const struct message *m)
                                                         .at_ms = s->at_ms,
                                                         .expires_in_ms = s->expires_in_ms,
                                                         .notify = s->notify,
+                                                        .in_order = s->spec.ordered,
                                                         .spec = s->spec,
                                                         .jobs = jobs,
                                                         .count = s->count});
@@ -127,7 +140,7 @@ static struct event submit(struct world *w, const struct message *m)
 
 static struct event client_hello(struct world *w, const struct message *m)
 {
-    const struct client *c = sending_client(w, m);
+    const struct client_peer *c = sending_client(w, m);
     struct event e = {.type = EV_CLIENT_HELLO, .route = m->route};
     if (!c)
         return (struct event){.type = EV_TICK};
@@ -141,12 +154,14 @@ static struct event client_hello(struct world *w, const struct message *m)
 /* By filter: the first slice, or the one after the last, perhaps of another filter. */
 static struct event cancel_all(struct world *w, const struct message *m)
 {
-    const struct client *c = sending_client(w, m);
+    const struct client_peer *c = sending_client(w, m);
     struct event e = {.type = EV_CANCEL_ALL, .route = m->route};
     e.cancel_all.state = (int)(m->hello % 4) - 1;
     e.cancel_all.queue = slice_str(queue_names[m->number]);
     if (m->flag)
         e.cancel_all.kind = slice_str(kind_names[m->hello % NAMES]);
+    else if (mixes(w, MIX_GROUPS | MIX_ORDERED) && m->count > 1)
+        e.cancel_all.group = slice_str(group_names[m->hello % NAMES]);
     if (c && c->cancel_more) {
         e.cancel_all.from = c->cancel_at;
         e.cancel_all.upto = c->cancel_upto;

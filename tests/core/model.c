@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "tests/core/model_flow.h"
 #include "tests/core/model_schedules.h"
 
 char model_where[128];
@@ -31,6 +32,8 @@ void model_init(struct model *m)
     *m = (struct model){0};
     idmap_init(&m->jobs);
     strmap_init(&m->submits);
+    list_init(&m->alive);
+    known_limits_init(&m->limits);
     model_schedules_init(m);
 }
 
@@ -101,6 +104,7 @@ void model_crashed(struct model *m)
         j->sealed_end = j->ended;
         j->sealed_run = j->run;
     }
+    known_limits_crash(&m->limits, m->now_ms);
 }
 
 /* ---- what is committed ---- */
@@ -122,11 +126,11 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     j->run = j->sealed_run = 1;
     j->flags = op->submit.flags;
     j->priority = op->submit.priority;
-    j->state = op->submit.state;
     j->wants_done = op->submit.flags & JOB_NOTIFY;
     memcpy(j->notify, op->submit.spec->notify, SESSION_ID_BYTES);
     if (idmap_put(&m->jobs, id, j) != 0)
         model_broken("out of memory");
+    model_flow_add(m, j, op, at);
     m->submitted++;
     return j;
 }
@@ -146,6 +150,10 @@ static void commit_submit(struct model *m, const struct op *op)
         return;
     if (s->committed)
         model_broken("SUBMIT %llu is carried out twice", ull(op->submit.number));
+    for (uint64_t n = 1; op->submit.in_order && n < op->submit.number; n++)
+        if (!submit_of(m, op->submit.session, n)->committed)
+            model_broken("SUBMIT %llu is in order, and overtakes %llu", ull(op->submit.number),
+                         ull(n));
     s->committed = true;
     s->first_id = op->submit.first_id;
     s->count = op->submit.count;
@@ -155,6 +163,8 @@ static void commit_submit(struct model *m, const struct op *op)
         s->ids[i] = op->submit.ids ? op->submit.ids[i] : s->first_id + 256 * (uint64_t)i;
         if (s->outcomes[i] == SUBMIT_NEW)
             add_job(m, op, i, slice_of(args, len));
+        else
+            model_flow_merge(m, model_job(m, s->ids[i]), op, i, slice_of(args, len));
         args += len;
     }
 }
@@ -203,10 +213,9 @@ static void commit_update(struct model *m, const struct op *op)
     judge_fault(j, op);
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
         model_run_parked(m, j, h->state == JOB_PARKED);
+    model_flow_update(m, j, op);
     j->run = h->run;
-    j->seq = h->seq;
     j->flags = h->flags;
-    j->state = h->state;
 }
 
 static void commit_checkpoint(const struct model *m, const struct checkpoint *c)
@@ -226,6 +235,7 @@ static void commit_end(struct model *m, const struct end_row *row)
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
         model_broken("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                      j->granted_run, j->reported_run);
+    model_flow_end(j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
     m->ended++;
@@ -233,6 +243,8 @@ static void commit_end(struct model *m, const struct end_row *row)
 
 void model_committed(struct model *m, const struct batch *b)
 {
+    m->batch = b->number;
+    m->batch_wall_ms = b->wall_ms;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         if (op->type == OP_SUBMIT && op->submit.verdict)
@@ -247,6 +259,10 @@ void model_committed(struct model *m, const struct batch *b)
             model_commit_verdict(m, op);
         else if (op->type == OP_UPDATE)
             commit_update(m, op);
+        else if (op->type == OP_LANE)
+            model_commit_lane(m, op);
+        else if (op->type == OP_UNBLOCK)
+            model_flow_unblock(m, op);
         for (uint32_t r = 0; op->type == OP_CHECKPOINT && r < op->checkpoint.count; r++)
             commit_checkpoint(m, &op->checkpoint.rows[r]);
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++)
@@ -258,6 +274,7 @@ void model_committed(struct model *m, const struct batch *b)
             *mark = op->mark.seq;
         }
     }
+    model_flow_committed(m, b);
 }
 
 /* ---- what is said ---- */
@@ -411,7 +428,7 @@ uint64_t model_alive(const struct model *m)
     uint64_t alive = 0;
     size_t at = 0;
     for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));)
-        alive += !j->ended && j->state != JOB_PARKED;
+        alive += !j->ended && (j->state != JOB_PARKED || j->owns);
     return alive;
 }
 
@@ -421,7 +438,8 @@ void model_at_rest(const struct model *m)
     for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
         if (!j->ended && j->state != JOB_PARKED)
             model_broken("job %s is stuck: %s, run %u, lane %u, flags %u", j->args,
-                         job_state_name(j->state), j->run, j->lane, j->flags);
+                         j->blocked ? "blocked" : job_state_name(j->state), j->run, j->lane,
+                         j->flags);
         if (j->wants_done && j->told != 1)
             model_broken("the end of job %s was told %u times", j->args, j->told);
     }

@@ -5,9 +5,12 @@
 #define TESTS_CORE_MODEL_H
 
 #include "broker/core/core.h"
+#include "proto/base/list.h"
 #include "proto/base/map.h"
+#include "tests/core/model_limits.h"
 
 #define MODEL_LANES 64
+#define NO_NAME     (-1)
 
 struct known_job {
     uint64_t id;
@@ -16,7 +19,7 @@ struct known_job {
     /* as committed */
     uint64_t seq;
     uint32_t lane, run;
-    uint16_t flags;
+    uint32_t flags;
     uint8_t priority, state;
     uint32_t failures, given_back; /* given back: by hosts that could not start it, in a row */
     bool ended;
@@ -35,6 +38,24 @@ struct known_job {
     uint32_t schedule;
     uint64_t nominal_ms;
     uint32_t counts_for; /* the schedule that has an eye on it, else 0 */
+    /* limits, groups and unique keys: model_flow.c and model_starts.c */
+    struct list link;               /* in `alive` */
+    int queue, kind, group, unique; /* numbers of their names, or NO_NAME */
+    bool ordered, skip_parked, blocked;
+    bool owns; /* ordered, and has had its turn: the others wait for its end */
+    bool was_parked, may_have_started, expires;
+    bool owed;       /* a submit was merged into it since its last start */
+    bool lease_over; /* of the granted run */
+    uint32_t attempts;
+    uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
+    uint64_t ready_ms,
+        changed_ms;      /* when the batches were opened that made it ready, and changed it */
+    uint64_t timeout_ms; /* when the granted run's time is up */
+    struct {             /* that a run has asked for */
+        uint32_t run;
+        uint8_t scope;
+        uint64_t asked_ms, ms;
+    } hold;
 };
 
 struct known_submit {
@@ -55,6 +76,21 @@ struct model {
     uint64_t verdicts[VERDICT_COUNT]; /* stored, and refused by the store */
     uint64_t started;                 /* runs that waited */
     uint64_t judged;                  /* changes of ledgers */
+    /* set by the driver */
+    uint64_t now_ms;
+    uint64_t batch_opened_ms; /* of the batch being committed */
+    bool clock_set;           /* the wall clock was set at some time */
+    /* model_flow.c */
+    uint64_t batch, batch_wall_ms;
+    struct list alive; /* jobs that have not ended */
+    struct {
+        int queue, kind;
+    } lanes[MODEL_LANES];
+    struct known_limits limits;
+    struct known_job
+        *holders[NAMES][NAMES][NAMES]; /* the last job of a queue, kind and unique key */
+    uint64_t active[NAMES][GROUP_NAMES];
+    uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
 };
 
 /* Says what is broken, and where (the driver's seed and step), and aborts. */
@@ -90,7 +126,7 @@ void model_published(struct model *m, const struct action *a);
 void model_viewed(struct model *m, const struct job_view *view);
 /* The client session is gone: nobody is owed anything by its jobs. */
 void model_client_gone(struct model *m, const uint8_t *session);
-/* Jobs that are neither ended nor parked. */
+/* Jobs that are neither ended nor parked, or hold up their group. */
 uint64_t model_alive(const struct model *m);
 /* At rest: everything has come to its end, and everybody was told. */
 void model_at_rest(const struct model *m);

@@ -9,7 +9,6 @@
 #include "tests/lib/harness.h"
 
 #define PADDING_MOST 4000
-#define NAMES        3 /* queues q0.. and kinds k0.. */
 #define HELD_MOST    64
 #define SUBMITS_MOST 8 /* unacknowledged ones of a client */
 #define JOBS_MOST    6 /* of one SUBMIT */
@@ -21,6 +20,7 @@ struct item { /* a job in a message */
     uint8_t outcome;
     const char *code; /* NULL: none */
     bool has_delay;
+    uint8_t hold; /* enum hold_scope */
     uint64_t delay_ms;
 };
 
@@ -70,10 +70,11 @@ struct submission {
     bool notify;
     struct job_spec spec;
     uint32_t count;
-    char args[JOBS_MOST][32], keys[JOBS_MOST][16];
+    char args[JOBS_MOST][32], keys[JOBS_MOST][32];
+    const char *groups[JOBS_MOST], *uniques[JOBS_MOST]; /* NULL: none */
 };
 
-struct client {
+struct client_peer {
     uint8_t session[SESSION_ID_BYTES];
     uint64_t key;
     route_t route;
@@ -135,6 +136,18 @@ struct scheduler {
 #define CLIENTS    3
 #define SCHEDULERS 2
 
+/* What peers use, beyond plain jobs. Each seed has its own mix. */
+enum mix {
+    MIX_LIMITS = 1, /* of queues and kinds */
+    MIX_GROUP_LIMITS = 2,
+    MIX_RATES = 4,
+    MIX_HOLDS = 8,
+    MIX_GROUPS = 16,
+    MIX_ORDERED = 32,
+    MIX_UNIQUE = 64,
+    MIX_ALL = 127
+};
+
 struct world {
     struct harness h;
     struct model model;
@@ -143,7 +156,7 @@ struct world {
     route_t next_route;
     uint64_t epoch; /* counts the starts of the broker */
     struct worker workers[WORKERS];
-    struct client clients[CLIENTS];
+    struct client_peer clients[CLIENTS];
     struct scheduler schedulers[SCHEDULERS];
     uint64_t next_request;
     uint64_t wall_most;
@@ -153,6 +166,10 @@ struct world {
     uint32_t padding;       /* bytes that args are longer by */
     uint64_t ids[IDS_KEPT]; /* some acknowledged jobs, for requests */
     uint32_t id_count;
+    unsigned mix;
+    bool steady;                         /* nobody sets the wall clock */
+    uint64_t opened_ms[HARNESS_BATCHES]; /* of the batches on their way, by number */
+    const struct batch *committing;      /* the last batch of the transaction */
     bool verbose;
     bool calm; /* peers do nothing wild any more */
 };
@@ -160,6 +177,11 @@ struct world {
 static inline bool chance(struct world *w, unsigned percent)
 {
     return rng_below(&w->rng, 100) < percent;
+}
+
+static inline bool mixes(const struct world *w, unsigned any)
+{
+    return w->mix & any;
 }
 
 struct message *message_new(int type, route_t route, uint32_t count);
@@ -177,16 +199,16 @@ void worker_goodbye(struct world *w, struct worker *k);
 void worker_beat(struct world *w, struct worker *k);
 
 /* client_peer.c */
-void client_begin(struct world *w, struct client *c);
-void client_connect(struct world *w, struct client *c);
-void client_read(struct world *w, struct client *c);
-void client_act(struct world *w, struct client *c);
-void client_submit(struct world *w, struct client *c);
-void client_send(struct world *w, struct client *c);
-void client_goodbye(struct world *w, struct client *c);
-void client_beat(struct world *w, struct client *c);
-void client_take(struct world *w, struct client *c, const struct action *a);
-struct submission *client_submission(struct client *c, uint64_t number);
+void client_begin(struct world *w, struct client_peer *c);
+void client_connect(struct world *w, struct client_peer *c);
+void client_read(struct world *w, struct client_peer *c);
+void client_act(struct world *w, struct client_peer *c);
+void client_submit(struct world *w, struct client_peer *c);
+void client_send(struct world *w, struct client_peer *c);
+void client_goodbye(struct world *w, struct client_peer *c);
+void client_beat(struct world *w, struct client_peer *c);
+void client_take(struct world *w, struct client_peer *c, const struct action *a);
+struct submission *client_submission(struct client_peer *c, uint64_t number);
 
 /* scheduler_peer.c */
 void scheduler_begin(struct world *w, struct scheduler *s, unsigned number);
@@ -201,6 +223,26 @@ void scheduler_beat(struct world *w, struct scheduler *s);
 void scheduler_rest(struct world *w, struct scheduler *s);
 /* Every schedule is fired up to rest_ms, and none waits. */
 bool schedules_rest(const struct world *w);
+
+/* flow_peer.c */
+void flow_choose_options(struct world *w, struct submission *s);
+/* The request reaches the core at once. */
+void flow_change_limit(struct world *w, struct client_peer *c);
+/* Calm: lifts concurrencies of 0, and retries or deletes parked jobs that hold up their group. */
+void flow_rest(struct world *w, struct client_peer *c);
+
+/* model_starts.c */
+/* After each step: notes the runs whose lease is over, or holds again. */
+void model_leases(struct world *w);
+void model_abandoned(struct world *w, const struct action *a);
+/* For every ACT_JOBS, and for one that is on its way to the worker. */
+void model_offered(struct world *w, const struct action *a);
+void model_started(struct world *w, const struct action *a);
+/* Nothing is on its way to the store. */
+void model_idle(struct world *w);
+
+/* hooks.c: for the harness, with the world as their `ctx` */
+extern const struct harness_hooks world_hooks;
 
 /* show.c: one of both, when the world is verbose */
 void world_show(struct world *w, const struct action *a, const struct batch *b);

@@ -8,10 +8,12 @@
 #include <stdlib.h>
 
 #include "tests/core/check.h"
+#include "tests/core/model_flow.h"
 #include "tests/core/peers.h"
 
 #define STEPS_DEFAULT 2500
 #define REST_ROUNDS   4000
+#define ALL_TIMES_MS  15000 /* longer than any lease, rate or hold */
 
 static bool verbose;
 
@@ -19,175 +21,6 @@ static unsigned long long ull(uint64_t value)
 {
     return value;
 }
-
-/* ---- what the core says ---- */
-
-static struct worker *worker_on(struct world *w, route_t route)
-{
-    for (int i = 0; i < WORKERS; i++)
-        if (w->workers[i].route == route && !w->workers[i].gone)
-            return &w->workers[i];
-    return NULL;
-}
-
-static struct client *client_on_route(struct world *w, route_t route)
-{
-    for (int i = 0; i < CLIENTS; i++)
-        if (w->clients[i].route == route)
-            return &w->clients[i];
-    return NULL;
-}
-
-static struct scheduler *scheduler_on(struct world *w, route_t route)
-{
-    for (int i = 0; i < SCHEDULERS; i++)
-        if (w->schedulers[i].route == route)
-            return &w->schedulers[i];
-    return NULL;
-}
-
-static bool on_jobs(void *ctx, const struct action *a)
-{
-    struct world *w = ctx;
-    struct worker *k = worker_on(w, a->route);
-    if (!k || (!w->calm && chance(w, 4)))
-        return false;
-    for (uint32_t i = 0; i < a->jobs.count; i++)
-        model_granted(&w->model, w->h.core, a->jobs.jobs[i], k->key);
-    worker_take_jobs(w, k, a);
-    return true;
-}
-
-static void to_worker(struct worker *k, const struct action *a)
-{
-    bool refs = a->type == ACT_ABANDON || a->type == ACT_STOP_JOBS;
-    bool checkpoint = a->type == ACT_CHECKPOINT_ACK;
-    struct message *m = message_new((int)a->type, a->route, refs ? a->refs.count : checkpoint);
-    if (a->type == ACT_WORKER_WELCOME) {
-        m->hello = a->welcome.hello;
-        m->number = a->welcome.results_next;
-    } else if (a->type == ACT_RESULTS_ACK) {
-        m->number = a->number;
-    } else if (checkpoint) {
-        m->items[0] = (struct item){.id = slice_u64_at(a->checkpoint.ids, 0),
-                                    .run = slice_u32_at(a->checkpoint.runs, 0),
-                                    .ms = slice_u32_at(a->checkpoint.numbers, 0)};
-    }
-    for (uint32_t i = 0; refs && i < a->refs.count; i++) {
-        m->items[i].id = a->refs.ids[i];
-        m->items[i].run = a->refs.runs[i];
-    }
-    list_push_back(&k->down, &m->link);
-}
-
-/* Now and then the client's socket takes no more: the rest of the ends is told later. */
-static void take_ends(struct world *w, struct client *c, const struct action *a)
-{
-    struct action some = *a;
-    if (!w->calm && a->done.count > 0 && chance(w, 10)) {
-        some.done.count = (uint32_t)rng_below(&w->rng, a->done.count);
-        core_done_unsent(w->h.core, a, a->done.rows[some.done.count].number);
-    }
-    if (some.done.count > 0)
-        client_take(w, c, &some);
-}
-
-/* Now and then it takes no SUBMIT_ACK either: that is told again when the client speaks. */
-static bool ack_lost(struct world *w, const struct action *a)
-{
-    bool lost = a->type == ACT_SUBMIT_ACK && !w->calm && chance(w, 10);
-    if (lost)
-        core_ack_unsent(w->h.core, a);
-    return lost;
-}
-
-static void on_action(void *ctx, const struct action *a)
-{
-    struct world *w = ctx;
-    struct worker *k = worker_on(w, a->route);
-    struct client *c = client_on_route(w, a->route);
-    struct scheduler *s = scheduler_on(w, a->route);
-    world_show(w, a, NULL);
-    if (a->type == ACT_PUBLISH)
-        model_published(&w->model, a);
-    if (a->type == ACT_SUBMIT_ACK && c)
-        model_submit_acked(&w->model, c->session, a);
-    if (a->type == ACT_CHECKPOINT_ACK && worker_on(w, a->route))
-        model_checkpoint_acked(&w->model, a, worker_on(w, a->route)->key);
-    if (a->type == ACT_JOBS || ack_lost(w, a))
-        return;
-    if (s)
-        scheduler_take(w, s, a);
-    else if (k)
-        to_worker(k, a);
-    else if (c && a->type == ACT_DONE)
-        take_ends(w, c, a);
-    else if (c && a->type != ACT_CLIENT_HEARTBEAT)
-        client_take(w, c, a);
-}
-
-static void on_ignored(void *ctx, const struct ignored *ignored)
-{
-    world_show_ignored(ctx, ignored);
-}
-
-static void on_sealed(void *ctx, struct batch *b)
-{
-    struct world *w = ctx;
-    world_show(w, NULL, b);
-    model_sealed(&w->model, b);
-}
-
-/* Now and then the disk is full: the store refuses submits and verdicts. A priority or a verdict
- * that cannot be makes it. */
-static uint8_t *refusable(struct op *op)
-{
-    if (op->type == OP_SUBMIT)
-        return &op->submit.priority;
-    return op->type == OP_VERDICT ? (uint8_t *)&op->verdict.verdict->row.verdict : NULL;
-}
-
-static void on_committing(void *ctx, struct batch *b)
-{
-    struct world *w = ctx;
-    for (uint32_t i = 0; !w->calm && i < b->op_count; i++) {
-        uint8_t *flag = refusable(&b->ops[i]);
-        if (flag && chance(w, 3))
-            *flag |= 0x80;
-    }
-}
-
-static void on_committed(void *ctx, struct batch *b)
-{
-    struct world *w = ctx;
-    for (uint32_t i = 0; i < b->op_count; i++) {
-        struct op *op = &b->ops[i];
-        uint8_t *flag = refusable(op);
-        if (!flag || !(*flag & 0x80))
-            continue;
-        *flag &= 0x7f;
-        op->result = op->result == MUSTER_EINVAL ? MUSTER_ENOSPACE : op->result;
-    }
-    model_committed(&w->model, b);
-}
-
-static void on_stepped(void *ctx, const struct event *e)
-{
-    struct world *w = ctx;
-    char why[256];
-    if (!core_check(w->h.core, why))
-        model_broken("after event %d: %s", (int)e->type, why);
-    if (core_check_idle(w->h.core))
-        model_schedules_agree(&w->model, w->h.core);
-}
-
-static const struct harness_hooks hooks = {.jobs = on_jobs,
-                                           .action = on_action,
-                                           .ignored = on_ignored,
-                                           .sealed = on_sealed,
-                                           .committing = on_committing,
-                                           .committed = on_committed,
-                                           .stepped = on_stepped};
 
 /* ---- what happens ---- */
 
@@ -206,7 +39,7 @@ static void do_turn(struct world *w)
 {
     for (uint64_t n = rng_below(&w->rng, 4); n > 0; n--) {
         struct worker *k = &w->workers[rng_below(&w->rng, WORKERS)];
-        struct client *c = &w->clients[rng_below(&w->rng, CLIENTS)];
+        struct client_peer *c = &w->clients[rng_below(&w->rng, CLIENTS)];
         if (!k->silent)
             deliver_first(w, &k->up);
         if (!c->silent)
@@ -264,6 +97,12 @@ static void pass(struct world *w, uint64_t ms)
     }
 }
 
+static void set_clock(struct world *w, int64_t by_ms)
+{
+    w->h.wall_offset += by_ms;
+    w->model.clock_set = true;
+}
+
 static void do_time(struct world *w)
 {
     unsigned dice = (unsigned)rng_below(&w->rng, 1000);
@@ -279,8 +118,8 @@ static void do_time(struct world *w)
         w->h.now_ms += rng_below(&w->rng, 20000); /* the broker does not serve */
     else if (dice < 996)
         harness_advance(&w->h, 7200000, true); /* nobody says anything for two hours */
-    else
-        w->h.wall_offset += (int64_t)rng_below(&w->rng, 7200000) - 3600000;
+    else if (!w->steady)
+        set_clock(w, (int64_t)rng_below(&w->rng, 7200000) - 3600000);
     if (harness_wall_ms(&w->h) > w->wall_most)
         w->wall_most = harness_wall_ms(&w->h);
 }
@@ -317,9 +156,11 @@ static void do_worker(struct world *w)
 
 static void do_client(struct world *w)
 {
-    struct client *c = &w->clients[rng_below(&w->rng, CLIENTS)];
+    struct client_peer *c = &w->clients[rng_below(&w->rng, CLIENTS)];
     unsigned dice = (unsigned)rng_below(&w->rng, 1000);
-    if (dice < 350)
+    if (w->mix && chance(w, 7))
+        flow_change_limit(w, c);
+    else if (dice < 350)
         client_submit(w, c);
     else if (dice < 700)
         client_send(w, c);
@@ -341,6 +182,7 @@ static void crash(struct world *w)
     if (w->verbose)
         printf("%8llu --- crash ---\n", (unsigned long long)w->h.now_ms);
     w->epoch++;
+    w->model.now_ms = w->h.now_ms;
     model_crashed(&w->model);
     messages_drop(&w->ghosts);
     for (int i = 0; i < WORKERS; i++) {
@@ -356,6 +198,8 @@ static void crash(struct world *w)
     }
     for (int i = 0; i < SCHEDULERS; i++)
         scheduler_connect(w, &w->schedulers[i]);
+    if (w->mix && chance(w, 30))
+        model_flow_verify(store_engine(w->h.store));
     harness_crash(&w->h);
 }
 
@@ -372,7 +216,7 @@ static void step(struct world *w)
         do_store(w);
     else if (dice < 750)
         do_time(w);
-    else if (dice < 840)
+    else if (dice < (w->mix ? 910 : 840))
         do_worker(w);
     else if (dice < 930)
         scheduler_act(w, &w->schedulers[rng_below(&w->rng, SCHEDULERS)]);
@@ -384,7 +228,7 @@ static void step(struct world *w)
 
 static void resume_all(struct world *w)
 {
-    struct client *c = &w->clients[0];
+    struct client_peer *c = &w->clients[0];
     for (unsigned q = 0; q <= NAMES && c->welcomed; q++) { /* the queues, then the workers */
         struct message *m = message_new(q < NAMES ? EV_PAUSE : EV_DRAIN, c->route, 0);
         m->number = q;
@@ -437,7 +281,8 @@ static void come_to_rest(struct world *w)
     w->calm = true;
     if (harness_wall_ms(&w->h) < w->wall_most) /* jobs that follow the wall clock come due */
         w->h.wall_offset += (int64_t)(w->wall_most - harness_wall_ms(&w->h));
-    w->h.wall_offset += 4 * 3600000;
+    if (!w->steady)
+        set_clock(w, 4 * 3600000ll);
     messages_drop(&w->ghosts);
     for (int i = 0; i < WORKERS; i++) {
         struct worker *k = &w->workers[i];
@@ -452,6 +297,8 @@ static void come_to_rest(struct world *w)
         rest_round(w);
         if (round % 8 == 2)
             resume_all(w);
+        else if (round % 8 == 4)
+            flow_rest(w, &w->clients[0]);
         else if (round > 30 && quiet(w))
             break;
         beat(w);
@@ -464,6 +311,11 @@ static void come_to_rest(struct world *w)
     harness_advance(&w->h, 2000, true);
     if (!core_check_empty(w->h.core, why))
         model_broken("at rest: %s", why);
+    if (!w->mix)
+        return;
+    harness_advance(&w->h, ALL_TIMES_MS, true);
+    model_flow_at_rest(&w->model, store_engine(w->h.store));
+    model_flow_verify(store_engine(w->h.store));
 }
 
 /* ---- a seed ---- */
@@ -487,6 +339,20 @@ static void options_for(struct world *w, struct core_options *o)
         o->uncommitted_max = 500;
 }
 
+/* A quarter of the seeds have only plain jobs. Limits bind more often with fewer names. */
+static void choose_mix(struct world *w, uint64_t seed)
+{
+    const char *only = getenv("MUSTER_MIX");
+    if (seed % 4 == 1)
+        return;
+    w->mix = (unsigned)rng_u64(&w->rng) & (only ? (unsigned)strtoul(only, NULL, 10) : MIX_ALL);
+    w->steady = chance(w, 80);
+    if (w->names == NAMES)
+        w->names = 1 + (unsigned)rng_below(&w->rng, NAMES);
+    if (verbose)
+        printf("mix %u\n", w->mix);
+}
+
 static void watch_all(struct world *w)
 {
     struct event e = {.type = EV_WATCH, .watch = {.topics = (1u << TOPIC_COUNT) - 1}};
@@ -506,7 +372,8 @@ static uint64_t run_seed(uint64_t seed, unsigned steps)
     list_init(&w->ghosts);
     model_init(&w->model);
     options_for(w, &options);
-    harness_start(&w->h, &options, &hooks, w);
+    choose_mix(w, seed);
+    harness_start(&w->h, &options, &world_hooks, w);
     bool watched = chance(w, 50);
     for (unsigned i = 0; i < WORKERS; i++)
         worker_begin(w, &w->workers[i], i);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/core/jobs/jobs.h"
+#include "broker/core/jobs/limiter.h"
 #include "tests/core/peers.h"
 
 #define MESSAGE_JOBS_MOST 4
@@ -251,6 +252,8 @@ static uint8_t outcome_for(struct world *w, const struct held_job *j)
         return OUTCOME_CANCELLED;
     if (!j->started)
         return OUTCOME_RELEASED;
+    if (!w->calm && mixes(w, MIX_HOLDS) && chance(w, 10))
+        return OUTCOME_SNOOZED;
     if (w->calm || chance(w, 70))
         return OUTCOME_COMPLETED;
     return wild[rng_below(&w->rng, sizeof wild)];
@@ -283,6 +286,8 @@ static void report(struct world *w, struct worker *k)
         }
         item->has_delay = chance(w, 70);
         item->delay_ms = rng_below(&w->rng, 3000);
+        if (item->outcome == OUTCOME_SNOOZED && item->has_delay && mixes(w, MIX_HOLDS))
+            item->hold = (uint8_t)(chance(w, 50) ? HOLD_GROUP : rng_below(&w->rng, HOLD_QUEUE + 1));
     }
     if (frame->count == 0) {
         free(frame);

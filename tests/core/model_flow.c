@@ -1,0 +1,307 @@
+/* model_flow.c: the order within groups, what unique keys promise, and the groups' counts. */
+#include "tests/core/model_flow.h"
+
+#include "broker/core/jobs/limiter.h"
+#include "broker/store/backup/verify.h"
+#include "broker/store/flow/flow_rows.h"
+#include "proto/base/compare.h"
+
+/* Each may work off the agenda of one group. More of them in a row are polling. */
+#define FRUITLESS_MOST (2 * NAMES * GROUP_NAMES)
+
+static unsigned long long ull(uint64_t value)
+{
+    return value;
+}
+
+static int find_name(struct slice name, const char *const *names, int count)
+{
+    for (int i = 0; i < count; i++)
+        if (slice_is(name, names[i]))
+            return i;
+    return NO_NAME;
+}
+
+void model_commit_lane(struct model *m, const struct op *op)
+{
+    if (op->lane.drop)
+        return;
+    m->lanes[op->lane.lane].queue = find_name(op->lane.queue, queue_names, NAMES);
+    m->lanes[op->lane.lane].kind = find_name(op->lane.kind, kind_names, NAMES);
+}
+
+/* ---- order ---- */
+
+static void judge_order(const struct model *m, const struct known_job *j)
+{
+    LIST_FOREACH (it, &m->alive) {
+        const struct known_job *other = CONTAINER_OF(it, const struct known_job, link);
+        if (other == j || !other->ordered || !model_together(other, j))
+            continue;
+        if (other->owns || (!j->owns && other->blocked && other->id < j->id))
+            model_broken("ordered job %s goes before %s, which is %s", j->args, other->args,
+                         other->blocked ? "blocked" : job_state_name(other->state));
+    }
+}
+
+/* The store has put the job into this state. */
+static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
+{
+    bool admitted = state == JOB_READY && j->state != JOB_READY;
+    if (admitted && j->ordered)
+        judge_order(m, j);
+    if (admitted && !m->clock_set && m->batch_wall_ms < j->not_before_ms)
+        model_broken("job %s is ready %llu ms before its debounce is over", j->args,
+                     ull(j->not_before_ms - m->batch_wall_ms));
+    if (admitted) {
+        j->ready_ms = m->batch_opened_ms;
+        j->owns = j->ordered;
+    }
+    if (state == JOB_PARKED) {
+        j->was_parked = true;
+        j->owns &= !j->skip_parked;
+    }
+    j->state = state;
+    j->blocked = flags & JOB_BLOCKED;
+    if (j->blocked && (state != JOB_SCHEDULED || j->group == NO_NAME))
+        model_broken("job %s is blocked, and %s", j->args, job_state_name(state));
+}
+
+/* ---- submits ---- */
+
+static int key_at(struct slice lengths, struct slice keys, uint32_t at)
+{
+    struct slice key = column_shift(&lengths, &keys);
+    for (uint32_t i = 0; i < at; i++)
+        key = column_shift(&lengths, &keys);
+    return find_name(key, group_names, GROUP_NAMES);
+}
+
+static int unique_at(const struct op *op, uint32_t at)
+{
+    int name = key_at(op->submit.job_keys.unique_lengths, op->submit.job_keys.unique_keys, at);
+    return name == NO_NAME ? NO_NAME : name - NAMES;
+}
+
+static void take_key(struct model *m, struct known_job *j)
+{
+    struct known_job **holder = &m->holders[j->queue][j->kind][j->unique];
+    const struct known_job *h = *holder;
+    if (h && !h->ended && !h->was_parked && !h->expires &&
+        (j->unique == UNIQUE_ENDED || !h->may_have_started))
+        model_broken("job %s is new, and %s has its unique key", j->args, h->args);
+    *holder = j;
+    if (j->unique == UNIQUE_DEBOUNCED)
+        j->not_before_ms = j->created_ms + DEBOUNCE_MS;
+    if (j->group == NO_NAME) {
+        j->group = NAMES + j->unique;
+        j->ordered = j->skip_parked = true;
+    }
+}
+
+void model_flow_add(struct model *m, struct known_job *j, const struct op *op, uint32_t at)
+{
+    const struct job_spec *spec = op->submit.spec;
+    uint32_t flags = op->submit.stored_flags ? op->submit.stored_flags[at] : 0;
+    list_push_back(&m->alive, &j->link);
+    j->queue = m->lanes[j->lane].queue;
+    j->kind = m->lanes[j->lane].kind;
+    j->group = key_at(op->submit.job_keys.group_lengths, op->submit.job_keys.group_keys, at);
+    j->unique = unique_at(op, at);
+    j->ordered = spec->ordered;
+    j->skip_parked = spec->skip_parked;
+    j->created_ms = op->submit.created_ms;
+    j->expires_ms = spec->expires_ms;
+    j->expires = spec->expires_ms != 0;
+    if (j->unique != NO_NAME)
+        take_key(m, j);
+    j->state = JOB_SCHEDULED;
+    enter(m, j, flags & JOB_BLOCKED ? JOB_SCHEDULED : op->submit.state, flags);
+}
+
+void model_flow_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
+                      struct slice args)
+{
+    int unique = unique_at(op, at);
+    if (unique == NO_NAME)
+        return; /* by its idempotency key */
+    if (!j || j->unique != unique || j->lane != op->submit.lane)
+        model_broken("a submit is merged into a job without its unique key");
+    bool expired = j->expires_ms && j->expires_ms <= op->submit.created_ms && !m->clock_set;
+    if (j->ended || j->state == JOB_PARKED || expired)
+        model_broken("a submit is merged into job %s, which is %s", j->args,
+                     expired ? "expired" : job_state_name(j->state));
+    j->owed = unique != UNIQUE_ENDED;
+    if (unique != UNIQUE_DEBOUNCED)
+        return;
+    j->args_hash = hash_bytes(args);
+    if (m->batch_wall_ms < j->not_before_ms)
+        j->not_before_ms =
+            min_u64(op->submit.created_ms + DEBOUNCE_MS, j->created_ms + DEBOUNCE_MAX_MS);
+}
+
+/* ---- changes ---- */
+
+static void take_hold(struct model *m, const struct known_job *j)
+{
+    struct known_scope *scope = &m->limits.kinds[j->kind];
+    if (j->hold.scope == HOLD_QUEUE)
+        scope = &m->limits.queues[j->queue];
+    else if (j->hold.scope == HOLD_GROUP && j->group != NO_NAME)
+        scope = model_group(m, j);
+    struct asked_change hold = {
+        .batch = m->batch, .asked_ms = j->hold.asked_ms, .hold_ms = j->hold.ms};
+    known_scope_hold(scope, &hold, m->now_ms);
+    m->limits.unsettled = true;
+}
+
+static void judge_still(const struct known_job *j, const struct job_head *h)
+{
+    if (j->blocked && (h->run != j->run || h->attempts != j->attempts))
+        model_broken("blocked job %s gains a run or an attempt", j->args);
+}
+
+void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
+{
+    const struct job_head *h = op->update.stored ? op->update.stored : &op->update.head;
+    const struct attempt *a = op->update.attempt;
+    judge_still(j, h);
+    if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
+        take_hold(m, j);
+    if (j->state == JOB_READY) { /* it may be a start */
+        j->may_have_started = true;
+        known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
+        known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
+        if (j->group != NO_NAME)
+            known_scope_charge(model_group(m, j), m->now_ms);
+    }
+    j->changed_ms = m->batch_opened_ms;
+    j->attempts = h->attempts;
+    j->expires_ms = op->update.expires_ms;
+    j->seq = h->seq;
+    enter(m, j, h->state, h->flags);
+}
+
+void model_flow_unblock(struct model *m, const struct op *op)
+{
+    for (uint32_t i = 0; i < op->unblock.count; i++) {
+        const struct job_head *h = &op->unblock.records[i].head;
+        struct known_job *j = model_job(m, h->id);
+        if (!j || j->ended || !j->blocked)
+            model_broken("job %llu is unblocked, and was not blocked", ull(h->id));
+        judge_still(j, h);
+        j->seq = h->seq;
+        j->flags = h->flags;
+        enter(m, j, h->state, h->flags);
+    }
+}
+
+void model_flow_end(struct known_job *j, const struct end_row *row)
+{
+    if (j->owed && row->state == JOB_COMPLETED)
+        model_broken("job %s completes, and no run began after a submit was merged into it",
+                     j->args);
+    list_remove(&j->link);
+}
+
+void model_flow_committed(struct model *m, const struct batch *b)
+{
+    bool fruitless = true;
+    for (uint32_t i = 0; i < b->op_count; i++) {
+        const struct op *op = &b->ops[i];
+        fruitless &= op->type == OP_MARK || (op->type == OP_UNBLOCK && op->unblock.count == 0);
+    }
+    m->fruitless = fruitless ? m->fruitless + 1 : 0;
+    if (m->fruitless > FRUITLESS_MOST)
+        model_broken("%u commits in a row only look for jobs to unblock", m->fruitless);
+    known_limits_commit(&m->limits, b->number, m->now_ms);
+}
+
+/* ---- the store's rows ---- */
+
+struct counts {
+    uint64_t ready, stopping, blocked, owner;
+    struct group_state stored;
+};
+
+static struct counts *counts_of(struct counts all[NAMES][GROUP_NAMES], struct slice key)
+{
+    struct slice queue, name;
+    int q = key_group_split(key, &queue, &name) ? find_name(queue, queue_names, NAMES) : NO_NAME;
+    int g = q == NO_NAME ? NO_NAME : find_name(name, group_names, GROUP_NAMES);
+    if (g == NO_NAME)
+        model_broken("the store has a group that nobody named");
+    return &all[q][g];
+}
+
+/* Returns the number of rows. */
+static uint32_t read_rows(struct engine *e, enum table table, struct counts all[NAMES][GROUP_NAMES])
+{
+    struct cursor c;
+    uint32_t rows = 0;
+    if (cursor_open(&c, e, table) != 0)
+        model_broken("out of memory");
+    for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c), rows++) {
+        struct group_record group;
+        struct stopping_record stopping;
+        struct dec d;
+        bool good = frame_open(table, c.key, c.value, &d);
+        if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)))
+            counts_of(all, c.key)->stored = group.state;
+        if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)))
+            counts_of(all, stopping.group)->stopping++;
+        if (!good)
+            model_broken("a row of table %s is damaged", table_name(table));
+    }
+    cursor_close(&c);
+    return rows;
+}
+
+void model_flow_recount(struct model *m, struct engine *e)
+{
+    struct counts all[NAMES][GROUP_NAMES] = {0};
+    (void)read_rows(e, TABLE_GROUP, all);
+    (void)read_rows(e, TABLE_STOPPING, all);
+    LIST_FOREACH (it, &m->alive) {
+        const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
+        struct counts *c = j->group == NO_NAME ? NULL : &all[j->queue][j->group];
+        if (!c)
+            continue;
+        c->ready += j->state == JOB_READY;
+        c->blocked += j->blocked;
+        c->owner = j->owns ? j->id : c->owner;
+    }
+    for (int i = 0; i < NAMES * GROUP_NAMES; i++) {
+        const struct counts *c = &all[i / GROUP_NAMES][i % GROUP_NAMES];
+        const struct group_state *s = &c->stored;
+        if (s->active != c->ready + c->stopping || s->blocked != c->blocked || s->owner != c->owner)
+            model_broken("%s is stored with %llu active, %llu blocked and owner %llu; it has %llu "
+                         "ready, %llu stopping, %llu blocked and owner %llu",
+                         m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].name, ull(s->active),
+                         ull(s->blocked), ull(s->owner), ull(c->ready), ull(c->stopping),
+                         ull(c->blocked), ull(c->owner));
+        m->active[i / GROUP_NAMES][i % GROUP_NAMES] = s->active;
+    }
+}
+
+void model_flow_verify(struct engine *e)
+{
+    struct verify v = {.engine = e};
+    if (verify_records(&v) != 0 || v.problems > 0)
+        model_broken("the store does not verify: %s", v.first);
+}
+
+void model_flow_at_rest(const struct model *m, struct engine *e)
+{
+    static const enum table tables[] = {TABLE_GROUP, TABLE_LINE, TABLE_TURN, TABLE_STOPPING};
+    struct counts all[NAMES][GROUP_NAMES] = {0};
+    uint32_t limited = 0;
+    for (int i = 0; i < NAMES * GROUP_NAMES; i++)
+        limited += limit_any(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
+        uint32_t rows = read_rows(e, tables[i], all), expected = i == 0 ? limited : 0;
+        if (rows != expected)
+            model_broken("table %s is left with %u rows, not %u", table_name(tables[i]), rows,
+                         expected);
+    }
+}
