@@ -50,10 +50,11 @@ struct job_head {
     uint8_t state; /* enum job_state; a running job is stored as ready */
 };
 
-/* Whether it is parked, or waits for another attempt after a failure. */
+/* Whether it is parked, or waits for the time of another attempt after a failure. */
 static inline bool job_has_failed(const struct job_head *head)
 {
-    return head->state == JOB_PARKED || (head->state == JOB_SCHEDULED && head->failures > 0);
+    bool delayed = head->state == JOB_SCHEDULED && !(head->flags & JOB_BLOCKED);
+    return head->state == JOB_PARKED || (delayed && head->failures > 0);
 }
 
 static inline uint32_t job_given_back(const struct job_head *head)

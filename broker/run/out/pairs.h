@@ -2,7 +2,9 @@
 #ifndef BROKER_RUN_OUT_PAIRS_H
 #define BROKER_RUN_OUT_PAIRS_H
 
+#include "broker/model/limit.h"
 #include "proto/base/text/text.h"
+#include "proto/model/rate.h"
 #include "proto/wire/map_writer.h"
 
 /* RFC 3339; nil for 0. */
@@ -20,6 +22,20 @@ static inline void put_id(struct buf *out, uint64_t id)
     char text[JOB_ID_TEXT_BYTES];
     job_id_format(id, text);
     wire_cstr(out, id ? text : NULL);
+}
+
+/* As in a limit and in a group. The hold's time is Unix ms. */
+static inline void put_limit_and_hold(struct map_writer *map, const struct limit *l,
+                                      const struct hold *hold)
+{
+    char rate[RATE_TEXT_BYTES] = "";
+    if (l->rate_count)
+        rate_format(l->rate_count, l->rate_period_ms, rate);
+    put_known(map, "concurrency", l->capped, l->concurrency);
+    put_text(map, "rate", slice_str(rate));
+    put_some(map, "burst", l->burst);
+    put_time(map, "held_until", hold->until_ms);
+    put_id(put_key(map, "held_by"), hold->by);
 }
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "broker/model/group_view.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"
 #include "proto/base/heap.h"
@@ -493,6 +494,8 @@ static int list(struct listing *l)
     if (!text_search_begin(&l->words, l->op->list.search.text))
         return store_misuse(l->s, "more to look for than there can be", 0);
     int error = history_flush(l->s);
+    if (!error)
+        error = groups_flush(l->s);
     if (l->op->list.search.key.len)
         return error ? error : list_by_key(l);
     if (!error)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/store/boot.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 
 /* The newest attempt has the reason why a job was parked or is retried. */
@@ -38,7 +39,7 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
     if (!error)
         tell_last_attempt(ret);
-    return error;
+    return !error && ret->head.flags & JOB_BLOCKED ? view_add_group(s, page, ret) : error;
 }
 
 /* ---- jobs by id ---- */
@@ -174,6 +175,8 @@ int op_jobs(struct store *s, struct batch *b, struct op *op)
     if (a.page)
         a.views = page_alloc(a.page, ((size_t)op->jobs.count + 1) * sizeof(*a.views));
     int error = a.views ? history_flush(s) : store_nomem(s);
+    if (!error)
+        error = groups_flush(s);
     if (!error)
         error = find_jobs(&a, op);
     op->jobs.views = a.views;

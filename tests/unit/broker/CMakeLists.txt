@@ -16,7 +16,8 @@ target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUN
 target_link_libraries(store_fixture PUBLIC store_mem muster_core PkgConfig::CMOCKA)
 muster_unit(
   store_fixture
-  store/backup/backup store/batch store/crash store/engine/engine store/full store/life
+  store/backup/backup store/backup/verify_flow
+  store/batch store/crash store/engine/engine store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
   store/room store/tables/checkpoints store/tables/history store/tables/history_index

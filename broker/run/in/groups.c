@@ -1,0 +1,48 @@
+/* groups.c: handles GROUPS, which returns a page of a queue's groups. */
+#include "broker/model/group_view.h"
+#include "broker/run/in/translate_parts.h"
+#include "broker/run/out/apply.h"
+#include "broker/run/out/pairs.h"
+
+#define FILTER_COST 20000 /* groups that may be examined to find a few with limits */
+
+static void put_group(struct buf *out, struct slice queue, const struct group_view *g)
+{
+    struct map_writer map = wire_map_begin(out);
+    put_text(&map, "queue", queue);
+    put_text(&map, "group_key", g->name);
+    put_number(&map, "active", g->state.active);
+    put_number(&map, "blocked", g->state.blocked);
+    put_id(put_key(&map, "owner"), g->state.owner);
+    put_bool(&map, "own_limits", limit_any(&g->state.own));
+    put_limit_and_hold(&map, &g->limit, &g->state.hold);
+    wire_map_end(&map);
+}
+
+static void answer_groups(struct broker *b, const struct action *a)
+{
+    const struct op *read = a->answer.read;
+    struct msg msg = {.type = MSG_REPLY};
+    msg.reply.more = read->groups.last.len > 0;
+    msg.reply.after_name = read->groups.last;
+    buf_reset(&b->body);
+    wire_array(&b->body, read->groups.count);
+    for (uint32_t i = 0; i < read->groups.count; i++)
+        put_group(&b->body, read->groups.queue, &read->groups.views[i]);
+    apply_body(b, a->route, a->request, &msg);
+}
+
+int take_groups(struct request *r)
+{
+    const struct msg_groups *m = &r->msg->groups;
+    uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
+    struct op *read =
+        answered_from_store(r, answer_groups, OP_GROUPS, m->limited ? FILTER_COST : limit);
+    read->groups.queue = m->queue;
+    read->groups.after = m->after;
+    read->groups.only = m->group_key;
+    read->groups.limited = m->limited != 0;
+    read->groups.limit = limit;
+    int error = check_name(r, "queue", m->queue);
+    return error ? error : check_access(r, m->queue);
+}

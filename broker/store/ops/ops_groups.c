@@ -1,0 +1,119 @@
+/* ops_groups.c: answers questions about groups: those of a queue, and that of a blocked job. */
+#include "broker/model/group_view.h"
+#include "broker/store/flow/flow.h"
+#include "broker/store/ops/view.h"
+
+#define LOOK_MAX 20000 /* groups examined per call */
+
+/* Converts a time by the clock for delays; 0 if it is over, or never comes. */
+static uint64_t wall_time(const struct store *s, uint64_t ms)
+{
+    return ms > s->smooth_ms && ms != UINT64_MAX ? s->now_ms + (ms - s->smooth_ms) : 0;
+}
+
+static int fill_view(struct store *s, struct slice queue, const struct group_state *g,
+                     struct group_view *ret)
+{
+    uint64_t until_ms = wall_time(s, g->hold.until_ms);
+    ret->state = *g;
+    ret->state.hold = (struct hold){until_ms, until_ms ? g->hold.by : 0};
+    return group_limit_of(s, queue, g, &ret->limit);
+}
+
+static int find_first(struct store *s, const struct group_record *g, struct group_view *view)
+{
+    struct line_record first;
+    struct record owner;
+    int error = line_first(s, g, &first);
+    if (!error) {
+        view->first = (struct job_head){.id = first.id, .lane = first.lane};
+        view->verdict = group_judge(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
+        view->verdict.until_ms = wall_time(s, view->verdict.until_ms);
+    } else if (error == MUSTER_ENOTFOUND && (error = job_get(s, g->state.owner, &owner)) == 0) {
+        view->first = owner.head;
+        view->verdict.obstacle = GROUP_OWNED;
+    }
+    return error;
+}
+
+int view_add_group(struct store *s, struct page *page, struct job_view *job)
+{
+    struct key k;
+    struct group_record g;
+    struct group_view *view = page_alloc(page, sizeof *view);
+    if (!view)
+        return store_nomem(s);
+    view->name = job->spec.group_key;
+    job->group = view;
+    struct slice key = key_group(&k, job->queue, view->name);
+    int error = group_read(s, key, &g);
+    if (!error)
+        error = fill_view(s, job->queue, &g.state, view);
+    if (!error)
+        error = find_first(s, &g, view);
+    return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_GROUP, key) : error;
+}
+
+/* A row outlives its jobs until its rate has recovered; there is nothing to see in it then. */
+static bool is_wanted(const struct store *s, const struct op *op, const struct group_state *g)
+{
+    bool limited = limit_any(&g->own) || g->hold.until_ms > s->smooth_ms;
+    return limited || (!op->groups.limited && (g->active || g->blocked || g->owner));
+}
+
+static int add_group(struct store *s, struct op *op, struct page *page, const struct cursor *c,
+                     struct slice name)
+{
+    struct dec d;
+    struct group_record g;
+    if (!frame_open(TABLE_GROUP, c->key, c->value, &d) || !group_decode(&d, &g))
+        return store_damaged(s, TABLE_GROUP, c->key);
+    if (!is_wanted(s, op, &g.state))
+        return 0;
+    struct group_view *view = &op->groups.views[op->groups.count++];
+    view->name = page_copy(page, name);
+    return view->name.len ? fill_view(s, op->groups.queue, &g.state, view) : store_nomem(s);
+}
+
+static int walk(struct store *s, struct op *op, struct page *page, struct cursor *c)
+{
+    struct key k;
+    struct slice only = op->groups.only, queue, name, last = SLICE_EMPTY;
+    (void)key_group(&k, op->groups.queue, only.len ? only : op->groups.after);
+    if (!only.len)
+        key_add_u8(&k, 0); /* the next possible name */
+    int error = cursor_seek(c, key_slice(&k));
+    for (uint32_t looks = 0; !error; looks++) {
+        if (!key_group_split(c->key, &queue, &name))
+            return store_damaged(s, TABLE_GROUP, c->key);
+        if (!slice_eq(queue, op->groups.queue) || (only.len && !slice_eq(name, only)))
+            return 0;
+        if (looks == LOOK_MAX || op->groups.count == op->groups.limit) {
+            op->groups.last = page_copy(page, last);
+            return op->groups.last.len ? 0 : store_nomem(s);
+        }
+        error = add_group(s, op, page, c, name);
+        if (error)
+            return error;
+        last = name;
+        error = cursor_next(c);
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
+}
+
+int op_groups(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct cursor c;
+    struct page *page = page_new();
+    op->groups.views = page ? page_alloc(page, op->groups.limit * sizeof *op->groups.views) : NULL;
+    op->groups.count = 0;
+    op->groups.last = SLICE_EMPTY;
+    int error = op->groups.views ? groups_flush(s) : store_nomem(s);
+    if (!error) {
+        error = cursor_open(&c, s->engine, TABLE_GROUP);
+        error = error ? store_failed(s, error) : walk(s, op, page, &c);
+        cursor_close(&c);
+    }
+    return page_answer(page, op, error);
+}

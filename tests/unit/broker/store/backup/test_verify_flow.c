@@ -1,0 +1,214 @@
+/* test_verify_flow.c: each kind of damage to limits, groups and unique keys is found. */
+#include "tests/unit/broker/store/fixture.h"
+
+#include <stdio.h>
+
+#include "broker/store/backup/verify.h"
+#include "broker/store/flow/flow.h"
+
+static struct {
+    uint64_t ordered, shared, unique; /* the first job of each group */
+} ids;
+
+static char problems[4096];
+
+/* `count` jobs with this one-letter key as their group, or as their unique key. */
+static uint64_t submit(struct fixture *fx, const char *key, uint32_t count, bool ordered,
+                       bool unique)
+{
+    static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0};
+    struct op *op = fx_submit(fx, 1, count, "job");
+    struct slice lengths = slice_of(ones, 4 * (size_t)count);
+    struct slice keys = slice_of(memset(batch_alloc(fx->b, count), *key, count), count);
+    op->submit.spec->ordered = ordered;
+    op->submit.job_keys = unique ? (struct job_keys){.unique_lengths = lengths, .unique_keys = keys}
+                                 : (struct job_keys){.group_lengths = lengths, .group_keys = keys};
+    return op->submit.first_id;
+}
+
+/* Group o is owned, t waits for a worker, a is on the agenda, s has a run that is stopping. */
+static void fill(struct fixture *fx)
+{
+    static const struct limit_row each_group = {.scope = LIMIT_OF_EACH_GROUP,
+                                                .name = {(const uint8_t *)"q", 1},
+                                                .limit = {.capped = true, .concurrency = 2}};
+    fx_lane(fx, 1, "q", "k");
+    fx_op(fx, OP_LIMIT)->limit.row = &each_group;
+    fx_commit(fx);
+    fx_op(fx, OP_UNBLOCK)->unblock.most = 1; /* ends the sweep after the limit */
+    ids.ordered = submit(fx, "o", 3, true, false);
+    ids.shared = submit(fx, "t", 3, false, false);
+    ids.unique = submit(fx, "u", 1, false, true);
+    fx_end(fx, submit(fx, "a", 2, false, false), 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
+    struct end_row *cancel = fx_end(fx, submit(fx, "s", 1, false, false), 1, JOB_CANCELLED);
+    cancel->flags = JOB_HAS_ROW;
+    cancel->by_hand = cancel->ran = true;
+    fx_commit(fx);
+    fx_verify(fx);
+}
+
+static void note(void *user, const char *text)
+{
+    (void)user;
+    size_t len = strlen(problems);
+    snprintf(problems + len, sizeof problems - len, "%s\n", text);
+}
+
+/* Verifies what the open transaction has done, and undoes it. */
+static void expect(struct fixture *fx, const char *words)
+{
+    struct verify v = {.engine = fx->engine, .on_problem = note};
+    problems[0] = '\0';
+    assert_int_equal(verify_records(&v), 0);
+    engine_abort(fx->engine);
+    if (!strstr(problems, words))
+        fail_msg("\"%s\" is not among: %s", words, problems);
+}
+
+static void begin_at_row(struct fixture *fx, enum table table, uint64_t n, struct key *ret)
+{
+    struct key from = {0};
+    struct dec d;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    for (uint64_t i = 0; i <= n; i++) {
+        assert_int_equal(row_first(fx->store, table, key_slice(&from), 0, ret, &d), 0);
+        key_after(&from, key_slice(ret));
+    }
+}
+
+static void rows_that_are_missing_or_unreadable(void **state)
+{
+    static const struct {
+        enum table table;
+        uint64_t rows;
+        const char *missing;
+    } tables[] = {
+        {TABLE_GROUP, 5, "miscounts"},
+        {TABLE_LINE, 5, "it is blocked, and not in its group's line"},
+        {TABLE_TURN, 2, "its turn is not there"},
+        {TABLE_STOPPING, 1, "miscounts its active jobs"},
+        {TABLE_LIMIT, 1, NULL},
+        {TABLE_KEY, 1, NULL},
+    };
+    struct fixture *fx = *state;
+    struct key k;
+    fill(fx);
+    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
+        enum table table = tables[t].table;
+        assert_int_equal(fx_rows(fx, table), tables[t].rows);
+        for (uint64_t n = 0; n < tables[t].rows; n++) {
+            begin_at_row(fx, table, n, &k);
+            assert_int_equal(
+                engine_put(fx->engine, table, key_slice(&k), slice_str("garbage"), PUT_SET), 0);
+            expect(fx, "the record is damaged");
+            if (!tables[t].missing)
+                continue;
+            begin_at_row(fx, table, n, &k);
+            assert_int_equal(row_del(fx->store, table, key_slice(&k)), 0);
+            expect(fx, tables[t].missing);
+        }
+    }
+}
+
+static struct group_record get_group(struct fixture *fx, const char *name)
+{
+    struct key k;
+    struct group_record g;
+    assert_int_equal(group_read(fx->store, key_group(&k, slice_str("q"), slice_str(name)), &g), 0);
+    return g;
+}
+
+static void put_group(struct fixture *fx, const char *name, const struct group_record *g)
+{
+    struct key k;
+    struct enc e;
+    struct slice key = key_group(&k, slice_str("q"), slice_str(name));
+    assert_int_equal(row_begin(fx->store, GROUP_BOUND, &e), 0);
+    group_encode(&e, g);
+    assert_int_equal(row_put(fx->store, &e, TABLE_GROUP, key, PUT_SET), 0);
+}
+
+#define GROUP_WITH(name, change, words)                                                            \
+    do {                                                                                           \
+        assert_int_equal(engine_begin(fx->engine), 0);                                             \
+        struct group_record g = get_group(fx, name);                                               \
+        change;                                                                                    \
+        put_group(fx, name, &g);                                                                   \
+        expect(fx, words);                                                                         \
+    } while (0)
+
+static void drop_turn(struct fixture *fx, struct group_record *g, const char *name)
+{
+    struct key group, k;
+    struct slice key = key_filed(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
+    assert_int_equal(row_del(fx->store, TABLE_TURN, key), 0);
+    g->filed_len = 0;
+}
+
+/* The sum of the queue stays right. */
+static void take_active(struct fixture *fx, struct group_record *to, const char *from)
+{
+    struct group_record g = get_group(fx, from);
+    g.state.active--;
+    to->state.active++;
+    put_group(fx, from, &g);
+}
+
+static void groups_that_are_wrong(void **state)
+{
+    struct fixture *fx = *state;
+    fill(fx);
+    GROUP_WITH("o", g.state.active++, "miscounts its active jobs");
+    GROUP_WITH("o", take_active(fx, &g, "s"), "miscounts its active jobs");
+    GROUP_WITH("o", g.state.blocked--, "miscounts its blocked jobs");
+    GROUP_WITH("o", g.state.reserved++, "miscounts its unstarted jobs");
+    GROUP_WITH("o", g.state.owner = 0, "does not own its group");
+    GROUP_WITH("s", g.state.owner = ids.ordered, "its owner is not one of its ordered jobs");
+    GROUP_WITH("t", g.state.owner = ids.shared, "its owner is not one of its ordered jobs");
+    GROUP_WITH("o", g.line = get_group(fx, "t").line, "no such job is blocked in this line");
+    GROUP_WITH("t", g.filed[KEY_TURN_BYTES - 2]++, "not that of the first job in its line");
+    GROUP_WITH("t", g.filed_len = 0, "no group has this turn");
+    GROUP_WITH("a", g.filed_len = 0, "no group has this turn");
+    GROUP_WITH("t", drop_turn(fx, &g, "t"), "its first job may go, and it has no turn");
+    GROUP_WITH("a", drop_turn(fx, &g, "a"), "its first job may go, and it has no turn");
+}
+
+#define JOB_WITH(id, change, words)                                                                \
+    do {                                                                                           \
+        struct record r;                                                                           \
+        assert_int_equal(engine_begin(fx->engine), 0);                                             \
+        assert_int_equal(job_get(fx->store, id, &r), 0);                                           \
+        change;                                                                                    \
+        assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);                         \
+        expect(fx, words);                                                                         \
+    } while (0)
+
+static void jobs_that_are_wrong(void **state)
+{
+    struct fixture *fx = *state;
+    struct key k;
+    fill(fx);
+    uint64_t blocked = ids.shared + 256;
+    JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "its flags do not fit");
+    JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "its flags do not fit");
+    JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "its group is not there");
+    JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked is 5, but there are 4");
+    JOB_WITH(blocked, r.head.priority++, "no such job is blocked in this line");
+    JOB_WITH(ids.unique, r.spec.unique_key = slice_str("x"), "does not have this unique key");
+    assert_int_equal(engine_begin(fx->engine), 0);
+    struct record r;
+    assert_int_equal(job_get(fx->store, blocked, &r), 0);
+    assert_int_equal(row_put_empty(fx->store, TABLE_DUE, key_pair(&k, r.head.due_ms, blocked)), 0);
+    expect(fx, "no job is due then");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(rows_that_are_missing_or_unreadable, fixture_memory,
+                                        fixture_down),
+        cmocka_unit_test_setup_teardown(groups_that_are_wrong, fixture_memory, fixture_down),
+        cmocka_unit_test_setup_teardown(jobs_that_are_wrong, fixture_memory, fixture_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
