@@ -5,7 +5,7 @@ muster_unit(core_crowd core/memory WRAP calloc realloc batch_copy)
 muster_unit(
   core_crowd
   core/clients/dones core/clients/waits core/inspect/health core/jobs/due core/jobs/job_states
-  core/jobs/limiter core/jobs/marks core/jobs/start_failures core/jobs/window
+  core/jobs/limiter core/jobs/marks core/jobs/start_failures core/jobs/unblock core/jobs/window
   core/requests/cancel_all core/requests/figures core/requests/questions core/restart
   core/schedules/schedules)
 
@@ -16,8 +16,8 @@ target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUN
 target_link_libraries(store_fixture PUBLIC store_mem muster_core PkgConfig::CMOCKA)
 muster_unit(
   store_fixture
-  store/backup/backup store/backup/verify_flow
-  store/batch store/crash store/engine/engine store/full store/life
+  store/backup/backup store/backup/verify_flow store/batch store/crash store/engine/engine
+  store/flow/gate store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
   store/room store/tables/checkpoints store/tables/history store/tables/history_index

@@ -1,0 +1,453 @@
+/* Groups, with core and store in virtual time: who goes next, and what that costs. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+
+#include "broker/core/state.h"
+#include "tests/unit/broker/core/crowd.h"
+
+#define CLIENT   1
+#define WORKER   2
+#define LEASE_MS 100000000
+
+static struct crowd crowd;
+static uint32_t commits;
+
+static void on_committed(const struct batch *b)
+{
+    bool writes = false;
+    for (uint32_t i = 0; i < b->op_count; i++)
+        writes = writes || op_writes(&b->ops[i]);
+    commits += writes;
+}
+
+static int start(void **state)
+{
+    (void)state;
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    options.lease_ms = options.heartbeat_ms = LEASE_MS;
+    crowd_start(&crowd, &options);
+    crowd.on_committed = on_committed;
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    crowd_stop(&crowd);
+    return 0;
+}
+
+static void step(struct event e)
+{
+    harness_step(&crowd.h, &e);
+    event_release(&e);
+    harness_settle(&crowd.h);
+}
+
+static void pass(uint64_t ms)
+{
+    harness_advance(&crowd.h, ms, true);
+}
+
+static void crash(void)
+{
+    harness_crash(&crowd.h);
+    harness_settle(&crowd.h);
+    crowd_greet(&crowd);
+}
+
+struct jobs {
+    const char *group, *kind, *unique, *args;
+    uint32_t count;
+    bool ordered, skip_parked, urgent;
+    uint64_t expires_in_ms, debounce_ms;
+};
+
+/* Returns the first ID; the next ones follow in steps of 256. */
+static uint64_t submit(struct jobs j)
+{
+    static struct job_text jobs[BATCH_JOBS_MAX];
+    struct submit_text text = {.confirmed = crowd.submitted,
+                               .number = crowd.submitted + 1,
+                               .queue = "q",
+                               .kind = j.kind ? j.kind : "a",
+                               .priority = j.urgent ? 0 : PRIORITY_DEFAULT,
+                               .delay_ms = j.debounce_ms,
+                               .expires_in_ms = j.expires_in_ms,
+                               .spec = job_spec_default,
+                               .jobs = jobs,
+                               .count = j.count ? j.count : 1};
+    text.spec.ordered = j.ordered;
+    text.spec.skip_parked = j.skip_parked;
+    text.spec.debounce_ms = j.debounce_ms;
+    text.spec.debounce_max_ms = 10 * j.debounce_ms;
+    for (uint32_t i = 0; i < text.count; i++)
+        jobs[i] = (struct job_text){j.args ? j.args : "x", .group = j.group, .unique = j.unique};
+    crowd.submitted++;
+    struct event e = event_submit(CLIENT, &text);
+    harness_step(&crowd.h, &e);
+    uint64_t first = (crowd.h.core->id_counter - text.count + 1) << 8;
+    event_release(&e);
+    harness_settle(&crowd.h);
+    return first;
+}
+
+/* Without a group, for each group. */
+static void set_limit(const char *group, struct limit limit)
+{
+    struct limit_row to = {.scope = group ? LIMIT_OF_GROUP : LIMIT_OF_EACH_GROUP,
+                           .name = slice_str("q"),
+                           .group = slice_str(group),
+                           .limit = limit};
+    step((struct event){
+        .type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE, to}});
+}
+
+static struct limit at_most(uint32_t concurrency)
+{
+    return (struct limit){.capped = true, .concurrency = concurrency};
+}
+
+static struct limit per_second(uint32_t count)
+{
+    return (struct limit){.rate_count = count, .rate_period_ms = 1000};
+}
+
+static uint64_t last_held(void)
+{
+    assert_true(crowd.held_count > 0);
+    return crowd.held[crowd.held_count - 1];
+}
+
+/* The worker reports on the job that it got last. */
+static void report(enum outcome outcome, uint64_t delay_ms, enum hold_scope hold)
+{
+    struct result_text text = {
+        .id = last_held(), .run = crowd.runs[crowd.held_count - 1], .outcome = (uint8_t)outcome};
+    struct detail detail = {
+        .exit_status = -1, .delay_ms = delay_ms, .has_delay = true, .hold = hold};
+    struct event e = event_results(WORKER, crowd.hello, ++crowd.results, &text, 1);
+    e.results.details = &detail;
+    crowd.held_count--;
+    step(e);
+}
+
+static void cancel(uint64_t id)
+{
+    step(event_ids(EV_CANCEL, CLIENT, &id, 1));
+}
+
+static void order(enum parked_action action, uint64_t id)
+{
+    step(event_parked(CLIENT, action, &id, 1));
+}
+
+static uint32_t held_from(uint64_t first_id)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < crowd.held_count; i++)
+        count += crowd.held[i] >= first_id;
+    return count;
+}
+
+/* ---- fairness ---- */
+
+static void test_a_lone_group_gets_all_slots_and_its_backlog_no_memory(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 10, 10);
+    submit((struct jobs){.group = "big", .count = 500});
+    assert_int_equal(crowd.held_count, 10);
+    assert_int_equal(crowd.h.core->jobs.count, 11);
+}
+
+static void test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them(void **state)
+{
+    (void)state;
+    submit((struct jobs){.group = "big", .count = 500});
+    crowd_hello(&crowd, 10, 10);
+    uint64_t newcomer = submit((struct jobs){.group = "new", .count = 100});
+    crowd_complete(&crowd, 2);
+    assert_int_equal(held_from(newcomer), 1);
+    for (int i = 0; i < 20; i++)
+        crowd_complete(&crowd, 1);
+    assert_in_range(held_from(newcomer), 4, 6);
+}
+
+static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state)
+{
+    (void)state;
+    struct limit_row to = {LIMIT_OF_QUEUE, slice_str("q"), .limit = at_most(2)};
+    step((struct event){
+        .type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_CONCURRENCY, to}});
+    crowd_hello(&crowd, 100, 100);
+    submit((struct jobs){.group = "big", .count = 200});
+    uint64_t newcomer = submit((struct jobs){.group = "new"});
+    crowd_complete(&crowd, 2);
+    assert_int_equal(held_from(newcomer), 1);
+}
+
+static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "a", 50, 1, 0);
+    uint64_t urgent = submit((struct jobs){.group = "g", .count = 12, .urgent = true});
+    crowd_hello(&crowd, 10, 10);
+    assert_int_equal(held_from(urgent), 10);
+    crowd_complete(&crowd, 10);
+    assert_int_equal(held_from(urgent), 2);
+    assert_int_equal(crowd.held_count, 10);
+}
+
+/* ---- limits ---- */
+
+static void test_limits_apply_to_jobs_that_wait_and_outlast_a_restart(void **state)
+{
+    (void)state;
+    set_limit(NULL, at_most(0));
+    crowd_hello(&crowd, 20, 40);
+    submit((struct jobs){.group = "one", .count = 30});
+    uint64_t two = submit((struct jobs){.group = "two", .kind = "b", .count = 30});
+    assert_int_equal(crowd.given, 0);
+    set_limit(NULL, at_most(2));
+    assert_int_equal(crowd.given, 4);
+    set_limit("two", at_most(5));
+    assert_int_equal(held_from(two), 5);
+    crash();
+    crowd_return(&crowd, 20, 40);
+    assert_int_equal(crowd.given, 7);
+    crowd_complete(&crowd, 7);
+    assert_int_equal(crowd.held_count, 7);
+    set_limit(NULL, (struct limit){0});
+    assert_int_equal(crowd.held_count, 28 + 5);
+}
+
+static void test_a_rate_is_used_and_never_exceeded(void **state)
+{
+    (void)state;
+    set_limit(NULL, per_second(10));
+    submit((struct jobs){.group = "g", .count = 100});
+    pass(5000); /* a job that is ready for long saves up nothing */
+    crowd_hello(&crowd, 100, 100);
+    for (uint64_t i = 1; i <= 20; i++) {
+        pass(99);
+        assert_int_equal(crowd.given, i);
+        pass(1);
+    }
+    assert_int_equal(crowd.given, 21);
+}
+
+static void test_a_job_that_comes_back_needs_another_start(void **state)
+{
+    (void)state;
+    set_limit("g", per_second(1));
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first = submit((struct jobs){.group = "g", .count = 2});
+    report(OUTCOME_RELEASED, 0, HOLD_NONE);
+    crash();
+    crowd_return(&crowd, 5, 5);
+    pass(999);
+    assert_int_equal(crowd.given, 1);
+    pass(1);
+    assert_int_equal(last_held(), first);
+    assert_int_equal(crowd.runs[0], 2);
+}
+
+static void test_a_hold_stops_one_group_and_costs_nothing(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    submit((struct jobs){.group = "held"});
+    report(OUTCOME_SNOOZED, 30000, HOLD_GROUP);
+    submit((struct jobs){.group = "held", .count = 3});
+    uint64_t other = submit((struct jobs){.group = "other"});
+    assert_int_equal(crowd.held_count, 1);
+    assert_int_equal(last_held(), other);
+    commits = 0;
+    pass(29999);
+    assert_int_equal(commits, 0);
+    pass(1);
+    assert_int_equal(crowd.held_count, 5);
+}
+
+static void test_a_cancelled_run_keeps_its_slot_until_it_stops(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first = submit((struct jobs){.group = "g", .count = 4, .ordered = true});
+    cancel(first);
+    crash();
+    crowd_return(&crowd, 5, 5); /* it is still running */
+    pass(1000);
+    assert_int_equal(crowd.given, 1);
+    report(OUTCOME_CANCELLED, 0, HOLD_NONE);
+    assert_int_equal(last_held(), first + 256);
+
+    crash();
+    cancel(first + 256); /* in doubt */
+    assert_int_equal(crowd.h.core->jobs.count, 0);
+    crowd_hello(&crowd, 5, 5); /* it is not running */
+    pass(1);
+    assert_int_equal(last_held(), first + 2 * 256);
+}
+
+/* ---- order ---- */
+
+static void test_ordered_jobs_take_one_commit_each_whatever_their_priority(void **state)
+{
+    (void)state;
+    uint64_t first = submit((struct jobs){.group = "g", .count = 10, .ordered = true});
+    uint64_t urgent = submit((struct jobs){.group = "g", .ordered = true, .urgent = true});
+    crowd_hello(&crowd, 5, 50);
+    commits = 0;
+    for (uint64_t i = 0; i < 9; i++) {
+        assert_int_equal(crowd.held_count, 1);
+        assert_int_equal(last_held(), first + i * 256);
+        crowd_complete(&crowd, 1);
+    }
+    assert_int_equal(commits, 9);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(last_held(), urgent);
+}
+
+static void test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first = submit((struct jobs){.group = "g", .count = 2, .ordered = true});
+    report(OUTCOME_FAILED, 1000, HOLD_NONE);
+    assert_int_equal(crowd.held_count, 0);
+    pass(1000);
+    assert_int_equal(last_held(), first);
+    report(OUTCOME_PARKED, 0, HOLD_NONE);
+    assert_int_equal(crowd.held_count, 0);
+    order(PARKED_RETRY, first);
+    assert_int_equal(last_held(), first);
+    report(OUTCOME_PARKED, 0, HOLD_NONE);
+    order(PARKED_DELETE, first);
+    assert_int_equal(last_held(), first + 256);
+}
+
+static void test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first =
+        submit((struct jobs){.group = "g", .count = 3, .ordered = true, .skip_parked = true});
+    report(OUTCOME_PARKED, 0, HOLD_NONE);
+    order(PARKED_RETRY, first);
+    assert_int_equal(crowd.held_count, 1);
+    assert_int_equal(last_held(), first + 256);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(last_held(), first);
+}
+
+static void test_a_job_that_losses_have_parked_is_not_adopted(void **state)
+{
+    (void)state;
+    uint64_t first =
+        submit((struct jobs){.group = "g", .count = 2, .ordered = true, .skip_parked = true});
+    for (int i = 0; i < MAX_LOSSES; i++) {
+        crowd_hello(&crowd, 5, 5);
+        crowd.h.core->options.lease_ms = 1000;
+        pass(2000);
+    }
+    crowd_return(&crowd, 5, 5);
+    assert_int_equal(last_held(), first + 256);
+    assert_int_equal(crowd.h.core->out, 1);
+}
+
+/* ---- orders about blocked jobs ---- */
+
+static void test_running_a_job_now_skips_no_limit(void **state)
+{
+    (void)state;
+    set_limit("g", at_most(1));
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first = submit((struct jobs){.group = "g", .count = 2});
+    report(OUTCOME_FAILED, 60000, HOLD_NONE);
+    for (int i = 0; i < 2; i++) /* first it waits for its retry, then it is blocked */
+        order(PARKED_RUN_NOW, first);
+    assert_int_equal(crowd.held_count, 1);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(last_held(), first);
+}
+
+static void test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t first = submit((struct jobs){.group = "g", .count = 2, .ordered = true});
+    submit((struct jobs){.group = "g", .count = 3, .ordered = true, .expires_in_ms = 10});
+    uint64_t last = submit((struct jobs){.group = "g", .ordered = true});
+    cancel(first + 256);
+    pass(10);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(last_held(), last);
+    assert_int_equal(crowd.given, 2);
+}
+
+/* ---- unique jobs ---- */
+
+static char given_args;
+
+static void note_args(const struct action *a)
+{
+    if (a->type == ACT_JOBS)
+        given_args = (char)a->jobs.jobs[0]->args.data[0];
+}
+
+static void test_a_job_in_memory_starts_with_the_latest_args(void **state)
+{
+    (void)state;
+    crowd.on_action = note_args;
+    crowd_hello(&crowd, 1, 1);
+    crowd_submit(&crowd, "a", 1, 1, 0);
+    submit((struct jobs){.unique = "u", .args = "1", .debounce_ms = 10});
+    pass(10);
+    submit((struct jobs){.unique = "u", .args = "2", .debounce_ms = 10});
+    crowd_complete(&crowd, 1);
+    assert_int_equal(given_args, '2');
+}
+
+static void test_prefetching_does_not_starve_a_unique_job(void **state)
+{
+    (void)state;
+    crowd_submit(&crowd, "b", 100, 1, 0);
+    crowd_hello(&crowd, 1, 4);
+    uint64_t unique = submit((struct jobs){.unique = "u", .urgent = true});
+    for (int i = 0; i < 4; i++)
+        crowd_complete(&crowd, 1);
+    assert_int_equal(crowd.held[0], unique);
+}
+
+int main(void)
+{
+#define TEST(test) cmocka_unit_test_setup_teardown(test, start, stop)
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_lone_group_gets_all_slots_and_its_backlog_no_memory),
+        TEST(test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them),
+        TEST(test_a_limit_of_the_queue_does_not_make_a_newcomer_wait),
+        TEST(test_blocked_jobs_go_before_less_urgent_ones),
+        TEST(test_limits_apply_to_jobs_that_wait_and_outlast_a_restart),
+        TEST(test_a_rate_is_used_and_never_exceeded),
+        TEST(test_a_job_that_comes_back_needs_another_start),
+        TEST(test_a_hold_stops_one_group_and_costs_nothing),
+        TEST(test_a_cancelled_run_keeps_its_slot_until_it_stops),
+        TEST(test_ordered_jobs_take_one_commit_each_whatever_their_priority),
+        TEST(test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked),
+        TEST(test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs),
+        TEST(test_a_job_that_losses_have_parked_is_not_adopted),
+        TEST(test_running_a_job_now_skips_no_limit),
+        TEST(test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line),
+        TEST(test_a_job_in_memory_starts_with_the_latest_args),
+        TEST(test_prefetching_does_not_starve_a_unique_job),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,198 @@
+/* test_gate.c: groups in the store, on each engine. What the core makes of them is in
+ * core/jobs/test_unblock.c. */
+#include "tests/unit/broker/store/fixture.h"
+
+#include <stdio.h>
+
+#include "broker/store/flow/flow.h"
+#include "broker/store/room.h"
+
+#define DAY_MS 86400000ull
+#define MANY   5000 /* more groups than are kept in memory, or swept at once */
+
+/* Job i belongs to group i % groups. */
+static struct op *submit(struct fixture *fx, uint32_t count, uint32_t groups, uint32_t name_bytes)
+{
+    struct op *op = fx_submit(fx, 1, count, "a");
+    uint8_t *lengths = batch_alloc(fx->b, (size_t)count * 4);
+    char *names = batch_alloc(fx->b, (size_t)count * name_bytes + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        column_put_u32(lengths, i, name_bytes);
+        snprintf(names + (size_t)i * name_bytes, name_bytes + 1, "%0*u", (int)name_bytes,
+                 i % groups * 7919 % 10007);
+    }
+    op->submit.job_keys.group_lengths = slice_of(lengths, (size_t)count * 4);
+    op->submit.job_keys.group_keys = slice_of(names, (size_t)count * name_bytes);
+    return op;
+}
+
+static struct op *unblock(struct fixture *fx, uint32_t most, uint32_t want)
+{
+    struct op *op = fx_op(fx, OP_UNBLOCK);
+    struct hungry_band *band = batch_alloc(fx->b, sizeof(*band));
+    *band = (struct hungry_band){1, PRIORITY_DEFAULT, want};
+    op->unblock.first_seq = fx_draw(fx, most);
+    op->unblock.most = most;
+    op->unblock.bands = band;
+    op->unblock.band_count = 1;
+    return op;
+}
+
+static void limit_each_group(struct fixture *fx, struct limit limit)
+{
+    struct op *op = fx_op(fx, OP_LIMIT);
+    struct limit_row *row = batch_alloc(fx->b, sizeof(*row));
+    *row = (struct limit_row){LIMIT_OF_EACH_GROUP, slice_str("default"), .limit = limit};
+    op->limit.row = row;
+}
+
+static void complete(struct fixture *fx, uint64_t id)
+{
+    fx_end(fx, id, 1, JOB_COMPLETED)->flags = JOB_HAS_ROW | JOB_GROUPED;
+}
+
+static uint64_t flow_rows(struct fixture *fx)
+{
+    return fx_rows(fx, TABLE_GROUP) + fx_rows(fx, TABLE_LINE) + fx_rows(fx, TABLE_TURN) +
+           fx_rows(fx, TABLE_STOPPING);
+}
+
+static void test_the_format_rises_with_the_first_group_and_no_row_is_left(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    fx_submit(fx, 1, 1, "plain");
+    fx_commit(fx);
+    assert_int_equal(fx->store->format, STORE_FORMAT_FIRST);
+    assert_null(fx->b->flow);
+    uint64_t first = submit(fx, 4, 2, 5)->submit.first_id;
+    fx_commit(fx);
+    fx_reopen(fx);
+    assert_int_equal(fx->store->format, STORE_FORMAT_FLOW);
+    assert_int_equal(fx_counters(fx, "default").blocked, 2);
+    struct boot boot = fx_boot(fx);
+    assert_int_equal(boot.flow.band_count, 1);
+    assert_true(boot.flow.bands[0].waiting);
+    boot_free(&boot);
+    fx_verify(fx);
+    for (uint64_t i = 0; i < 4; i++)
+        complete(fx, first + i * 256);
+    fx_commit(fx);
+    assert_false(fx->b->flow->bands[0].waiting);
+    assert_int_equal(flow_rows(fx), 0);
+}
+
+static void test_a_full_disk_still_unblocks_each_job_once(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    uint64_t first = submit(fx, 10, 1, 5)->submit.first_id;
+    fx_commit(fx);
+    submit(fx, 10, 1, 5);
+    complete(fx, first);
+    struct op *op = unblock(fx, 8, 3);
+    engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    fx_commit(fx);
+    assert_int_equal(op->unblock.count, 3);
+    assert_int_equal(op->unblock.records[2].head.id, first + 3 * 256);
+    assert_true(text_is(op->unblock.records[2].args, "a3"));
+    assert_int_equal(fx_counters(fx, "default").blocked, 6);
+    fx_verify(fx);
+}
+
+static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    struct op *op = submit(fx, 2, 1, 5);
+    op->submit.spec->ordered = 1;
+    struct job_head head = fx_failed_head(fx, op->submit.first_id, JOB_PARKED);
+    fx_update(fx, &head);
+    op = unblock(fx, 8, 8);
+    fx_commit(fx);
+    assert_int_equal(op->unblock.count, 0);
+    for (int i = 0; i < 2; i++) { /* ages count an hour after a jump of the clock */
+        fx->wall_ms += i ? DAY_MS / 2 : fx->options.parked_age_ms;
+        fx_submit(fx, 1, 1, "plain");
+        fx_commit(fx);
+    }
+    assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms);
+    op = unblock(fx, 8, 0);
+    fx_commit(fx);
+    assert_int_equal(op->unblock.count, 1);
+    fx_verify(fx);
+}
+
+/* Commits; the file did not grow by more than was reckoned. */
+static void commit_within_room(struct fixture *fx)
+{
+    struct room before, after;
+    assert_int_equal(engine_room(fx->engine, 0, &before), 0);
+    uint64_t need = room_needed(fx->store, &fx->b, 1);
+    fx_commit(fx);
+    assert_int_equal(engine_room(fx->engine, 0, &after), 0);
+    assert_in_range(after.used - before.used, 0, need);
+}
+
+static void test_a_new_limit_reaches_many_groups_in_slices(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    limit_each_group(fx, (struct limit){.capped = true});
+    submit(fx, MANY, MANY, KEY_MAX_BYTES);
+    commit_within_room(fx);
+    limit_each_group(fx, (struct limit){0});
+    uint32_t ready = 0;
+    for (bool more = true; more;) {
+        struct op *op = unblock(fx, 2000, 0);
+        commit_within_room(fx);
+        ready += op->unblock.count;
+        more = op->unblock.more;
+    }
+    assert_int_equal(ready, MANY);
+    assert_int_equal(fx->b->flow->agenda_ms, UINT64_MAX);
+    fx_verify(fx);
+}
+
+static void test_a_group_stays_until_its_rate_is_paid(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
+    struct job_head head = fx_failed_head(fx, submit(fx, 1, 1, 5)->submit.first_id, JOB_READY);
+    fx_update(fx, &head)->update.starts = true;
+    complete(fx, head.id);
+    unblock(fx, 8, 0);
+    fx_commit(fx);
+    assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms + 1000);
+    fx->wall_ms += 1000;
+    unblock(fx, 8, 0);
+    fx_commit(fx);
+    assert_int_equal(flow_rows(fx), 0);
+}
+
+static void test_a_turn_of_no_group_is_damage(void **state)
+{
+    struct fixture *fx = *state;
+    struct key group, k;
+    key_agenda(&k, 1, key_group(&group, slice_str("default"), slice_str("g")));
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(row_put_empty(fx->store, TABLE_TURN, key_slice(&k)), 0);
+    assert_int_equal(engine_commit(fx->engine), 0);
+    unblock(fx, 8, 0);
+    assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
+}
+
+int main(void)
+{
+#define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
+    const struct CMUnitTest tests[] = {
+        BOTH(test_the_format_rises_with_the_first_group_and_no_row_is_left),
+        BOTH(test_a_full_disk_still_unblocks_each_job_once),
+        ON(memory, test_a_parked_owner_that_is_deleted_by_age_frees_its_group),
+        ON(lmdb, test_a_new_limit_reaches_many_groups_in_slices),
+        ON(memory, test_a_group_stays_until_its_rate_is_paid),
+        ON(memory, test_a_turn_of_no_group_is_damage),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
