@@ -8,11 +8,9 @@
 #include "proto/base/text/text.h"
 
 /* Per row including its history, in addition to the payload, with half-full pages. */
-#define ROW_BYTES 256u
-#define KEY_BYTES 64u /* per row of an idempotency key, besides the queue name and the key */
-/* Per job that changes its group: GROUP, LINE, and the old and new row in TURN. */
-#define GROUP_PLACES 4
-#define GROUP_BYTES  (2 * ROW_BYTES + 4 * (NAME_MAX_BYTES + KEY_MAX_BYTES))
+#define ROW_BYTES     256u
+#define KEY_BYTES     64u /* per row of an idempotency key, besides the queue name and the key */
+#define GROUP_KEY_MAX (NAME_MAX_BYTES + KEY_MAX_BYTES)
 /* For counters, lists of free pages, and one page per table; the minimum for small pages. */
 #define FIXED_BYTES  (1u << 20)
 #define FIXED_PLACES 32
@@ -43,18 +41,19 @@ static void add_schedule(struct need *n, const struct op *op)
     n->places += 2;
 }
 
-static void add_group_changes(struct need *n, uint64_t count)
+/* A job changes its group's rows in GROUP, LINE and TURN, where one row replaces another. */
+static void add_group_changes(struct need *n, uint64_t count, uint64_t key_bytes)
 {
-    n->bytes += count * GROUP_BYTES;
-    n->places += count * GROUP_PLACES;
+    n->bytes += count * (ROW_BYTES + 4 * key_bytes);
+    n->places += count * 4;
 }
 
-/* A job's row has its group and its unique key. That key may be the group, has a row of its own,
- * and may change the job that holds it. */
-static void add_groups(struct need *n, uint64_t rows, const struct job_keys *keys)
+/* A group's name is in these rows and in the job's. A unique key may be that name, has a row of its
+ * own, and may change the job that holds it. */
+static void add_groups(struct need *n, uint64_t rows, uint64_t queue, const struct job_keys *keys)
 {
-    add_group_changes(n, rows);
-    n->bytes += 2 * (keys->group_keys.len + 3 * keys->unique_keys.len);
+    add_group_changes(n, rows, queue);
+    n->bytes += 2 * (3 * keys->group_keys.len + 5 * keys->unique_keys.len);
     n->places += keys->unique_lengths.len ? 2 * rows : 0;
 }
 
@@ -64,15 +63,15 @@ static void add_submit(struct need *n, const struct op *op, struct store *s)
     uint64_t rows = op->submit.count;
     uint64_t spec = op->submit.spec ? job_spec_bytes(op->submit.spec) : 0;
     const struct lane *lane = lane_row_find(s, op->submit.lane);
+    uint64_t queue = lane ? lane->queue_name.len : 0;
     n->bytes += 2 * op->submit.args.len + rows * (ROW_BYTES + 2 * spec);
     n->places += 2;
     if (op->submit.key_lengths.len) {
-        uint64_t queue = lane ? lane->queue_name.len : 0;
         n->bytes += 2 * op->submit.keys.len + rows * (KEY_BYTES + 2 * queue);
         n->places += rows;
     }
     if (job_keys_any(&op->submit.job_keys))
-        add_groups(n, rows, &op->submit.job_keys);
+        add_groups(n, rows, queue, &op->submit.job_keys);
     if (op->submit.verdict)
         add_verdict(n, op->submit.verdict);
 }
@@ -89,7 +88,7 @@ static void add_update(struct need *n, const struct op *op)
     n->bytes += 2 * attempt_bytes(op->update.attempt) + 2 * ROW_BYTES;
     n->places += 6;
     if (op->update.head.flags & JOB_GROUPED)
-        add_group_changes(n, 1);
+        add_group_changes(n, 1, GROUP_KEY_MAX);
 }
 
 /* Each job is like an update, and each step of a sweep is less than that. */
@@ -97,7 +96,7 @@ static void add_unblock(struct need *n, const struct op *op)
 {
     n->bytes += 2 * ROW_BYTES * (uint64_t)op->unblock.most;
     n->places += 2 * (uint64_t)op->unblock.most;
-    add_group_changes(n, 2 * (uint64_t)op->unblock.most);
+    add_group_changes(n, 2 * (uint64_t)op->unblock.most, GROUP_KEY_MAX);
 }
 
 static void add_checkpoints(struct need *n, const struct op *op)
@@ -115,7 +114,7 @@ static void add_end(struct need *n, const struct op *op)
         if (r->flags & JOB_HAS_ROW)
             n->places += 3 + r->by_hand;
         if (r->flags & JOB_GROUPED)
-            add_group_changes(n, 1 + (uint64_t)r->by_hand);
+            add_group_changes(n, 1 + (uint64_t)r->by_hand, GROUP_KEY_MAX);
         if (r->flags & JOB_NOTIFY)
             n->bytes += r->result.len + r->message.len + ROW_BYTES;
     }
@@ -129,7 +128,7 @@ static void add_stopped(struct need *n, const struct op *op, struct store *s)
     n->bytes += log ? log + history_row_bytes(s, op->stopped.id) + ROW_BYTES : 0;
     n->places += log ? 2 : 1;
     if (s->format >= STORE_FORMAT_FLOW)
-        add_group_changes(n, 1);
+        add_group_changes(n, 1, GROUP_KEY_MAX);
 }
 
 static void add_op(struct need *n, const struct op *op, struct store *s)
@@ -142,6 +141,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
         add_end(n, op);
     else if (op->type == OP_UNBLOCK)
         add_unblock(n, op);
+    else if (op->type == OP_GROUP_LIMIT)
+        add_group_changes(n, 1, GROUP_KEY_MAX);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
     else if (op->type == OP_STOPPED)

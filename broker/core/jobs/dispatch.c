@@ -194,7 +194,11 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
     } else if (job->head.flags & JOB_CHARGED) {
         change_requeue(core, job);
     } else if (job->head.flags & JOB_SPENT || job_begins(job)) {
+        bool keeps_slot =
+            job_begins_flow(job); /* prefetched jobs would arrive first, and take it */
         change_regrant(core, job);
+        if (keeps_slot)
+            s->start_batch = job->batch;
         grant(core, job, s);
         job->unsent = true;
         lane_at(core, job->head.lane)->queue->uncommitted_ends--;
@@ -221,6 +225,8 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
         struct session *s = CONTAINER_OF(it, struct session, hungry);
         if (core->bands_ready == 0)
             return any;
+        if (prefetch && s->start_batch > core->batch_stored)
+            continue;
         uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;
         for (uint32_t i = 0; i < chunk && s->out < most && core->out < core->options.out_max; i++) {
             struct band *band = pick(core, s, prefetch);

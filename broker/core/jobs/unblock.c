@@ -123,7 +123,7 @@ void unblock_ask(struct core *core)
         return;
     bool settle = may_settle(core);
     uint32_t most = find_hungry(core, bands, &count) + u->changes;
-    if (settle || (!u->asking && agenda_is_due(core)))
+    if (settle || (agenda_is_due(core) && (most > 0 || !u->asking)))
         most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;
     if (most == 0)
         return;

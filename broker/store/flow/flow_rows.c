@@ -1,6 +1,7 @@
 /* flow_rows.c: the encodings of the records in GROUP, LINE, TURN and STOPPING. */
 #include "broker/store/flow/flow_rows.h"
 
+#include "broker/store/tables/limit_rows.h"
 #include "proto/base/text/text.h"
 
 /* FIELD(member, maximum), in the order in which they are written. */
@@ -10,13 +11,6 @@
     FIELD(state.blocked, UINT64_MAX)                                                               \
     FIELD(state.owner, UINT64_MAX)                                                                 \
     FIELD(state.paid_ns, UINT64_MAX)                                                               \
-    FIELD(state.hold.until_ms, UINT64_MAX)                                                         \
-    FIELD(state.hold.by, UINT64_MAX)                                                               \
-    FIELD(state.own.capped, 1)                                                                     \
-    FIELD(state.own.concurrency, UINT32_MAX)                                                       \
-    FIELD(state.own.rate_count, UINT32_MAX)                                                        \
-    FIELD(state.own.burst, UINT32_MAX)                                                             \
-    FIELD(state.own.rate_period_ms, RATE_AHEAD_NS / NS_PER_MS)                                     \
     FIELD(line, UINT64_MAX)                                                                        \
     FIELD(free_ms, UINT64_MAX)                                                                     \
     FIELD(filed_len, KEY_TURN_BYTES)
@@ -46,6 +40,7 @@ void group_encode(struct enc *e, const struct group_record *r)
     GROUP_FIELDS(FIELD)
 #undef FIELD
     enc_raw(e, slice_of(r->filed, r->filed_len));
+    limit_encode(e, &r->state.own, &r->state.hold);
 }
 
 bool group_decode(struct dec *d, struct group_record *ret)
@@ -56,7 +51,8 @@ bool group_decode(struct dec *d, struct group_record *ret)
     struct slice filed = dec_raw(d, ret->filed_len);
     if (filed.len)
         memcpy(ret->filed, filed.data, filed.len);
-    return !d->bad && (!ret->state.own.rate_count || ret->state.own.rate_period_ms);
+    limit_decode(d, &ret->state.own, &ret->state.hold);
+    return !d->bad;
 }
 
 void line_encode(struct enc *e, const struct line_record *r)
