@@ -22,7 +22,7 @@ muster_unit(
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
   store/room store/tables/checkpoints store/tables/history store/tables/history_index
   store/tables/keys store/tables/ledger store/tables/record store/tables/schedule_random
-  store/tables/schedules)
+  store/tables/schedules store/tables/unique)
 
 muster_unit(muster_net net/bind net/feed net/feed_topics net/keyring net/refusals net/router)
 muster_unit(
