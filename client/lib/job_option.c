@@ -187,12 +187,6 @@ bool job_options_in_order(const struct job_options *options)
            (values[JOB_OPTION_unique_key].number && !values[JOB_OPTION_group_key].number);
 }
 
-/* Returns how many rows can be set. */
-static enum job_option rows_of(const struct job_options *options)
-{
-    return options->flow ? JOB_OPTIONS : JOB_OPTION_FLOW;
-}
-
 static int check(const struct job_value *value, const struct job_option_row *row)
 {
     struct backoff parsed;
@@ -219,24 +213,34 @@ static int check(const struct job_value *value, const struct job_option_row *row
 int job_options_check(const struct job_options *options)
 {
     int error = 0;
-    for (enum job_option i = 0; i < rows_of(options) && !error; i++)
+    for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
         error = check(&options->values[i], &job_option_rows[i]);
     return error;
 }
 
 /* An empty text differs from none, since it may be an error. */
-static bool same_value(const struct job_value *a, const struct job_value *b)
+static inline bool same_value(const struct job_value *a, const struct job_value *b)
 {
     return a->number == b->number &&
            (a->text == b->text || (a->text && b->text && memcmp(a->text, b->text, a->number) == 0));
 }
 
+static inline bool same_option(enum job_option_kind kind, const struct job_value *a,
+                               const struct job_value *b)
+{
+    if (!JOB_OPTION_HAS_TEXT(kind))
+        return a->number == b->number;
+    return kind == JOB_OPTION_IS_KEY || same_value(a, b);
+}
+
+/* Called for every job, so it has no loop over the table. */
 bool job_options_equal(const struct job_options *a, const struct job_options *b)
 {
     bool same = a->own == b->own && a->flow == b->flow;
-    for (enum job_option i = 0; i < rows_of(a) && same; i++)
-        same = job_option_rows[i].kind == JOB_OPTION_IS_KEY ||
-               same_value(&a->values[i], &b->values[i]);
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    same = same && same_option(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],                 \
+                               &b->values[JOB_OPTION_##key]);
+#include "proto/model/job_options.def"
     return same;
 }
 

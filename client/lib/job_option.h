@@ -34,7 +34,7 @@ struct job_options {
     struct job_value values[JOB_OPTIONS];
     /* JOB_OPTION_BIT() of options that should have muster's own value instead of a default */
     uint32_t own;
-    /* the same of those from JOB_OPTION_FLOW on that are set, so that other jobs can skip them */
+    /* JOB_OPTION_BIT() of those from JOB_OPTION_FLOW on that are set; 0 for a plain job */
     uint32_t flow;
 };
 

@@ -20,13 +20,15 @@ int new_job_of(const struct muster_job *job, struct new_job *ret)
         return MUSTER_EINVAL;
     if (job->args_bytes > UINT32_MAX || job->meta_bytes > META_MAX_BYTES)
         return MUSTER_ETOOBIG;
-    *ret = (struct new_job){.kind = job->kind,
-                            .args = slice_of(job->args, job->args_bytes),
-                            .options = job_options_unsaid,
-                            .nonblocking = job->nonblocking,
-                            .on_ack = job->on_ack,
-                            .on_end = job->on_end,
-                            .user = job->user};
+    /* Member by member: an initializer would first clear the options, for every job. */
+    ret->kind = job->kind;
+    ret->args = slice_of(job->args, job->args_bytes);
+    ret->options = job_options_unsaid;
+    ret->temporary_key = ret->awaited = false;
+    ret->nonblocking = job->nonblocking;
+    ret->on_ack = job->on_ack;
+    ret->on_end = job->on_end;
+    ret->user = job->user;
     struct job_value *values = ret->options.values;
     if (job->queue)
         values[JOB_OPTION_queue] = text_value(job->queue);

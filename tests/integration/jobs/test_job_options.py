@@ -8,6 +8,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import bin_folder
+from lib.web import WebCase
 
 # KIND: as text, and as members of a message.
 SAMPLES = {
@@ -20,7 +21,7 @@ SAMPLES = {
     "META": ("a note", lambda member: {member: b"a note"}),
     "TRACE": (wire.TRACEPARENT, lambda member: {member: wire.TRACEPARENT}),
 }
-# Options of groups and unique jobs, most of which need another one: test_submit_groups.py
+# Options of groups and unique jobs, most of which need another one: class Flow
 FLOW = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
         "debounce_max")
 OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
@@ -121,6 +122,99 @@ class JobOptions(Case):
                                          rf"(?m)^{key} +{changed[key]}$")
                         found.add(str(changed[key]))
             self.assertLessEqual(len(found), 1, f"{key} differs by the way: {found}")
+
+
+class Flow(WebCase):
+    """The options of groups and unique jobs, by flags, in a file, over HTTP and in C."""
+
+    kinds = {"other": "true"}
+    FLAGS = {key: f"--{flag}" for key, flag, *_ in wire.JOB_OPTIONS}
+
+    # ---- the ways: the job's ID, or the error ----
+
+    def by_flags(self, options):
+        flags = (self.FLAGS[key] + ("" if value is True else f"={value}")
+                 for key, value in options.items())
+        answer = self.cluster.muster("submit", "k", *flags)
+        return answer.out.strip() or answer.err
+
+    def by_line(self, options):
+        answer = self.cluster.muster("submit", "k", "--file=-", "--ids", stdin=json.dumps(options))
+        return answer.out.strip() or answer.err
+
+    def by_post(self, options):
+        answer = self.ask("POST", "/v1/jobs", {"kind": "k", **options}).json()
+        return answer.get("id") or answer["detail"]
+
+    def by_bulk(self, options):
+        answer = json.loads(self.ask("POST", "/v1/jobs/bulk", {"kind": "k", **options}).body)
+        return answer.get("id") or answer["error"]["message"]
+
+    def by_name(self, options):
+        words = [word for key, value in options.items()
+                 for word in (key, "true" if value is True else value)]
+        command = [bin_folder().parent / "tests/by_name", self.cluster.endpoints["frontend"], "k"]
+        done = subprocess.run(command + words, capture_output=True, text=True, timeout=60,
+                              check=False)
+        return done.stdout.strip() or done.stderr
+
+    def ways(self):
+        return self.by_flags, self.by_line, self.by_post, self.by_bulk, self.by_name
+
+    def test_wrong_ones_are_refused(self):
+        unique = {"unique_key": "a", "debounce": "5s"}
+        for options, words in (
+                ({"ordered": True}, "{ordered} needs {group_key}"),
+                ({"group_key": "g", "skip_parked": True}, "{skip_parked} needs {ordered}"),
+                ({"unique_until": "ended"}, "{unique_until} needs {unique_key}"),
+                ({"debounce": "5s"}, "{debounce} needs {unique_key}"),
+                ({"unique_key": "a", "debounce_max": "5s"}, "{debounce_max} needs {debounce}"),
+                ({**unique, "unique_until": "ended"}, "combined with {unique_until} ended"),
+                ({**unique, "delay": "1s"}, "{debounce} cannot be combined with {delay}"),
+                ({**unique, "at": SAMPLES["TIME"][0]}, "{debounce} cannot be combined with {at}"),
+                ({**unique, "debounce_max": "4s"}, "at least as long as {debounce}"),
+                ({"unique_until": "done"}, '{unique_until}: must be started or ended, not "done"'),
+                ({"group_key": "é" * 150}, "{group_key}: longer than 256 bytes"),
+                ({"unique_key": ""}, "{unique_key}: must not be empty")):
+            for way in self.by_flags, self.by_post, self.by_name:
+                names = self.FLAGS if way == self.by_flags else {key: key for key in self.FLAGS}
+                with self.subTest(words, way=way.__name__):
+                    self.assertIn(words.format(**names), way(options))
+        for options, words in (({"unique": True}, 'did you mean "unique_key"'),
+                               ({"group": "g"}, 'did you mean "group_key"'),
+                               ({"unique_key": True}, "unique_key: must be a text"),
+                               ({"ordered": "yes"}, "ordered: must be false or true"),
+                               ({"ordered": True}, "ordered needs group_key")):
+            for way in self.by_line, self.by_post, self.by_bulk:
+                with self.subTest(words, way=way.__name__):
+                    self.assertIn(words, way(options))
+        self.assertEqual(self.json("list"), [])
+
+    def test_each_way_has_them_all(self):
+        for way in self.ways():
+            key = f"é {way.__name__}"
+            debounced = {"group_key": key, "ordered": True, "skip_parked": True, "unique_key": key,
+                         "debounce": "1h", "debounce_max": "2h"}
+            for options in debounced, {"unique_key": f"{key} 2", "unique_until": "ended"}:
+                with self.subTest(**options):
+                    job = way(options)
+                    shown = self.get(f"/v1/jobs/{job}")
+                    self.assertEqual({name: shown[name] for name in options}, options)
+                    self.assertEqual(way(options), job)
+        self.submit("k", "--unique=b")
+        self.assertRegex(self.muster("submit", "k", "--unique=b").err,
+                         "duplicate: .*; this submit was merged into it")
+
+    def test_ordered_lines_get_their_ids_in_order(self):
+        """Although their kinds and priorities part them into many messages."""
+        lines = "".join(json.dumps({"kind": f"k{n % 7 // 3}", "priority": n % 11 // 5,
+                                    "group_key": n % 5, "ordered": True}) + "\n"
+                        for n in range(300))
+        ids = self.muster("submit", "--file=-", "--ids", stdin=lines).out.split()
+        ids += [json.loads(line)["id"]
+                for line in self.ask("POST", "/v1/jobs/bulk", lines).body.splitlines()]
+        self.assertEqual(len(ids), 600)
+        self.assertEqual(ids, sorted(ids))
 
 
 if __name__ == "__main__":
