@@ -77,6 +77,26 @@ class Checks:
         self.assertFits(client.ask("submit", kind="two words", args=1),
                         {"thrown": {"code": "invalid"}})
 
+    def check_merges(self, client, key):
+        for options, kept in cases.MERGES:
+            with self.subTest(**options):
+                first, second = (client.ask("submit", kind="echo", args=args,
+                                            options={"unique_key": key, **options})
+                                 for args in (1, 2))
+                self.assertFits([first, second], [{"duplicate": False},
+                                                  {"id": first["id"], "duplicate": True}])
+                self.assertFits(client.ask("get", id=first["id"]), {"args": kept})
+                client.ask("cancel", id=first["id"])
+
+    def check_order(self, client, group):
+        """Each job has ended when the one behind it has, whether it was retried or parked."""
+        options = {"group_key": group, "ordered": True, "skip_parked": True, **cases.SOON}
+        jobs = client.ask("submit_many", kind="fail", options={**options, "max_attempts": 3},
+                          args=[{"times": 2}, {"times": 3}, {"times": 0}])
+        client.ask("wait", id=jobs[-1]["id"])
+        self.assertEqual([client.ask("get", id=job["id"])["state"] for job in jobs],
+                         ["completed", "parked", "completed"])
+
 
 class Scripted(Case, Checks):
     broker_first = False
@@ -146,6 +166,8 @@ class Scripted(Case, Checks):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_outcomes(client)
                 self.check_calls(client, "key")
+                self.check_merges(client, "key")
+                self.check_order(client, "group")
 
 
 class Real(WebCase, Checks):
@@ -191,6 +213,8 @@ class Real(WebCase, Checks):
             for subject in SUBJECTS.values():
                 self.check_outcomes(self.client(subject))
             self.check_calls(own, f"key-{own.program.pid}")
+            self.check_merges(own, f"key-{own.program.pid}")
+            self.check_order(own, f"group-{own.program.pid}")
             self.check_options(own)
             self.check_at_once(own, 500)
             job = self.begun(own, "hold")
@@ -208,11 +232,16 @@ class Real(WebCase, Checks):
         def over_http(**options):
             return self.ask("POST", "/v1/jobs", {"kind": "idle", "args": 1, **options}).json()["id"]
         for key, _, kind, *_ in wire.JOB_OPTIONS:
-            options = {key: cases.OPTION_VALUES[kind]}
+            options = {key: cases.OPTION_VALUES[kind], **cases.BESIDE.get(key, {})}
             with self.subTest(**options):
-                ours, theirs = client.submit("idle", 1, **options), over_http(**options)
-                self.assertEqual(ours == theirs, kind == "KEY")
-                (ours, our_times), (theirs, their_times) = shown(ours), shown(theirs)
+                job = client.submit("idle", 1, **options)
+                ours, our_times = shown(job)
+                if key != "idempotency_key":  # or the second would wait for it, or be merged
+                    client.ask("cancel", id=job)
+                second = over_http(**options)
+                self.assertEqual(job == second, key == "idempotency_key")
+                theirs, their_times = shown(second)
+                client.ask("cancel", id=second)
                 self.assertEqual(ours, theirs)
                 between_submits = their_times[0] - our_times[0]
                 for our, their in zip(our_times, their_times):

@@ -61,7 +61,9 @@ const [sent] = await job<bigint[]>("big").submitMany([[2n ** 63n + 1n]], {
   sql: (_, values, template) => tx.query(template.reduce((a, b, i) => `${a}$${i}${b}`), values),
   at: new Date("2030-01-31T09:00:00Z"), runTimeout: "1m500ms", priority: 1, idempotencyKey: "k",
 });
-console.log(sent?.idempotencyKey);
+const grouped = await job<number>("step", { groupKey: (n) => n % 2, ordered: true }).submitMany(
+  [7, 8, 9], { sql: (text, values) => tx.query(text, values), idempotencyKey: "s" });
+console.log(sent?.idempotencyKey, grouped[2]?.idempotencyKey);
 await tx.end();
 """,
 }
@@ -111,14 +113,17 @@ class Page(Case):
         sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
         out = self.node("transactions.ts", PGHOST=postgres.folder, PGUSER="muster",
                         PGDATABASE="postgres")
-        self.assertEqual(out, "k/1\n")
+        self.assertEqual(out, "k/1 s/3\n")
         self.cluster.start_broker(store=postgres.address)
-        wait_for(lambda: len(self.json("list")) == 2, "the committed jobs")
+        wait_for(lambda: len(self.json("list")) == 5, "the committed jobs")
         greeting, = self.json("list", "--kind=greet")
         self.assertEqual(self.show(greeting["id"])["args"], {"name": "COMMIT"})
         big = self.json("show", "--idempotency-key=k/1")
         self.assertEqual([big[key] for key in ("args", "run_at", "run_timeout", "priority")],
                          [[2**63 + 1], "2030-01-31T09:00:00.000Z", "1m500ms", 1])
+        steps = [self.show(job["id"]) for job in self.json("list", "--kind=step")]
+        self.assertEqual([(job["args"], job["group_key"], job["ordered"]) for job in steps],
+                         [(7, "1", True), (8, "0", True), (9, "1", True)])
         self.cluster.broker.stop()
 
 

@@ -87,8 +87,9 @@ export class Channel implements Reporter {
   };
 }
 
-function lineOf(token: string, [type, json]: Answer | Report): string {
-  return `{"token":${JSON.stringify(token)},"${type}":${json}}\n`;
+function lineOf(token: string, [type, json, scope]: Answer | Report): string {
+  const more = scope ? `,"scope":"${scope}"` : "";
+  return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}\n`;
 }
 
 function parse(line: string): object {

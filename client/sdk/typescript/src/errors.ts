@@ -91,6 +91,22 @@ export class Snooze extends Error {
 }
 share(Snooze, "Snooze");
 
+/**
+ * Throw this if an API has answered 429. The job is snoozed, and for as long no job of its group
+ * starts, or of its kind if it has no group, or of what `scope` names.
+ */
+export class Hold extends Error {
+  readonly delay: Duration;
+  readonly scope: "group" | "kind" | "queue";
+
+  constructor(delay: Duration, { scope = "group" }: { scope?: Hold["scope"] | undefined } = {}) {
+    super(`start no jobs like this one for ${delay}`);
+    this.delay = delay;
+    this.scope = scope;
+  }
+}
+share(Hold, "Hold");
+
 /** Throw this if the job is no longer wanted: it ends as cancelled. */
 export class Discard extends Error {}
 share(Discard, "Discard");

@@ -3,6 +3,7 @@ export { cancel, getJob, type Submitted, type WaitOptions, waitFor } from "./cli
 export type { Duration } from "./duration.js";
 export {
   Discard,
+  Hold,
   JobFailedError,
   MusterError,
   Park,
@@ -21,7 +22,7 @@ export {
   type ProgressReport,
   type Run,
 } from "./job.js";
-export type { JobOptions, SubmitOptions } from "./options.js";
+export type { JobOptions, Key, SubmitOptions } from "./options.js";
 export type { Schema } from "./schema.js";
 export type { Sql, SubmittedInSql } from "./sql.js";
 export { type Config, configure } from "./state.js";

@@ -24,6 +24,8 @@ export interface JobInfo<Result = unknown> {
   id: string;
   kind: string;
   queue: string;
+  groupKey: string | null;
+  uniqueKey: string | null;
   state: JobState;
   /** Null after the job has ended, unless the broker has `retain-args`. */
   args: unknown;

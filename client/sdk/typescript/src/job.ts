@@ -7,6 +7,7 @@ import {
   checkName,
   checkOptions,
   type JobOptions,
+  keysOf,
   mergeOptions,
   type SubmitOptions,
 } from "./options.js";
@@ -21,6 +22,7 @@ export interface Run {
   readonly id: string;
   readonly kind: string;
   readonly queue: string;
+  readonly groupKey: string | undefined;
   /** Failures so far + 1. */
   readonly attempt: number;
   /** ID.RUN, where RUN grows with each run: for systems that must refuse outdated runs. */
@@ -50,7 +52,7 @@ export type ProgressReport = (
 
 export type Handler<Args, Result> = (args: Args, run: Run) => Result | PromiseLike<Result>;
 
-export interface JobSpec<Args, Result, Input> extends JobOptions {
+export interface JobSpec<Args, Result, Input> extends JobOptions<Input> {
   /** Checks the args at the submit, and again before the run. */
   args?: Schema<Input, Args> | Schema<unknown, Args>;
   /** Or set it later with `handle()`, in a file that only the worker imports. */
@@ -60,7 +62,7 @@ export interface JobSpec<Args, Result, Input> extends JobOptions {
 /** A handler that returns nothing has the result null. */
 type StoredResult<Result> = Result extends void ? null : Result;
 
-type InSql = SubmitOptions & { sql: Sql };
+type InSql<Input = unknown> = SubmitOptions<Input> & { sql: Sql };
 
 const BRAND = Symbol.for("muster.Job");
 
@@ -72,7 +74,8 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   /** Undefined until `run` or `handle()` sets it. */
   handler: Handler<Args, Result> | undefined;
 
-  constructor(kind: string, { args, run, ...options }: JobSpec<Args, Result, Input>) {
+  constructor(kind: string, { args, run, ...rest }: JobSpec<Args, Result, Input>) {
+    const options = rest as JobOptions;
     checkName(kind, "the kind");
     const checked = checkOptions(kind, options);
     for (const name of ["at", "idempotencyKey", "traceparent"])
@@ -99,27 +102,28 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   }
 
   /** Resolves when the job is stored; with `sql`, it is stored if the transaction commits. */
-  submit(args: Input, options: InSql): Promise<SubmittedInSql>;
-  submit(args: Input, options?: SubmitOptions): Promise<Submitted<StoredResult<Result>>>;
-  async submit(args: Input, options: Partial<InSql> = {}): Promise<unknown> {
+  submit(args: Input, options: InSql<Input>): Promise<SubmittedInSql>;
+  submit(args: Input, options?: SubmitOptions<Input>): Promise<Submitted<StoredResult<Result>>>;
+  async submit(args: Input, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     return (await this.#submit([args], options, false))[0];
   }
 
   /** Submits a job for each element. If any args are not JSON or fail the schema, none is sent. */
-  submitMany(args: Iterable<Input>, options: InSql): Promise<SubmittedInSql[]>;
+  submitMany(args: Iterable<Input>, options: InSql<Input>): Promise<SubmittedInSql[]>;
   submitMany(
     args: Iterable<Input>,
-    options?: SubmitOptions,
+    options?: SubmitOptions<Input>,
   ): Promise<Submitted<StoredResult<Result>>[]>;
-  async submitMany(args: Iterable<Input>, options: Partial<InSql> = {}): Promise<unknown> {
+  async submitMany(args: Iterable<Input>, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
       throw invalid(`${this.kind}: submitMany() needs an array with the args of each job`);
     return this.#submit([...args], options, true);
   }
 
-  #submit(all: Input[], { sql, ...own }: Partial<InSql>, many: boolean): Promise<unknown[]> {
+  #submit(all: Input[], { sql, ...own }: Partial<InSql<Input>>, many: boolean): Promise<unknown[]> {
     const { kind, schema } = this;
-    const submission = { kind, args: all, options: mergeOptions(this.options, own) };
+    const merged = mergeOptions(this.options, own as SubmitOptions);
+    const submission = { kind, args: all, options: merged };
     return around("submit", submission, async () => {
       const options = checkOptions(kind, submission.options);
       const jsonb = sql !== undefined;
@@ -130,7 +134,8 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
           schema ? await encodeChecked(schema, value, root, jsonb) : encode(value, root, { jsonb }),
         );
       }
-      const jobs = { definition: this, args, options, many };
+      const keys = keysOf(kind, submission.options, all);
+      const jobs = { definition: this, args, options, keys, many };
       if (!jsonb) return store(jobs);
       if (typeof sql !== "function")
         throw invalid(`${kind}: sql must be a function (text, values)`);

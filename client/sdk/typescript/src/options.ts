@@ -2,8 +2,11 @@
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid } from "./errors.js";
 
+/** Text of up to 256 bytes or a number, or a function that takes it from the submitted args. */
+export type Key<Input> = string | number | ((args: Input) => string | number);
+
 /** What a definition sets for all its jobs. Options that nobody sets get the broker's defaults. */
-export interface JobOptions {
+export interface JobOptions<Input = unknown> {
   /** Default: "default". */
   queue?: string | undefined;
   /** 0 (first) to 9. Default: 5. */
@@ -24,9 +27,23 @@ export interface JobOptions {
   stall?: Duration | undefined;
   /** Time limit from the first start, including retries. */
   totalTimeout?: Duration | undefined;
+  /** Its group within the queue, such as a tenant. Groups share the workers equally. */
+  groupKey?: Key<Input> | undefined;
+  /** Run alone, after the earlier ordered jobs of its group, also across retries. */
+  ordered?: boolean | undefined;
+  /** With `ordered`: the group goes on if the job is parked. */
+  skipParked?: boolean | undefined;
+  /** Merge the submit into a waiting job with this key, queue and kind. */
+  uniqueKey?: Key<Input> | undefined;
+  /** Merge until that job has "started" (the default), or "ended". */
+  uniqueUntil?: "started" | "ended" | undefined;
+  /** With `uniqueKey`: start this long after the last submit, with its args. */
+  debounce?: Duration | undefined;
+  /** But at most this long after the first. Default: 10 times `debounce`. */
+  debounceMax?: Duration | undefined;
 }
 
-export interface SubmitOptions extends JobOptions {
+export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   /** Start at this time, instead of after a delay: a Date, or "2030-01-31T09:00:00Z". */
   at?: Date | string | undefined;
   /** Submit only once in 24 hours. With `submitMany()`, job n has KEY/n, counted from 1. */
@@ -50,10 +67,22 @@ export const OPTIONS = {
   stall: ["stall", "interval"],
   totalTimeout: ["total_timeout", "interval"],
   traceparent: ["traceparent", "text"],
+  groupKey: ["group_key", "text"],
+  ordered: ["ordered", "boolean"],
+  skipParked: ["skip_parked", "boolean"],
+  uniqueKey: ["unique_key", "text"],
+  uniqueUntil: ["unique_until", "text"],
+  debounce: ["debounce", "interval"],
+  debounceMax: ["debounce_max", "interval"],
 } as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
 
+/** The options that may be functions of the args. */
+export const KEYS = ["groupKey", "uniqueKey"] as const;
+
 /** Only the options that are set. */
-export type CheckedOptions = { [Name in keyof SubmitOptions]?: string | number };
+export type CheckedOptions = {
+  [Name in keyof SubmitOptions]?: Name extends "ordered" | "skipParked" ? boolean : string | number;
+};
 
 export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;
@@ -61,8 +90,25 @@ export function checkName(name: unknown, what: string): void {
   throw invalid(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
 }
 
-function checkOption(name: keyof SubmitOptions, value: unknown, what: string): string | number {
+function isKey(name: string): boolean {
+  return (KEYS as readonly string[]).includes(name);
+}
+
+function checkKey(value: unknown, what: string): string {
+  if (value === "") throw invalid(`${what} is empty`);
+  if (typeof value === "string" || typeof value === "bigint" || Number.isFinite(value))
+    return String(value);
+  const shown = Object(value) === value ? "an object" : String(value);
+  throw invalid(`${what} is ${shown}; use a string or number, such as the ID of a user`);
+}
+
+function checkOption(name: keyof SubmitOptions, value: unknown, what: string): unknown {
   const type = OPTIONS[name][1];
+  if (isKey(name)) return checkKey(value, what);
+  if (type === "boolean") {
+    if (typeof value === "boolean") return value;
+    throw invalid(`${what} must be true or false`);
+  }
   if (name === "queue") checkName(value, what);
   if (name === "idempotencyKey" && value === "") throw invalid(`${what} is empty`);
   if (type === "interval") parseDuration(value, what);
@@ -76,18 +122,40 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): s
   throw invalid(`${what} must be a ${type === "timestamptz" ? "valid Date or a " : ""}string`);
 }
 
-/** Checks names and types. Ranges are left to muster, so that they are written in one place. */
+/**
+ * Checks names and types, and leaves functions of the args to `keysOf()`. Ranges, and which options
+ * go together, are left to muster, so that they are written in one place.
+ */
 export function checkOptions(kind: string, options: SubmitOptions): CheckedOptions {
-  const checked: CheckedOptions = {};
+  const checked: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(OPTIONS, key)) {
+      if (isKey(`${key}Key`))
+        throw invalid(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
       const known = Object.keys(OPTIONS).join(", ");
       throw invalid(`${kind}: unknown option "${key}"; the options are ${known}`);
     }
     const name = key as keyof SubmitOptions;
-    if (value != null) checked[name] = checkOption(name, value, `${kind}: ${name}`);
+    if (value == null || (isKey(name) && typeof value === "function")) continue;
+    checked[name] = checkOption(name, value, `${kind}: ${name}`);
   }
   return checked;
+}
+
+/** Calls the options that are functions with the args of each job; undefined if there are none. */
+export function keysOf(
+  kind: string,
+  options: SubmitOptions,
+  all: readonly unknown[],
+): CheckedOptions[] | undefined {
+  let keys: CheckedOptions[] | undefined;
+  for (const name of KEYS) {
+    const keyOf = options[name];
+    if (typeof keyOf !== "function") continue;
+    const what = `${kind}: the result of ${name}`;
+    keys = all.map((args = {}, i) => ({ ...keys?.[i], [name]: checkKey(keyOf(args), what) }));
+  }
+  return keys;
 }
 
 /** A submit's options win over the definition's; a time also replaces a delay. */

@@ -1,7 +1,7 @@
 // Runs one attempt of a job, for the worker and for the fake.
 import { format, inspect } from "node:util";
 import { parseDuration } from "./duration.js";
-import { Discard, invalid, MusterError, Park, Snooze } from "./errors.js";
+import { Discard, Hold, invalid, MusterError, Park, Snooze } from "./errors.js";
 import { around } from "./hooks.js";
 import type { AnyJob, ProgressReport, Run } from "./job.js";
 import { encode } from "./json.js";
@@ -15,6 +15,7 @@ export interface JobLine {
   attempt: number;
   token: string;
   args: unknown;
+  group_key?: string | undefined;
   meta?: string | undefined;
   traceparent?: string | undefined;
   schedule?: string;
@@ -25,8 +26,9 @@ export interface JobLine {
 /** The key of a line to the worker, and its value as JSON. */
 export type Report = [type: "progress" | "checkpoint" | "log", json: string];
 export type Answer = [
-  type: "ok" | "error" | "park" | "snooze" | "discard" | "release",
+  type: "ok" | "error" | "park" | "snooze" | "hold" | "discard" | "release",
   json: string,
+  scope?: "kind" | "queue",
 ];
 
 export interface Reporter {
@@ -69,10 +71,18 @@ function fault(type: "error" | "park", error: unknown, ownCode?: string): Answer
   ];
 }
 
+function hold({ delay, scope }: Hold): Answer {
+  const json = `"${parseDuration(delay, "the delay of Hold")}ms"`;
+  if (scope === "group") return ["hold", json];
+  if (scope === "kind" || scope === "queue") return ["hold", json, scope];
+  throw invalid(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
+}
+
 export class JobRun implements Run {
   readonly id: string;
   readonly kind: string;
   readonly queue: string;
+  readonly groupKey: string | undefined;
   readonly attempt: number;
   readonly token: string;
   readonly meta: string | undefined;
@@ -98,6 +108,7 @@ export class JobRun implements Run {
     this.id = line.id;
     this.kind = line.kind;
     this.queue = line.queue;
+    this.groupKey = line.group_key;
     this.attempt = line.attempt;
     this.token = line.token;
     this.meta = line.meta;
@@ -230,6 +241,7 @@ export class JobRun implements Run {
   #answerToError(error: unknown): Answer {
     try {
       if (error instanceof Discard) return ["discard", "true"];
+      if (error instanceof Hold) return hold(error);
       if (error instanceof Snooze) {
         if (error.delay === undefined) return ["snooze", "true"];
         return ["snooze", `"${parseDuration(error.delay, "the delay of Snooze")}ms"`];

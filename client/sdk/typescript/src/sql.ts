@@ -1,8 +1,9 @@
 // Submits inside the application's PostgreSQL transaction, with muster.submit().
 import { parseDuration } from "./duration.js";
 import { invalid } from "./errors.js";
-import { type CheckedOptions, OPTIONS } from "./options.js";
-import type { NewJobs } from "./submit.js";
+import { encode } from "./json.js";
+import { type CheckedOptions, KEYS, OPTIONS } from "./options.js";
+import { keyOf, type NewJobs } from "./submit.js";
 
 /**
  * Runs a statement in the transaction, and returns what the driver returns. `text` has $1, $2 ...
@@ -19,16 +20,37 @@ export interface SubmittedInSql {
   idempotencyKey: string;
 }
 
+/** muster.submit_many() gives all jobs the same options, so these get one call each. */
+function rowsOf(jobs: NewJobs): string {
+  const rows = jobs.args.map((args, i) => {
+    const keys = { ...jobs.keys?.[i], idempotencyKey: keyOf(jobs, i) };
+    return `{"keys":${encode(keys, jobs.definition.kind, { jsonb: true })},"args":${args}}`;
+  });
+  return `[${rows.join(",")}]`;
+}
+
 export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInSql[]> {
   // All values are passed as text, because drivers convert the other types in different ways.
-  const values = [jobs.definition.kind, jobs.many ? `[${jobs.args.join(",")}]` : jobs.args.join()];
-  let text = `SELECT muster.${jobs.many ? "submit_many" : "submit"}($1::text, $2::text::jsonb`;
+  const values = [jobs.definition.kind];
+  let text = `SELECT muster.${jobs.many && !jobs.keys ? "submit_many" : "submit"}($1::text, `;
+  if (jobs.keys) {
+    text += "job->'args'";
+    for (const name of [...KEYS, "idempotencyKey"] as const)
+      if (name === "idempotencyKey" || !(name in jobs.options))
+        text += `, ${OPTIONS[name][0]} => job->'keys'->>'${name}'`;
+  } else {
+    values.push(jobs.many ? `[${jobs.args.join(",")}]` : jobs.args.join());
+    text += "$2::text::jsonb";
+  }
   for (const [name, value] of Object.entries(jobs.options)) {
+    if (jobs.keys && name === "idempotencyKey") continue;
     const [parameter, type] = OPTIONS[name as keyof CheckedOptions];
     values.push(type === "interval" ? `${parseDuration(value, name) / 1000} s` : String(value));
     text += `, ${parameter} => $${values.length}::text::${type}`;
   }
   text += ") AS key";
+  if (jobs.keys)
+    text += ` FROM jsonb_array_elements($${values.push(rowsOf(jobs))}::text::jsonb) AS job`;
   const parts = text.split(/\$\d+/);
   const answer = await sql(text, values, Object.assign(parts, { raw: [...parts] }));
   const rows: unknown = Object(answer).rows ?? answer;

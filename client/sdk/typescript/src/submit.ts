@@ -11,6 +11,8 @@ export interface NewJobs {
   definition: AnyJob;
   args: readonly string[];
   options: CheckedOptions;
+  /** For each job, the options that come from its args, if there are any. */
+  keys: readonly CheckedOptions[] | undefined;
   /** From `submitMany()`: each job's number is appended to the idempotency key. */
   many: boolean;
 }
@@ -25,6 +27,7 @@ interface Entry {
   key: string;
   line: string;
   mayExist: boolean;
+  unique: boolean;
   settle(outcome: Stored | SubmitError): void;
 }
 
@@ -72,7 +75,7 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
   for (const [i, entry] of entries.entries()) {
     const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
     if ("id" in answer) {
-      if (temporary) answer.duplicate = false; // it can only repeat our own earlier try
+      if (temporary && !entry.unique) answer.duplicate = false; // it repeats our own earlier try
       entry.settle(answer);
       continue;
     }
@@ -160,12 +163,19 @@ export function keyOf({ options, many }: NewJobs, index: number): string | undef
   return `${options.idempotencyKey}${many ? `/${index + 1}` : ""}`;
 }
 
+function encodeOptions(options: CheckedOptions): string {
+  let json = "";
+  for (const [name, value] of Object.entries(options))
+    if (name !== "idempotencyKey")
+      json += `,"${OPTIONS[name as keyof CheckedOptions][0]}":${encode(value, name)}`;
+  return json;
+}
+
 /** Resolves when each job is stored or has failed. */
 export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
-  let head = `{"kind":"${jobs.definition.kind}"`;
-  for (const [name, value] of Object.entries(jobs.options))
-    if (name !== "idempotencyKey")
-      head += `,"${OPTIONS[name as keyof CheckedOptions][0]}":${encode(value, name)}`;
+  const head = `{"kind":"${jobs.definition.kind}"${encodeOptions(jobs.options)}`;
+  const tails = jobs.keys?.map(encodeOptions); // if one is refused, no job is sent
+  const unique = "uniqueKey" in { ...jobs.options, ...jobs.keys?.[0] };
   return new Promise((resolve) => {
     const outcomes = new Array<Stored | SubmitError>(jobs.args.length);
     let open = outcomes.length;
@@ -176,8 +186,9 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
       const quoted = own === undefined ? `"${key}"` : encode(own, "idempotencyKey");
       (own === undefined ? withGeneratedKeys : withOwnKeys).add({
         key,
-        line: `${head},"idempotency_key":${quoted},"args":${args}}`,
+        line: `${head}${tails?.[i] ?? ""},"idempotency_key":${quoted},"args":${args}}`,
         mayExist: false,
+        unique,
         settle(outcome) {
           if (outcomes[i]) return;
           outcomes[i] = outcome;

@@ -23,7 +23,8 @@ export interface FakeJobs extends Disposable {
   of(job: AnyJob): unknown[];
   /**
    * Gives each waiting job one attempt, whatever its delay, and also the jobs that these submit.
-   * Returns the jobs that ran. Those that failed or snoozed wait for the next call.
+   * Returns the jobs that ran. Those that failed or snoozed wait for the next call, and so do
+   * the ordered jobs behind them.
    */
   run(): Promise<FakeJob[]>;
   /** Sends submits to muster again. `using` does this by itself. */
@@ -34,6 +35,8 @@ interface Entry {
   job: FakeJob;
   definition: AnyJob;
   args: string;
+  /** If it is ordered: all ordered jobs of its group. */
+  line?: Entry[];
   running?: { run: JobRun; ended: Promise<void>; cancelled?: true } | undefined;
 }
 
@@ -44,17 +47,38 @@ const OUTCOMES: Record<Answer[0], [Attempt["outcome"], JobState]> = {
   error: ["failed", "scheduled"],
   park: ["failed", "parked"],
   snooze: ["snoozed", "scheduled"],
+  hold: ["snoozed", "scheduled"],
   discard: ["cancelled", "cancelled"],
   release: ["released", "ready"],
 };
 
 function newJob(id: string, kind: string, args: string, options: CheckedOptions): FakeJob {
+  const { uniqueKey = null, groupKey = uniqueKey } = options as Record<string, string | null>;
   return {
+    ...{ groupKey, uniqueKey },
     ...{ id, kind, options, queue: String(options.queue ?? "default"), args: decode(args) },
-    state: options.delay || options.at ? "scheduled" : "ready",
+    state: options.delay || options.at || options.debounce ? "scheduled" : "ready",
     ...{ result: null, error: null, progress: null, checkpoint: null, failures: 0, attempts: [] },
     ...{ createdAt: new Date().toISOString(), startedAt: null, finishedAt: null },
   };
+}
+
+/** A unique key without a group is also the job's group, with `ordered` and `skipParked`. */
+function isOwnGroup({ uniqueKey, options }: FakeJob): boolean {
+  return uniqueKey !== null && options.groupKey === undefined;
+}
+
+/** Whether submits with its unique key are merged into it. */
+function absorbs({ state, startedAt, options }: FakeJob): boolean {
+  return !hasEnded(state) && (!startedAt || options.uniqueUntil === "ended");
+}
+
+/** The job that has to run first: the entry itself, or an earlier one of its group. */
+function firstOf(entry: Entry): Entry {
+  const goesOn = (job: FakeJob) => job.options.skipParked || isOwnGroup(job);
+  const isFirst = ({ job }: Entry) =>
+    job.state === "parked" ? !goesOn(job) : !hasEnded(job.state);
+  return entry.line?.find(isFirst) ?? entry;
 }
 
 function takeReport(job: FakeJob, attempt: Attempt, [type, json]: Report): void {
@@ -80,7 +104,9 @@ function takeAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void 
 
 class Fake implements Backend {
   readonly entries = new Map<string, Entry>();
-  readonly #byKey = new Map<string, Entry>();
+  readonly #byKey = new Map<string, { job: FakeJob; args: unknown }>();
+  readonly #byUniqueKey = new Map<string, Entry>();
+  readonly #lines = new Map<string, Entry[]>();
   readonly #handlers: Map<string, AnyJob>;
 
   constructor(handlers: readonly AnyJob[]) {
@@ -88,36 +114,55 @@ class Fake implements Backend {
   }
 
   async submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
+    const { definition } = jobs;
     return jobs.args.map((args, i) => {
       const id = String(this.entries.size + 1).padStart(13, "0");
-      const entry = {
-        job: newJob(id, jobs.definition.kind, args, jobs.options),
-        definition: jobs.definition,
-        args,
-      };
+      const own = newJob(id, definition.kind, args, { ...jobs.options, ...jobs.keys?.[i] });
       const key = keyOf(jobs, i);
-      const place = `${entry.job.queue} ${key}`;
-      const { job } = this.#byKey.get(place) ?? entry;
-      if (job === entry.job) {
-        this.entries.set(id, entry);
-        if (key !== undefined) this.#byKey.set(place, entry);
-      } else if (
-        job.kind !== jobs.definition.kind ||
-        !isDeepStrictEqual(job.args, entry.job.args)
-      ) {
+      const place = `${own.queue} ${key}`;
+      const known = this.#byKey.get(place);
+      if (known && (known.job.kind !== own.kind || !isDeepStrictEqual(known.args, own.args))) {
         const message = "the idempotency key was used with another kind or other args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
-      return { id: job.id, watchToken: `fake-${job.id}`, duplicate: job !== entry.job };
+      const job = known?.job ?? this.#add({ job: own, definition, args });
+      if (key !== undefined) this.#byKey.set(place, { job, args: own.args });
+      return { id: job.id, watchToken: `fake-${job.id}`, duplicate: job !== own };
     });
   }
 
-  /** Waiting for a job runs it, since nobody else would. */
+  /** Returns the entry's job, or the one that it was merged into. */
+  #add(entry: Entry): FakeJob {
+    const { job } = entry;
+    if (job.uniqueKey !== null) {
+      const place = `${job.queue} ${job.kind} ${job.uniqueKey}`;
+      const other = this.#byUniqueKey.get(place);
+      if (other && absorbs(other.job)) {
+        if (job.options.debounce && !other.job.startedAt)
+          [other.args, other.job.args] = [entry.args, job.args];
+        return other.job;
+      }
+      this.#byUniqueKey.set(place, entry);
+    }
+    if (job.options.ordered || isOwnGroup(job)) {
+      const place = `${job.queue} ${job.groupKey}`;
+      entry.line = this.#lines.get(place) ?? [];
+      this.#lines.set(place, entry.line);
+      entry.line.push(entry);
+    }
+    this.entries.set(job.id, entry);
+    return job;
+  }
+
+  /** Waiting for a job runs it and those ahead of it, since nobody else would. */
   async get(id: string, wait?: Wait): Promise<JobInfo> {
     const entry = this.#find(id);
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
       if (runs === RUNS_MAX) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
-      await this.attempt(entry);
+      const first = firstOf(entry);
+      if (first.job.state === "parked")
+        throw new Error(`job ${id} waits behind job ${first.job.id} of its group, which is parked`);
+      await this.attempt(first);
     }
     return { ...entry.job };
   }
@@ -160,6 +205,7 @@ class Fake implements Backend {
       ...{ id: job.id, kind: job.kind, queue: job.queue, token: `${job.id}.${number}` },
       ...{ attempt: job.failures + 1, args: decode(entry.args) },
       ...(job.options as { meta?: string; traceparent?: string }),
+      group_key: job.groupKey ?? undefined,
       checkpoint: decode(encode(job.checkpoint, "checkpoint")) ?? undefined,
     };
     const run = new JobRun(line, {
@@ -199,7 +245,7 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
       const ran: FakeJob[] = [];
       const limit = fake.entries.size + RUNS_MAX;
       for (const entry of fake.entries.values()) {
-        if (hasEnded(entry.job.state)) continue;
+        if (hasEnded(entry.job.state) || firstOf(entry) !== entry) continue;
         if (ran.push(entry.job) > limit) throw new Error("the jobs submit more jobs without end");
         await fake.attempt(entry);
       }

@@ -34,7 +34,7 @@ A, A2, B = "6h09ty3a00000.1", "6h09ty3a00000.2", "6h09ty3a00080.1"
 GATE = {"file": "gate"}
 HELD = {"done": 0, "total": 1}
 ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT,
-         "schedule": "daily", "checkpoint": {"page": 7}}
+         "schedule": "daily", "group_key": "é 1", "checkpoint": {"page": 7}}
 
 CHANNEL = {
     "values": [run(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
@@ -51,6 +51,10 @@ CHANNEL = {
         run(A, "fail", {"times": 1}), expect(A, error={"message": "failed on purpose"}),
         run(A2, "park"), expect(A2, park={"message": "parked on purpose"}),
         run(B, "discard"), expect(B, discard=True)],
+    "a hold": [
+        run(A, "throttled", {"delay": "1ms"}), expect(A, hold="1ms"),
+        run(B, "throttled", {"delay": "1ms", "scope": "queue"}),
+        expect(B, hold="1ms", scope="queue")],
     "reports come before the answer": [
         run(A, "checkpoint", {"steps": 50}, checkpoint=7),
         expect(A, ok=7, checkpoint=50, progress={"done": 50, "total": 50})],
@@ -141,7 +145,12 @@ OUTCOMES = [
     ("echo", VALUES, {}, {"state": "completed", "result": VALUES, "failures": 0, "error": None}),
     ("describe", {}, {"meta": "é", "traceparent": TRACEPARENT},
      {"result": {"kind": "describe", "queue": "default", "attempt": 1, "meta": "é",
-                 "traceparent": TRACEPARENT, "schedule": None, "checkpoint": None}}),
+                 "traceparent": TRACEPARENT, "schedule": None, "checkpoint": None,
+                 "group_key": None}}),
+    ("describe", {}, {"group_key": "é 1"}, {"result": {"group_key": "é 1"}}),
+    ("describe", {}, {"unique_key": "doc:1"}, {"result": {"group_key": "doc:1"}}),
+    ("throttled", {"delay": "1ms"}, {"max_attempts": 1, "group_key": "api"},
+     {"state": "completed", "result": "let through", "failures": 0}),
     ("log", {"text": "a line"}, {},
      {"state": "completed", "result": None, "attempts": [{"log": "a line\n"}]}),
     ("fail", {"times": 2}, SOON,
@@ -157,6 +166,12 @@ OUTCOMES = [
      {"state": "completed", "result": 0, "progress": {"done": 3, "total": 3, "percent": 100}}),
     ("submit", {"kind": "echo", "args": 1}, {}, {"state": "completed", "failures": 0}),
 ]
+
+# ---- submits with one unique key, with the real programs and with the fake ----
+# The options of two submits with the args 1 and 2, and the args that the one job then has.
+
+MERGES = [({"delay": "1h"}, 1), ({"delay": "1h", "unique_until": "ended"}, 1),
+          ({"debounce": "1h"}, 2)]
 
 # ---- what only a worker can do ----
 # The same, but each runs beside another job, which must complete without a failure.
@@ -175,4 +190,8 @@ SUPERVISED = [
 # A value for each KIND of job_options.def.
 OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-01-31T09:00:00Z",
                  "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
-                 "TRACE": TRACEPARENT}
+                 "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended"}
+# What some options need beside them.
+BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "ordered": True},
+          "unique_until": {"unique_key": "until"}, "debounce": {"unique_key": "debounce"},
+          "debounce_max": {"unique_key": "max", "debounce": "1m"}}

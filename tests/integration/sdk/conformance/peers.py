@@ -8,7 +8,7 @@ import time
 
 from lib.programs import PATIENCE
 
-ANSWERS = {"ok", "error", "park", "snooze", "discard", "release"}
+ANSWERS = {"ok", "error", "park", "snooze", "hold", "discard", "release"}
 SMALL_BULK_BYTES = 1 << 20
 
 

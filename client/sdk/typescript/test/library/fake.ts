@@ -3,7 +3,16 @@ import { createRequire } from "node:module";
 import { test } from "node:test";
 import * as api from "@opentelemetry/api";
 import { z } from "zod";
-import { configure, Discard, type Hooks, job, MusterError, Park, Snooze } from "../../src/index.js";
+import {
+  configure,
+  Discard,
+  Hold,
+  type Hooks,
+  job,
+  MusterError,
+  Park,
+  Snooze,
+} from "../../src/index.js";
 import { openTelemetry } from "../../src/otel.js";
 import { fakeJobs } from "../../src/testing.js";
 
@@ -20,6 +29,9 @@ test("each way to end a handler has its outcome", async () => {
     [fail(new Park("no", { code: "no_user" })), "parked", "no_user"],
     [fail(new Snooze("1m")), "scheduled"],
     [fail(new Snooze("soon")), "scheduled", "invalid", /the delay of Snooze is "soon"/],
+    [fail(new Hold("1m", { scope: "queue" })), "scheduled"],
+    [fail(new Hold(30 as never)), "scheduled", "invalid", /the delay of Hold is 30; use/],
+    [fail(new Hold("1m", { scope: "all" as never })), "scheduled", "invalid", /scope of Hold/],
     [fail(new Discard()), "cancelled"],
     [() => ({ at: new Date() }), "parked", "invalid_result", /^result\.at is an instance of Date/],
   ];
@@ -64,6 +76,40 @@ test("retries get the checkpoint, and jobs run the jobs that they submit", async
   assert.deepEqual(await jobs.run(), [walked]);
   assert.deepEqual([walked?.state, walked?.error?.message], ["parked", `after ${2n ** 60n}`]);
   assert.equal(jobs.all.length, 2);
+});
+
+test("keys come from the args, and wrong ones are refused before anything is sent", async () => {
+  using jobs = fakeJobs();
+  const args = z.object({ user: z.int(), doc: z.string().optional() });
+  const sync = job("sync", { args, groupKey: ({ user }) => user, run: (_, run) => run.groupKey });
+  const plain = job("plain", { groupKey: (args) => args.id, run: (_: { id: string }) => {} });
+  await sync.submitMany([{ user: 1 }, { user: 2 }], { uniqueKey: ({ user }) => `u${user}` });
+  await sync.submit({ user: 3 }, { groupKey: "all" });
+  await plain.submit({ id: "p" });
+  const keys = (await jobs.run()).map((job) => `${job.groupKey} ${job.uniqueKey} ${job.result}`);
+  assert.deepEqual(keys, ["1 u1 1", "2 u2 2", "all null all", "p null null"]);
+
+  const two = [{ user: 1, doc: "a" }, { user: 2 }];
+  // @ts-expect-error: it may be undefined
+  const lacking = sync.submitMany(two, { uniqueKey: ({ doc }) => doc });
+  await assert.rejects(lacking, /sync: the result of uniqueKey is undefined; use a string/);
+  assert.equal(jobs.all.length, 4);
+  assert.throws(() => job("a", { unique: true } as object), /did you mean "uniqueKey"/);
+  assert.throws(() => job("a", { uniqueKey: true } as object), /uniqueKey is true; use a string/);
+  assert.throws(() => job("a", { ordered: "yes" } as object), /ordered must be true or false/);
+});
+
+test("an ordered job waits while the one before it is retried or parked", async () => {
+  using jobs = fakeJobs();
+  const run = (name: string) => assert.notEqual(name, "bad");
+  const step = job("step", { groupKey: "g", ordered: true, maxAttempts: 2, run });
+  const [bad, next] = await step.submitMany(["bad", "next"]);
+  await step.submit("other", { groupKey: "h" });
+  const ran = async () => (await jobs.run()).map(({ args }) => args);
+  assert.deepEqual([await ran(), await ran(), await ran()], [["bad", "other"], ["bad"], []]);
+  await assert.rejects(async () => next?.result(), /waits behind job 0+1 of its group, which is/);
+  await bad?.cancel();
+  assert.deepEqual(await ran(), ["next"]);
 });
 
 test("hooks nest, and may change options", async (t) => {

@@ -63,6 +63,7 @@ test("the options are those of job_options.def", () => {
   const types: Record<string, string> = {
     NUMBER: "int4",
     DURATION: "interval",
+    FLAG: "boolean",
     TIME: "timestamptz",
   };
   const expected = Array.from(rows, ([, key, kind]) => [key, types[kind as string] ?? "text"]);

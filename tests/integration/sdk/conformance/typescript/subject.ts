@@ -7,6 +7,7 @@ import {
   configure,
   Discard,
   getJob,
+  Hold,
   job,
   Park,
   Snooze,
@@ -27,7 +28,8 @@ const handlers = {
   echo: (args) => args,
   describe(_args, run) {
     const names = "id kind queue attempt meta traceparent schedule checkpoint".split(" ");
-    return Object.fromEntries(names.map((name) => [name, run[name] ?? null]));
+    const known = names.map((name) => [name, run[name] ?? null]);
+    return { ...Object.fromEntries(known), group_key: run.groupKey ?? null };
   },
   log({ text }, { log }) {
     log(text);
@@ -47,6 +49,11 @@ const handlers = {
     if (checkpoint) return "awake";
     saveCheckpoint(true);
     throw new Snooze(delay);
+  },
+  throttled({ delay, scope }, { checkpoint, saveCheckpoint }) {
+    if (checkpoint) return "let through";
+    saveCheckpoint(true);
+    throw new Hold(delay, { scope });
   },
   sleep: (args, { signal }) => sleep(args.ms, args, { signal }),
   hold({ file }, { progress, signal }) {
