@@ -9,8 +9,11 @@ await browse(shop, async (page, more) => {
     const section = name => page.locator("section", { has: page.getByRole("heading", { name }) });
     await page.waitForLoadState("networkidle");
 
-    await section("Sync").getByLabel("Mail to").fill("grace@example.org");
-    await section("Sync").getByRole("button").click();
+    for (let i = 0; i < 2; i++) { // the form is reset after each submit
+        await section("Sync").getByLabel("Mail to").fill("grace@example.org");
+        await section("Sync").getByRole("button").click();
+        await page.waitForFunction(() => document.querySelector("[name=notify]").value[0] === "a");
+    }
     await page.getByRole("heading", { name: "Shop: 2000 customers" }).waitFor();
 
     await section("tiers").getByRole("button").click();

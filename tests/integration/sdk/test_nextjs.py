@@ -1,5 +1,6 @@
 """docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used."""
 import contextlib
+import datetime
 import json
 import os
 import pathlib
@@ -45,7 +46,7 @@ class Shop(unittest.TestCase):
         sdk.run("npm", "run", "build", cwd=cls.shop)
 
     def test_unit_tests_pass(self):
-        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 5\b")
+        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 6\b")
 
     def test_web_process_lacks_the_dependencies_of_the_handlers(self):
         built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
@@ -58,10 +59,10 @@ class Shop(unittest.TestCase):
                     steps={"kill the worker": self.kill_worker,
                            "wait for the report": self.wait_for_report})
 
-        self.assertEqual([attempt["message"] for attempt in self.attempts("customers.sync")],
-                         ["the CRM answered 503", "the CRM answered 503", None])
-        [mail] = self.mails
-        self.assertRegex(mail, r"(?s)To: grace@example\.org.*2000 customers are up to date")
+        self.check_syncs()
+        self.assertEqual(len(self.mails), 2)
+        for mail in self.mails:
+            self.assertRegex(mail, r"(?s)To: grace@example\.org.*2000 customers are up to date")
 
         self.assertEqual([attempt["outcome"] for attempt in self.attempts("customers.tiers")],
                          ["lost", "completed"])
@@ -69,6 +70,18 @@ class Shop(unittest.TestCase):
         self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
 
         self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
+
+    def check_syncs(self):
+        """The second one met neither of the CRM's failures, and then waited for the rate."""
+        syncs = sorted(job["id"] for job in self.get("jobs?kind=customers.sync")["jobs"])
+        first, second = (self.get(f"jobs/{job}")["attempts"] for job in syncs)
+        self.assertEqual([[attempt["message"] for attempt in sync] for sync in (first, second)],
+                         [["the CRM answered 503", "the CRM answered 503", None], [None]])
+        before, after = (datetime.datetime.fromisoformat(attempt["started_at"]).timestamp()
+                         for attempt in (first[-1], second[0]))
+        self.assertGreater(after - before, 0.15)
+        self.assertEqual([(limit["kind"], limit["rate"]) for limit in self.get("limits")],
+                         [("customers.sync", "5/s")])
 
     def start(self):
         self.cluster = Cluster()
@@ -120,6 +133,7 @@ class Shop(unittest.TestCase):
 
     def kill_worker(self):
         """kill -9 of muster-worker and its handlers, once the broker has a checkpoint."""
+        wait_for(lambda: len(self.get("jobs?kind=mail.send&state=completed")["jobs"]) == 2, "mails")
         wait_for(lambda: self.newest("customers.tiers").get("checkpoint"), "a checkpoint")
         for pid, command in marked(self.cluster.marker):
             if re.match(r"\S*muster-worker |\S*node .*runner", command):

@@ -7,7 +7,7 @@ type Props = { action: (_: unknown, form: FormData) => Promise<JobRef>; children
 
 const STATES: Record<string, string> = {
   ready: "waiting for a worker",
-  scheduled: "waiting for the next attempt",
+  scheduled: "waiting for its turn or its next attempt",
 };
 
 /** A form that starts a job, shows how far it is, and refreshes the page when it is done. */

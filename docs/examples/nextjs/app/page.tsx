@@ -12,6 +12,7 @@ export default function Page() {
       <section>
         <h2>Sync</h2>
         <p>Fetches the customers from a CRM that often fails, then sends a mail.</p>
+        <p>Each user’s syncs run one at a time, and the CRM gets at most 5 calls a second.</p>
         <JobForm action={startSync}>
           <label>
             Mail to <input name="notify" type="email" defaultValue="ada@example.org" required />

@@ -28,6 +28,15 @@ test("a sync is retried, and sends its mail only when it has succeeded", async (
   ]);
 });
 
+test("a user's second sync waits for the first, and other users do not", async (t) => {
+  using jobs = fakeJobs();
+  t.mock.method(globalThis, "fetch", async () => new Response(null, { status: 429 }));
+  await syncCustomers.submitMany([{ notify }, { notify }, { notify: "grace@example.org" }]);
+  await jobs.run();
+  const outcomes = jobs.all.map(({ attempts }) => attempts[0]?.outcome);
+  assert.deepEqual(outcomes, ["snoozed", undefined, "snoozed"]);
+});
+
 test("a sync with wrong credentials is parked at once", async (t) => {
   using jobs = fakeJobs();
   t.mock.method(globalThis, "fetch", async () => new Response(null, { status: 401 }));

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stringify } from "csv-stringify/sync";
-import { Park } from "muster-jobs";
+import { Hold, Park } from "muster-jobs";
 import { createTransport } from "nodemailer";
 import { z } from "zod";
 import * as jobs from "@/jobs";
@@ -21,6 +21,8 @@ export const sendMail = jobs.sendMail.handle(async (mail) => {
 
 export const syncCustomers = jobs.syncCustomers.handle(async ({ notify }, { id, signal }) => {
   const answer = await fetch(CRM_URL, { signal });
+  // All users share the CRM's quota, so no sync starts for a while. This costs no attempt.
+  if (answer.status === 429) throw new Hold("30s", { scope: "kind" });
   // A parked job waits for a person. Any other error is retried.
   if (answer.status === 401) throw new Park("the CRM refused our credentials");
   if (!answer.ok) throw new Error(`the CRM answered ${answer.status}`);

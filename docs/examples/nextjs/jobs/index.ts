@@ -7,8 +7,13 @@ export const sendMail = job("mail.send", {
   args: z.object({ to: z.email(), subject: z.string(), text: z.string() }),
 });
 
+// muster.yaml limits how often it starts.
 export const syncCustomers = job("customers.sync", {
   args: z.object({ notify: z.email() }),
+  // One sync per user at a time, in order. One that is parked does not hold up the next.
+  groupKey: ({ notify }) => notify,
+  ordered: true,
+  skipParked: true,
   maxAttempts: 5,
   backoff: "fixed:1s",
   runTimeout: "2m",
