@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/lib/brokers_status.h"
+#include "client/lib/limits.h"
 #include "client/web/api/metrics_text.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
@@ -107,7 +108,7 @@ static void ask_broker(struct scrape *s, size_t broker)
 {
     const struct web *w = s->pending.request->web;
     struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->overdue.cursor.at};
-    struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(),
+    struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(), ask_limits(),
                                      ask_first(&schedules)};
     size_t count = answerable(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;

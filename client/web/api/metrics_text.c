@@ -9,7 +9,16 @@
 
 /* ---- the objects that metrics describe ---- */
 
-enum of { OF_BROKER, OF_QUEUE, OF_WORKER, OF_WORKERS, OF_SCHEDULES, OF_COUNT };
+enum of {
+    OF_BROKER,
+    OF_QUEUE,
+    OF_WORKER,
+    OF_WORKERS,
+    OF_QUEUE_LIMIT,
+    OF_KIND_LIMIT,
+    OF_SCHEDULES,
+    OF_COUNT
+};
 
 static const struct {
     enum metrics_ask ask;
@@ -20,6 +29,8 @@ static const struct {
     [OF_QUEUE] = {METRICS_QUEUES, "queue", "queue"},
     [OF_WORKER] = {METRICS_WORKERS, "name", "worker"},
     [OF_WORKERS] = {METRICS_WORKERS, NULL, NULL},
+    [OF_QUEUE_LIMIT] = {METRICS_LIMITS, "queue", "queue"},
+    [OF_KIND_LIMIT] = {METRICS_LIMITS, "kind", "kind"},
     [OF_SCHEDULES] = {METRICS_SCHEDULES, NULL, NULL},
 };
 
@@ -275,6 +286,16 @@ static void write_failing(struct page *p, const struct metric *m, const struct g
             count += field_text(kind, "retry_at").len > 0;
     }
     put_line(p, m, g, count);
+}
+
+/* A limit has the name of a queue or of a kind. That of each group is left out. */
+static void write_limit(struct page *p, const struct metric *m, const struct group *g)
+{
+    double value;
+    for (const struct entry *e = g->list; e < g->list + g->count; e++)
+        if (e->name.len && !field_bool(e->map, "each_group", false) &&
+            number_at(e->map, m->where, &value))
+            put_line(p, m, g, value);
 }
 
 static const struct metric metrics[] = {

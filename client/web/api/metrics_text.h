@@ -9,6 +9,7 @@ enum metrics_ask {
     METRICS_STATS,
     METRICS_QUEUES,
     METRICS_WORKERS,
+    METRICS_LIMITS,
     METRICS_SCHEDULES, /* its body is a map made by metrics_overdue.h */
     METRICS_ASKS
 };

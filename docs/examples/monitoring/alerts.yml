@@ -31,8 +31,11 @@ groups:
         annotations:
           summary: the broker {{ $labels.broker }} is up, but cannot use its database; muster health says why
 
+      # After 300 s, or what your jobs can tolerate. Jobs that a limit keeps back do not count; those of a paused queue do.
       - alert: MusterJobsWait
-        expr: muster_queue_oldest_ready_seconds > 300 # or what your jobs can tolerate
+        expr: >-
+          (muster_queue_oldest_ready_seconds and muster_queue_paused == 1
+          or muster_queue_oldest_waiting_seconds) > 300
         labels: {severity: page}
         annotations:
           summary: a job in queue {{ $labels.queue }} has been waiting for {{ $value | humanizeDuration }}
@@ -61,11 +64,12 @@ groups:
         annotations:
           summary: more than a tenth of the attempts in queue {{ $labels.queue }} fail
 
-      # 10 times the value of the last day, and at least a second, since the smallest bucket is 5 ms.
+      # 10 times the value of the last day, and at least a second, since the smallest bucket is 5 ms. Not if a limit is the cause.
       - alert: MusterWaitsLonger
         expr: >-
           histogram_quantile(0.95, rate(muster_job_wait_seconds_bucket[5m]))
           > 10 * histogram_quantile(0.95, rate(muster_job_wait_seconds_bucket[1d])) > 1
+          and muster_queue_oldest_waiting_seconds > 1
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -11,8 +11,14 @@ tests:
       - {series: 'muster_up{broker="bad"}', values: "1 1 0x80"}
       - {series: 'muster_up{broker="good"}', values: "1x80"}
       - {series: 'muster_unhealthy_reason{broker="bad",reason="store_stalled"}', values: "1x80"}
-      - {series: 'muster_queue_oldest_ready_seconds{queue="late"}', values: "0+10x80"}
-      - {series: 'muster_queue_oldest_ready_seconds{queue="fine"}', values: "200x80"}
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="late"}', values: "0+10x80"}
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="fine"}', values: "200x80"}
+      - {series: 'muster_queue_oldest_ready_seconds{queue="limited"}', values: "0+10x80"}
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="limited"}', values: "0x80"}
+      - {series: 'muster_queue_paused{queue="limited"}', values: "0x80"}
+      - {series: 'muster_queue_oldest_ready_seconds{queue="paused"}', values: "0+10x80"}
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="paused"}', values: "0x80"}
+      - {series: 'muster_queue_paused{queue="paused"}', values: "1x80"}
       - {series: 'muster_jobs{queue="late",state="parked"}', values: "5x30 7x50"}
       - {series: 'muster_jobs{queue="fine",state="parked"}', values: "5x30 4x50"}
       - {series: 'muster_worker_failing_kinds{worker="w"}', values: "1x80"}
@@ -64,6 +70,9 @@ tests:
           - exp_labels: {severity: page, queue: late}
             exp_annotations:
               summary: a job in queue late has been waiting for 12m 0s
+          - exp_labels: {severity: page, queue: paused}
+            exp_annotations:
+              summary: a job in queue paused has been waiting for 12m 0s
       - alertname: MusterJobsParked
         eval_time: 12m
         exp_alerts:
@@ -140,6 +149,8 @@ tests:
   # Four hours as usual, then ten minutes in which everything takes far longer.
   - interval: 1m
     input_series:
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="late"}', values: "0x240 5x10"}
+      - {series: 'muster_queue_oldest_waiting_seconds{queue="fine"}', values: "5x251"}
       - series: 'muster_job_wait_seconds_bucket{queue="late",le="0.1"}'
         values: "0+10x240 2400+0x10"
       - series: 'muster_job_wait_seconds_bucket{queue="late",le="10"}'
