@@ -35,7 +35,8 @@ await browse(process.argv[2], async (page, more) => {
     });
     await change("workers", all => all.map(one => ({ ...one, queues: [...one.queues, ...names] })));
     await change("queues", all => [...all, ...names.map(name =>
-        ({ ...all[0], queue: name, ready: 20, oldest_ready_s: 600, parked: 0 }))]);
+        ({ ...all[0], queue: name, ready: 20, oldest_ready_s: 600, oldest_waiting_s: 600,
+            parked: 0 }))]);
     await row(/^4 queues are backed up .* full-1, full-2 and 2 more/).waitFor();
 
     // Things whose names are numbers are not the same.

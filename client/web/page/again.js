@@ -11,13 +11,17 @@ import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 const OPTIONS = /** @type {const} */ (
     ["priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta"]);
 
+/** These have no defaults: a job has them only if they were given. */
+const FLOW = /** @type {const} */ (["group_key", "ordered", "skip_parked", "unique_key",
+    "unique_until", "debounce", "debounce_max"]);
+
 /** One word of a command may have 128 KiB. */
 const WORD_MAX = 100000;
 
 /** @param {Job} job */
-const options = job => ({ queue: job.queue, ...Object.fromEntries(OPTIONS
-    .filter(name => job.set_by?.[name] === "submit" && job[name] !== null)
-    .map(name => [name, job[name]])) });
+const options = job => ({ queue: job.queue, ...Object.fromEntries([
+    ...OPTIONS.filter(name => job.set_by?.[name] === "submit" && job[name] !== null),
+    ...FLOW.filter(name => job[name])].map(name => [name, job[name]])) });
 
 /** Finished jobs keep their args up to a size alone: retain-args of the broker. @param {Job} job */
 export const keptArgs = job => job.args !== null ||
@@ -28,7 +32,8 @@ export function asCommand(job) {
     const args = JSON.stringify(job.args), long = args.length > WORD_MAX;
     const flags = Object.entries(options(job))
         .filter(([name, value]) => name !== "queue" || value !== "default")
-        .map(([name, value]) => `--${name.replaceAll("_", "-")} ${quoted(String(value))}`);
+        .map(([name, value]) => `--${name.replace("_key", "").replaceAll("_", "-")}${
+            /** @type {unknown} */ (value) === true ? "" : ` ${quoted(String(value))}`}`);
     const word = !keptArgs(job) ? "ARGS" : long ? "-" : quoted(args);
     const command = ["muster submit", quoted(job.kind), word, ...flags].join(" ");
     return long ? `${command} <<'END'\n${args}\nEND` : command;

@@ -1,8 +1,9 @@
 // What needs somebody, with the way out. Red comes before amber, and what is new before what is
 // old.
 
-import { get, oldestReady } from "./api.js";
+import { get, oldestReady, path } from "./api.js";
 import { LOOKED, parked } from "./groups.js";
+import { visible } from "./parts.js";
 import { link } from "./router.js";
 import { kinds, met, seesAll, store } from "./store.js";
 import { count, counted, DAY, now, rate, span } from "./text.js";
@@ -13,6 +14,7 @@ const WAITS_S = 300;      // so long is too long
 const GROWS_READY = 100;  // fewer come and go
 const ASKED = 10;         // queues at once
 const GROUPS = 5;
+const OWNERS = 20;        // parked jobs of a queue that are checked for blocking their group
 const FEW = 3;            // queues without a worker that are told one by one
 
 /**
@@ -55,6 +57,17 @@ const ofFindings = (state, findings = []) => findings.map(({ code, text, host })
 const health = () => [...ofFindings("lost", store.stats?.health.reasons),
     ...ofFindings("suspect", store.stats?.health.warnings)];
 
+/** Jobs that are due and have not started. @param {Queue} queue */
+export const queued = queue => queue.ready + (queue.blocked ?? 0);
+
+/** For how many seconds a job has been waiting only for a worker. Older brokers have no limits.
+ * @param {Queue} queue */
+const waited = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
+
+/** Its jobs wait because of limits or their order, as somebody wanted. @param {Queue} queue */
+export const isLimited = queue => !queue.paused && waited(queue) < 1 &&
+    (Boolean(queue.blocked) || queue.oldest_ready_s >= 1);
+
 /** The oldest ready job tells why its queue waits. @param {Queue} queue */
 const whyWaits = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });
 
@@ -69,6 +82,7 @@ export function joined(queues) {
         if (first) {
             sum.paused &&= first.paused;
             sum.oldest_ready_s = Math.max(queue.oldest_ready_s, first.oldest_ready_s);
+            sum.oldest_waiting_s = Math.max(waited(queue), waited(first));
             for (const key of /** @type {const} */ (["wait_ms", "run_ms"]))
                 if (first.completed_per_s > queue.completed_per_s || !queue[key])
                     sum[key] = first[key];
@@ -90,7 +104,7 @@ export function growth(queue) {
 
 /** @param {Queue} queue */
 export const isGrowing = queue =>
-    !queue.paused && growth(queue) >= 1 && queue.ready >= GROWS_READY;
+    !queue.paused && !isLimited(queue) && growth(queue) >= 1 && queued(queue) >= GROWS_READY;
 
 /** When it will be empty at this rate, or why it will not.
  * @param {Queue} queue @param {Item[]} items
@@ -101,10 +115,11 @@ export function outlook(queue, items) {
         item.queues?.includes(queue.queue));
     if (queue.paused) return { state: "paused", text: "paused" };
     if (stuck) return { state: "no_worker", text: "no worker" };
-    if (!queue.ready) return { text: "empty", dim: true, ms: 0 };
+    if (!queued(queue)) return { text: "empty", dim: true, ms: 0 };
     if (isGrowing(queue)) return { state: "grows", text: `growing ${rate(-shrinks)}/s` };
-    const ms = queue.ready / shrinks * 1000;
-    return shrinks > 0.05 ? { text: span(ms), ms } : { text: "–", dim: true };
+    const ms = queued(queue) / shrinks * 1000;
+    return shrinks > 0.05 ? { text: span(ms), ms }
+        : { text: isLimited(queue) ? "held back" : "–", dim: true };
 }
 
 /** @param {number} ready */
@@ -113,20 +128,20 @@ const waits = ready => counted(ready, "job is waiting", "jobs are waiting");
 /** @param {{queue: Queue, job: Job | undefined}} $ @returns {Item[]} */
 function waiting({ queue, job }) {
     const name = queue.queue, to = link("queue", { name });
-    const since = now() - queue.oldest_ready_s * 1000, see = "See why", key = `queue ${name}`;
-    const wait = waits(queue.ready);
+    const since = now() - waited(queue) * 1000, see = "See why", key = `queue ${name}`;
+    const wait = waits(queued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: queue.ready === 1 ? "A job waits for one."
+            since, text: queued(queue) === 1 ? "A job waits for one."
                 : `The oldest job waits for one, and ${
-                    counted(queue.ready - 1, "other is", "others are")} queued.`,
+                    counted(queued(queue) - 1, "other is", "others are")} queued.`,
             to: link("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
-    if (!grows && queue.oldest_ready_s < WAITS_S) return [];
+    if (!grows && waited(queue) < WAITS_S) return [];
     const title = grows ? `Queue ${name} is growing by ${rate(growth(queue))} a second`
         : `Queue ${name} is backed up`;
     const { ms } = outlook(queue, []);
-    const text = `${wait}, the oldest for ${span(queue.oldest_ready_s * 1000)}.${
+    const text = `${wait}, the oldest for ${span(waited(queue) * 1000)}.${
         ms ? ` Empty in ${span(ms)} at this rate.` : ""}`;
     return [{ key, state: "grows", title, since, text, to, see, queues: [name] }];
 }
@@ -135,16 +150,16 @@ function waiting({ queue, job }) {
 const forgotten = queue => ({ key: `queue ${queue.queue}`, state: "paused",
     title: `Queue ${queue.queue} is paused`,
     since: now() - queue.oldest_ready_s * 1000,
-    text: `${waits(queue.ready)}, the oldest for ${span(queue.oldest_ready_s * 1000)}.`,
+    text: `${waits(queued(queue))}, the oldest for ${span(queue.oldest_ready_s * 1000)}.`,
     to: link("queue", { name: queue.queue }), resume: queue.queue, queues: [queue.queue] });
 
 /** Queues that are in no worker's list, as one thing. @param {Queue[]} queues @returns {Item[]} */
 function unserved(queues) {
     const names = queues.map(one => one.queue);
-    const ready = queues.reduce((all, one) => all + one.ready, 0);
+    const ready = queues.reduce((all, one) => all + queued(one), 0);
     return names.length ? [{ key: "unserved", state: "no_worker",
         title: `${count(names.length)} queues have no worker`,
-        since: now() - queues[0].oldest_ready_s * 1000, queues: names, see: "See one",
+        since: now() - waited(queues[0]) * 1000, queues: names, see: "See one",
         text: `${waits(ready)} in ${listed(names)}.`,
         to: link("queue", { name: names[0] }) }] : [];
 }
@@ -152,8 +167,8 @@ function unserved(queues) {
 /** Many that are backed up are one thing: the table below has them. @param {Queue[]} queues
  * @returns {Item} */
 function backedUp(queues) {
-    const oldest = Math.max(...queues.map(one => one.oldest_ready_s)) * 1000;
-    const most = [...queues].sort((a, b) => b.ready - a.ready).map(one => one.queue);
+    const oldest = Math.max(...queues.map(waited)) * 1000;
+    const most = [...queues].sort((a, b) => queued(b) - queued(a)).map(one => one.queue);
     return { key: "backed up", state: "grows", to: link(""), since: now() - oldest,
         title: `${count(queues.length)} queues are backed up`,
         text: `${listed(most)}. The oldest job has waited for ${span(oldest)}.` };
@@ -165,12 +180,13 @@ function backedUp(queues) {
  * @returns {Promise<Item[]>} */
 async function ofQueues(queues, workers) {
     const served = new Set(workers?.flatMap(one => one.queues));
-    const slow = queues.filter(one => one.ready && one.oldest_ready_s >= SLOW_S)
-        .sort((a, b) => b.oldest_ready_s - a.oldest_ready_s);
+    const age = (/** @type {Queue} */ one) => one.paused ? one.oldest_ready_s : waited(one);
+    const slow = queues.filter(one => queued(one) && age(one) >= SLOW_S)
+        .sort((a, b) => age(b) - age(a));
     const lost = slow.filter(one => !one.paused && workers && !served.has(one.queue));
     const alone = lost.length > FEW ? lost : [];
     const open = slow.filter(one => !one.paused && !alone.includes(one));
-    const late = (/** @type {Queue} */ one) => one.oldest_ready_s >= WAITS_S;
+    const late = (/** @type {Queue} */ one) => age(one) >= WAITS_S;
     const paused = slow.filter(one => one.paused && late(one));
     const stuck = (await Promise.all(open.slice(0, ASKED).map(whyWaits))).flatMap(waiting)
         .filter(item => item.state === "no_worker");
@@ -190,6 +206,22 @@ const listed = names => names.length < 4 ? names.join(", ")
 const folded = (items, what) => items.length <= FEW ? items : [{ ...items[0], key: what,
     trigger: undefined, see: "View all", title: `${count(items.length)} ${what}`,
     text: `${listed(items.map(one => one.name))}.` }];
+
+/** Ordered groups that stand still behind one of the queue's newest parked jobs.
+ * @param {Queue} queue @returns {Promise<Item[]>} */
+async function stoppedGroups({ queue }) {
+    const { jobs } = /** @type {Jobs} */ (
+        await get("jobs", { queue, state: "parked", limit: OWNERS }));
+    const owners = jobs.filter(job => job.ordered && !job.skip_parked).slice(0, FEW);
+    return (await Promise.all(owners.map(async ({ id, group_key, finished_at }) => {
+        const { groups: [group] } = await get(path("queues", queue, "groups"), { group_key });
+        const name = visible(group_key ?? "");
+        return group?.owner !== id || !group.blocked ? [] : [{ key: `owner ${id}`,
+            state: "parked", title: `Group ${name} in ${queue} is blocked by a failed job`,
+            since: Date.parse(finished_at ?? ""), to: link("job", { id }), see: "View job",
+            text: `${waits(group.blocked)} until you retry or delete it.` }];
+    }))).flat();
+}
 
 /** What muster web has kept; events that come are in the store.
  * @type {{until: number, events: Promise<FeedEvent[]>}} */
@@ -291,8 +323,11 @@ export async function attention() {
         worker.kinds.forEach(one => kinds.add(one));
     for (const { kind } of groups) kinds.add(kind);
     const recent = groups.filter(group => group.last > now() - DAY).slice(0, GROUPS);
+    const stopped = await Promise.all(joined(queues).filter(one => one.blocked && one.parked)
+        .slice(0, FEW).map(stoppedGroups));
     const items = [
-        ...health(), ...await ofQueues(joined(queues), known), ...recent.map(ofGroup),
+        ...health(), ...await ofQueues(joined(queues), known), ...stopped.flat(),
+        ...recent.map(ofGroup),
         ...ofWorkers(workers, events), ...ofSchedules(schedules)];
     items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));
     const rest = groups.filter(group => !recent.includes(group));

@@ -2,16 +2,18 @@
 // and words.
 
 import { go, link, route } from "./router.js";
-import { html } from "./parts.js";
+import { html, visible } from "./parts.js";
 import { kinds, store, useGet } from "./store.js";
 import { minutes, now } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 export const STATES =
-    ["parked", "running", "ready", "scheduled", "completed", "cancelled", "expired"];
+    ["parked", "running", "ready", "blocked", "scheduled", "completed", "cancelled", "expired"];
 const HINTS = 8;
 const ID = /^[0-9a-hjkmnp-tv-z]{13}$/i;
-const KEYS = /** @type {const} */ (["state", "queue", "kind", "since", "until", "ended"]);
+const KEYS = /** @type {const} */ (["state", "queue", "kind", "group", "since", "until", "ended"]);
+/** A group's name is any text, so it may be written as a string of JSON. */
+const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
 
 const PARKED = "state:parked";
 const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted since",
@@ -19,24 +21,37 @@ const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted s
 
 /** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
 
+/** @param {string} value */
+function unquoted(value) {
+    try {
+        return value.startsWith('"') ? String(JSON.parse(value)) : value;
+    } catch {
+        return value;
+    }
+}
+
+/** @param {string} [value] */
+const asWord = (value = "") =>
+    /[\s"]/.test(value) || visible(value) !== value ? visible(JSON.stringify(value)) : value;
+
 /** @param {string} text @returns {Filter} */
 export function parse(text) {
     /** @type {Filter} */
     const filter = { words: [] };
-    for (const word of text.trim().split(/\s+/)) {
+    for (const word of text.match(WORDS) ?? []) {
         const key = KEYS.find(one => word.startsWith(`${one}:`) && word.length > one.length + 1);
-        if (key) filter[key] = word.slice(key.length + 1);
+        if (key) filter[key] = unquoted(word.slice(key.length + 1));
         else if (STATES.includes(word)) filter.state = word;
         else if (word === "failed") filter.state = "parked";
-        else if (word) filter.words.push(word.toLowerCase());
+        else filter.words.push(word.toLowerCase());
     }
     return filter;
 }
 
 /** @param {Filter} filter */
 export const write = filter =>
-    [...KEYS.filter(key => filter[key]).map(key => `${key}:${filter[key]}`), ...filter.words]
-        .join(" ");
+    [...KEYS.filter(key => filter[key]).map(key => `${key}:${asWord(filter[key])}`),
+        ...filter.words].join(" ");
 
 /** With its keys spelled as they are: "stat:parked" means "state:parked". @param {string} text */
 export const corrected = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>

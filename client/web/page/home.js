@@ -1,7 +1,7 @@
 // Home: what needs attention first, then the queues.
 
 import { path, post } from "./api.js";
-import { attention, joined, outlook } from "./attention.js";
+import { attention, joined, outlook, queued } from "./attention.js";
 import { LOOKED } from "./groups.js";
 import { RetryGroup } from "./retry.js";
 import { Act, Choice, Command, Figure, Head, html, Took, visible, Waiting } from "./parts.js";
@@ -83,12 +83,12 @@ function Attention({ found: { items, older, reasons, workers } }) {
 // ---- queues ----
 
 /** @param {{queue: Queue, line: import("./past.js").Line, time: Axis,
- *          items: Thing[]}} $ */
-function Row({ queue, line, time, items }) {
+ *          items: Thing[], blocked: boolean}} $ */
+function Row({ queue, line, time, items, blocked }) {
     const next = outlook(queue, items), act = queue.paused ? "resume" : "pause";
     return html`<tr>
         <th scope="row"><a href=${link("queue", { name: queue.queue })}>${queue.queue}</a></th>
-        <${Figure} of=${queue.ready} />
+        <${Figure} of=${queue.ready} />${blocked && html`<${Figure} of=${queue.blocked ?? 0} />`}
         <td class="time"><${Picture} line=${line} time=${time} state=${next.state} /></td>
         <td data-state=${next.state}>${next.dim ? html`<small>${next.text}</small>`
             : next.text}</td>
@@ -109,15 +109,16 @@ const MARKS = /** @type {Record<string, [string, string]>} */ ({
     "worker.joined": ["alive", "joined"], "worker.lost": ["lost", "was lost"] });
 
 /** When workers came and were lost. Words stand where there is room for them.
- * @param {{events: FeedEvent[], time: Axis}} $ */
-function Events({ events, time }) {
+ * @param {{events: FeedEvent[], time: Axis, blocked: boolean}} $ */
+function Events({ events, time, blocked }) {
     const marks = events.filter(event => event.topic in MARKS &&
         Date.parse(event.time) >= time.begin).map(event => {
         const [state, what] = MARKS[event.topic], at = time.x(Date.parse(event.time));
         return { state, at, text: `${event.worker} ${what}` };
     });
     const said = marks.slice(-5).map(mark => mark.text).join(", ");
-    return marks.length > 0 && html`<tr class="mid"><th scope="row">workers</th><td></td>
+    return marks.length > 0 && html`<tr class="mid"><th scope="row">workers</th>
+        <td colspan=${blocked ? 2 : 1}></td>
         <td class="time"><svg height="24" role="img" aria-label=${said}>${marks.map((mark, i) => {
             const right = (marks[i + 1]?.at ?? 100) - mark.at, left = mark.at - (marks[i - 1]?.at
                 ?? 0);
@@ -130,20 +131,22 @@ function Events({ events, time }) {
 }
 
 /** @param {{queues: Queue[], line: import("./past.js").Line | null, time: Axis,
- *          events: FeedEvent[]}} $ */
-function Sum({ queues, line, time, events }) {
+ *          events: FeedEvent[], blocked: boolean}} $ */
+function Sum({ queues, line, time, events, blocked }) {
     const sum = (/** @type {(queue: Queue) => number} */ of) =>
         queues.reduce((all, one) => all + of(one), 0);
     const rates = [sum(one => one.submitted_per_s), sum(one => one.completed_per_s),
         sum(one => one.failed_per_s)];
     return html`<tfoot><tr><th scope="row">all ${count(queues.length)}</th>
         <${Figure} of=${sum(one => one.ready)} />
+        ${blocked && html`<${Figure} of=${sum(one => one.blocked ?? 0)} />`}
         <td class="time">${line && html`<${Picture} line=${line} time=${time} />`}</td>
         <td></td><td class="mid"></td><${Figure} class="mid" of=${sum(one => one.running)} />
         ${rates.map(one => html`<${Figure} class="wide" of=${one} text=${rate(one)} />`)}
         <td class="wide"></td><td class="wide"></td>
         <${Figure} class="mid" of=${sum(one => one.parked)} />
-        <td class="mid"></td></tr><${Events} events=${events} time=${time} /></tfoot>`;
+        <td class="mid"></td></tr>
+        <${Events} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
 }
 
 /** Of hundreds, those in which something happens; a row that was shown stays.
@@ -153,7 +156,7 @@ function useShown(queues, items, all) {
     if (all || queues.length <= MANY) return queues;
     const wanted = new Set(items.flatMap(item => item.queues ?? []));
     const weight = (/** @type {Queue} */ one) => (wanted.has(one.queue) ? 1e12 : 0) +
-        one.ready * 1000 + one.running + one.submitted_per_s + one.completed_per_s;
+        queued(one) * 1000 + one.running + one.submitted_per_s + one.completed_per_s;
     const busy = queues.filter(one => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
     for (const one of busy)
         if (shown.size < MANY) shown.add(one.queue);
@@ -168,12 +171,15 @@ function Queues({ queues, found: { items, events } }) {
     const shown = useShown(queues, items, all), time = SPANS[length].axis();
     const { of, sum } = usePast(figure, length);
     const summed = figure !== "Wait" && figure !== "Run";
+    const seen = useRef(false);  // a column that has come stays
+    const blocked = seen.current ||= queues.some(one => one.blocked);
     return html`<div class="head"><h2>Queues</h2>
             <${Choice} label="The picture shows" words=${Object.keys(FIGURES)} value=${figure}
                 set=${setFigure} />
             <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
         <table><thead><tr><th>Queue</th><th class="n">Ready</th>
+            ${blocked && html`<th class="n">Blocked</th>`}
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th>Empty in</th><th class="n mid">Oldest</th><th class="n mid">Running</th>
             <th class="n wide">In /s</th><th class="n wide">Done /s</th>
@@ -181,9 +187,9 @@ function Queues({ queues, found: { items, events } }) {
             <th class="n wide">Wait</th><th class="n wide">Run</th><th class="n mid">Parked</th>
             <td class="mid"></td></tr></thead>
         <tbody>${shown.map(queue => html`<${Row} key=${queue.queue} queue=${queue}
-            line=${of(queue)} time=${time} items=${items} />`)}</tbody>
+            line=${of(queue)} time=${time} items=${items} blocked=${blocked} />`)}</tbody>
         ${queues.length > 1 && html`<${Sum} queues=${queues} line=${summed ? sum(queues) : null}
-            time=${time} events=${events} />`}</table>
+            time=${time} events=${events} blocked=${blocked} />`}</table>
         ${shown.length < queues.length && html`<p>
             <button onClick=${() => setAll(true)}>Show all ${count(queues.length)} queues</button>${
             " "}<small>These are the ${count(shown.length)} busiest.</small></p>`}`;

@@ -4,6 +4,7 @@ import { get, path, post } from "./api.js";
 import { Again, asCommand, keptArgs } from "./again.js";
 import { Attempts, Log } from "./attempts.js";
 import { useFollowed } from "./follow.js";
+import { GroupLink } from "./limits.js";
 import { Act, brief, Copy, Head, html, pretty, visible, Waiting } from "./parts.js";
 import { useOrders } from "./audit.js";
 import { go, link, route } from "./router.js";
@@ -122,6 +123,11 @@ function Facts({ job }) {
         ["Kind", html`<a href=${link("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
         ["Queue", html`<a href=${link("queue", { name: job.queue })}>
             ${job.queue}</a>, priority ${job.priority}`],
+        ["Group", job.group_key && html`<${GroupLink} queue=${job.queue} group=${job.group_key} />${
+            job.ordered && ", in order"}${job.skip_parked && ", skipped if parked"}`],
+        ["Unique key", job.unique_key && `${visible(job.unique_key)}, until ${job.unique_until}`],
+        ["Debounce", job.debounce &&
+            `${job.debounce}${job.debounce_max ? `, at most ${job.debounce_max}` : ""}`],
         ["Submitted", `${exactly(job.created_at)}${
             began === null ? "" : `, started ${span(began)} later`}`],
         ["Finished", job.finished_at && exactly(job.finished_at)],
@@ -152,6 +158,8 @@ function Parked({ job }) {
     const same = link("jobs", { q: `state:parked kind:${job.kind}` });
     return html`<p>It failed ${counted(job.failures, "time")} and was parked at ${
         at(job.finished_at)}. It won't run again until you retry it.${" "}
+        ${job.ordered && !job.skip_parked &&
+            "Later jobs of its group wait until you retry or delete it. "}
         <a href=${same}>All parked ${job.kind} jobs</a></p>`;
 }
 

@@ -13,6 +13,8 @@ import { count, howFar, now, when } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { stateOf } from "./waits.js";
 
+const COUNTED = ["parked", "running", "ready", "blocked", "scheduled"];
+
 // ---- words ----
 
 /** Whether jobs are looked for one by one. @param {import("./find.js").Filter} filter */
@@ -24,14 +26,15 @@ const at = (word, time) => time && `${word} ${
     /^[a-z]+$/.test(time) ? time : when(timeOf(time) ?? "", true)}`;
 
 /** "parked email.send jobs in mail since yesterday" @param {import("./find.js").Filter} filter */
-const named = ({ state, kind, queue, words, since, until, ended }, one = false) => [
-    state, kind, one ? "job" : "jobs", queue && `in ${queue}`,
-    words.length && `with ${words.join(" and ")}`, at("since", since), at("ended since", ended),
-    at("until", until)].filter(Boolean).join(" ");
+const named = ({ state, kind, queue, group, words, since, until, ended }, one = false) => [
+    state, kind, one ? "job" : "jobs", group && `of group ${visible(group)}`,
+    queue && `in ${queue}`, words.length && `with ${words.join(" and ")}`, at("since", since),
+    at("ended since", ended), at("until", until)].filter(Boolean).join(" ");
 
 /** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
 function title(filter, page, all) {
-    const number = page.jobs.filter(job => !filter.state || job.state === filter.state).length;
+    const number = page.jobs.filter(job =>
+        !filter.state || (job.blocked ? "blocked" : job.state) === filter.state).length;
     if (!number) return page.next ? `No ${named(filter)} so far` : `No ${named(filter)}`;
     if (!page.next) return `${count(number)} ${named(filter, number === 1)}`;
     const of = all && all > number ? ` of ${count(all)}` : "";
@@ -41,10 +44,10 @@ function title(filter, page, all) {
 /** How many are in a state now, as far as queues tell that.
  * @param {import("./find.js").Filter} filter @param {string | undefined} state
  * @param {Queue[] | null} queues */
-const total = (filter, state, queues) => !queues || filter.kind || isSought(filter) ||
-    !state || !["parked", "running", "ready", "scheduled"].includes(state) ? null : queues
+const total = (filter, state, queues) => !queues || filter.kind || filter.group ||
+    isSought(filter) || !state || !COUNTED.includes(state) ? null : queues
     .filter(one => !filter.queue || one.queue === filter.queue)
-    .reduce((all, one) => all + one[/** @type {"ready"} */ (state)], 0);
+    .reduce((all, one) => all + (one[/** @type {"blocked"} */ (state)] ?? 0), 0);
 
 /** Since when it is in its state, or how long it ran. @param {Job} job */
 function lasted(job) {
@@ -107,9 +110,11 @@ function States({ filter, queues }) {
     };
     const to = (/** @type {string | undefined} */ state) =>
         link("jobs", { q: write({ ...filter, state }) });
+    const states = STATES.filter(state => state !== "blocked" || filter.state === state ||
+        queues?.some(one => one.blocked));
     return html`<nav aria-label="States">
         <a href=${to(undefined)} aria-current=${filter.state ? undefined : "true"}>all</a>${" "}
-        ${STATES.map(state => html`<a href=${to(state)} data-state=${state}
+        ${states.map(state => html`<a href=${to(state)} data-state=${state}
             aria-current=${filter.state === state ? "true" : undefined}>
                 ${number(state)}${state}</a> `)}</nav>`;
 }
@@ -120,13 +125,21 @@ const WHOLE = { parked: [["retry", "Retry"], ["delete", "Delete"]],
     ready: [["cancel", "Cancel"]], running: [["cancel", "Cancel"]],
     scheduled: [["cancel", "Cancel"]] };
 
+/** Whether an order can name exactly the jobs of the list: only cancelling knows groups, and it
+ * takes blocked jobs for scheduled ones.
+ * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
+const isWhole = (filter, queues) => !isSought(filter) && (filter.state ?? "") in WHOLE &&
+    (filter.state === "parked" ? !filter.group : filter.state !== "scheduled" ||
+        total({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
+
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
  *          restart: () => void}} $ */
 function Whole({ filter, all, clear, restart }) {
-    const { state = "", kind, queue } = filter, [told, setTold] = useState("");
+    const { state = "", kind, queue, group } = filter, [told, setTold] = useState("");
     const run = (/** @type {"retry" | "cancel" | "delete"} */ what) => async () => {
         const done = DONE[what], answer = await post(`jobs/${what}`, { kind, queue,
-            all: kind || queue ? null : true, state: what === "delete" ? null : state });
+            all: kind || queue ? null : true, state: what === "delete" ? null : state,
+            group_key: group });
         setTold(`${count(answer[done])} ${done}`);
         restart();
     };
@@ -202,8 +215,7 @@ function List({ q }) {
     };
     const chosen = shown.jobs.filter(job => selected.has(job.id));
     const all = chosen.length > 0 && chosen.length === shown.jobs.length;
-    const more = all && shown.next && !isSought(filter) && (filter.state ?? "") in WHOLE &&
-        may("operate");
+    const more = all && shown.next && isWhole(filter, queues) && may("operate");
     const selectAll = () => setSelected(new Set(all ? [] : shown.jobs.map(job => job.id)));
     return html`<${Head} title=${title(filter, shown, total(filter, filter.state, queues))}>
         ${newer.length > 0 &&
@@ -213,7 +225,8 @@ function List({ q }) {
             filter.queue}</a>`}
         ${may("submit") && html`<button aria-expanded=${asks} onClick=${() => setAsks(!asks)}>
             New job…</button>`}<//>
-        ${asks && html`<${NewJob} queue=${filter.queue} close=${() => setAsks(false)} />`}
+        ${asks && html`<${NewJob} queue=${filter.queue} group=${filter.group}
+            close=${() => setAsks(false)} />`}
         <${States} filter=${filter} queues=${queues} />
         ${shown.jobs.length > 0 && html`<table class="stack">
             <thead><tr>

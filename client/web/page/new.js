@@ -2,28 +2,21 @@
 
 import { readArgs } from "./again.js";
 import { post } from "./api.js";
-import { Act, html, onEscape } from "./parts.js";
+import { Act, Field, html, onEscape } from "./parts.js";
 import { go, link } from "./router.js";
 import { kinds, useGet } from "./store.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
-/** @param {{name: string, label: string, value: string, set: (value: string) => void,
- *          words?: string[], hint?: string, at?: any}} $ */
-const Field = ({ name, label, value, set, words = [], hint, at }) => html`<label>
-    <small>${label}</small>
-    <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
-        autocomplete="off" spellcheck="false"
-        onInput=${(/** @type {any} */ event) => set(event.target.value)} />
-    <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
-    </label>`;
-
-/** @param {{queue?: string, close: () => void}} $ */
-export function NewJob({ queue: given = "default", close }) {
+/** @param {{queue?: string, group?: string, close: () => void}} $ */
+export function NewJob({ queue: given = "default", group: shown = "", close }) {
     const { data: workers } = useGet("workers", {}, 10000);
     const { data: queues } = useGet("queues", {}, 10000);
     const [kind, setKind] = useState("");
     const [queue, setQueue] = useState(given);
     const [delay, setDelay] = useState("");
+    const [group, setGroup] = useState(shown);
+    const [ordered, setOrdered] = useState(false);
+    const [unique, setUnique] = useState("");
     const [args, setArgs] = useState("{}");
     const field = useRef(/** @type {HTMLElement | null} */ (null));
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
@@ -32,7 +25,8 @@ export function NewJob({ queue: given = "default", close }) {
     known.delete("*");
     const run = async () => {
         const { id } = await post("jobs", {}, { kind: kind.trim(), queue: queue.trim() || null,
-            delay: delay.trim() || null, args: readArgs(args) });
+            delay: delay.trim() || null, group_key: group || null, ordered: ordered || null,
+            unique_key: unique || null, args: readArgs(args) });
         go(link("job", { id }));
     };
     // Enter in a field presses the first button.
@@ -43,6 +37,10 @@ export function NewJob({ queue: given = "default", close }) {
         <${Field} name="queue" label="Queue" value=${queue} set=${setQueue}
             words=${(queues ?? []).map((/** @type {Queue} */ one) => one.queue)} />
         <${Field} name="delay" label="Delay" value=${delay} set=${setDelay} hint="none, or 90m" />
+        <${Field} name="group" label="Group" value=${group} set=${setGroup} hint="none" />
+        <${Field} name="unique" label="Unique key" value=${unique} set=${setUnique} hint="none" />
+        <label class="tick"><input type="checkbox" checked=${ordered}
+            onChange=${() => setOrdered(!ordered)} /> In order within its group</label>
         <label><small>Args (JSON)</small>
             <textarea rows=${Math.min(args.split("\n").length + 2, 16)} spellcheck="false"
                 dir="auto" value=${args}

@@ -44,9 +44,11 @@ export function Waiting({ title, error }) {
 
 // ---- figures ----
 
-/** A number's cell. @param {{of: number, class?: string, text?: string}} $ */
-export const Figure = ({ of, class: more = "", text = count(of) }) =>
-    html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}</td>`;
+/** A number's cell. `unit` is for narrow screens, where columns have no heading.
+ * @param {{of: number, class?: string, text?: string, unit?: string}} $ */
+export const Figure = ({ of, class: more = "", text = count(of), unit }) =>
+    html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
+        unit && html`<span class="narrow"> ${unit}</span>`}</td>`;
 
 /** A duration's cell. @param {{ms: number | null | undefined, class?: string}} $ */
 export function Took({ ms, class: more = "" }) {
@@ -127,6 +129,16 @@ export const Command = ({ text }) =>
 export const Choice = ({ label, words, value, set }) => html`
     <div role="group" aria-label=${label}>${words.map(word => html`<button class="quiet"
         aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`)}</div>`;
+
+/** @param {{name: string, label: string, value: string, set: (value: string) => void,
+ *          words?: string[], hint?: string, at?: any}} $ */
+export const Field = ({ name, label, value, set, words = [], hint, at }) => html`<label>
+    <small>${label}</small>
+    <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
+        autocomplete="off" spellcheck="false"
+        onInput=${(/** @type {any} */ event) => set(event.target.value)} />
+    <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
+    </label>`;
 
 /** What is typed is in the address. @param {{view: string, value: string, by: string}} $ */
 export const Filter = ({ view, value, by }) => html`<form class="ask" role="search"

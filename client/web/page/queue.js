@@ -1,8 +1,9 @@
 // One queue: when it will be empty, what waits in it and why, what it was like, its newest jobs.
 
 import { get, oldestReady, path, post } from "./api.js";
-import { growth, isGrowing, joined, outlook } from "./attention.js";
+import { growth, isGrowing, isLimited, joined, outlook, queued } from "./attention.js";
 import { Chart, style, UNITS } from "./charts.js";
+import { Groups, Limits } from "./limits.js";
 import { lastSeen, SPANS } from "./past.js";
 import { Act, brief, Choice, Head, html, Took, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
@@ -57,9 +58,10 @@ function title(queue, groups) {
     if (queue.paused) return `${name} is paused`;
     if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
     if (isGrowing(queue)) return `${name} is growing by ${rate(growth(queue))} a second`;
-    if (!queue.ready) return queue.running ? `${name} is keeping up` : `${name} is empty`;
+    if (!queued(queue)) return queue.running ? `${name} is keeping up` : `${name} is empty`;
     return ms ? `${name} will be empty in ${span(ms)}`
-        : `${counted(queue.ready, "job is", "jobs are")} waiting in ${name}`;
+        : `${counted(queued(queue), "job is", "jobs are")} ${
+            isLimited(queue) ? "held back" : "waiting"} in ${name}`;
 }
 
 /** @param {{name: string, children: any, to?: string}} $ */
@@ -78,13 +80,14 @@ function Facts({ queue }) {
     const { data: workers } = useGet("workers", {}, 5000);  // null: they may not be seen
     const serve = /** @type {Worker[] | null} */ (workers)
         ?.filter(one => one.queues.includes(queue.queue)).length;
-    const list = (/** @type {"ready" | "running" | "scheduled" | "parked"} */ state) =>
+    const list = (/** @type {"ready" | "running" | "blocked" | "scheduled" | "parked"} */ state) =>
         html`<${Fact} name=${state[0].toUpperCase() + state.slice(1)}
             to=${queue[state] ? link("jobs", { q: `state:${state} queue:${queue.queue}` }) : ""}>
-            ${count(queue[state])}<//>`;
+            ${count(queue[state] ?? 0)}<//>`;
     return html`<dl class="facts">${list("ready")}
         <${Fact} name="Oldest">${took(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
-        ${list("running")}${list("scheduled")}${list("parked")}
+        ${list("running")}${queue.blocked ? list("blocked") : ""}
+        ${list("scheduled")}${list("parked")}
         <${Fact} name="In /s">${rate(queue.submitted_per_s)}<//>
         <${Fact} name="Done /s">${rate(queue.completed_per_s)}<//>
         <${Fact} name="Failed /s">${rate(queue.failed_per_s)}<//>
@@ -184,5 +187,7 @@ export function QueuePage() {
         <${Facts} queue=${queue} />
         ${groups.length > 0 && html`<${WhatWaits} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}
+        <${Limits} key="limits ${name}" queue=${name} />
+        <${Groups} key="groups ${name}" queue=${name} />
         <${Charts} key=${name} queue=${queue} /><${Newest} queue=${name} />`;
 }

@@ -32,13 +32,17 @@ export function timeOf(text) {
     return new Date(clock && at > now() ? at - DAY : at).toISOString();
 }
 
-/** One request. @param {import("./find.js").Filter} filter @param {string | null} [before] */
-async function read({ words, since, until, ended, ...filter }, before) {
+/** One request. To the broker, a blocked job is a scheduled one.
+ * @param {import("./find.js").Filter} filter @param {string | null} [before] */
+async function read({ words, since, until, ended, group, state, ...filter }, before) {
+    const blocked = state === "blocked";
     /** @type {Jobs} */
     const page = await get("jobs", { ...filter, text: words.join(" "), ended: ended && "true",
+        state: blocked ? "scheduled" : state, group_key: group,
         since: timeOf(ended ?? since), until: timeOf(until), before, limit: PAGE });
     for (const { kind } of page.jobs) kinds.add(kind);
-    return page;
+    return !blocked && state !== "scheduled" ? page
+        : { ...page, jobs: page.jobs.filter(job => Boolean(job.blocked) === blocked) };
 }
 
 /** What has become of jobs that are no longer among the newest. @param {Job[]} jobs */

@@ -51,7 +51,15 @@ interface Job {
     losses: number;
     result: unknown;
     error: { code: string; message: string | null } | null;
-    waits: { reason: string; text: string } | null;
+    group_key?: string | null;
+    ordered?: boolean;
+    skip_parked?: boolean;
+    unique_key?: string | null;
+    unique_until?: "started" | "ended" | null;
+    debounce?: string | null;
+    debounce_max?: string | null;
+    blocked?: boolean;
+    waits: { reason: string; text: string; job?: string | null } | null;
     stopping: boolean;
     set_by?: Record<string, string>;
     worker: string | null;
@@ -77,7 +85,9 @@ interface Queue {
     running: number;
     scheduled: number;
     parked: number;
+    blocked?: number;
     oldest_ready_s: number;
+    oldest_waiting_s?: number;
     submitted_per_s: number;
     completed_per_s: number;
     failed_per_s: number;
@@ -85,6 +95,31 @@ interface Queue {
     completed_per_s_1m?: number;
     wait_ms: Times | null;
     run_ms: Times | null;
+}
+
+interface LimitSettings {
+    concurrency: number | null;
+    rate: string | null;
+    burst: number | null;
+    held_until: string | null;
+    held_by: string | null;
+}
+
+interface Limit extends LimitSettings {
+    queue: string | null;
+    kind: string | null;
+    group_key: string | null;
+    each_group: boolean;
+    used: number | null;
+}
+
+interface JobGroup extends LimitSettings {
+    queue: string;
+    group_key: string;
+    active: number;
+    blocked: number;
+    owner: string | null;
+    own_limits: boolean;
 }
 
 interface Failing {

@@ -1,7 +1,7 @@
 // Why a job does not run yet, and what to do about it.
 
 import { path, post } from "./api.js";
-import { Act, Command, html, quoted } from "./parts.js";
+import { Act, Command, html, quoted, visible } from "./parts.js";
 import { link } from "./router.js";
 import { may, useGet } from "./store.js";
 import { counted, when } from "./text.js";
@@ -9,9 +9,14 @@ import { counted, when } from "./text.js";
 /** Shown as what they wait for; with other reasons a job is "ready" to whoever reads a list. */
 const REASONS = ["scheduled", "retry", "paused", "no_worker", "drained", "cannot_start"];
 
+/** Behind "KIND is waiting: ", for jobs that a limit or their group holds back. */
+const HELD = /** @type {Record<string, string>} */ ({
+    limit: "a limit is reached", rate: "a rate limit applies", hold: "a hold is in place",
+    turn: "its group is waiting for its turn", group: "another job of its group goes first" });
+
 /** The word for a job's state, and its shape. @param {Job} job */
-export const stateOf = job =>
-    job.waits && REASONS.includes(job.waits.reason) ? job.waits.reason : job.state;
+export const stateOf = job => job.blocked ? "blocked"
+    : job.waits && REASONS.includes(job.waits.reason) ? job.waits.reason : job.state;
 
 /** Behind "KIND waits: ". @param {Job} job */
 export function waitsFor(job) {
@@ -23,6 +28,7 @@ export function waitsFor(job) {
         behind: "other jobs are ahead",
         restart: "its worker has not reconnected yet",
         cannot_start: "no worker can start its command",
+        ...HELD,
     });
     const reason = job.waits?.reason ?? "behind";
     return texts[reason] ?? job.waits?.text ?? texts.behind;
@@ -106,10 +112,22 @@ function ToDo({ job, workers }) {
     }
 }
 
+/** The broker's own words, which have the figures. @param {{job: Job}} $ */
+function HeldBack({ job }) {
+    const { reason, text = "", job: other } = job.waits ?? {};
+    return html`<${Advice} title="Why it is waiting">
+        <p>${visible(text.charAt(0).toUpperCase() + text.slice(1))}.</p>
+        <p>${other && html`<a class="button" href=${link("job", { id: other })}>${
+            reason === "hold" ? "View the job that set the hold" : "View the job ahead"}</a> `}
+            <a class="button" href=${link("queue", { name: job.queue })}>
+                Limits and groups of ${job.queue}</a></p><//>`;
+}
+
 /** @param {{job: Job}} $ */
 export function Needs({ job }) {
     const { data, error } = useGet("workers", {}, 5000);
     const reason = job.waits?.reason ?? "behind";
+    if (reason in HELD) return html`<${HeldBack} job=${job} />`;
     const failed = ORDER.findIndex(([, reasons]) => reasons.includes(reason));
     const texts = said(job, data ?? []);
     if (!data && !error) texts[2] = "";  // not known yet

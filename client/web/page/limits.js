@@ -1,0 +1,144 @@
+// The limits that apply to a queue, and its groups.
+
+import { call, path } from "./api.js";
+import { write } from "./find.js";
+import { Act, Choice, Field, Figure, html, onEscape, visible } from "./parts.js";
+import { link } from "./router.js";
+import { may, seesAll, useGet } from "./store.js";
+import { count, when } from "./text.js";
+import { useState } from "./vendor/hooks.js";
+
+const PAGE = 20;  // groups
+
+/** @typedef {Partial<Limit>} Draft what a limit is for, and its settings so far */
+
+/** What a limit is for, as /v1/limits takes it. @param {Draft} limit */
+const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
+    : { queue, ...group_key ? { group_key } : each_group && { each_group } };
+
+/** @param {Draft} limit */
+const nameOf = ({ queue, kind, group_key, each_group }) => kind ? `kind ${kind}`
+    : group_key ? `group ${visible(group_key)}` : each_group ? "each group" : `queue ${queue}`;
+
+/** "2 at once, 30/1m" @param {Draft} limit */
+const settings = ({ concurrency, rate, burst }) => [
+    typeof concurrency === "number" && `${count(concurrency)} at once`, rate,
+    burst && `burst ${count(burst)}`].filter(Boolean).join(", ");
+
+/** @param {{queue: string, group: string}} $ */
+export const GroupLink = ({ queue, group }) =>
+    html`<a dir="auto" href=${link("jobs", { q: write({ queue, group, words: [] }) })}>${
+        visible(group)}</a>`;
+
+// ---- setting one ----
+
+/** A wrong number stays text, so that the server can say what is wrong. @param {string} text */
+const setting = text => /^\s*\d{1,15}\s*$/.test(text) ? Number(text) : text.trim() || null;
+
+/** Empty fields remove the settings of an `old` limit, and leave those of any other alone.
+ * @param {{queue: string, old?: Draft, close: () => void}} $ */
+function Form({ queue, old, close }) {
+    const [scope, setScope] = useState("This queue");
+    const [name, setName] = useState("");
+    const [concurrency, setConcurrency] = useState(String(old?.concurrency ?? ""));
+    const [rate, setRate] = useState(old?.rate ?? "");
+    const [burst, setBurst] = useState(String(old?.burst ?? ""));
+    const scopes = /** @type {Record<string, Draft>} */ ({
+        "This queue": { queue }, "Each group": { queue, each_group: true },
+        "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
+    const named = { "One group": "Group", "A kind": "Kind" }[scope];
+    const run = async () => {
+        const given = Object.entries({ concurrency: setting(concurrency),
+            rate: rate.trim() || null, burst: setting(burst) })
+            .filter(([, value]) => old || value !== null);
+        await call("PUT", "limits", {},
+            { ...old ? scopeOf(old) : scopes[scope], ...Object.fromEntries(given) });
+        close();
+    };
+    return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
+        ${!old && html`<${Choice} label="Limit for" words=${Object.keys(scopes)} value=${scope}
+            set=${setScope} />`}
+        <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
+        ${named && html`<div><${Field} name="name" label=${named} value=${name}
+            set=${setName} /></div>`}
+        <${Field} name="concurrency" label="Jobs at once" value=${concurrency}
+            set=${setConcurrency} hint="any number; 0 pauses" />
+        <${Field} name="rate" label="Rate" value=${rate} set=${setRate} hint="none, or 600/1m" />
+        <${Field} name="burst" label="Burst" value=${burst} set=${setBurst}
+            hint="starts that the rate allows at once" />
+        <div><${Act} class="go" run=${run} label="Set limit" />${" "}
+            <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
+}
+
+/** A table's row with the limit's hold and buttons at its end, and the form below it.
+ * @param {{limit: Draft, set: boolean, columns: number, children: any, note?: any}} $ */
+function Row({ limit, set, columns, children, note }) {
+    const [open, setOpen] = useState(false);
+    const { queue, held_until: until, held_by: by } = limit, scope = scopeOf(limit);
+    return html`<tr>${children}
+        <td class="fill">${until && html`<span data-state="paused">held until ${when(until)}${
+            by && html` by job <a href=${link("job", { id: by })}><code>${by}</code></a>`}</span> `
+            }${note}</td>
+        <td class="acts">${until && html`<${Act} label="Lift hold"
+                run=${() => call("PUT", "limits", {}, { ...scope, hold: "0s" })} /> `}
+            ${may("operate") && html`<button class="quiet" aria-expanded=${open}
+                onClick=${() => setOpen(!open)}>${set ? "Change…" : "Limit…"}</button>`}
+            ${set && html`<${Act} class="quiet" label="Remove limit"
+                run=${() => call("DELETE", "limits", scope)} />`}</td></tr>
+        ${open && html`<tr class="more"><td class="fill" colspan=${columns + 2}><${Form}
+            queue=${queue} old=${limit} close=${() => setOpen(false)} /></td></tr>`}`;
+}
+
+// ---- limits ----
+
+/** Those of kinds apply in every queue. @param {{queue: string}} $ */
+export function Limits({ queue }) {
+    const { data } = useGet("limits");  // null: the broker is too old to have any
+    const [open, setOpen] = useState(false);
+    const all = /** @type {Limit[]} */ (data ?? []);
+    const limits = [...all.filter(one => one.queue === queue), ...all.filter(one => one.kind)];
+    if (!data || (!limits.length && !may("operate"))) return null;
+    return html`<div class="head"><h2>Limits</h2>${!limits.length && html`<small>none</small>`}
+            ${may("operate") && html`<button aria-expanded=${open} onClick=${() => setOpen(!open)}>
+                New limit…</button>`}</div>
+        ${open && html`<${Form} queue=${queue} close=${() => setOpen(false)} />`}
+        ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
+            limits.map(limit => html`<${Row} key=${nameOf(limit)} limit=${limit} columns=${2}
+                set=${settings(limit) !== ""} note=${limit.used !== null &&
+                    html`<small>${count(limit.used)} running</small>`}>
+                <th scope="row">${nameOf(limit)}${limit.kind &&
+                    html`<small>, in all queues</small>`}</th>
+                <td>${settings(limit)}</td><//>`)}</tbody></table>`}`;
+}
+
+// ---- groups ----
+
+/** @param {{group: JobGroup}} $ */
+function Group({ group }) {
+    const { queue, group_key: name, owner, own_limits: own } = group;
+    return html`<${Row} limit=${group} set=${own} columns=${4} note=${owner && html`<small>in order,
+            at job <a href=${link("job", { id: owner })}><code>${owner}</code></a></small>`}>
+        <th scope="row" class="long"><${GroupLink} queue=${queue} group=${name} /></th>
+        <${Figure} of=${group.active} unit="active" /><${Figure} of=${group.blocked}
+            unit="blocked" />
+        <td>${own ? settings(group) : settings(group) && html`<small>${settings(group)}</small>`
+            }</td><//>`;
+}
+
+/** @param {{queue: string}} $ */
+export function Groups({ queue }) {
+    const [pages, setPages] = useState([""]);  // the name after which each one begins
+    const { data } = useGet(path("queues", queue, "groups"), { after: pages.at(-1), limit: PAGE });
+    const groups = /** @type {JobGroup[]} */ (data?.groups ?? []);
+    if (!groups.length && !data?.next && pages.length === 1) return null;
+    return html`<div class="head"><h2>Groups</h2>${(data?.next || pages.length > 1) && html`<div>
+            <button disabled=${pages.length === 1} onClick=${() => setPages(pages.slice(0, -1))}>
+                Previous</button>${" "}
+            <button disabled=${!data?.next} onClick=${() => setPages([...pages, data.next])}>
+                Next</button></div>`}</div>
+        <table class="stack" aria-label="Groups"><thead><tr><th>Group</th>
+            <th class="n" title="Ready or running">Active</th><th class="n">Blocked</th>
+            <th>Limit</th><td></td><td></td></tr></thead>
+        <tbody>${groups.map(group => html`<${Group} key=${group.group_key} group=${group} />`)
+            }</tbody></table>`;
+}

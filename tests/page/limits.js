@@ -1,0 +1,83 @@
+// Limits and groups, from Home to the job that blocks a group: node limits.js URL PARKED BEHIND
+import assert from "node:assert/strict";
+import { browse, faults } from "./browser.js";
+
+const [, , address, parked, behind] = process.argv;
+const ODD = '<b>Müller & "Söhne"</b> \\u202e/?#%+';
+
+await browse(address, async page => {
+    const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
+    const link = name => page.getByRole("link", { name, exact: true });
+    const press = (name, within = page) => within.getByRole("button", { name }).click();
+    const fill = (name, text) => page.getByRole("combobox", { name, exact: true }).fill(text);
+    const row = text => page.getByRole("row").filter({ hasText: text });
+    const shown = () => new URL(page.url()).searchParams.get("id");
+
+    // The failed job and its group need somebody; a limit does not, however long it has applied.
+    await page.route("**/v1/queues", async route => {
+        const response = await route.fetch(), queues = await response.json();
+        await route.fulfill({ response, json: queues.map(one =>
+            ({ ...one, ready: 500, oldest_ready_s: 600, submitted_per_s: 9 })) });
+    });
+    await page.reload();
+    await link(`Group ${ODD} in default is blocked by a failed job`).waitFor();
+    await heading("2 things need attention");
+    await row("held back").waitFor();
+    await page.unrouteAll({ behavior: "wait" });
+
+    await link("default").click();
+    await heading("22 jobs are held back in default");
+    await link("tenant-18").waitFor();
+    await press("Next");
+    await link("tenant-20").waitFor();
+    await press("Previous");
+
+    await press("New limit…");
+    await fill("Jobs at once", "3");
+    await fill("Rate", "5");
+    await press("Set limit");
+    await page.getByRole("alert").filter({ hasText: "rate: " }).waitFor();
+    await page.setViewportSize({ width: 390, height: 900 });
+    assert.deepEqual(await faults(page), []);
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await fill("Rate", "600/1m");
+    await press("Set limit");
+    await press("Change…", row("3 at once, 600/1m"));
+    await fill("Jobs at once", "");
+    await press("Set limit");
+    await row("3 at once").waitFor({ state: "detached" });
+    await press("Remove limit", row("600/1m"));
+    await row("600/1m").waitFor({ state: "detached" });
+    await press("Lift hold", row("kind none"));
+    await row("kind none").waitFor({ state: "detached" });
+
+    // A group leads to its jobs. Blocked ones are not scheduled ones.
+    await link(ODD).click();
+    await heading(`2 jobs of group ${ODD} in default`);
+    await page.keyboard.press("j");
+    await link("1 scheduled").click();
+    await heading("1 scheduled job");
+    await link("22 blocked").click();
+    await heading("22 blocked jobs");
+    await row(behind).getByRole("link", { name: "good" }).click();
+    await heading("good is waiting: another job of its group goes first");
+    await page.getByText(/is parked/).waitFor();
+    await link("View the job ahead").click();
+    await page.getByText("doc:42, until started").waitFor();
+    assert.equal(shown(), parked);
+
+    await press("Run again…");
+    await press("Run bad again");
+    await heading(/^bad is waiting/);
+    await page.getByText(`${ODD}, in order`).waitFor();
+    await page.getByText("doc:42, until started").waitFor();
+
+    await link(ODD).click();
+    await press("New job…");
+    await fill("Kind", "good");
+    await page.getByLabel("In order within its group").check();
+    await press("Run good");
+    await heading(/^good is waiting/);
+    await page.getByText(`${ODD}, in order`).waitFor();
+}, { expected: /status of 400/ });
