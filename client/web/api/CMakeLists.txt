@@ -2,5 +2,5 @@
 target_sources(
   muster_web PRIVATE
   backfill.c bulk.c error_groups.c error_normalize.c error_summary.c job_control.c
-  job_control_by_id.c jobs.c login_session.c metrics.c metrics_overdue.c metrics_text.c schedules.c
-  stats.c submit.c)
+  job_control_by_id.c jobs.c limits.c login_session.c metrics.c metrics_overdue.c metrics_text.c
+  schedules.c stats.c submit.c)

@@ -119,6 +119,7 @@ void web_delete(struct request *r)
 /* An order is carried out in slices, so that the brokers can serve others in between. */
 struct order {
     struct muster_filter filter;      /* borrows from the request */
+    const char *group_key;            /* the same; NULL: any */
     enum muster_parked_action action; /* 0: cancel */
     uint64_t count, running;
     struct ask slice; /* the current one */
@@ -182,6 +183,8 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
     struct order *o = r->state;
     o->slice =
         o->action ? ask_parked_all(o->action, &o->filter) : ask_cancel_all(&o->filter, before);
+    if (o->group_key) /* only cancelling has it */
+        o->slice.request.cancel.group_key = slice_str(o->group_key);
     pending_ask(r, &o->slice, on_slice);
 }
 
@@ -189,10 +192,12 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
 static void order_all(struct request *r, enum muster_parked_action action)
 {
     struct muster_filter filter = {0};
+    const char *group_key;
     bool all = false;
-    if (job_control_by_id(r, action) || !param_filter(r, &filter) || !param_flag(r, "all", &all))
+    if (job_control_by_id(r, action) || !param_filter(r, &filter) || !param_flag(r, "all", &all) ||
+        !param_group_key(r, "group_key", &group_key))
         return;
-    if (!filter.queue && !filter.kind && !all) {
+    if (!filter.queue && !filter.kind && !group_key && !all) {
         problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
         return;
     }
@@ -203,7 +208,7 @@ static void order_all(struct request *r, enum muster_parked_action action)
         problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    *o = (struct order){.filter = filter, .action = action};
+    *o = (struct order){.filter = filter, .group_key = group_key, .action = action};
     r->state = o;
     r->on_end = order_free;
     ask_slice(r, NULL);

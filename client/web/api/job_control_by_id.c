@@ -256,6 +256,8 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
 {
     static const char *const keys[] = {"priority",      "max_attempts", "backoff", "run_timeout",
                                        "total_timeout", "stall",        "meta"};
+    static const char *const flow[] = {"group_key",    "ordered",  "skip_parked", "unique_key",
+                                       "unique_until", "debounce", "debounce_max"};
     struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);
@@ -267,6 +269,9 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
         if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
             wire_raw(put_key(&line, keys[i]), value);
     }
+    for (size_t i = 0; i < sizeof flow / sizeof *flow; i++)
+        if (field_text(job, flow[i]).len || field_bool(job, flow[i], false))
+            wire_raw(put_key(&line, flow[i]), field_value(job, flow[i]));
     wire_map_end(&line);
     if (redact_to_json(buf_slice(map), out) || buf_append(out, "\n", 1))
         out->error = out->error ? out->error : MUSTER_EPROTO;

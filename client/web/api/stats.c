@@ -28,24 +28,10 @@ void web_stats(struct request *r)
     pending_ask(r, &a, answer_body);
 }
 
-static void tell_queues(struct request *r, int error, muster_reply_t *reply)
-{
-    struct slice all = reply_body(reply);
-    struct buf list;
-    if (error || grant_is_whole(&r->grant)) {
-        answer_body(r, error, reply);
-        return;
-    }
-    buf_init(&list, all.len + 8);
-    token_scope_list(r, all, &list);
-    answer_value(r, 200, buf_slice(&list));
-    buf_fini(&list);
-}
-
 void web_queues(struct request *r)
 {
     struct ask a = ask_queues();
-    pending_ask(r, &a, tell_queues);
+    pending_ask(r, &a, token_scope_answer);
 }
 
 void web_workers(struct request *r)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/lib/limits.h"
 #include "client/web/http/problem.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
@@ -96,6 +97,15 @@ static bool is_name(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     return !*ret || name_valid(slice_str(*ret)) || refuse(r, name, *ret, NAME_RULE);
+}
+
+bool param_group_key(struct request *r, const char *name, const char **ret)
+{
+    *ret = http_param(r, name);
+    const char *fault = *ret ? group_key_fault(*ret) : NULL;
+    if (fault)
+        problem(r, MUSTER_EINVAL, "%s: %s", name, fault);
+    return !fault;
 }
 
 bool param_filter(struct request *r, struct muster_filter *ret)

@@ -23,6 +23,8 @@ bool param_flag(struct request *r, const char *name, bool *ret);
 bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint64_t *ret_ms);
 /* A time such as 2026-11-22T09:15:00Z; unchanged if missing. */
 bool param_time(struct request *r, const char *name, uint64_t *ret_unix_ms);
+/* The name of a group; NULL if missing. */
+bool param_group_key(struct request *r, const char *name, const char **ret);
 /* `state`, `queue` and `kind`. */
 bool param_filter(struct request *r, struct muster_filter *ret);
 

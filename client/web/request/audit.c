@@ -17,7 +17,7 @@
 
 #define KEPT        500
 #define FIRST       100 /* default limit of the answer */
-#define PARAM_BYTES 160
+#define PARAM_BYTES 512 /* a limit fits, with its queue and group */
 
 struct order {
     uint64_t at_ms;
@@ -36,18 +36,23 @@ static struct {
     size_t open;
 } audit; /* only used by one thread */
 
+static void keep_params(struct order *o, const struct http_param *params, size_t count)
+{
+    size_t used = 0;
+    for (size_t i = 0; i < count && used < sizeof o->params; i++)
+        if (strcmp(params[i].name, "token") != 0)
+            used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
+                                     used ? " " : "", params[i].name, params[i].value);
+}
+
 void audit_add(const struct request *r)
 {
     struct order *o = &audit.orders[audit.count++ % KEPT];
-    size_t used = 0;
     audit.open += o->open ? 0 : 1;
     *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
     (void)snprintf(o->who, sizeof o->who, "%s", grant_name(&r->grant));
     (void)snprintf(o->name, sizeof o->name, "%s", r->name);
-    for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)
-        if (strcmp(r->params[i].name, "token") != 0)
-            used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
-                                     used ? " " : "", r->params[i].name, r->params[i].value);
+    keep_params(o, r->params, r->param_count);
 }
 
 /* Returns the record of this request; NULL if it is not an order. */
@@ -72,6 +77,15 @@ void audit_jobs(const struct request *r, const uint64_t *ids, size_t count)
     log_line("info", "audit: jobs token=%s count=%zu first=%s", o->who, count, o->name);
 }
 
+void audit_body(const struct request *r, const struct http_param *params, size_t count)
+{
+    struct order *o = find(r);
+    if (!o)
+        return;
+    keep_params(o, params, count);
+    log_line("info", "audit: body token=%s %s", o->who, o->params);
+}
+
 void audit_end(const struct request *r)
 {
     struct order *o = find(r);
@@ -83,12 +97,12 @@ void audit_end(const struct request *r)
 }
 
 /* For "/v1/queues/{NAME}/pause", the order is "pause" and the subject "queues". For
- * "/v1/schedules/{NAME}", the order is the method. */
+ * "/v1/limits", the order is the method. */
 static void write_order(const struct order *o, struct buf *out)
 {
     char time[TIME_TEXT_BYTES];
-    const char *about = o->route->path + strlen("/v1/"), *what = strrchr(about, '/') + 1;
-    what = *what == '{' ? o->route->method : what;
+    const char *about = o->route->path + strlen("/v1/"), *last = strrchr(about, '/');
+    const char *what = last && last[1] != '{' ? last + 1 : o->route->method;
     time_format(o->at_ms, time);
     struct map_writer m = wire_map_begin(out);
     wire_cstr(put_key(&m, "time"), time);

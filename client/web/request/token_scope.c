@@ -32,6 +32,15 @@ bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *
     return false;
 }
 
+bool token_scope_queue(struct request *r, const char *queue)
+{
+    char why[ACCESS_WHY_BYTES];
+    if (check_queue(r, slice_str(queue), why, sizeof why))
+        return true;
+    problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
 /* ---- routes without a queue ---- */
 
 bool token_scope_all(struct request *r, const char *what)
@@ -77,6 +86,20 @@ void token_scope_list(const struct request *r, struct slice array, struct buf *t
     wire_array(to, count);
     while (next_in_scope(r, &copied, &entry))
         wire_raw(to, entry);
+}
+
+void token_scope_answer(struct request *r, int error, muster_reply_t *reply)
+{
+    struct slice all = reply_body(reply);
+    struct buf list;
+    if (error || grant_is_whole(&r->grant)) {
+        answer_body(r, error, reply);
+        return;
+    }
+    buf_init(&list, all.len + 8);
+    token_scope_list(r, all, &list);
+    answer_value(r, 200, buf_slice(&list));
+    buf_fini(&list);
 }
 
 /* ---- watch tokens ---- */

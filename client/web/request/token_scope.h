@@ -9,6 +9,8 @@
 
 /* Whether a job from a reply exists and is in one of the token's queues. */
 bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply);
+/* For a queue that the body names. */
+bool token_scope_queue(struct request *r, const char *queue);
 /* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
  * are". */
 bool token_scope_all(struct request *r, const char *what);
@@ -17,6 +19,8 @@ bool token_scope_submit(const struct request *r, const struct new_job *job, char
                         size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
 void token_scope_list(const struct request *r, struct slice array, struct buf *to);
+/* For pending_ask(): answers with such an array, or the error. */
+void token_scope_answer(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */
 void token_scope_watched(struct slice job, struct buf *to);
 

@@ -145,6 +145,13 @@ class Api(WebCase):
         self.call("history", 400, query="?span=1w")
         self.call("pause", 200, NAME="default")
         self.call("resume", 200, NAME="default")
+        limit = {"queue": "default", "each_group": True, "concurrency": 0, "rate": "5/s"}
+        self.call("limit_set", 200, body=limit)
+        self.call("submit", 201, body={"kind": "good", "group_key": "g", "unique_key": "u"})
+        self.assertTrue(self.call("jobs", 200, query="?group_key=g")["jobs"])
+        self.assertTrue(self.call("groups", 200, NAME="default")["groups"])
+        self.assertTrue(self.call("limits", 200))
+        self.call("limit_unset", 200, query="?queue=default&each_group=true")
         self.call("workers", 200)
         self.assertTrue(self.call("drain", 200, NAME="worker")[0]["drained"])
         self.assertFalse(self.call("worker_resume", 200, NAME="worker")[0]["drained"])

@@ -130,6 +130,11 @@ class Examples(PageCase):
         lines = (self.cluster.folder / "failed.ndjson").read_text()
         self.assertEqual(json.loads(lines), {"kind": "bad", "queue": "default", "args": 4})
 
+    def test_limits(self):
+        limit, _, page, removed = map(json.loads, self.shell("limits").splitlines())
+        self.assertEqual((limit["rate"], page["groups"][0]["concurrency"], removed["rate"]),
+                         ("30/1m", 2, None))
+
     def test_page(self):
         if not shutil.which("node"):
             self.skipTest("there is no node")

@@ -1,0 +1,179 @@
+/* limits.c: lists, sets and removes limits, and lists the groups of a queue. */
+#include "client/lib/limits.h"
+
+#include <stdio.h>
+
+#include "client/web/http/params.h"
+#include "client/web/request/audit.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/token_scope.h"
+#include "client/web/routes.h"
+#include "proto/base/limits.h"
+#include "proto/base/text/nearest.h"
+#include "proto/wire/map_writer.h"
+
+#define NUMBER_BYTES 24
+
+void web_limits(struct request *r)
+{
+    struct ask a = ask_limits();
+    pending_ask(r, &a, token_scope_answer);
+}
+
+/* ---- changing one ---- */
+
+/* Answers with the limit as it is afterwards. */
+static void change(struct request *r, const struct muster_limit *limit)
+{
+    char why[LIMIT_WHY_SIZE];
+    struct msg_limit_set set;
+    if (limit_read(limit, false, &set, why)) {
+        problem(r, MUSTER_EINVAL, "%s", why);
+        return;
+    }
+    if (limit->kind ? !token_scope_all(r, "the limit of a kind is for jobs")
+                    : !token_scope_queue(r, limit->queue))
+        return;
+    struct ask a = ask_limit_set(&set);
+    pending_ask(r, &a, answer_body);
+}
+
+void web_limit_unset(struct request *r)
+{
+    struct muster_limit limit = {.queue = http_param(r, "queue"),
+                                 .kind = http_param(r, "kind"),
+                                 .group_key = http_param(r, "group_key"),
+                                 .concurrency = "none",
+                                 .rate = "none",
+                                 .burst = "none",
+                                 .hold = "none"};
+    if (param_flag(r, "each_group", &limit.each_group))
+        change(r, &limit);
+}
+
+/* A key of the body, and where its value goes. */
+struct key {
+    const char *name;
+    const char **text; /* or */
+    bool *flag;        /* neither: it is ignored, so that an answer can be sent back */
+    const char *null;  /* what null stands for */
+    char number[NUMBER_BYTES];
+};
+
+/* Returns false after answering. */
+static bool read_value(struct request *r, struct key *key, const json_t *value)
+{
+    const char *text = json_is_null(value) ? key->null : json_string_value(value);
+    if (json_is_integer(value) && key->null) {
+        (void)snprintf(key->number, sizeof key->number, "%lld", json_integer_value(value));
+        text = key->number;
+    }
+    bool fits =
+        key->flag ? json_is_boolean(value) : text && strlen(text) >= json_string_length(value);
+    if (!fits && !json_is_null(value) && (key->text || key->flag)) {
+        problem(r, MUSTER_EINVAL, "%s must be %s", key->name,
+                key->flag   ? "true or false"
+                : key->null ? "a whole number, text or null"
+                            : "text without NUL characters");
+        return false;
+    }
+    if (key->flag)
+        *key->flag = json_is_true(value);
+    else if (key->text)
+        *key->text = text;
+    return true;
+}
+
+/* Returns false after answering. */
+static bool read_pair(struct request *r, struct key *keys, const char *name, const json_t *value)
+{
+    struct nearest best;
+    char hint[NEAREST_HINT_SIZE];
+    nearest_init(&best, slice_str(name));
+    for (struct key *key = keys; key->name; key++) {
+        if (strcmp(key->name, name) == 0)
+            return read_value(r, key, value);
+        nearest_offer(&best, key->name);
+    }
+    problem(r, MUSTER_EINVAL, "unknown key \"%.100s\"%s", name,
+            nearest_hint(nearest_close(&best), hint));
+    return false;
+}
+
+static void set_from(struct request *r, json_t *body)
+{
+    struct muster_limit limit = {0};
+    struct key keys[] = {{.name = "queue", .text = &limit.queue},
+                         {.name = "kind", .text = &limit.kind},
+                         {.name = "group_key", .text = &limit.group_key},
+                         {.name = "each_group", .flag = &limit.each_group},
+                         {.name = "concurrency", .text = &limit.concurrency, .null = "none"},
+                         {.name = "rate", .text = &limit.rate, .null = "none"},
+                         {.name = "burst", .text = &limit.burst, .null = "none"},
+                         {.name = "hold", .text = &limit.hold, .null = "none"},
+                         {.name = "used"},
+                         {.name = "held_until"},
+                         {.name = "held_by"},
+                         {0}};
+    struct http_param told[sizeof keys / sizeof *keys];
+    size_t count = 0;
+    for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
+        if (!read_pair(r, keys, json_object_iter_key(at), json_object_iter_value(at)))
+            return;
+    for (const struct key *key = keys; key->name; key++)
+        if (key->text ? *key->text != NULL : key->flag && *key->flag)
+            told[count++] = (struct http_param){key->name, key->text ? *key->text : "true"};
+    audit_body(r, told, count);
+    change(r, &limit);
+}
+
+void web_limit_set(struct request *r)
+{
+    char why[256] = "";
+    struct buf packed;
+    buf_init(&packed, r->body.len * 3 + 64);
+    int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
+    json_t *body = error ? NULL : msgpack_to_jansson(buf_slice(&packed));
+    buf_fini(&packed);
+    if (error && r->body.len)
+        problem(r, error, "%s", why);
+    else if (!json_is_object(body))
+        problem(r, MUSTER_EINVAL,
+                "the body must be an object such as {\"queue\": \"mail\", \"concurrency\": 20}");
+    else
+        set_from(r, body);
+    json_decref(body);
+}
+
+/* ---- groups ---- */
+
+/* {"groups": [...], "next": NAME}: `next` continues the list as `after`, or is null. */
+static void tell_groups(struct request *r, int error, muster_reply_t *reply)
+{
+    struct buf out;
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return;
+    }
+    buf_init(&out, reply_body(reply).len + KEY_MAX_BYTES + 64);
+    struct map_writer map = wire_map_begin(&out);
+    wire_raw(put_key(&map, "groups"), reply_body(reply));
+    put_cstr(&map, "next", muster_reply_more(reply, NULL) ? muster_reply_after_name(reply) : NULL);
+    wire_map_end(&map);
+    answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
+}
+
+void web_groups(struct request *r)
+{
+    struct muster_group_filter filter = {.queue = r->name};
+    uint64_t limit = LIST_DEFAULT;
+    if (!param_path_name(r, "a queue's name") ||
+        !param_group_key(r, "group_key", &filter.group_key) ||
+        !param_group_key(r, "after", &filter.after) || !param_flag(r, "limited", &filter.limited) ||
+        !param_number(r, "limit", 1, LIST_MAX, &limit))
+        return;
+    filter.limit = (uint32_t)limit;
+    struct ask a = ask_groups(&filter);
+    pending_ask(r, &a, tell_groups);
+}

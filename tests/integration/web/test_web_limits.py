@@ -1,0 +1,148 @@
+"""Limits, groups and unique jobs through muster web: its calls, its metrics and its page."""
+import json
+import re
+import signal
+from urllib.parse import urlencode
+
+from lib.main import main
+from lib.page import PageCase
+from lib.programs import wait_for
+from lib.web_access import TokenCase
+
+ODD = '<b>Müller & "Söhne"</b> \u202e/?#%+'  # a group's name is any text
+
+WRONG = (
+    ("", "must be an object"),
+    ("[1]", "must be an object"),
+    ("{", "line 1"),
+    ({"concurrency": 1}, "needs queue or kind"),
+    ({"queue": "q"}, "nothing to set"),
+    ({"queue": "q", "kind": "k", "concurrency": 1}, "not both"),
+    ({"queue": "q q", "concurrency": 1}, "not a valid name"),
+    ({"queue": 5, "concurrency": 1}, "queue must be text"),
+    ({"queue": "q", "concurency": 1}, 'did you mean "concurrency"'),
+    ({"queue": "q", "group": "g", "rate": "1/s"}, 'did you mean "group_key"'),
+    ({"queue": "q", "concurrency": -1}, "from 0 to"),
+    ({"queue": "q", "concurrency": 1.5}, "concurrency must be"),
+    ({"queue": "q", "concurrency": 1, "rate": 5}, "rate: "),
+    ({"queue": "q", "rate": "5/0s"}, "rate: "),
+    ({"queue": "q", "burst": 5}, "rate"),
+    ({"queue": "q", "hold": "25h"}, "hold: "),
+    ({"queue": "q", "each_group": "yes", "rate": "1/s"}, "true or false"),
+    ({"queue": "q", "group_key": "g" * 300, "rate": "1/s"}, "256 bytes"),
+    ({"queue": "q", "group_key": "", "rate": "1/s"}, "empty"),
+    ({"queue": "q", "group_key": "a\0b", "rate": "1/s"}, "group_key"),
+)
+
+
+class Calls(TokenCase):
+    def ask(self, method, path, body=None, **headers):
+        return super().ask(method, path, body, **(headers or self.by("operate")))
+
+    def put(self, body, status=200, **headers):
+        return self.expect(status, self.ask("PUT", "/v1/limits", body, **headers))
+
+    def delete(self, status=200, who="operate", **scope):
+        return self.expect(status, self.ask("DELETE", f"/v1/limits?{urlencode(scope)}",
+                                            **self.by(who)))
+
+    def job(self, **job):
+        return self.post("/v1/jobs", {"kind": "hold", **job}, 201)["id"]
+
+    def metrics(self):
+        return re.sub(r'broker="[^"]*",?', "", self.get("/metrics").body).splitlines()
+
+    def test_limits(self):
+        for body, words in WRONG:
+            with self.subTest(body):
+                self.refused(self.ask("PUT", "/v1/limits", body), 400, "invalid", words)
+        self.delete(400)
+        self.assertEqual(self.get("/v1/limits"), [])
+
+        self.put({"queue": "default", "concurrency": 1, "rate": "600/1m"})
+        limit = self.put({"queue": "default", "rate": None})
+        self.assertEqual((limit["concurrency"], limit["rate"]), (1, None))
+        self.assertEqual(self.put(limit), limit, "an answer can be sent back")
+        self.assertTrue(self.put({"kind": "good", "concurrency": 7, "hold": "1h"})["held_until"])
+        self.assertIsNone(self.put({"kind": "good", "hold": "0s"})["held_until"])
+        self.put({"queue": "default", "each_group": True, "concurrency": 9})
+        self.wait_state(self.job(), "running")
+        self.assertEqual(self.get(f"/v1/jobs/{self.job()}")["waits"]["reason"], "limit")
+        lines = self.metrics()
+        self.assertEqual([line for line in lines if line.startswith("muster_limit_")], [
+            'muster_limit_used{queue="default"} 1', 'muster_limit_used{kind="good"} 0',
+            'muster_limit_max{queue="default"} 1', 'muster_limit_max{kind="good"} 7'])
+        self.assertIn('muster_queue_oldest_waiting_seconds{queue="default"} 0', lines)
+        self.assertIn('muster_holds_total{queue="default"} 0', lines)
+
+        self.delete(kind="good")
+        removed, last = self.get("/v1/orders?limit=2")
+        self.assertEqual((removed["about"], removed["what"], removed["params"]),
+                         ("limits", "DELETE", "kind=good"))
+        self.assertEqual(last["params"], "queue=default each_group=true concurrency=9")
+        self.assertIn(f"token=operate {last['params']}", self.web.log())
+
+        # A token for some queues neither sees nor changes the others, or kinds.
+        self.put({"kind": "good", "concurrency": 7})
+        self.make_token("shop", "--role", "operate", "--queue", "shop.*")
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
+        shop, before = self.by("shop"), self.get("/v1/limits")
+        for scope in {"queue": "default"}, {"kind": "good"}, {"queue": "default", "group_key": "g"}:
+            self.put({**scope, "concurrency": 0}, 403, **shop)
+            self.delete(403, "shop", **scope)
+        self.get("/v1/queues/default/groups", 403, **shop)
+        self.post("/v1/jobs/cancel?group_key=g", status=403, **shop)
+        self.assertEqual(self.get("/v1/limits"), before)
+        own = self.put({"queue": "shop.a", "concurrency": 2}, **shop)
+        self.assertEqual(self.get("/v1/limits", **shop), [own])
+        self.cluster.open_gate()
+
+    def test_groups(self):
+        self.put({"queue": "default", "each_group": True, "concurrency": 0})
+        self.put({"queue": "default", "group_key": ODD, "concurrency": 0, "rate": "5/s"})
+        odd = self.job(group_key=ODD, ordered=True, unique_key="u", unique_until="ended")
+        other = self.job(group_key="b")
+        self.assertIn('muster_jobs{queue="default",state="blocked"} 2', self.metrics())
+
+        def groups(**query):
+            page = self.get(f"/v1/queues/default/groups?{urlencode(query)}")
+            return [group["group_key"] for group in page["groups"]], page["next"]
+        self.assertEqual(groups(limit=1), ([ODD], ODD))
+        self.assertEqual(groups(after=ODD), (["b"], None))
+        self.assertEqual(groups(limited="true"), ([ODD], None))
+        self.assertEqual(groups(group_key="b"), (["b"], None))
+        for path in ("queues/default/groups?limit=0", "queues/q%20q/groups", "jobs?group_key=",
+                     f"queues/default/groups?after={'g' * 300}", f"jobs?group_key={'g' * 300}"):
+            self.get(f"/v1/{path}", 400)
+        self.post("/v1/jobs/cancel?queue=default&group_key=", status=400)
+
+        self.assertEqual(json.loads(self.ask("POST", "/v1/jobs/export", {"ids": [odd]}).body), {
+            "kind": "hold", "queue": "default", "args": {}, "group_key": ODD, "ordered": True,
+            "unique_key": "u", "unique_until": "ended"})
+        query = urlencode({"group_key": ODD})
+        self.assertEqual([job["id"] for job in self.get(f"/v1/jobs?{query}")["jobs"]], [odd])
+        self.assertEqual(self.post(f"/v1/jobs/cancel?{query}")["cancelled"], 1)
+        self.assertTrue(self.get(f"/v1/jobs/{other}")["blocked"])
+        self.delete(queue="default", group_key=ODD)
+        self.assertEqual(groups(), (["b"], None))
+
+
+class Page(PageCase):
+    def test_page(self):
+        def job(**told):
+            return self.post("/v1/jobs", {"kind": "good", **told}, 201)["id"]
+        failed = job(kind="bad", group_key=ODD, ordered=True, max_attempts=1, unique_key="doc:42")
+        behind = job(group_key=ODD, ordered=True)
+        job(delay="1h")
+        self.wait_state(failed, "parked")
+        for limit in {"each_group": True, "concurrency": 0}, {"group_key": ODD, "concurrency": 1}:
+            self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", **limit}))
+        self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "none", "hold": "1h"}))
+        self.ask("POST", "/v1/jobs/bulk", "".join(
+            f'{{"kind": "good", "group_key": "tenant-{i:02}"}}\n' for i in range(21)))
+        self.browse("limits.js", failed, behind)
+
+
+if __name__ == "__main__":
+    main(browser=True)
