@@ -143,16 +143,13 @@ static void say_owner(const struct telling *t)
 {
     char due[TIME_TEXT_BYTES];
     const struct job_head *owner = &t->view->group->first;
-    const struct job *job = job_find(t->core, owner->id);
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
         say_behind(t, "is parked: retry or delete it", "");
     else if (owner->state == JOB_SCHEDULED)
         say_behind(t, "goes first, and its next attempt is at ", due);
-    else if (job && job->place == PLACE_OUT)
-        say_behind(t, "is running, and has to end first", "");
     else if (!say_stuck_kind(t))
-        say_behind(t, "goes first, and has to end", "");
+        say_behind(t, "is ready or running, and has to end first", "");
 }
 
 /* Nothing in the group keeps its first job back. */

@@ -108,7 +108,9 @@ static void compare_counters(struct verify *v)
         compare(v, q, "blocked", c->blocked, q->blocked);
         compare(v, q, "parked", c->parked, q->parked);
         compare(v, q, "bytes of parked jobs", q->record.parked_bytes, q->parked_bytes);
-        verify_balances(v, q);
+        compare(v, q, "blocked in lines", c->blocked, q->in_lines);
+        if (q->balance.active || q->balance.blocked || q->balance.reserved)
+            verify_problem(v, TABLE_QUEUE, q->name, "one of its groups miscounts its jobs");
     }
     at = 0;
     for (const struct lane_tally *l; (l = idmap_next(&v->lanes, &at, NULL)) != NULL;) {
@@ -258,7 +260,9 @@ static int check_key(struct verify *v, struct slice key, struct slice value)
     struct key_record r;
     bool good = key.len && memchr(key.data, 0, key.len) && frame_open(TABLE_KEY, key, value, &d) &&
                 key_decode(&d, &r);
-    return good ? verify_unique_key(v, key, r.id) : verify_damaged(v, TABLE_KEY, key);
+    if (!good)
+        return verify_damaged(v, TABLE_KEY, key);
+    return key.data[0] == UNIQUE_KEY_MARK ? verify_unique_key(v, key, r.id) : 0;
 }
 
 static int check_checkpoint(struct verify *v, struct slice key, struct slice value)
@@ -343,6 +347,8 @@ static void forget_tallies(struct verify *v)
 int verify_records(struct verify *v)
 {
     int error = 0;
+    struct store reader = {.engine = v->engine};
+    v->reader = &reader;
     idmap_init(&v->lanes);
     strmap_init(&v->queues);
     strmap_init(&v->schedules);
@@ -351,5 +357,6 @@ int verify_records(struct verify *v)
     if (!error)
         compare_counters(v);
     forget_tallies(v);
+    v->reader = NULL;
     return error;
 }

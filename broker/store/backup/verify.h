@@ -24,6 +24,7 @@ struct verify {
     uint8_t store_id[16];
 
     /* internal; verify_records() starts and ends with them empty */
+    struct store *reader; /* has only the engine, for the functions that read rows */
     struct idmap lanes;   /* number -> struct lane_tally */
     struct strmap queues; /* name -> struct queue_tally */
     uint64_t id_seen;     /* the highest id or sequence number */
@@ -56,7 +57,6 @@ void verify_saw_id(struct verify *v, uint64_t id);
  * reported when its own table is checked. */
 int verify_look_up(struct verify *v, enum table table, struct slice key, struct dec *ret,
                    bool *ret_good);
-int verify_look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good);
 
 /* Reports that the row cannot be decoded. Returns 0. */
 int verify_damaged(struct verify *v, enum table table, struct slice key);
@@ -70,8 +70,7 @@ struct queue_tally {
     struct slice name; /* owned */
     bool has_row;
     struct queue_record record;
-    uint64_t ready, scheduled, blocked, parked, parked_bytes;
-    struct limit each_group;
+    uint64_t ready, scheduled, blocked, in_lines, parked, parked_bytes;
     struct {
         uint64_t active, blocked, reserved;
     } balance; /* between its jobs and its groups; see verify_flow.c */
@@ -102,9 +101,8 @@ int verify_line(struct verify *v, struct slice key, struct slice value);
 int verify_turn(struct verify *v, struct slice key, struct slice value);
 int verify_stopping(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
-int verify_job_in_group(struct verify *v, struct slice key, const struct record *job);
+int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
+                        struct queue_tally *q);
 int verify_unique_key(struct verify *v, struct slice key, uint64_t id);
-/* Call this after all tables. */
-void verify_balances(struct verify *v, const struct queue_tally *q);
 
 #endif

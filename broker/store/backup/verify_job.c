@@ -19,7 +19,7 @@ int verify_look_up(struct verify *v, enum table table, struct slice key, struct 
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int verify_look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good)
+static int look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good)
 {
     struct key k;
     struct dec d;
@@ -42,7 +42,7 @@ static int check_reference(struct verify *v, struct slice key, uint64_t id)
 {
     struct record job;
     bool good;
-    int error = verify_look_up_job(v, id, &job, &good);
+    int error = look_up_job(v, id, &job, &good);
     if (error)
         return error;
     const struct job_head *h = &job.head;
@@ -144,7 +144,7 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     v->scheduled += h->state == JOB_SCHEDULED;
     v->parked += h->state == JOB_PARKED;
     int error = check_place(v, key, h);
-    return error ? error : verify_job_in_group(v, key, &r);
+    return error ? error : verify_job_in_group(v, key, &r, lane->queue);
 }
 
 int verify_due(struct verify *v, struct slice key, struct slice value)
@@ -154,7 +154,7 @@ int verify_due(struct verify *v, struct slice key, struct slice value)
     bool good;
     if (key.len != 16 || !frame_open(TABLE_DUE, key, value, &d))
         return verify_damaged(v, TABLE_DUE, key);
-    int error = verify_look_up_job(v, key_u64_at(key, 8), &r, &good);
+    int error = look_up_job(v, key_u64_at(key, 8), &r, &good);
     if (!error && (!good || r.head.state != JOB_SCHEDULED || r.head.flags & JOB_BLOCKED ||
                    r.head.due_ms != key_u64_at(key, 0)))
         verify_problem(v, TABLE_DUE, key, "no job is due then");
@@ -171,7 +171,7 @@ int verify_parked(struct verify *v, struct slice key, struct slice value)
     if (key.len != 8 || !frame_open(TABLE_PARKED, key, value, &d) || !parked_decode(&d, &p))
         return verify_damaged(v, TABLE_PARKED, key);
     uint64_t id = key_u64_at(key, 0);
-    int error = verify_look_up_job(v, id, &r, &good);
+    int error = look_up_job(v, id, &r, &good);
     if (error)
         return error;
     if (!good || r.head.state != JOB_PARKED || r.head.lane != p.lane)

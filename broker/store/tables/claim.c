@@ -177,17 +177,6 @@ int op_stopped(struct store *s, struct batch *b, struct op *op)
  * A row counts only while its job exists, so nothing has to be done when the job ends. To
  * key_is_over() it is a very old idempotency key. */
 
-/* Begins like the idempotency key of a queue whose name nobody can have. */
-static struct slice key_unique(struct key *k, uint32_t lane, struct slice key)
-{
-    k->len = 0;
-    key_add_u8(k, 1);
-    key_add_u8(k, 0);
-    key_add_u32(k, lane);
-    key_add_bytes(k, key);
-    return key_slice(k);
-}
-
 /* The submit says how long it may be merged: one that needs a run after it always gets one. */
 static bool absorbs(const struct store *s, const struct record *job, const struct job_spec *submit)
 {

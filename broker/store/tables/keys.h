@@ -144,6 +144,19 @@ static inline struct slice key_defaults(struct key *k, bool of_kind, struct slic
     return key_slice(k);
 }
 
+#define UNIQUE_KEY_MARK 1
+
+/* KEY: a unique key. Begins like the idempotency key of a queue whose name nobody can have. */
+static inline struct slice key_unique(struct key *k, uint32_t lane, struct slice key)
+{
+    k->len = 0;
+    key_add_u8(k, UNIQUE_KEY_MARK);
+    key_add_u8(k, 0);
+    key_add_u32(k, lane);
+    key_add_bytes(k, key);
+    return key_slice(k);
+}
+
 static inline uint32_t key_u32_at(struct slice key, size_t offset)
 {
     const uint8_t *p = key.data + offset;

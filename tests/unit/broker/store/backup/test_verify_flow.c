@@ -84,9 +84,9 @@ static void rows_that_are_missing_or_unreadable(void **state)
         const char *missing;
     } tables[] = {
         {TABLE_GROUP, 5, "miscounts"},
-        {TABLE_LINE, 5, "it is blocked, and not in its group's line"},
+        {TABLE_LINE, 5, "blocked in lines is 5, but there are 4"},
         {TABLE_TURN, 2, "its turn is not there"},
-        {TABLE_STOPPING, 1, "miscounts its active jobs"},
+        {TABLE_STOPPING, 1, "miscounts"},
         {TABLE_LIMIT, 1, NULL},
         {TABLE_KEY, 1, NULL},
     };
@@ -158,19 +158,19 @@ static void groups_that_are_wrong(void **state)
 {
     struct fixture *fx = *state;
     fill(fx);
-    GROUP_WITH("o", g.state.active++, "miscounts its active jobs");
-    GROUP_WITH("o", take_active(fx, &g, "s"), "miscounts its active jobs");
-    GROUP_WITH("o", g.state.blocked--, "miscounts its blocked jobs");
-    GROUP_WITH("o", g.state.reserved++, "miscounts its unstarted jobs");
+    GROUP_WITH("o", g.state.active++, "miscounts");
+    GROUP_WITH("o", take_active(fx, &g, "s"), "miscounts");
+    GROUP_WITH("o", g.state.blocked--, "miscounts");
+    GROUP_WITH("o", g.state.reserved++, "miscounts");
     GROUP_WITH("o", g.state.owner = 0, "does not own its group");
     GROUP_WITH("s", g.state.owner = ids.ordered, "its owner is not one of its ordered jobs");
     GROUP_WITH("t", g.state.owner = ids.shared, "its owner is not one of its ordered jobs");
     GROUP_WITH("o", g.line = get_group(fx, "t").line, "no such job is blocked in this line");
-    GROUP_WITH("t", g.filed[KEY_TURN_BYTES - 2]++, "not that of the first job in its line");
+    GROUP_WITH("t", g.filed[KEY_TURN_BYTES - 2]++, "not that of its first job");
     GROUP_WITH("t", g.filed_len = 0, "no group has this turn");
     GROUP_WITH("a", g.filed_len = 0, "no group has this turn");
-    GROUP_WITH("t", drop_turn(fx, &g, "t"), "its first job may go, and it has no turn");
-    GROUP_WITH("a", drop_turn(fx, &g, "a"), "its first job may go, and it has no turn");
+    GROUP_WITH("t", drop_turn(fx, &g, "t"), "its turn is not there");
+    GROUP_WITH("a", drop_turn(fx, &g, "a"), "its turn is not there");
 }
 
 #define JOB_WITH(id, change, words)                                                                \
@@ -191,7 +191,7 @@ static void jobs_that_are_wrong(void **state)
     uint64_t blocked = ids.shared + 256;
     JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "its flags do not fit");
     JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "its flags do not fit");
-    JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "its group is not there");
+    JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "miscounts");
     JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked is 5, but there are 4");
     JOB_WITH(blocked, r.head.priority++, "no such job is blocked in this line");
     JOB_WITH(ids.unique, r.spec.unique_key = slice_str("x"), "does not have this unique key");
@@ -200,6 +200,11 @@ static void jobs_that_are_wrong(void **state)
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     assert_int_equal(row_put_empty(fx->store, TABLE_DUE, key_pair(&k, r.head.due_ms, blocked)), 0);
     expect(fx, "no job is due then");
+    begin_at_row(fx, TABLE_STOPPING, 0, &k);
+    assert_int_equal(job_get(fx->store, blocked, &r), 0);
+    r.head.id = key_u64_at(key_slice(&k), 0);
+    assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);
+    expect(fx, "its job has not ended");
 }
 
 int main(void)
