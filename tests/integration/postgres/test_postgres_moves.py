@@ -76,6 +76,24 @@ class Moves(Moved):
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
         serve(None)
 
+    def test_groups_and_limits_move_too(self):
+        def state():
+            return [self.json(*words) for words in (["list"], ["groups", "q"], ["limit", "list"])]
+        self.cluster.start_broker(store=None)
+        self.muster("limit", "set", "--queue=q", "--each-group", "--concurrency=0")
+        self.muster("limit", "set", "--queue=q", "--group=g", "--concurrency=1")
+        for flag in "--group=g", "--group=g", "--unique=u":
+            job = self.submit("work", "--queue=q", flag)
+        before = state()
+        self.assertEqual([one["blocked"] for one in before[0]], [False, True, True])
+        for store in self.store, None:
+            self.cluster.broker.kill()
+            said = self.move_in(self.cluster.data) if store else self.restore(self.store)
+            self.assertIn("1 ready, 2 scheduled", said)
+            self.cluster.start_broker(store=store)
+            self.assertEqual(state(), before)
+            self.assertEqual(self.submit("work", "--queue=q", "--unique=u"), job)
+
     def test_the_way_back_leaves_nothing_behind(self):
         self.assertIn("has no jobs of it", self.restore(self.store, status=2))
         self.assertIn("remove `store`", self.move_in(self.store, status=2))

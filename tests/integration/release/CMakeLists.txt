@@ -1,1 +1,1 @@
-muster_integration(package released)
+muster_integration(package released released_flow)

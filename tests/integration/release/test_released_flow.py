@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+"""Limits, groups and unique jobs beside the released programs, which know none of them."""
+import os
+import subprocess
+
+from lib import wire
+from lib.cluster import Case, Cluster
+from lib.main import main
+from lib.programs import wait_for
+from lib.released import FIRST, SECOND, released
+
+OPTIONS = (["--group=g"], ["--group=g", "--ordered"], ["--unique=u"],
+           ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"])
+LIMITS = (["--queue=q", "--concurrency=1"], ["--kind=k", "--rate=5/s"], ["--kind=k", "--hold=1h"],
+          ["--queue=q", "--each-group", "--concurrency=1"],
+          ["--queue=q", "--group=g", "--rate=5/s"])
+QUESTIONS = (["limit", "list"], ["groups", "default"], ["list", "--group=g"],
+             ["cancel", "--all", "--group=g"])
+
+
+class Mixed(Cluster):
+    """The parts in `old` are those of `commit`."""
+
+    commit, old = None, ()
+
+    def placed(self, name, command):
+        if name not in self.old:
+            return command
+        return [str(released(self.commit) / "build/bin" / os.path.basename(command[0])),
+                *command[1:]]
+
+
+class First(Case):
+    commit = FIRST
+    broker_first = False
+
+    def make_cluster(self):
+        cluster = Mixed()
+        cluster.commit = self.commit
+        return cluster
+
+    def musterd(self, *flags):
+        command = self.cluster.placed("musterd", self.cluster.broker_command())
+        return subprocess.run([*command, *flags], text=True,
+                              capture_output=True, timeout=60, check=False)
+
+    def test_clients_and_workers(self):
+        cluster = self.cluster
+        cluster.start_broker()
+        jobs = [self.submit("work", str(n), "--group=g", "--ordered") for n in range(4)]
+        cluster.old = ("muster", "waiter", "worker")
+        shown = self.show(jobs[1])
+        self.assertEqual((shown["state"], shown["run_at"]), ("scheduled", None))
+        self.assertIn(jobs[0], self.muster("show", jobs[1]).out)
+        self.assertEqual([job["id"] for job in self.json("list", "--state=scheduled")], jobs[1:])
+        self.muster("cancel", jobs.pop(2))
+        waiter = cluster.start_muster("waiter", "wait", jobs[-1])
+        cluster.start_worker(kinds={"work": 'exec sh "$HANDLERS/gate.sh" gate'})
+        self.wait_handled("start", jobs[0])
+        self.assertTrue(waiter.alive())
+        cluster.open_gate()
+        self.assertEqual(waiter.wait(), 0)
+        self.assertEqual([line[:2] for line in cluster.handled()],
+                         [[what, job] for job in jobs for what in ("start", "end")])
+
+    def test_its_broker_ignores_nothing(self):
+        cluster = self.cluster
+        cluster.old = ("musterd",)
+        cluster.start_broker()
+        plain = self.submit("k")
+        for words in (*(["submit", "k", *flags] for flags in OPTIONS),
+                      *(["limit", "set", *flags] for flags in LIMITS), *QUESTIONS):
+            with self.subTest(words=words):
+                answer = cluster.muster(*words)
+                self.assertNotEqual(answer.status, 0, answer)
+                self.assertRegex(answer.err, "too old|newer")
+        # Without the library's check, the broker itself refuses each field.
+        client = cluster.client()
+        samples = {"COL32": [0], "BIN": b"x", "NUM": 1}
+        frames = [client.submit_message("k", [{}], **{name: samples[kind]})
+                  for name, (key, kind) in wire.TABLE["SUBMIT"][1].items() if 23 <= key <= 32]
+        frames += [wire.encode("LIST", 1, group_key="g"),
+                   wire.encode("CANCEL", 2, all=1, group_key="g")]
+        self.assertEqual(len(frames), 12)
+        for frame in frames:
+            client.send_raw(frame)
+            answer = client.expect("ERROR", "BUSY", "SUBMIT_ACK", "REPLY")
+            self.assertIn(answer.symbol, ("ERROR", "BUSY"))
+        self.assertEqual([(job["id"], job["state"]) for job in self.json("list")],
+                         [(plain, "ready")])
+
+    def test_its_broker_takes_a_hold_for_a_snooze(self):
+        self.cluster.old = ("musterd",)
+        self.cluster.start_broker()
+        self.cluster.start_worker(kinds={"k": "echo hold 1h >&3; exit 75"})
+        job = self.submit("k")
+        attempts = wait_for(lambda: self.show(job)["attempts"], "an attempt")
+        self.assertEqual((attempts[0]["outcome"], self.show(job)["state"]),
+                         ("snoozed", "scheduled"))
+
+    def test_its_data_keeps_its_format_until_the_first_use(self):
+        cluster = self.cluster
+        cluster.old = ("musterd",)
+        cluster.start_broker()
+        jobs = [self.submit("k", "--queue=q", "--delay=1h"), self.submit("k")]
+        cluster.broker.stop()
+        cluster.old = ()
+        self.assertIn("no problems", self.musterd("--verify").stdout)
+        cluster.start_broker()
+        for words in (*QUESTIONS, ["limit", "unset", "--queue=q"]):
+            cluster.muster(*words)
+        jobs.append(self.submit("k"))
+        cluster.broker.stop()
+        cluster.old = ("musterd",)
+        self.assertIn("no problems", self.musterd("--verify").stdout)
+        cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], jobs)
+        cluster.broker.stop()
+        self.assertRefusedAfter("submit", "k", "--group=g", "--delay=1h")
+
+    def assertRefusedAfter(self, *words):
+        self.cluster.old = ()
+        self.cluster.start_broker()
+        self.muster(*words)
+        self.cluster.broker.stop()
+        self.cluster.old = ("musterd",)
+        refused = self.musterd()
+        self.assertEqual(refused.returncode, 3, refused)
+        self.assertRegex(refused.stderr, r"newer version.*format 5")
+        self.cluster.old = ()
+        self.assertIn("no problems", self.musterd("--verify").stdout)
+
+
+class Second(First):
+    commit = SECOND
+
+    def test_each_first_use(self):
+        for n, words in enumerate((["submit", "k", "--unique=u"],
+                                   *(["limit", "set", *flags] for flags in LIMITS[2:]))):
+            with self.subTest(words=words):
+                self.cluster.data = self.cluster.folder / f"data-{n}"
+                self.assertRefusedAfter(*words)
+
+
+if __name__ == "__main__":
+    main()
