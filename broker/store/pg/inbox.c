@@ -115,19 +115,17 @@ static uint64_t number_at(const PGresult *rows, int row, int column)
 }
 
 /* Jobs submitted before there was any broker go to the first one that looks, even if their
- * transactions commit later; those with a group go to the lowest shard. Our transaction's number
- * makes them count as new. */
+ * transactions commit later. Our transaction's number makes them count as new. */
 static int begin_look(struct inbox *i)
 {
     PGresult *rows;
-    int error = db_rows(
-        &i->db, &rows, NULL,
-        "WITH ours AS (UPDATE muster.inbox SET tx = pg_current_xact_id(), shard = least(%u,"
-        " (SELECT min(shard) FROM muster.intake WHERE options ?| '{group_key, unique_key}'))"
-        " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
-        "NOT " IS_STORED " AND"
-        " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
-        i->shard);
+    int error =
+        db_rows(&i->db, &rows, NULL,
+                "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
+                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
+                "NOT " IS_STORED " AND"
+                " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
+                i->shard);
     if (error)
         return error;
     error = keep(&i->seen, PQgetvalue(rows, 0, 0));
