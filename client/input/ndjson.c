@@ -99,10 +99,6 @@ static int option_text(struct parser *p, enum job_option option, const struct wi
         (void)snprintf(text, JOB_OPTION_TEXT_BYTES, "%" PRIu64, t->uint);
         return 0;
     }
-    if (t->kind == WIRE_BOOL && option == JOB_OPTION_unique_key)
-        return wrong(p, MUSTER_EINVAL,
-                     "must be a text that is the same for submits that should be merged, such as "
-                     "\"doc:42\"");
     if (t->kind == WIRE_STR || !takes_json(&job_option_rows[option]))
         return text_value(p, t, text, JOB_OPTION_TEXT_BYTES);
     buf_reset(&p->line->meta);
@@ -157,8 +153,6 @@ static const char *own_name(struct slice key)
         {"jobId", "idempotency_key"},
         {"group", "group_key"},
         {"unique", "unique_key"},
-        {"singletonKey", "unique_key"},
-        {"deduplication", "unique_key"},
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (slice_is(key, names[i][0]))

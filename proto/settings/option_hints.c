@@ -44,8 +44,6 @@ static const struct {
     {"max-attempts", {"retries", "retry", "attempts", "tries", "max-retries"}},
     {"at", {"eta"}},
     {"delay", {"countdown", "in"}},
-    {"group", {"group-key"}},
-    {"unique", {"unique-key"}},
 };
 
 static const char *const *synonyms_of(const char *name)

@@ -43,7 +43,7 @@ static void print_json(FILE *out, json_t *object, const struct holder *h)
     cli_print_tree(out, object);
 }
 
-void duplicate_key_tell(const struct cli *cli, uint64_t id, const char *note)
+void duplicate_key_tell(const struct cli *cli, uint64_t id)
 {
     struct holder h = ask(cli, id);
     if (cli->json) {
@@ -52,7 +52,7 @@ void duplicate_key_tell(const struct cli *cli, uint64_t id, const char *note)
     }
     fprintf(stderr, "%s duplicate: ", h.id);
     cli_put(stderr, word_of(&h), "");
-    fprintf(stderr, "%s\n", note);
+    (void)fputc('\n', stderr);
 }
 
 int duplicate_key_tell_conflict(const struct cli *cli, uint64_t id, const char *text)

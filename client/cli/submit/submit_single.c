@@ -27,7 +27,6 @@ struct single {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool acked, ended;
-    const char *merged; /* what it means if the job is a duplicate, or "" */
     struct muster_ack ack;
     char text[1025];
     char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
@@ -168,7 +167,7 @@ static int tell_id(const struct single *s)
     else if (!s->ack.duplicate)
         printf("{\"id\":\"%s\",\"duplicate\":false}\n", id);
     if (s->ack.duplicate)
-        duplicate_key_tell(s->cli, s->ack.id, s->merged);
+        duplicate_key_tell(s->cli, s->ack.id);
     return EXIT_DONE;
 }
 
@@ -266,7 +265,7 @@ static int wait_duplicate(struct single *s)
     muster_reply_t *reply;
     int ignored, status;
     if (!s->cli->json)
-        duplicate_key_tell(s->cli, s->ack.id, s->merged);
+        duplicate_key_tell(s->cli, s->ack.id);
     int error = wait_display_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
     if (error == MUSTER_ETIMEOUT)
         status = late(s);
@@ -380,14 +379,6 @@ static int prepare(struct cli *cli, const char *word, struct buf *packed)
     return status || cli->client ? status : cli_open(cli);
 }
 
-/* With an idempotency key too, the acknowledgement does not say which of the keys was known. */
-static const char *merged_note(const struct submit_values *v)
-{
-    if (!v->asked[JOB_OPTION_unique_key] || v->asked[JOB_OPTION_idempotency_key])
-        return "";
-    return "; this submit was merged into it, because it has the same unique key";
-}
-
 int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count)
 {
     struct buf packed;
@@ -404,7 +395,6 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     job.on_ack = on_ack;
     job.on_end = v->wait ? on_end : NULL;
     job.user = &s;
-    s.merged = merged_note(v);
     status = send_single(&s, &job);
     if (!status)
         status = v->wait ? wait_single(&s, &job) : tell_id(&s);

@@ -182,7 +182,7 @@ class Flow(WebCase):
                     self.assertIn(words.format(**names), way(options))
         for options, words in (({"unique": True}, 'did you mean "unique_key"'),
                                ({"group": "g"}, 'did you mean "group_key"'),
-                               ({"unique_key": True}, "unique_key: must be a text"),
+                               ({"unique_key": True}, "unique_key: not a string"),
                                ({"ordered": "yes"}, "ordered: must be false or true"),
                                ({"ordered": True}, "ordered needs group_key")):
             for way in self.by_line, self.by_post, self.by_bulk:
@@ -201,9 +201,8 @@ class Flow(WebCase):
                     shown = self.get(f"/v1/jobs/{job}")
                     self.assertEqual({name: shown[name] for name in options}, options)
                     self.assertEqual(way(options), job)
-        self.submit("k", "--unique=b")
-        self.assertRegex(self.muster("submit", "k", "--unique=b").err,
-                         "duplicate: .*; this submit was merged into it")
+        job = self.submit("k", "--unique=b")
+        self.assertEqual(self.muster("submit", "k", "--unique=b").err, f"{job} duplicate: ready\n")
 
     def test_ordered_lines_get_their_ids_in_order(self):
         """Although their kinds and priorities part them into many messages."""
