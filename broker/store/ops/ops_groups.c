@@ -106,10 +106,14 @@ int op_groups(struct store *s, struct batch *b, struct op *op)
     (void)b;
     struct cursor c;
     struct page *page = page_new();
-    op->groups.views = page ? page_alloc(page, op->groups.limit * sizeof *op->groups.views) : NULL;
+    if (!page)
+        return store_nomem(s);
+    op->groups.views = page_alloc(page, op->groups.limit * sizeof *op->groups.views);
     op->groups.count = 0;
     op->groups.last = SLICE_EMPTY;
-    int error = op->groups.views ? groups_flush(s) : store_nomem(s);
+    if (!op->groups.views)
+        return page_answer(page, op, store_nomem(s));
+    int error = groups_flush(s);
     if (!error) {
         error = cursor_open(&c, s->engine, TABLE_GROUP);
         error = error ? store_failed(s, error) : walk(s, op, page, &c);
