@@ -132,6 +132,27 @@ static void test_closed(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* These brokers know no groups, and must not get a CANCEL that they might take for all jobs. */
+static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state)
+{
+    struct muster_limit limit = {.queue = "q", .rate = "5"};
+    const struct muster_group_filter groups = {.queue = "q"};
+    const struct client_search search = {.group_key = "g"};
+    (void)state;
+    assert_int_equal(muster_limit_set(client, &limit, PATIENCE_MS, &last), MUSTER_EINVAL);
+    assert_non_null(strstr(muster_reply_text(last), "rate: \"5\" has no period"));
+    limit.rate = "5/s";
+    for (int i = 0; i < 5; i++) {
+        muster_reply_destroy(&last);
+        int error = i == 0   ? muster_limit_set(client, &limit, PATIENCE_MS, &last)
+                    : i == 1 ? muster_limits(client, PATIENCE_MS, &last)
+                    : i == 2 ? muster_groups(client, &groups, PATIENCE_MS, &last)
+                    : i == 3 ? client_list(client, NULL, &search, 0, PATIENCE_MS, &last)
+                             : client_cancel_all(client, NULL, "g", NULL, PATIENCE_MS, &last);
+        assert_int_equal(error, MUSTER_EUNKNOWN_TYPE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +160,7 @@ int main(void)
         TEST(test_many_at_once),
         TEST(test_given_up),
         TEST(test_closed),
+        TEST(test_older_brokers_are_not_asked_about_limits_or_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
