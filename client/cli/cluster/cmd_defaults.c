@@ -2,13 +2,12 @@
 #include <stdio.h>
 
 #include "client/cli/cluster/defaults.h"
+#include "client/cli/cluster/scope_file.h"
 #include "client/cli/commands.h"
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/reply_fields.h"
 #include "proto/json/json.h"
-
-#define FAULTS_MAX 20
 
 static const struct table_column columns[] = {
     {"KIND", "kind", TABLE_TEXT},
@@ -115,7 +114,7 @@ static int tell_failed(const struct cli *cli, const char *endpoint, int error,
 
 struct order {
     struct cli *cli;
-    const struct msg_defaults_set *sets;
+    const struct msg *sets;
     size_t count;
     bool replace;    /* all other defaults are removed */
     json_t *rows;    /* the current ones, from the first broker where everything succeeded */
@@ -125,7 +124,8 @@ struct order {
 static bool is_named(const struct order *o, const struct msg_defaults_set *other)
 {
     for (size_t i = 0; i < o->count; i++)
-        if (slice_eq(o->sets[i].kind, other->kind) && slice_eq(o->sets[i].queue, other->queue))
+        if (slice_eq(o->sets[i].defaults_set.kind, other->kind) &&
+            slice_eq(o->sets[i].defaults_set.queue, other->queue))
             return true;
     return false;
 }
@@ -161,7 +161,7 @@ static int order_at(struct order *o, size_t broker, const char *endpoint)
     json_t *rows = json_array();
     for (size_t i = 0; i < o->count && !error; i++) {
         muster_reply_t *reply;
-        struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = o->sets[i]};
+        struct msg m = o->sets[i];
         if (o->replace)
             m.defaults_set.unset = UINT64_MAX; /* what the message sets is set afterwards */
         error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
@@ -180,7 +180,7 @@ static int order_at(struct order *o, size_t broker, const char *endpoint)
 }
 
 /* If one cannot be reached, the others are changed anyway; the command can be repeated. */
-static int order(struct cli *cli, const struct msg_defaults_set *sets, size_t count, bool replace)
+static int order(struct cli *cli, const struct msg *sets, size_t count, bool replace)
 {
     struct order o = {.cli = cli, .sets = sets, .count = count, .replace = replace};
     const char *endpoint;
@@ -219,26 +219,12 @@ static int take_name(const struct cli *cli, const char *command, const char *kin
     return 0;
 }
 
-static int set_file(struct cli *cli, const char *file_name, bool replace)
+static int set_file(struct cli *cli, const char *name, bool replace)
 {
-    const char *path = strcmp(file_name, "-") == 0 ? "/dev/stdin" : file_name;
-    struct defaults_file file;
-    struct yaml_faults faults;
-    char why[DEFAULTS_WHY_SIZE + 300];
-    int status = 0;
-    yaml_faults_init(&faults, FAULTS_MAX);
-    int error = defaults_file_read(&file, path, &faults);
-    for (uint32_t i = 0; i < faults.count; i++) {
-        yaml_fault_print(&faults.list[i], path, why, sizeof why);
-        status = cli_error(cli, MUSTER_EINVAL, "%s", why);
-    }
-    if (!error && (file.count > 0 || replace))
-        status = order(cli, file.sets, file.count, replace);
-    else if (!status)
-        status = cli_error(cli, error ? error : MUSTER_EINVAL, "%s: %s", path,
-                           error ? err_text(error) : "there are no defaults in it");
-    defaults_file_fini(&file);
-    yaml_faults_fini(&faults);
+    struct scope_file file;
+    int status = scope_file_read(&file, cli, name, &defaults_form, replace);
+    status = status ? status : order(cli, file.messages, file.count, replace);
+    scope_file_fini(&file);
     return status;
 }
 
@@ -263,7 +249,7 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
         return status;
     if (!set.has)
         return cli_usage(cli, "defaults set", "specify an option to set, such as --max-attempts 5");
-    return order(cli, &set, 1, false);
+    return order(cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set}, 1, false);
 }
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
@@ -278,7 +264,9 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
     if (!set.unset)
         set.unset = UINT64_MAX;
     int status = take_name(cli, "defaults unset", v->kind, v->queue, &set);
-    return status ? status : order(cli, &set, 1, false);
+    return status
+               ? status
+               : order(cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set}, 1, false);
 }
 
 /* ---- list ---- */

@@ -1,8 +1,7 @@
 /* cmd_limits.c: limit set, list and unset, and groups. */
-#include <limits.h>
 #include <stdio.h>
 
-#include "client/cli/cluster/limit_file.h"
+#include "client/cli/cluster/scope_file.h"
 #include "client/cli/commands.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/term/table.h"
@@ -14,7 +13,6 @@
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
-#define FAULTS_MAX  20
 #define SCOPE_BYTES 160
 #define ALL_BUT_HOLD                                                                               \
     (MSG_BIT(limit_set, concurrency) | MSG_BIT(limit_set, rate_count) |                            \
@@ -36,7 +34,6 @@ struct limit_values {
     struct muster_limit limit;
     const char *file;
     bool replace;
-    bool remove[LIMIT_SETTINGS];
 };
 
 static const struct option_row set_rows[] = {
@@ -50,14 +47,7 @@ static const struct option_row set_rows[] = {
     {0},
 };
 
-static const struct option_row unset_rows[] = {
-    SCOPE_ROWS,
-    ROW("concurrency", FLAG, NULL, "remove only the concurrency", remove[LIMIT_CONCURRENCY]),
-    ROW("rate", FLAG, NULL, "remove only the rate, with its burst", remove[LIMIT_RATE]),
-    ROW("burst", FLAG, NULL, "remove only the burst", remove[LIMIT_BURST]),
-    ROW("hold", FLAG, NULL, "lift only the hold", remove[LIMIT_HOLD]),
-    {0},
-};
+static const struct option_row unset_rows[] = {SCOPE_ROWS, {0}};
 
 /* ---- output ---- */
 
@@ -124,13 +114,13 @@ static bool note_scope(json_t *seen, const struct msg_limit_set *set, char ret[S
 }
 
 /* Holds stay: they come from handlers, and end by themselves. */
-static int remove_others(const struct cli *cli, const struct msg_limit_set *sets, size_t count)
+static int remove_others(const struct cli *cli, const struct msg *sets, size_t count)
 {
     char scope[SCOPE_BYTES];
     muster_reply_t *all;
     json_t *seen = json_object();
     for (size_t i = 0; i < count; i++)
-        (void)note_scope(seen, &sets[i], scope);
+        (void)note_scope(seen, &sets[i].limit_set, scope);
     int error = muster_limits(cli->client, cli_timeout_ms(cli), &all);
     int status = error ? cli_reply_error(cli, error, all, "") : 0;
     struct field_list list = field_list_of(all);
@@ -158,7 +148,7 @@ static void tell_similar(const struct cli *cli, struct slice queue)
         cli_remark(cli, "there is no queue %s yet%s", name, meant);
 }
 
-static int change_all(struct cli *cli, struct msg_limit_set *sets, size_t count, bool replace)
+static int change_all(struct cli *cli, struct msg *sets, size_t count, bool replace)
 {
     bool at_each_broker = false;
     int status = cli_open(cli);
@@ -166,7 +156,8 @@ static int change_all(struct cli *cli, struct msg_limit_set *sets, size_t count,
         return status;
     json_t *rows = json_array();
     status = replace ? remove_others(cli, sets, count) : 0;
-    for (struct msg_limit_set *set = sets; set < sets + count && !status; set++) {
+    for (size_t i = 0; i < count && !status; i++) {
+        struct msg_limit_set *set = &sets[i].limit_set;
         if (replace)
             set->unset = ALL_BUT_HOLD & ~set->has;
         status = change(cli, set, rows);
@@ -183,34 +174,21 @@ static int change_all(struct cli *cli, struct msg_limit_set *sets, size_t count,
     return status;
 }
 
-static int set_file(struct cli *cli, const char *file_name, bool replace)
+static int set_file(struct cli *cli, const char *name, bool replace)
 {
-    const char *path = strcmp(file_name, "-") == 0 ? "/dev/stdin" : file_name;
-    struct limit_file file;
-    struct yaml_faults faults;
-    char line[PATH_MAX + 1000];
-    int status = 0;
-    yaml_faults_init(&faults, FAULTS_MAX);
-    int error = limit_file_read(&file, path, &faults);
-    for (uint32_t i = 0; i < faults.count; i++) {
-        yaml_fault_print(&faults.list[i], path, line, sizeof line);
-        status = cli_error(cli, MUSTER_EINVAL, "%s", line);
-    }
-    if (!error)
-        status = change_all(cli, file.sets, file.count, replace);
-    else if (!status)
-        status = cli_error(cli, error, "%s: %s", path, err_text(error));
-    limit_file_fini(&file);
-    yaml_faults_fini(&faults);
+    struct scope_file file;
+    int status = scope_file_read(&file, cli, name, &limits_form, replace);
+    status = status ? status : change_all(cli, file.messages, file.count, replace);
+    scope_file_fini(&file);
     return status;
 }
 
 static int change_one(struct cli *cli, const char *command, const struct muster_limit *limit)
 {
-    struct msg_limit_set set;
+    struct msg set;
     char why[LIMIT_WHY_SIZE];
-    return limit_read(limit, true, &set, why) ? cli_usage(cli, command, "%s", why)
-                                              : change_all(cli, &set, 1, false);
+    return limit_read(limit, true, &set.limit_set, why) ? cli_usage(cli, command, "%s", why)
+                                                        : change_all(cli, &set, 1, false);
 }
 
 static int run_set(struct cli *cli, const void *values, char **args, int count)
@@ -229,14 +207,10 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
 {
-    const struct limit_values *v = values;
-    struct muster_limit l = v->limit;
-    const char **texts[LIMIT_SETTINGS] = {&l.concurrency, &l.rate, &l.burst, &l.hold};
-    bool all = !memchr(v->remove, true, sizeof v->remove);
+    struct muster_limit l = ((const struct limit_values *)values)->limit;
     (void)args;
     (void)count;
-    for (enum limit_setting i = 0; i < LIMIT_SETTINGS; i++)
-        *texts[i] = all || v->remove[i] ? "none" : NULL;
+    l.concurrency = l.rate = l.hold = "none";
     return change_one(cli, "limit unset", &l);
 }
 
@@ -362,7 +336,7 @@ const struct cli_command cmd_limit_set = {
     .details =
         "A limit counts the jobs of all workers, and also applies to jobs that already wait.\n"
         "A rate counts starts, including retries, and spaces them evenly. Settings that you\n"
-        "leave out stay as they are. A file:\n"
+        "leave out stay as they are, and the value none removes one. A file:\n"
         "\n"
         "  queues:\n"
         "    mail: {concurrency: 20, rate: 600/1m}\n"
@@ -380,9 +354,8 @@ const struct cli_command cmd_limit_unset = {
     .rows = unset_rows,
     .values_size = sizeof(struct limit_values),
     .run = run_unset,
-    .details =
-        "Removes the whole limit and lifts its hold, or removes only what is named, such as\n"
-        "--rate. The limits of a queue, of each of its groups and of single groups are separate.",
+    .details = "Also lifts its hold. The limits of a queue, of each of its groups and of single\n"
+               "groups are separate. To remove one setting: muster limit set ... --rate none.",
 };
 const struct cli_command cmd_groups = {
     .rows = groups_rows,

@@ -2,13 +2,9 @@
 #include "client/cli/cluster/defaults.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
+#include "client/cli/cluster/scope_file.h"
 #include "client/schedules/entry.h"
-#include "proto/base/limits.h"
-#include "proto/settings/sections.h"
-
-#define FORM "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}"
 
 /* ---- one option ---- */
 
@@ -63,117 +59,50 @@ int defaults_read(struct msg_defaults_set *to, enum job_option option, const cha
 
 /* ---- files ---- */
 
-struct reader {
-    struct defaults_file *file;
-    struct yaml_faults *faults;
-};
-
 /* Returns JOB_OPTIONS, after naming the most similar key, if no option with this key can have a
  * default. */
-static enum job_option option_of(const struct reader *r, const struct yaml_node *key)
+static enum job_option option_of(struct scope_file *f, const struct yaml_node *key)
 {
     struct nearest near;
-    nearest_init(&near, yaml_text(&r->file->tree, key));
+    nearest_init(&near, yaml_text(&f->tree, key));
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
         if (!job_option_rows[i].defaults.bit)
             continue;
-        if (slice_is(yaml_text(&r->file->tree, key), job_option_rows[i].key))
+        if (slice_is(yaml_text(&f->tree, key), job_option_rows[i].key))
             return i;
         nearest_offer(&near, job_option_rows[i].key);
     }
     const char *best = nearest_close(&near);
-    yaml_faults_add(r->faults, key->line, key->column,
-                    "\"%.64s\" is not an option that can have a default%s%s%s",
-                    yaml_cstr(&r->file->tree, key), best ? "; the nearest is \"" : "",
-                    best ? best : "", best ? "\"" : "");
+    SCOPE_FAULT(f, key, "\"%.64s\" is not an option that can have a default%s%s%s",
+                yaml_cstr(&f->tree, key), best ? "; the nearest is \"" : "", best ? best : "",
+                best ? "\"" : "");
     return JOB_OPTIONS;
 }
 
-static void take_option(const struct reader *r, const struct yaml_pair *pair,
+static void take_option(struct scope_file *f, const struct yaml_pair *pair,
                         struct msg_defaults_set *to)
 {
     char why[DEFAULTS_WHY_SIZE];
     const struct yaml_node *value = pair->value;
-    enum job_option option = option_of(r, pair->key);
+    enum job_option option = option_of(f, pair->key);
     if (option == JOB_OPTIONS)
         return;
-    if (value->kind != YAML_TEXT || yaml_is_null(&r->file->tree, value))
-        yaml_faults_add(r->faults, value->line, value->column, "%s takes one value",
-                        job_option_rows[option].key);
-    else if (defaults_read(to, option, yaml_cstr(&r->file->tree, value), false, why))
-        yaml_faults_add(r->faults, value->line, value->column, "%s", why);
+    if (value->kind != YAML_TEXT || yaml_is_null(&f->tree, value))
+        SCOPE_FAULT(f, value, "%s takes one value", job_option_rows[option].key);
+    else if (defaults_read(to, option, yaml_cstr(&f->tree, value), false, why))
+        SCOPE_FAULT(f, value, "%s", why);
 }
 
-/* Reads the options of one kind or queue. */
-static void take_one(const struct reader *r, const struct yaml_pair *pair, bool of_kind)
+static void take_one(struct scope_file *f, struct slice kind, struct slice queue,
+                     const struct yaml_node *map)
 {
-    struct msg_defaults_set *to = &r->file->sets[r->file->count++];
-    struct slice name = yaml_text(&r->file->tree, pair->key);
+    struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = {.kind = kind, .queue = queue}};
     struct yaml_pair option = {0};
-    *to = (struct msg_defaults_set){.kind = of_kind ? name : SLICE_EMPTY,
-                                    .queue = of_kind ? SLICE_EMPTY : name};
-    if (!name_valid(name))
-        yaml_faults_add(r->faults, pair->key->line, pair->key->column,
-                        "\"%.64s\" is not a valid name", yaml_cstr(&r->file->tree, pair->key));
-    if (pair->value->kind != YAML_MAP || pair->value->count == 0) {
-        yaml_faults_add(r->faults, pair->value->line, pair->value->column,
-                        "this must be a map of options: " FORM);
-        return;
-    }
-    while (yaml_next_pair(&r->file->tree, pair->value, &option))
-        take_option(r, &option, to);
+    while (yaml_next_pair(&f->tree, map, &option))
+        take_option(f, &option, &m.defaults_set);
+    scope_file_add(f, map, &m);
 }
 
-static int take_group(const struct reader *r, const struct yaml_pair *pair)
-{
-    const struct yaml_node *map = pair->value;
-    struct yaml_pair one = {0};
-    bool of_kind = slice_is(yaml_text(&r->file->tree, pair->key), "kinds");
-    if ((!of_kind && !slice_is(yaml_text(&r->file->tree, pair->key), "queues")) ||
-        map->kind != YAML_MAP) {
-        yaml_faults_add(r->faults, pair->key->line, pair->key->column,
-                        "a file of defaults has two maps: " FORM);
-        return 0;
-    }
-    size_t count = r->file->count + map->count / 2;
-    if (count > DEFAULTS_MAX) {
-        yaml_faults_add(r->faults, map->line, map->column, "more than %d kinds and queues",
-                        DEFAULTS_MAX);
-        return 0;
-    }
-    struct msg_defaults_set *sets = realloc(r->file->sets, (count + 1) * sizeof *sets);
-    if (!sets)
-        return MUSTER_ENOMEM;
-    r->file->sets = sets;
-    while (yaml_next_pair(&r->file->tree, map, &one))
-        take_one(r, &one, of_kind);
-    return 0;
-}
-
-int defaults_file_read(struct defaults_file *ret, const char *path, struct yaml_faults *faults)
-{
-    struct reader r = {.file = ret, .faults = faults};
-    struct yaml_pair pair = {0};
-    *ret = (struct defaults_file){0};
-    int error = yaml_tree_read(&ret->tree, path, faults);
-    if (error)
-        return error;
-    const struct yaml_node *root = yaml_root(&ret->tree);
-    if (sections_used(&ret->tree, SECTION_COUNT)) {
-        sections_check(&ret->tree, faults);
-        root = section_find(&ret->tree, SECTION_DEFAULTS);
-    } else if (!root || root->kind != YAML_MAP) {
-        yaml_faults_add(faults, 1, 1, "a file of defaults has two maps: " FORM);
-    }
-    while (root && root->kind == YAML_MAP && !error && yaml_next_pair(&ret->tree, root, &pair))
-        error = take_group(&r, &pair);
-    yaml_faults_sort(faults);
-    return error ? error : yaml_faults_any(faults) ? MUSTER_EINVAL : 0;
-}
-
-void defaults_file_fini(struct defaults_file *file)
-{
-    yaml_tree_fini(&file->tree);
-    free(file->sets);
-    *file = (struct defaults_file){0};
-}
+const struct scope_form defaults_form = {
+    SECTION_DEFAULTS, "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}",
+    take_one};

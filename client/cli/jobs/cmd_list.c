@@ -37,11 +37,8 @@ static const struct option_row list_rows[] = {
 static int refuse_state(const struct cli *cli, const char *command, const char *state)
 {
     static const char failed[] = "; failed jobs are parked, or scheduled until they are retried";
-    static const char *const others[][2] = {{"failed", failed},
-                                            {"error", failed},
-                                            {"retry", failed},
-                                            {"retrying", failed},
-                                            {"blocked", "; blocked jobs are scheduled"}};
+    static const char *const others[][2] = {
+        {"failed", failed}, {"error", failed}, {"retry", failed}, {"retrying", failed}};
     const char *more = "";
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         more = strcmp(others[i][0], state) == 0 ? others[i][1] : more;

@@ -1,0 +1,85 @@
+/* scope_file.c: reads the maps `kinds` and `queues`, and reports all mistakes by line. */
+#include "client/cli/cluster/scope_file.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+#include "proto/base/text/text.h"
+
+#define FAULTS_MAX   20
+#define MESSAGES_MAX DEFAULTS_MAX /* a broker keeps as many limits */
+#define TWO_MAPS     "a file of %s has two maps: %s"
+
+void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message)
+{
+    if (f->count < MESSAGES_MAX)
+        f->messages[f->count++] = *message;
+    else if (!yaml_faults_any(&f->faults))
+        SCOPE_FAULT(f, map, "more than %d kinds and queues", MESSAGES_MAX);
+}
+
+static void take_all(struct scope_file *f, const struct scope_form *form,
+                     const struct yaml_pair *all)
+{
+    struct yaml_pair one = {0};
+    bool of_kinds = slice_is(yaml_text(&f->tree, all->key), "kinds");
+    if ((!of_kinds && !slice_is(yaml_text(&f->tree, all->key), "queues")) ||
+        all->value->kind != YAML_MAP) {
+        SCOPE_FAULT(f, all->key, TWO_MAPS, section_names[form->section], form->example);
+        return;
+    }
+    while (yaml_next_pair(&f->tree, all->value, &one)) {
+        struct slice name = yaml_text(&f->tree, one.key);
+        if (!name_valid(name))
+            SCOPE_FAULT(f, one.key, "\"%.64s\" is not a valid name", yaml_cstr(&f->tree, one.key));
+        if (one.value->kind != YAML_MAP || one.value->count == 0)
+            SCOPE_FAULT(f, one.value, "this must be a map of options: %s", form->example);
+        else
+            form->take(f, of_kinds ? name : SLICE_EMPTY, of_kinds ? SLICE_EMPTY : name, one.value);
+    }
+}
+
+static void take_tree(struct scope_file *f, const struct scope_form *form)
+{
+    struct yaml_pair pair = {0};
+    const struct yaml_node *root = yaml_root(&f->tree);
+    if (sections_used(&f->tree, SECTION_COUNT)) {
+        sections_check(&f->tree, &f->faults);
+        root = section_find(&f->tree, form->section);
+    } else if (!root || root->kind != YAML_MAP) {
+        yaml_faults_add(&f->faults, 1, 1, TWO_MAPS, section_names[form->section], form->example);
+    }
+    while (root && root->kind == YAML_MAP && yaml_next_pair(&f->tree, root, &pair))
+        take_all(f, form, &pair);
+    yaml_faults_sort(&f->faults);
+}
+
+int scope_file_read(struct scope_file *ret, const struct cli *cli, const char *name,
+                    const struct scope_form *form, bool may_be_empty)
+{
+    const char *path = strcmp(name, "-") == 0 ? "/dev/stdin" : name;
+    char line[PATH_MAX + 1000];
+    int status = 0;
+    *ret = (struct scope_file){.messages = calloc(MESSAGES_MAX, sizeof *ret->messages)};
+    yaml_faults_init(&ret->faults, FAULTS_MAX);
+    int error = ret->messages ? yaml_tree_read(&ret->tree, path, &ret->faults) : MUSTER_ENOMEM;
+    if (!error)
+        take_tree(ret, form);
+    for (uint32_t i = 0; i < ret->faults.count; i++) {
+        yaml_fault_print(&ret->faults.list[i], path, line, sizeof line);
+        status = cli_error(cli, MUSTER_EINVAL, "%s", line);
+    }
+    if (!status && (error || yaml_faults_any(&ret->faults)))
+        return cli_error(cli, MUSTER_ENOMEM, "out of memory"); /* any other error has a fault */
+    if (!status && !ret->count && !may_be_empty)
+        return cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
+                         section_names[form->section]);
+    return status;
+}
+
+void scope_file_fini(struct scope_file *f)
+{
+    yaml_tree_fini(&f->tree);
+    yaml_faults_fini(&f->faults);
+    free(f->messages);
+}

@@ -1,0 +1,38 @@
+/* scope_file.h: a YAML file with settings for kinds and queues, or such a section of muster.yaml:
+ * defaults or limits. Each kind or queue becomes a message. */
+#ifndef CLIENT_CLI_CLUSTER_SCOPE_FILE_H
+#define CLIENT_CLI_CLUSTER_SCOPE_FILE_H
+
+#include "client/cli/cli.h"
+#include "proto/settings/sections.h"
+#include "proto/wire/msg.h"
+
+#define SCOPE_FAULT(f, node, ...)                                                                  \
+    yaml_faults_add(&(f)->faults, (node)->line, (node)->column, __VA_ARGS__)
+
+struct scope_file {
+    struct yaml_tree tree;
+    struct yaml_faults faults;
+    struct msg *messages; /* they borrow from the tree */
+    size_t count;
+};
+
+struct scope_form {
+    enum section section;
+    const char *example;
+    /* Reads the settings of a kind or a queue; the other name is empty. */
+    void (*take)(struct scope_file *f, struct slice kind, struct slice queue,
+                 const struct yaml_node *map);
+};
+
+extern const struct scope_form defaults_form, limits_form;
+
+/* `name` "-" is standard input. Returns 0, or the exit status after reporting the mistakes. Call
+ * scope_file_fini() in any case. */
+int scope_file_read(struct scope_file *ret, const struct cli *cli, const char *name,
+                    const struct scope_form *form, bool may_be_empty);
+void scope_file_fini(struct scope_file *f);
+/* For `take`: adds the message for the settings in `map`. */
+void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message);
+
+#endif
