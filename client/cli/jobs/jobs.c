@@ -281,6 +281,7 @@ void jobs_flush(struct jobs_out *out)
         table_drop_unused(out->columns, out->page,
                           (const char *[]){"group_key", "held_back", NULL});
     }
+    table_squeeze(out->cli, out->columns, out->page, "group_key", 16);
     if (!out->brief)
         table_print_part(out->cli, out->columns, out->page, out->widths);
     (void)json_array_clear(out->page);

@@ -1,0 +1,175 @@
+"""Limits and groups from the command line and in muster.yaml, with real workers."""
+import signal
+
+from lib.cluster import ANYWHERE, READY, Case
+from lib.main import main
+from lib.programs import wait_for
+from lib.terminal import seen
+from lib.up import ANY_PORT, APP, COMMAND, UpCase
+
+GATED = {"k": 'exec sh "$HANDLERS/gate.sh" gate'}
+
+
+def settings(limits):
+    """{(queue or kind, each_group): (concurrency, rate, burst)}"""
+    return {(one["queue"] or one["kind"], one["each_group"]):
+            (one["concurrency"], one["rate"], one["burst"]) for one in limits}
+
+
+class Commands(Case):
+    def limit(self, words):
+        [one] = self.json("limit", *words.split())
+        return one
+
+    def waits(self, job):
+        return (self.show(job)["waits"] or {}).get("reason")
+
+    def test_a_limit_binds_explains_itself_and_goes(self):
+        self.limit("set --queue mail --concurrency 1 --rate 6000/1m")
+        self.assertEqual(settings([self.limit("set --queue mail --burst 7")]),
+                         {("mail", False): (1, "6000/1m", 7)})
+        first, second = (self.submit("k", "--queue=mail") for _ in range(2))
+        self.cluster.start_worker(kinds=GATED, queues=["mail"])
+        self.wait_handled("start", first)
+        self.assertRegex(self.muster("limit", "list").out, r"\nmail +- +- +1 +1 +6000/1m +7\n")
+        self.assertRegex(self.muster("show", second).out, r"\nwaits +limit\n +.*1 of 1")
+        self.assertRegex(self.muster("list").out, rf"{second} +k +mail +ready +limit ")
+
+        self.assertTrue(self.limit("set --kind k --hold 1h")["held_until"])
+        self.assertEqual(settings([self.limit("set --queue mail --rate none")]),
+                         {("mail", False): (1, None, None)})
+        self.limit("unset --queue mail")
+        self.assertEqual(self.waits(second), "hold")
+        self.assertRegex(self.muster("limit", "list").out, r"HOLD\n- +k .* (59m|1h)\S+\n$")
+        self.limit("set --kind k --hold 0s")
+        self.wait_handled("start", second)
+        self.assertEqual(self.json("limit", "list"), [])
+        self.assertIn("there is no queue mial yet (did you mean mail?)",
+                      self.muster("limit", "set", "--queue=mial", "--rate=5/s").err)
+        self.assertEqual(self.muster("limit", "set", "--queue=other", "--rate=5/s").err, "")
+
+    def test_groups_are_listed_limited_and_cancelled(self):
+        long = "é" * 128
+        jobs = {group: [self.submit("k", "--group", group, "--ordered") for _ in range(2)]
+                for group in ("a b", long)}
+        self.limit("set --queue default --each-group --rate 30/1m")
+        self.limit("set --queue default --group z --concurrency 0")
+        self.assertEqual([(one["group_key"], one["active"], one["blocked"], one["owner"])
+                          for one in self.json("groups", "default")],
+                         [("a b", 1, 1, jobs["a b"][0]), ("z", 0, 0, None),
+                          (long, 1, 1, jobs[long][0])])
+        for words, names in ((["--limited"], ["z"]), (["--group", long], [long]),
+                             (["--after", "a b", "--limit=1"], ["z"])):
+            self.assertEqual([one["group_key"] for one in self.json("groups", "default", *words)],
+                             names)
+        self.assertLessEqual(max(map(len, seen(self.cluster, 80, "groups", "default")[1])), 80)
+        self.assertRegex(self.muster("show", jobs["a b"][1]).out,
+                         rf"\ngroup_key +a b\nordered +yes\nblocked +yes\nwaits +group\n"
+                         rf".*{jobs['a b'][0]}")
+        self.assertRegex(self.muster("queues").out, "SCHEDULED +BLOCKED +PARKED")
+        self.assertEqual([job["id"] for job in self.json("list", "--group=a b")], jobs["a b"])
+        self.assertEqual(self.json("cancel", "--group", long)["cancelled"], 2)
+        self.assertEqual([job["group_key"] for job in self.json("list", "--state=cancelled")],
+                         [long, long])
+
+    def test_more_groups_than_one_answer_has(self):
+        lines = "".join(f'{{"group_key": "{n:04}"}}\n' for n in range(1100))
+        self.muster("submit", "k", "--file=-", stdin=lines)
+        groups = self.json("groups", "default", "--limit=2000")
+        self.assertEqual([one["group_key"] for one in groups], [f"{n:04}" for n in range(1100)])
+        self.assertIn("there are more", self.muster("groups", "default").err)
+
+    def test_mistakes_change_nothing(self):
+        for words, told in {
+            "set --queue q --concurrency 1 --rate 5": '--rate: "5" has no period; write 5/s',
+            "set --queue q --rate 5/0s": "has a period of 0",
+            "set --queue q --concurrency -1": "is not a number from 0 to 1000000",
+            "set --queue q --hold 25h": "the longest is 1d",
+            "set --queue q --rate none --burst 5": "--burst needs a rate",
+            "set --queue q": "nothing to set",
+            "set --rate 5/s": "needs --queue or --kind",
+            "set --queue q --kind k --rate 5/s": "not both",
+            "set --kind k --each-group --rate 5/s": "--each-group needs --queue",
+            "set --queue q --group g --each-group --rate 5/s": "cannot be combined",
+            "set --queue q --each-group --hold 5s": "not for each group",
+            f"unset --queue q --group {'g' * 300}": "--group: longer than 256 bytes",
+            "set --queue q --file f": "only with --replace",
+        }.items():
+            self.assertIn(told, self.muster("limit", *words.split(), status=2).err)
+        for scope in ([], ["--group=g"]):  # only the broker knows that there is no rate
+            self.assertRegex(self.muster("limit", "set", "--queue=q", *scope, "--concurrency=1",
+                                         "--burst=5", status=5).err, "burst.*rate")
+        text = self.muster("limit", "set", "--file=-", status=2, stdin=(
+            "queues:\n  good: {concurrency: 1}\n  a: {rate: 5}\n  b: {burst: 2}\n"
+            "  c: {each_group: {concurency: 1}}\n  d: 5\n  e: {groups: {}}\nother: {}\n")).err
+        self.assertRegex(text, r":3:13: rate: .*\n.*:4:6: burst needs a rate\n.*:5:20: unknown key"
+                               r".*\n.*:6:6: .*\n.*:7:7: unknown key.*\n.*:8:1: ")
+        self.assertEqual(self.json("limit", "list") + self.json("groups", "q"), [])
+
+
+class Shards(Case):
+    settings = {"shard": 2}
+
+    def test_queues_at_each_broker_and_groups_at_the_lowest(self):
+        high = self.cluster.endpoints["frontend"]
+        low = self.cluster.start("musterd1", self.cluster.broker_command(
+            data=self.cluster.folder / "data1", shard=1, **ANYWHERE)).wait_ready(READY)[1]
+        both = "--broker", f"{high},{low}"
+        self.assertIn("each broker applies",
+                      self.muster(*both, "limit", "set", "--queue=q", "--concurrency=3").err)
+        for scope in ("--each-group", "--group=g"):
+            self.assertEqual(self.muster(*both, "limit", "set", "--queue=q", scope,
+                                         "--rate=1/s").err, "")
+        self.assertEqual(list(settings(self.json("limit", "list"))), [("q", False)])
+        self.assertEqual(len(self.json("--broker", low, "limit", "list")), 2)
+        self.assertEqual(self.json("groups", "q"), [])
+        self.assertEqual([one["rate"] for one in self.json(*both, "groups", "q")], ["1/1s"])
+
+
+class File(UpCase):
+    def setUp(self):
+        super().setUp()
+        frontend = self.cluster.endpoints["frontend"] = f"ipc://{self.folder}/frontend"
+        self.cluster.environment["MUSTERD_FRONTEND"] = frontend
+
+    def in_force(self):
+        return settings(self.json("limit", "list"))
+
+    def test_up_replaces_limits_before_its_worker_starts(self):
+        self.save("app.py", APP % 1)
+        up = self.start("up", *ANY_PORT)
+        job = self.send()
+        up.stop()
+        self.save("muster.yaml", "limits:\n  kinds:\n    work: {rate: 5}\n")
+        up = self.launch("up", *ANY_PORT, *COMMAND)
+        self.assertEqual(up.wait(), 2)
+        self.assertIn('muster.yaml:3:18: rate: "5" has no period', up.log())
+
+        self.save("muster.yaml", "limits:\n  kinds: {work: {concurrency: 0}}\n"
+                                 "  queues: {q: {concurrency: 3, each_group: {rate: 5/s}}}\n")
+        up = self.start("up", *ANY_PORT, *COMMAND)
+        self.assertEqual(self.http(f"jobs/{job}")["waits"]["reason"], "limit")
+        self.assertEqual(self.in_force(), {("work", False): (0, None, None),
+                                           ("q", False): (3, None, None),
+                                           ("q", True): (None, "5/1s", None)})
+        self.save("muster.yaml", "limits: {queues: {q: {rate: 1/1h}}}\n")
+        up.signal(signal.SIGHUP)
+        self.reaches(job, "completed")
+        wait_for(lambda: self.in_force() == {("q", False): (None, "1/1h", None)}, self.in_force)
+        self.says(up, "removed the limit of kind work, which is not in the file")
+
+    def test_dev_waits_for_a_correction_and_follows_the_file(self):
+        self.save("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
+        dev = self.launch("dev", *ANY_PORT)
+        self.says(dev, "muster.yaml:1:24: burst needs a rate")
+        self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
+        self.ready(dev)
+        self.assertEqual(self.in_force(), {("work", False): (5, None, None)})
+        self.save("muster.yaml", "")
+        self.says(dev, "the limits still apply; to remove them, write `limits: {}`")
+        self.save("muster.yaml", "limits: {}\n")
+        wait_for(lambda: not self.in_force(), self.in_force)
+
+
+if __name__ == "__main__":
+    main()
