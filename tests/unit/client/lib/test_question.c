@@ -132,13 +132,16 @@ static void test_closed(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-/* These brokers know no groups, and must not get a CANCEL that they might take for all jobs. */
+/* A broker that knows no groups must not get a CANCEL that it might take for all jobs. */
 static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state)
 {
     struct muster_limit limit = {.queue = "q", .rate = "5"};
     const struct muster_group_filter groups = {.queue = "q"};
     const struct client_search search = {.group_key = "g"};
     (void)state;
+    muster_client_destroy(&client);
+    brokers[0].old = true;
+    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
     assert_int_equal(muster_limit_set(client, &limit, PATIENCE_MS, &last), MUSTER_EINVAL);
     assert_non_null(strstr(muster_reply_text(last), "rate: \"5\" has no period"));
     limit.rate = "5/s";
