@@ -107,7 +107,9 @@ static const char *padded(const struct world *w, const char *args, uint32_t at)
     static char room[JOBS_MOST][PADDING_MOST + 64];
     if (w->padding == 0)
         return args;
-    snprintf(room[at], sizeof room[0], "%s %0*d", args, (int)w->padding, 0);
+    char *zeros = room[at] + snprintf(room[at], sizeof room[0], "%s ", args);
+    memset(zeros, '0', w->padding);
+    zeros[w->padding] = '\0';
     return room[at];
 }
 

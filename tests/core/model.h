@@ -5,6 +5,7 @@
 #define TESTS_CORE_MODEL_H
 
 #include "broker/core/core.h"
+#include "broker/model/group.h"
 #include "proto/base/list.h"
 #include "proto/base/map.h"
 #include "tests/core/model_limits.h"
@@ -89,7 +90,7 @@ struct model {
     struct known_limits limits;
     struct known_job
         *holders[NAMES][NAMES][NAMES]; /* the last job of a queue, kind and unique key */
-    uint64_t active[NAMES][GROUP_NAMES];
+    struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
 };
 

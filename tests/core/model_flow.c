@@ -161,11 +161,21 @@ static void judge_still(const struct known_job *j, const struct job_head *h)
         model_broken("blocked job %s gains a run or an attempt", j->args);
 }
 
+/* Jobs that were ready before the rate was lowered still start, and the next ones make up for it.
+ */
+static void charge_group(struct model *m, const struct known_job *j)
+{
+    struct known_scope *group = model_group(m, j);
+    bool in_debt = j->ready_ms <= group->rate_since_ms && group->rate_free_ms > m->now_ms;
+    known_scope_charge(group, in_debt ? group->rate_free_ms : m->now_ms);
+}
+
 void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
 {
     const struct job_head *h = op->update.stored ? op->update.stored : &op->update.head;
     const struct attempt *a = op->update.attempt;
-    judge_still(j, h);
+    if (!a || !slice_is(a->code, "total_timeout")) /* which parks it */
+        judge_still(j, h);
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
         take_hold(m, j);
     if (j->state == JOB_READY) { /* it may be a start */
@@ -173,7 +183,7 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
         known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
         if (j->group != NO_NAME)
-            known_scope_charge(model_group(m, j), m->now_ms);
+            charge_group(m, j);
     }
     j->changed_ms = m->batch_opened_ms;
     j->attempts = h->attempts;
@@ -234,8 +244,18 @@ static struct counts *counts_of(struct counts all[NAMES][GROUP_NAMES], struct sl
     return &all[q][g];
 }
 
+static void count_stopping(struct counts *c, const struct known_job *j)
+{
+    if (!j || !j->ended)
+        model_broken("a job is stopping, and has not ended");
+    c->stopping++;
+    if (j->owns && c->stored.owner == j->id)
+        c->owner = j->id;
+}
+
 /* Returns the number of rows. */
-static uint32_t read_rows(struct engine *e, enum table table, struct counts all[NAMES][GROUP_NAMES])
+static uint32_t read_rows(const struct model *m, struct engine *e, enum table table,
+                          struct counts all[NAMES][GROUP_NAMES])
 {
     struct cursor c;
     uint32_t rows = 0;
@@ -249,7 +269,7 @@ static uint32_t read_rows(struct engine *e, enum table table, struct counts all[
         if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)))
             counts_of(all, c.key)->stored = group.state;
         if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)))
-            counts_of(all, stopping.group)->stopping++;
+            count_stopping(counts_of(all, stopping.group), model_job(m, key_u64_at(c.key, 0)));
         if (!good)
             model_broken("a row of table %s is damaged", table_name(table));
     }
@@ -260,8 +280,8 @@ static uint32_t read_rows(struct engine *e, enum table table, struct counts all[
 void model_flow_recount(struct model *m, struct engine *e)
 {
     struct counts all[NAMES][GROUP_NAMES] = {0};
-    (void)read_rows(e, TABLE_GROUP, all);
-    (void)read_rows(e, TABLE_STOPPING, all);
+    (void)read_rows(m, e, TABLE_GROUP, all);
+    (void)read_rows(m, e, TABLE_STOPPING, all);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         struct counts *c = j->group == NO_NAME ? NULL : &all[j->queue][j->group];
@@ -280,7 +300,7 @@ void model_flow_recount(struct model *m, struct engine *e)
                          m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].name, ull(s->active),
                          ull(s->blocked), ull(s->owner), ull(c->ready), ull(c->stopping),
                          ull(c->blocked), ull(c->owner));
-        m->active[i / GROUP_NAMES][i % GROUP_NAMES] = s->active;
+        m->groups[i / GROUP_NAMES][i % GROUP_NAMES] = *s;
     }
 }
 
@@ -299,7 +319,7 @@ void model_flow_at_rest(const struct model *m, struct engine *e)
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         limited += limit_any(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        uint32_t rows = read_rows(e, tables[i], all), expected = i == 0 ? limited : 0;
+        uint32_t rows = read_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
         if (rows != expected)
             model_broken("table %s is left with %u rows, not %u", table_name(tables[i]), rows,
                          expected);

@@ -90,9 +90,9 @@ void model_commit_state(struct model *m, const struct op *op)
 static uint32_t runs_alive(const struct model *m, uint32_t number)
 {
     uint32_t alive = 0;
-    size_t at = 0;
-    for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));)
-        alive += j->counts_for == number && !j->ended;
+    LIST_FOREACH (it, &m->alive) {
+        alive += CONTAINER_OF(it, const struct known_job, link)->counts_for == number;
+    }
     return alive;
 }
 

@@ -187,7 +187,7 @@ static void apply_limits(const struct world *w, struct openings *o)
 }
 
 struct line { /* of a group */
-    const struct known_job *blocked, *owner;
+    const struct known_job *blocked;
     bool ordered;   /* one of the blocked jobs is */
     bool no_slot;   /* for one of them */
     bool unstarted; /* a ready job has not started, and may have reserved a start */
@@ -197,8 +197,10 @@ static void judge_line(const struct world *w, const struct line *line)
 {
     const struct known_job *j = line->blocked;
     const struct known_scope *group = &w->model.limits.groups[j->queue][j->group];
-    uint64_t active = w->model.active[j->queue][j->group];
-    if (line->no_slot || (line->owner && !line->owner->blocked) || (line->ordered && active > 0) ||
+    const struct group_state *stored = &w->model.groups[j->queue][j->group];
+    uint64_t active = stored->active;
+    bool owned = stored->owner && !model_job(&w->model, stored->owner)->blocked;
+    if (line->no_slot || owned || (line->ordered && active > 0) ||
         (line->unstarted && group->limit.rate_count) || !scope_open(w, group, active))
         return;
     model_broken("a slot is free, and job %s of %s is blocked, with %llu active", j->args,
@@ -217,8 +219,6 @@ static void judge_waiting(const struct world *w, const struct known_job *j,
         !w->model.clock_set && harness_wall_ms(&w->h) > j->created_ms + DEBOUNCE_MAX_MS)
         model_broken("job %s is postponed beyond its debounce_max", j->args);
     line->unstarted |= waits;
-    if (j->owns)
-        line->owner = j;
     if (j->blocked) {
         line->blocked = j;
         line->ordered |= j->ordered;

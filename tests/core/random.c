@@ -292,6 +292,8 @@ static void come_to_rest(struct world *w)
     }
     for (int i = 0; i < CLIENTS; i++)
         w->clients[i].silent = false;
+    if (w->mix && !w->steady) /* so that holds and rates from before the clock was set are over */
+        crash(w);
     for (int round = 0; round < REST_ROUNDS; round++) {
         snprintf(model_where + strcspn(model_where, ","), 32, ", at rest");
         rest_round(w);
