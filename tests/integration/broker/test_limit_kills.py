@@ -1,0 +1,191 @@
+"""Broker and workers are killed while limits bind. What the handlers recorded shows that no limit
+was exceeded and no order broken, and that every job ran. MUSTER_KILLS sets the number of kills."""
+import collections
+import dataclasses
+import itertools
+import json
+import math
+import os
+import random
+import subprocess
+
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import bin_folder, wait_for
+
+KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
+BACKLOG = 8  # jobs of each queue that have not completed, at a kill
+BURST = 2
+UNFINISHED = ("ready", "running", "scheduled", "blocked", "parked")
+TICK_S = 0.01  # of the handlers' clock
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    """A queue with one kind of the same name. With groups, the limits are those of each."""
+    concurrency: int
+    rate: int = 0
+    scope: tuple = ()  # flags of `muster limit set`; empty: the options are the limit
+    groups: int = 0
+    options: tuple = ()
+
+
+LOADS = {
+    "capped": Load(3, scope=("--queue=capped",)),
+    "paced": Load(2, rate=5, scope=("--kind=paced",)),
+    "tenants": Load(2, rate=4, scope=("--queue=tenants", "--each-group"), groups=2),
+    "events": Load(1, groups=2, options=("--ordered",)),
+    "index": Load(1, groups=2, options=("--debounce=100ms",)),
+}
+
+
+@dataclasses.dataclass
+class Run:
+    job: str
+    queue: str
+    group: str
+    number: int
+    seconds: float
+    start: int  # lines of the log
+    end: int | None = None  # None: it was killed
+    completed: bool = False
+    lost: bool = False  # it was killed, or its result did not count: the job ran again
+
+
+def read_runs(lines):
+    runs, last = {}, {}
+    for at, (what, token, *words) in enumerate(lines):
+        if what == "start":
+            job, queue, group, number, seconds = words
+            runs[token] = Run(job, queue, group, int(number), float(seconds), at)
+            if job in last and (last[job].end is None or last[job].completed):
+                last[job].lost = True
+            last[job] = runs[token]
+        else:
+            runs[token].end, runs[token].completed = at, words == ["0"]
+    return list(runs.values())
+
+
+def most_at_once(runs):
+    """Limits count only runs whose lease holds."""
+    steps = [step for run in runs if not run.lost for step in ((run.start, 1), (run.end, -1))]
+    return max(itertools.accumulate(change for _, change in sorted(steps)))
+
+
+def most_beyond_rate(runs, rate):
+    """The largest number of starts in any time t, less rate * t."""
+    behind, most = math.inf, 0
+    for count, seconds in enumerate(sorted(run.seconds for run in runs)):
+        behind = min(behind, count - rate * seconds)
+        most = max(most, count + 1 - rate * (seconds + TICK_S) - behind)
+    return most
+
+
+class LimitKills:
+    """For a Case."""
+
+    settings = {"lease": "2s", "restart-grace": "2s"}
+
+    def replace_broker(self):
+        self.cluster.restart_broker()
+
+    def start_worker(self):
+        kinds = dict.fromkeys(LOADS, 'exec sh "$HANDLERS/timed.sh"')
+        return self.cluster.start_worker(kinds=kinds, queues=LOADS, slots=8,
+                                         name=f"w{self.cluster.started}")
+
+    def fill_up(self):
+        """Notes the number of each job under its queue and group."""
+        done = {(run.queue, run.number) for run in read_runs(self.cluster.handled())
+                if run.completed}
+        for queue, load in LOADS.items():
+            left = sum((queue, number) not in done for (name, _), numbers in self.submitted.items()
+                       if name == queue for number in numbers)
+            key, lines = "unique_key" if queue == "index" else "group_key", []
+            for _ in range(BACKLOG - (0 if queue == "index" else left)):
+                number = next(self.numbers)
+                group = f"g{self.chance.randrange(load.groups)}" if load.groups else "-"
+                self.submitted[queue, group].append(number)
+                lines.append(json.dumps({"args": number, **({key: group} if load.groups else {})}))
+            if lines:
+                self.muster("submit", queue, f"--queue={queue}", "--backoff=fixed:200ms",
+                            *load.options, "--file=-", stdin="\n".join(lines))
+
+    def all_completed(self):
+        """The third loss parks a job, and an ordered one then holds up its group."""
+        queues = self.client.ask("QUEUES")[0]
+        if any(queue["parked"] for queue in queues):
+            self.muster("parked", "retry", "--all")
+        return not any(queue[state] for queue in queues for state in UNFINISHED)
+
+    def kill_all_the_time(self):
+        workers = [self.start_worker() for _ in range(2)]
+        self.client = self.cluster.client()
+        for victim in itertools.islice(itertools.cycle([0, None, 1, None]), KILLS):
+            self.fill_up()
+            lines = len(self.cluster.handled()) + self.chance.randrange(1, 20)
+            wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
+                     or self.all_completed(), "handlers go on", 60)
+            if victim is None:
+                self.client.close()
+                self.replace_broker()
+                self.client = self.cluster.client()
+            else:
+                workers[victim].kill()
+                workers[victim] = self.start_worker()
+
+    def judge(self, load, runs, submitted):
+        """The runs under one limit."""
+        self.assertLessEqual(most_at_once(runs), load.concurrency)
+        if load.rate:  # those that are handed out may be slow to note their start
+            self.assertLessEqual(most_beyond_rate(runs, load.rate), BURST + load.concurrency)
+        completed = [run.number for run in runs if run.completed and not run.lost]
+        if runs[0].queue == "index":
+            self.assertEqual(completed[-1], submitted[-1], "the last change was missed")
+        else:
+            self.assertEqual(sorted(completed), submitted)
+        if load.concurrency == 1:
+            started = [run.number for run in runs if not run.lost]
+            self.assertEqual(started, sorted(started))
+
+    def verify(self, name):
+        """By way of a backup, which both stores can write."""
+        backup = self.cluster.folder / name
+        self.muster("backup", backup)
+        checked = subprocess.run([bin_folder() / "musterd", "--verify", f"--data={backup}"],
+                                 capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+
+    def test_kills(self):
+        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+        print(f"MUSTER_SEED={seed}", flush=True)
+        self.chance, self.numbers = random.Random(seed), itertools.count(1)
+        self.submitted = collections.defaultdict(list)
+        if not self.cluster.broker:
+            self.cluster.start_broker()
+        for load in LOADS.values():
+            rate = [f"--rate={load.rate}/s", f"--burst={BURST}"] if load.rate else []
+            if load.scope:
+                self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
+        self.kill_all_the_time()
+        self.verify("blocked")
+        wait_for(self.all_completed, lambda: f"all jobs completed: {self.json('queues')}", 120)
+        runs = read_runs(self.cluster.handled())
+        for (queue, group), submitted in sorted(self.submitted.items()):
+            own = [run for run in runs if (run.queue, run.group) == (queue, group)]
+            print(f"{queue} {group}: {len(submitted)} submits, {len(own)} runs,"
+                  f" {sum(run.lost for run in own)} lost, at most {most_at_once(own)} at once")
+            with self.subTest(queue=queue, group=group):
+                self.judge(LOADS[queue], own, submitted)
+        for queue in LOADS:
+            self.assertEqual([group for group in self.json("groups", queue)
+                              if group["active"] or group["blocked"]], [])
+        self.verify("ended")
+
+
+class OnLmdb(LimitKills, Case):
+    pass
+
+
+if __name__ == "__main__":
+    main()

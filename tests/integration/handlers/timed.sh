@@ -1,0 +1,11 @@
+#!/bin/sh
+# timed.sh: notes its start, with the time in seconds, and its end. Its args are a number; the first
+# attempt of every seventh fails.
+read -r number
+read -r now _ </proc/uptime
+echo "start $MUSTER_TOKEN $MUSTER_JOB_ID $MUSTER_QUEUE ${MUSTER_GROUP:--} $number $now" \
+    >>"$HANDLER_LOG"
+sleep 0.1
+status=$((number % 7 == 0 && MUSTER_ATTEMPT == 1))
+echo "end $MUSTER_TOKEN $status" >>"$HANDLER_LOG"
+exit $status
