@@ -44,12 +44,13 @@ class Broker:
     def submit(self, jobs, *options):
         self.load("submit", jobs, self.payload, *options)
 
-    def start_worker(self):
-        """That of muster bench, whose handler does nothing."""
-        worker = servers.start([str(self.bench.programs / "muster"), "bench-worker",
-                                self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
-        self.stack.callback(servers.stop, worker)
-        wait(lambda: self.muster("workers"), "the worker does not join")
+    def start_worker(self, count=1):
+        """That of muster bench, whose handler does nothing. It has a slot for each core."""
+        for _ in range(count):
+            worker = servers.start([str(self.bench.programs / "muster"), "bench-worker",
+                                    self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
+            self.stack.callback(servers.stop, worker)
+        wait(lambda: len(self.muster("workers")) == count, "a worker does not join")
 
     def commits(self):
         """LMDB's number of the last transaction, which is in one of the first two pages."""
@@ -137,7 +138,7 @@ def rate(broker, jobs, per_s):
     jobs += burst
     broker.limit(f"--rate={per_s}/s", "--concurrency=0")
     broker.submit(jobs)
-    broker.start_worker()
+    broker.start_worker(4)  # nothing is prefetched, so each start needs a free slot
     begun = time.monotonic()
     broker.limit(f"--concurrency={min(jobs, 1_000_000)}")
     broker.load("await", jobs)

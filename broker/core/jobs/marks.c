@@ -5,10 +5,14 @@
 
 #define MARK_AHEAD_MAX 200000
 
-/* The free credit, plus what workers took in the last one or two tenths of a second. */
-static uint32_t ahead_wanted(const struct core *core)
+/* The free credit, plus what workers took in the last one or two tenths of a second. Credit
+ * beyond what limits allow at once does not count: those jobs would only be in doubt after a crash.
+ */
+static uint32_t ahead_wanted(const struct core *core, uint32_t at_once)
 {
-    uint64_t want = core->free_credit;
+    if (at_once == 0)
+        return 0;
+    uint64_t want = core->free_credit < at_once ? core->free_credit : at_once;
     if (want > 0 || core->out > 0)
         want += core->granted_window + core->granted_before;
     return want > MARK_AHEAD_MAX ? MARK_AHEAD_MAX : (uint32_t)want;
@@ -48,7 +52,8 @@ void mark_raise(struct core *core, struct band *band, uint64_t seq)
 uint32_t marks_cover_submit(struct core *core, struct band *band, uint64_t first_seq,
                             uint32_t count)
 {
-    uint32_t ahead = band->marked + band->marked_coming, want = ahead_wanted(core);
+    uint32_t ahead = band->marked + band->marked_coming;
+    uint32_t want = ahead_wanted(core, lane_at_once(band->lane));
     if (ahead >= want || band->unmarked || !window_takes(core, band) || first_seq <= band->mark)
         return 0;
     if (count > want - ahead)
@@ -74,14 +79,14 @@ static uint64_t seq_to_mark(const struct band *band, uint32_t more)
 
 void marks_advance(struct core *core)
 {
-    uint32_t want = ahead_wanted(core);
-    if (want == 0)
+    if (ahead_wanted(core, UINT32_MAX) == 0)
         return;
     LIST_FOREACH_SAFE (it, &core->touched) {
         struct band *band = CONTAINER_OF(it, struct band, touched_link);
         uint32_t ahead = band->marked + band->marked_coming;
+        uint32_t want = ahead_wanted(core, lane_at_once(band->lane));
         /* Half of it is enough, because otherwise every turn would write a mark for a few jobs. */
-        if (lane_open(band->lane) && ahead <= want / 2)
+        if (lane_open(band->lane) && want > 0 && ahead <= want / 2)
             mark_raise(core, band, seq_to_mark(band, want - ahead));
         const struct job *head = band_head(band);
         if (!band->unmarked && (!head || head->head.seq <= band->mark)) {

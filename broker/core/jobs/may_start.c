@@ -21,22 +21,29 @@ bool may_start(const struct core *core, struct session *s, const struct band *ba
     return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
 }
 
-static uint32_t room_of(const struct limiter *l, uint32_t most)
+/* Lowers `most` to what the limiter allows at once; `now`: in addition to the jobs that are out. */
+static uint32_t allowed(const struct limiter *l, bool now, uint32_t most)
 {
     if (!l)
         return most;
-    if (l->closed)
+    if (now ? l->closed : l->closed == WAITS_HOLD)
         return 0;
     const struct limit *limit = &l->row.limit;
-    if (limit->capped && limit->concurrency - l->used < most)
-        most = limit->concurrency - l->used;
+    uint32_t slots = limit->concurrency - (now ? l->used : 0);
+    if (limit->capped && slots < most)
+        most = slots;
     return limit->rate_count && limit_burst(limit) < most ? limit_burst(limit) : most;
+}
+
+uint32_t lane_at_once(const struct lane *lane)
+{
+    return allowed(lane->limiter, false, allowed(lane->queue->limiter, false, UINT32_MAX));
 }
 
 uint32_t lane_room(const struct core *core, const struct lane *lane)
 {
     (void)core;
-    return room_of(lane->limiter, room_of(lane->queue->limiter, UINT32_MAX));
+    return allowed(lane->limiter, true, allowed(lane->queue->limiter, true, UINT32_MAX));
 }
 
 bool is_expired(const struct core *core, const struct job_spec *spec)

@@ -33,6 +33,8 @@ static inline bool lane_has_rate(const struct lane *lane)
 /* The most jobs of the lane that its queue's and kind's limits allow now; UINT32_MAX: any number.
  */
 uint32_t lane_room(const struct core *core, const struct lane *lane);
+/* The same once its running jobs have ended and its rates have rested; 0 during a hold. */
+uint32_t lane_at_once(const struct lane *lane);
 
 /* The session: whether any message that starts a job may be sent to it, whether it counts as a
  * server of its lanes, and whether it gets jobs now. After a change, call session_refresh(). */

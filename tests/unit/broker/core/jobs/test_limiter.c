@@ -248,6 +248,22 @@ static void test_after_a_restart_concurrency_waits_for_all_workers(void **state)
     assert_int_equal(crowd.given, 4);
 }
 
+/* Jobs in doubt get an attempt if their worker does not come back. */
+static void test_jobs_that_are_held_back_are_not_in_doubt_after_a_crash(void **state)
+{
+    (void)state;
+    set_concurrency(0);
+    crowd_hello(&crowd, 100, 100);
+    crowd_submit(&crowd, "a", 100, 8, 0);
+    crash();
+    assert_int_equal(crowd.h.core->doubt_count, 0);
+    crowd_hello(&crowd, 100, 100);
+    set_concurrency(2);
+    assert_int_equal(crowd.given, 2);
+    crash();
+    assert_in_range(crowd.h.core->doubt_count, 2, 6);
+}
+
 static void test_after_a_restart_a_rate_has_nothing_saved_up(void **state)
 {
     (void)state;
@@ -378,6 +394,7 @@ int main(void)
         BOTH(test_nothing_under_a_rate_is_prefetched),
         BOTH(test_a_slow_disk_does_not_bunch_starts),
         BOTH(test_after_a_restart_concurrency_waits_for_all_workers),
+        BOTH(test_jobs_that_are_held_back_are_not_in_doubt_after_a_crash),
         BOTH(test_after_a_restart_a_rate_has_nothing_saved_up),
         BOTH(test_a_hold_outlasts_a_restart_and_costs_nothing),
         BOTH(test_a_hold_lasts_at_most_a_day_and_can_be_lifted),
