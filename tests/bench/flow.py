@@ -138,7 +138,7 @@ def rate(broker, jobs, per_s):
     jobs += burst
     broker.limit(f"--rate={per_s}/s", "--concurrency=0")
     broker.submit(jobs)
-    broker.start_worker(4)  # nothing is prefetched, so each start needs a free slot
+    broker.start_worker(8)  # nothing is prefetched, so each start needs a free slot
     begun = time.monotonic()
     broker.limit(f"--concurrency={min(jobs, 1_000_000)}")
     broker.load("await", jobs)
