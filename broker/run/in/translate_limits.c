@@ -1,13 +1,16 @@
 /* translate_limits.c: LIMIT_SET. */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/run/in/translate_parts.h"
 #include "proto/base/text/utf8.h"
-#include "proto/model/rate.h"
 
 #define BIT(field) MSG_BIT(limit_set, field)
 #define RATE_BITS  (BIT(rate_count) | BIT(rate_period_ms))
+
+static uint8_t parts_of(uint64_t fields)
+{
+    return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
+           (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
+           (fields & BIT(hold_ms) ? LIMIT_HOLD : 0);
+}
 
 static int take_scope(struct request *r, const struct msg_limit_set *m, struct limit_row *to)
 {
@@ -18,6 +21,10 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
                                 : LIMIT_OF_QUEUE;
     to->name = m->kind.len ? m->kind : m->queue;
     to->group = m->group_key;
+    const char *what = m->kind.len ? "kind" : "queue";
+    const char *part = of_group ? " group=" : m->each_group ? " each_group" : "";
+    about(r, "%s limit %s=%.*s%s%.*s", parts_of(m->has) ? "set" : "unset", what,
+          SLICE_FMT(to->name), part, SLICE_FMT(to->group));
     if (!m->kind.len == !m->queue.len)
         return refuse(r, MUSTER_EINVAL, "a limit is for either a queue or a kind: name one");
     if (m->kind.len && (of_group || m->each_group))
@@ -26,7 +33,7 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
         return refuse(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
     if (of_group && (!m->group_key.len || !utf8_is_text(m->group_key)))
         return refuse(r, MUSTER_EINVAL, "group_key: must be 1 to 256 bytes of UTF-8 without NUL");
-    int error = check_name(r, m->kind.len ? "kind" : "queue", to->name);
+    int error = check_name(r, what, to->name);
     if (error || access_is_whole(&r->sender->access))
         return error;
     if (m->queue.len)
@@ -34,13 +41,6 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
     return refuse(r, MUSTER_EDENIED,
                   "the key %s is for some queues only, and the limit of a kind concerns all",
                   r->sender->name);
-}
-
-static uint8_t parts_of(uint64_t fields)
-{
-    return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
-           (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
-           (fields & BIT(hold_ms) ? LIMIT_HOLD : 0);
 }
 
 static int check_values(struct request *r, const struct msg_limit_set *m)
@@ -58,28 +58,6 @@ static int check_values(struct request *r, const struct msg_limit_set *m)
     return 0;
 }
 
-/* The group comes last, so that its name cannot push anything out of the line. */
-static void describe(struct request *r, const struct msg_limit_set *m)
-{
-    static const char *const names[] = {"concurrency", "rate", "burst", "hold"};
-    char values[4][RATE_TEXT_BYTES], text[4 * (RATE_TEXT_BYTES + 16)] = "";
-    size_t len = 0;
-    snprintf(values[0], sizeof values[0], "%" PRIu64, m->concurrency);
-    rate_format(m->rate_count, m->rate_period_ms, values[1]);
-    snprintf(values[2], sizeof values[2], "%" PRIu64, m->burst);
-    duration_format(m->hold_ms, values[3]);
-    for (unsigned i = 0; i < 4; i++)
-        if (parts_of(m->has | m->unset) >> i & 1)
-            len += (size_t)snprintf(text + len, sizeof text - len, " %s=%s", names[i],
-                                    parts_of(m->has) >> i & 1 ? values[i] : "none");
-    about(r, "set limit %s=%.*s%s%s%.*s", m->kind.len ? "kind" : "queue",
-          SLICE_FMT(m->kind.len ? m->kind : m->queue), text,
-          m->group_key.len ? " group="
-          : m->each_group  ? " each_group"
-                           : "",
-          SLICE_FMT(m->group_key));
-}
-
 int take_limit_set(struct request *r)
 {
     const struct msg_limit_set *m = &r->msg->limit_set;
@@ -93,7 +71,6 @@ int take_limit_set(struct request *r)
                      .burst = (uint32_t)m->burst},
         .to.hold.until_ms = m->hold_ms,
     };
-    describe(r, m);
     int error = take_scope(r, m, &change->to);
     return error ? error : check_values(r, m);
 }

@@ -64,7 +64,7 @@ static int put(struct store *s, struct slice key, const struct limit_row *row)
     struct enc e;
     int error = format_need(s, STORE_FORMAT_FLOW); /* older programs would ignore the limit */
     if (!error)
-        error = row_begin(s, LIMIT_BYTES_MAX, &e);
+        error = row_begin(s, 6 * (size_t)VAR_BYTES_MAX, &e);
     if (error)
         return error;
     limit_encode(&e, &row->limit, &row->hold);

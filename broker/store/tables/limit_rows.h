@@ -7,8 +7,7 @@
 
 struct store;
 
-/* A limit with its hold, as part of a record of at most LIMIT_BYTES_MAX. */
-#define LIMIT_BYTES_MAX (6 * (size_t)VAR_BYTES_MAX)
+/* A limit with its hold, as six numbers of a record. */
 void limit_encode(struct enc *e, const struct limit *l, const struct hold *h);
 void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold);
 

@@ -23,8 +23,7 @@ class Limits(KeyCase):
         self.assertEqual(self.set(queue="mine", concurrency=0), {"queue": "mine", "concurrency": 0})
         self.assertEqual(self.set(queue="mine", burst=5, unset=1 << 5, **RATE),
                          {"queue": "mine", "rate": "600/1m", "burst": 5})
-        self.assertEqual(self.keys.audit()[-1],
-                         "order admin set limit queue=mine concurrency=none rate=600/1m burst=5")
+        self.assertEqual(self.keys.audit()[-1], "order admin set limit queue=mine")
         self.set(queue="mine", each_group=1, concurrency=2)
         self.set(queue="other", hold_ms=3600000)
         self.set(kind="z", **RATE)
