@@ -27,8 +27,7 @@ if(PQ_FOUND)
   target_link_libraries(skip_locked PRIVATE PkgConfig::PQ)
 endif()
 
-muster_bench_program(flow_load flow_load.c)
-target_link_libraries(flow_load PRIVATE muster_cli)
+add_subdirectory(flow_load)
 
 muster_bench_program(schedule_bench schedule_bench.c)
 target_link_libraries(schedule_bench PRIVATE muster_scheduler)

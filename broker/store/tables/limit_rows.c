@@ -1,7 +1,7 @@
 /* limit_rows.c: reads and writes table LIMIT. */
 #include "broker/store/tables/limit_rows.h"
 
-#include "broker/store/flow/flow.h"
+#include "broker/store/inner.h"
 #include "proto/base/text/text.h"
 #include "proto/model/rate.h"
 
@@ -59,9 +59,13 @@ int limit_row_get(struct store *s, enum limit_scope scope, struct slice name, st
     return d.bad ? store_damaged(s, TABLE_LIMIT, key_slice(&k)) : 0;
 }
 
-static int put(struct store *s, struct slice key, const struct limit_row *row)
+int limit_row_put(struct store *s, const struct limit_row *row)
 {
     struct enc e;
+    struct key k;
+    struct slice key = key_limit(&k, row->scope, row->name);
+    if (!limit_any(&row->limit) && !row->hold.until_ms)
+        return row_drop(s, TABLE_LIMIT, key);
     int error = format_need(s, STORE_FORMAT_FLOW); /* older programs would ignore the limit */
     if (!error)
         error = row_begin(s, 6 * (size_t)VAR_BYTES_MAX, &e);
@@ -69,21 +73,4 @@ static int put(struct store *s, struct slice key, const struct limit_row *row)
         return error;
     limit_encode(&e, &row->limit, &row->hold);
     return row_put(s, &e, TABLE_LIMIT, key, PUT_SET);
-}
-
-int op_limit(struct store *s, struct batch *b, struct op *op)
-{
-    (void)b;
-    const struct limit_row *row = op->limit.row;
-    struct key k;
-    struct slice key = key_limit(&k, row->scope, row->name);
-    int error = limit_any(&row->limit) || row->hold.until_ms ? put(s, key, row)
-                                                             : row_drop(s, TABLE_LIMIT, key);
-    return error || row->scope != LIMIT_OF_EACH_GROUP ? error : each_group_changed(s, row->name);
-}
-
-int op_group_limit(struct store *s, struct batch *b, struct op *op)
-{
-    (void)b;
-    return group_limit_change(s, op->group_limit.change, op->group_limit.view, &op->result);
 }

@@ -16,5 +16,7 @@ bool limit_row_decode(struct slice key, struct slice value, struct limit_row *re
 /* Without such a row, limit and hold are 0. Returns 0, or the store's error. */
 int limit_row_get(struct store *s, enum limit_scope scope, struct slice name,
                   struct limit_row *ret);
+/* Deletes the row if it has neither a limit nor a hold. */
+int limit_row_put(struct store *s, const struct limit_row *row);
 
 #endif
