@@ -28,7 +28,8 @@ static uint64_t band_seq(const struct band *band)
 bool band_ready(const struct band *band)
 {
     const struct job *head = band_head(band);
-    return head && head->head.seq <= band->mark_stored;
+    /* A start that is committed anyway moves the mark itself. */
+    return head && (head->head.seq <= band->mark_stored || job_begins_flow(head));
 }
 
 /* Sorts the bands of a queue: most urgent first, then the oldest. */

@@ -4,12 +4,15 @@
 
 #define ID_STEP    256
 #define ARGS_BYTES (4u << 20) /* of one answer; the core reads further args like any backlog */
+/* Filing a group costs as much as taking a job, so a band that wants many gets several at a time:
+ * so few that the groups' numbers of active jobs stay close together. */
+#define SHARES 128
 
 struct unblocking {
     struct store *s;
     struct op *op;
     struct page *page;
-    uint32_t steps_left; /* each step looks at one group, and may take one job */
+    uint32_t steps_left; /* each step looks at one job, and may take it */
 };
 
 /* Copies the job into the answer, before a write invalidates its slices. */
@@ -55,23 +58,33 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
     return error ? error : place_enter(s, lane, &job.head, 0);
 }
 
-/* Takes the group's first job if it may go, and files the group again. The limit for each group may
- * have changed since it was filed. On the agenda, only groups without an active job may go. */
-static int step(struct unblocking *u, const struct key *row, struct slice key)
+/* Whether the job may be taken for this row of TURN. On the agenda, only a group without an active
+ * job may go. The limit for each group may have changed since the row was written. */
+static bool may_take(const struct store *s, const struct key *row, const struct group *g,
+                     const struct line_record *first)
+{
+    uint32_t lane = key_u32_at(key_slice(row), 0);
+    bool fits =
+        lane ? first->lane == lane && first->priority == row->bytes[4] : !g->record.state.active;
+    return fits && group_verdict(s, g, first->id, first->ordered).obstacle == GROUP_FREE;
+}
+
+/* Takes up to `share` jobs of the group that a row of TURN stands for, and files it again. */
+static int serve(struct unblocking *u, const struct key *row, struct slice key, uint32_t share)
 {
     struct key k;
     struct group *g;
     struct line_record first;
-    bool its_turn = key_u32_at(key_slice(row), 0) != 0;
-    u->steps_left--;
     int error = group_edit(u->s, key, &g);
     if (!error && !slice_eq(key_filed(&k, &g->record, g->key), key_slice(row)))
         return store_damaged(u->s, TABLE_TURN, key_slice(row));
-    if (!error)
+    for (; !error && share > 0 && u->steps_left > 0; share--) {
+        u->steps_left--;
         error = line_first(u->s, &g->record, &first);
-    if (!error && (its_turn || !g->record.state.active) &&
-        group_verdict(u->s, g, first.id, first.ordered).obstacle == GROUP_FREE)
+        if (error || !may_take(u->s, row, g, &first))
+            break;
         error = take(u, g, &first);
+    }
     return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
 }
 
@@ -88,7 +101,7 @@ static int work_off_agenda(struct unblocking *u)
             u->op->unblock.more = true;
             break;
         }
-        error = step(u, &k, agenda_group(&k));
+        error = serve(u, &k, agenda_group(&k), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -108,7 +121,7 @@ static int feed_band(struct unblocking *u, const struct hungry_band *band, uint3
         uint32_t before = op->unblock.count;
         error = turn_first(u->s, band->lane, band->priority, &k, &turn);
         if (!error)
-            error = step(u, &k, turn.group);
+            error = serve(u, &k, turn.group, 1 + (band->want - got) / SHARES);
         got += op->unblock.count - before;
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
