@@ -9,7 +9,7 @@ struct group_state {
     uint64_t active;   /* jobs that are stored as ready, or are stopping */
     uint64_t reserved; /* those of them with JOB_RESERVED */
     uint64_t blocked;  /* jobs in its line */
-    uint64_t owner;    /* ID of the ordered job that all others wait for; 0: none */
+    uint64_t owner;    /* ID of the ordered job, maybe stopping, that all others wait for; or 0 */
     uint64_t paid_ns;  /* the state of its rate: see limit.h */
     struct hold hold;
     struct limit own; /* its exception from the queue's limit for each group */

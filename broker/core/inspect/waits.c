@@ -146,6 +146,8 @@ static void say_owner(const struct telling *t)
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
         say_behind(t, "is parked: retry or delete it", "");
+    else if (owner->state == JOB_CANCELLED)
+        say_behind(t, "was cancelled, and has to stop first", "");
     else if (owner->state == JOB_SCHEDULED)
         say_behind(t, "goes first, and its next attempt is at ", due);
     else if (!say_stuck_kind(t))

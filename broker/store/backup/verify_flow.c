@@ -106,6 +106,9 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
     int error = check_filing(v, key, queue, &g);
     if (error || !g.state.owner)
         return error;
+    error = row_get(v->reader, TABLE_STOPPING, key_u64(&k, g.state.owner), &d);
+    if (!error)
+        return 0; /* it was cancelled, and its run may still go on */
     error = job_get(v->reader, g.state.owner, &owner);
     bool good = !error && owner.spec.ordered && slice_eq(group_of(v, &owner, &k), key);
     return demand(v, TABLE_GROUP, key, error, good, "its owner is not one of its ordered jobs");

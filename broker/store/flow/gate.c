@@ -77,6 +77,12 @@ void gate_admit(struct group *g, struct job_head *head, bool ordered)
         g->record.state.owner = head->id;
 }
 
+static void disown(struct group *g, uint64_t id)
+{
+    if (g->record.state.owner == id)
+        g->record.state.owner = 0;
+}
+
 /* Only the first job of an idle group goes straight through. The others wait for OP_UNBLOCK, which
  * knows whose turn it is. */
 static void pass(const struct store *s, struct group *g, struct job_head *head, bool ordered)
@@ -133,12 +139,12 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
         charge(s, g, head);
         job_note_start(head, &old->spec);
     }
-    if (head->state == JOB_PARKED && old->spec.skip_parked && g->record.state.owner == head->id)
-        g->record.state.owner = 0;
+    if (head->state == JOB_PARKED && old->spec.skip_parked)
+        disown(g, head->id);
     return enter(s, g, head, ordered);
 }
 
-/* ---- ends. A cancelled run keeps its slot for as long as it may go on. ---- */
+/* ---- ends. A cancelled run keeps its slot and its group for as long as it may go on. ---- */
 
 static int stopping_put(struct store *s, uint64_t id, const struct stopping_record *r)
 {
@@ -160,10 +166,10 @@ int gate_end(struct store *s, const struct lane *lane, const struct record *job,
         error = leave(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
-    if (g->record.state.owner == job->head.id)
-        g->record.state.owner = 0;
-    if (!end || !end->by_hand || !(end->ran || end->doubt))
+    if (!end || !end->by_hand || !(end->ran || end->doubt)) {
+        disown(g, job->head.id);
         return 0;
+    }
     g->record.state.active++;
     return stopping_put(s, job->head.id,
                         &(struct stopping_record){.epoch = s->epoch + end->ran, .group = g->key});
@@ -176,6 +182,7 @@ static int stopped(struct store *s, struct slice key, const struct stopping_reco
     if (error)
         return error;
     g->record.state.active -= g->record.state.active > 0;
+    disown(g, key_u64_at(key, 0));
     return row_drop(s, TABLE_STOPPING, key);
 }
 

@@ -29,9 +29,12 @@ static int find_first(struct store *s, const struct group_record *g, struct grou
         view->first = (struct job_head){.id = first.id, .lane = first.lane};
         view->verdict = group_judge(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
         view->verdict.until_ms = wall_time(s, view->verdict.until_ms);
-    } else if (error == MUSTER_ENOTFOUND && (error = job_get(s, g->state.owner, &owner)) == 0) {
-        view->first = owner.head;
+    } else if (error == MUSTER_ENOTFOUND && g->state.owner) {
+        const struct job_head stopping = {.id = g->state.owner, .state = JOB_CANCELLED};
+        error = job_get(s, g->state.owner, &owner);
+        view->first = error ? stopping : owner.head;
         view->verdict.obstacle = GROUP_OWNED;
+        return error == MUSTER_ENOTFOUND ? 0 : error;
     }
     return error;
 }

@@ -299,6 +299,19 @@ static void test_a_cancelled_run_keeps_its_slot_until_it_stops(void **state)
 
 /* ---- order ---- */
 
+static void test_an_ordered_job_runs_alone_until_it_has_stopped(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t ordered = submit((struct jobs){.group = "g", .ordered = true});
+    uint64_t blocked = submit((struct jobs){.group = "g", .count = 3});
+    cancel(ordered);
+    assert_int_equal(crowd.given, 1);
+    step(event_ids(EV_GET, CLIENT, &blocked, 1)); /* its owner has no row any more */
+    report(OUTCOME_CANCELLED, 0, HOLD_NONE);
+    assert_int_equal(crowd.held_count, 3);
+}
+
 static void test_ordered_jobs_take_one_commit_each_whatever_their_priority(void **state)
 {
     (void)state;
@@ -440,6 +453,7 @@ int main(void)
         TEST(test_a_job_that_comes_back_needs_another_start),
         TEST(test_a_hold_stops_one_group_and_costs_nothing),
         TEST(test_a_cancelled_run_keeps_its_slot_until_it_stops),
+        TEST(test_an_ordered_job_runs_alone_until_it_has_stopped),
         TEST(test_ordered_jobs_take_one_commit_each_whatever_their_priority),
         TEST(test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked),
         TEST(test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs),
