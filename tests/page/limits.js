@@ -20,7 +20,7 @@ await browse(address, async page => {
             ({ ...one, ready: 500, oldest_ready_s: 600, submitted_per_s: 9 })) });
     });
     await page.reload();
-    await link(`Group ${ODD} in default is blocked by a failed job`).waitFor();
+    await row(`1 job is waiting in group ${ODD}.`).waitFor();
     await heading("2 things need attention");
     await row("held back").waitFor();
     await page.unrouteAll({ behavior: "wait" });

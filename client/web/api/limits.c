@@ -9,7 +9,6 @@
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "proto/base/limits.h"
-#include "proto/base/text/nearest.h"
 #include "proto/wire/map_writer.h"
 
 #define NUMBER_BYTES 24
@@ -51,79 +50,58 @@ void web_limit_unset(struct request *r)
         change(r, &limit);
 }
 
-/* A key of the body, and where its value goes. */
-struct key {
-    const char *name;
-    const char **text; /* or */
-    bool *flag;        /* neither: it is ignored, so that an answer can be sent back */
-    const char *null;  /* what null stands for */
-    char number[NUMBER_BYTES];
-};
-
-/* Returns false after answering. */
-static bool read_value(struct request *r, struct key *key, const json_t *value)
+/* Returns false after answering. A setting that is a number is written to `numbers`. */
+static bool read_pair(struct request *r, const char *name, const json_t *value,
+                      struct muster_limit *to, char numbers[LIMIT_SETTINGS][NUMBER_BYTES])
 {
-    const char *text = json_is_null(value) ? key->null : json_string_value(value);
-    if (json_is_integer(value) && key->null) {
-        (void)snprintf(key->number, sizeof key->number, "%lld", json_integer_value(value));
-        text = key->number;
+    const struct {
+        const char *name, **text;
+    } keys[] = {{"concurrency", &to->concurrency},
+                {"rate", &to->rate},
+                {"burst", &to->burst},
+                {"hold", &to->hold}, /* the settings come first */
+                {"queue", &to->queue},
+                {"kind", &to->kind},
+                {"group_key", &to->group_key}};
+    const char *text = json_string_value(value);
+    size_t i = 0, count = sizeof keys / sizeof *keys;
+    if (strcmp(name, "each_group") == 0) {
+        to->each_group = json_is_true(value);
+        if (!json_is_boolean(value))
+            problem(r, MUSTER_EINVAL, "each_group must be true or false");
+        return json_is_boolean(value);
     }
-    bool fits =
-        key->flag ? json_is_boolean(value) : text && strlen(text) >= json_string_length(value);
-    if (!fits && !json_is_null(value) && (key->text || key->flag)) {
-        problem(r, MUSTER_EINVAL, "%s must be %s", key->name,
-                key->flag   ? "true or false"
-                : key->null ? "a whole number, text or null"
-                            : "text without NUL characters");
+    while (i < count && strcmp(keys[i].name, name) != 0)
+        i++;
+    if (i == count) {
+        problem(r, MUSTER_EINVAL,
+                "unknown key \"%.100s\"; there are: queue kind group_key each_group concurrency "
+                "rate burst hold",
+                name);
         return false;
     }
-    if (key->flag)
-        *key->flag = json_is_true(value);
-    else if (key->text)
-        *key->text = text;
-    return true;
-}
-
-/* Returns false after answering. */
-static bool read_pair(struct request *r, struct key *keys, const char *name, const json_t *value)
-{
-    struct nearest best;
-    char hint[NEAREST_HINT_SIZE];
-    nearest_init(&best, slice_str(name));
-    for (struct key *key = keys; key->name; key++) {
-        if (strcmp(key->name, name) == 0)
-            return read_value(r, key, value);
-        nearest_offer(&best, key->name);
+    if (json_is_null(value)) {
+        text = i < LIMIT_SETTINGS ? "none" : NULL;
+    } else if (json_is_integer(value) && i < LIMIT_SETTINGS) {
+        (void)snprintf(numbers[i], NUMBER_BYTES, "%lld", json_integer_value(value));
+        text = numbers[i];
+    } else if (!text || strlen(text) != json_string_length(value)) {
+        problem(r, MUSTER_EINVAL, "%s must be text%s", name,
+                i < LIMIT_SETTINGS ? " or a whole number" : " without NUL characters");
+        return false;
     }
-    problem(r, MUSTER_EINVAL, "unknown key \"%.100s\"%s", name,
-            nearest_hint(nearest_close(&best), hint));
-    return false;
+    *keys[i].text = text;
+    return true;
 }
 
 static void set_from(struct request *r, json_t *body)
 {
     struct muster_limit limit = {0};
-    struct key keys[] = {{.name = "queue", .text = &limit.queue},
-                         {.name = "kind", .text = &limit.kind},
-                         {.name = "group_key", .text = &limit.group_key},
-                         {.name = "each_group", .flag = &limit.each_group},
-                         {.name = "concurrency", .text = &limit.concurrency, .null = "none"},
-                         {.name = "rate", .text = &limit.rate, .null = "none"},
-                         {.name = "burst", .text = &limit.burst, .null = "none"},
-                         {.name = "hold", .text = &limit.hold, .null = "none"},
-                         {.name = "used"},
-                         {.name = "held_until"},
-                         {.name = "held_by"},
-                         {0}};
-    struct http_param told[sizeof keys / sizeof *keys];
-    size_t count = 0;
+    char numbers[LIMIT_SETTINGS][NUMBER_BYTES];
     for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
-        if (!read_pair(r, keys, json_object_iter_key(at), json_object_iter_value(at)))
+        if (!read_pair(r, json_object_iter_key(at), json_object_iter_value(at), &limit, numbers))
             return;
-    for (const struct key *key = keys; key->name; key++)
-        if (key->text ? *key->text != NULL : key->flag && *key->flag)
-            told[count++] = (struct http_param){key->name, key->text ? *key->text : "true"};
-    audit_body(r, told, count);
+    audit_body(r, body);
     change(r, &limit);
 }
 

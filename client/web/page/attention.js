@@ -3,7 +3,6 @@
 
 import { get, oldestReady, path } from "./api.js";
 import { LOOKED, parked } from "./groups.js";
-import { visible } from "./parts.js";
 import { link } from "./router.js";
 import { kinds, met, seesAll, store } from "./store.js";
 import { count, counted, DAY, now, rate, span } from "./text.js";
@@ -215,11 +214,11 @@ async function stoppedGroups({ queue }) {
     const owners = jobs.filter(job => job.ordered && !job.skip_parked).slice(0, FEW);
     return (await Promise.all(owners.map(async ({ id, group_key, finished_at }) => {
         const { groups: [group] } = await get(path("queues", queue, "groups"), { group_key });
-        const name = visible(group_key ?? "");
         return group?.owner !== id || !group.blocked ? [] : [{ key: `owner ${id}`,
-            state: "parked", title: `Group ${name} in ${queue} is blocked by a failed job`,
+            state: "parked", title: `A failed job blocks its group in ${queue}`,
             since: Date.parse(finished_at ?? ""), to: link("job", { id }), see: "View job",
-            text: `${waits(group.blocked)} until you retry or delete it.` }];
+            text: `${waits(group.blocked)} in group ${
+                group_key}. Retry or delete the failed job.` }];
     }))).flat();
 }
 

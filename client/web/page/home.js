@@ -88,7 +88,8 @@ function Row({ queue, line, time, items, blocked }) {
     const next = outlook(queue, items), act = queue.paused ? "resume" : "pause";
     return html`<tr>
         <th scope="row"><a href=${link("queue", { name: queue.queue })}>${queue.queue}</a></th>
-        <${Figure} of=${queue.ready} />${blocked && html`<${Figure} of=${queue.blocked ?? 0} />`}
+        <${Figure} of=${queue.ready} />
+        ${blocked && html`<${Figure} class="mid" of=${queue.blocked ?? 0} />`}
         <td class="time"><${Picture} line=${line} time=${time} state=${next.state} /></td>
         <td data-state=${next.state}>${next.dim ? html`<small>${next.text}</small>`
             : next.text}</td>
@@ -139,7 +140,7 @@ function Sum({ queues, line, time, events, blocked }) {
         sum(one => one.failed_per_s)];
     return html`<tfoot><tr><th scope="row">all ${count(queues.length)}</th>
         <${Figure} of=${sum(one => one.ready)} />
-        ${blocked && html`<${Figure} of=${sum(one => one.blocked ?? 0)} />`}
+        ${blocked && html`<${Figure} class="mid" of=${sum(one => one.blocked ?? 0)} />`}
         <td class="time">${line && html`<${Picture} line=${line} time=${time} />`}</td>
         <td></td><td class="mid"></td><${Figure} class="mid" of=${sum(one => one.running)} />
         ${rates.map(one => html`<${Figure} class="wide" of=${one} text=${rate(one)} />`)}
@@ -179,7 +180,7 @@ function Queues({ queues, found: { items, events } }) {
             <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
         <table><thead><tr><th>Queue</th><th class="n">Ready</th>
-            ${blocked && html`<th class="n">Blocked</th>`}
+            ${blocked && html`<th class="n mid">Blocked</th>`}
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th>Empty in</th><th class="n mid">Oldest</th><th class="n mid">Running</th>
             <th class="n wide">In /s</th><th class="n wide">Done /s</th>

@@ -17,8 +17,8 @@ const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
     : { queue, ...group_key ? { group_key } : each_group && { each_group } };
 
 /** @param {Draft} limit */
-const nameOf = ({ queue, kind, group_key, each_group }) => kind ? `kind ${kind}`
-    : group_key ? `group ${visible(group_key)}` : each_group ? "each group" : `queue ${queue}`;
+const nameOf = ({ queue, kind, each_group }) =>
+    kind ? `kind ${kind}` : each_group ? "each group" : `queue ${queue}`;
 
 /** "2 at once, 30/1m" @param {Draft} limit */
 const settings = ({ concurrency, rate, burst }) => [
@@ -32,25 +32,22 @@ export const GroupLink = ({ queue, group }) =>
 
 // ---- setting one ----
 
-/** A wrong number stays text, so that the server can say what is wrong. @param {string} text */
-const setting = text => /^\s*\d{1,15}\s*$/.test(text) ? Number(text) : text.trim() || null;
+const FIELDS = /** @type {const} */ ([["concurrency", "Jobs at once", "any number; 0 pauses"],
+    ["rate", "Rate", "none, or 600/1m"], ["burst", "Burst", "starts at once"]]);
 
-/** Empty fields remove the settings of an `old` limit, and leave those of any other alone.
+/** Sends only what was edited: a group's other settings may be those of each group.
  * @param {{queue: string, old?: Draft, close: () => void}} $ */
 function Form({ queue, old, close }) {
     const [scope, setScope] = useState("This queue");
     const [name, setName] = useState("");
-    const [concurrency, setConcurrency] = useState(String(old?.concurrency ?? ""));
-    const [rate, setRate] = useState(old?.rate ?? "");
-    const [burst, setBurst] = useState(String(old?.burst ?? ""));
+    const [edited, setEdited] = useState(/** @type {Record<string, string>} */ ({}));
     const scopes = /** @type {Record<string, Draft>} */ ({
         "This queue": { queue }, "Each group": { queue, each_group: true },
         "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
     const named = { "One group": "Group", "A kind": "Kind" }[scope];
     const run = async () => {
-        const given = Object.entries({ concurrency: setting(concurrency),
-            rate: rate.trim() || null, burst: setting(burst) })
-            .filter(([, value]) => old || value !== null);
+        const given = Object.entries(edited).filter(([, text]) => old || text.trim())
+            .map(([key, text]) => [key, text.trim() || null]);
         await call("PUT", "limits", {},
             { ...old ? scopeOf(old) : scopes[scope], ...Object.fromEntries(given) });
         close();
@@ -61,11 +58,9 @@ function Form({ queue, old, close }) {
         <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
         ${named && html`<div><${Field} name="name" label=${named} value=${name}
             set=${setName} /></div>`}
-        <${Field} name="concurrency" label="Jobs at once" value=${concurrency}
-            set=${setConcurrency} hint="any number; 0 pauses" />
-        <${Field} name="rate" label="Rate" value=${rate} set=${setRate} hint="none, or 600/1m" />
-        <${Field} name="burst" label="Burst" value=${burst} set=${setBurst}
-            hint="starts that the rate allows at once" />
+        ${FIELDS.map(([key, label, hint]) => html`<${Field} name=${key} label=${label} hint=${hint}
+            value=${edited[key] ?? old?.[key] ?? ""}
+            set=${(/** @type {string} */ text) => setEdited({ ...edited, [key]: text })} />`)}
         <div><${Act} class="go" run=${run} label="Set limit" />${" "}
             <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
 }
@@ -103,8 +98,8 @@ export function Limits({ queue }) {
                 New limit…</button>`}</div>
         ${open && html`<${Form} queue=${queue} close=${() => setOpen(false)} />`}
         ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
-            limits.map(limit => html`<${Row} key=${nameOf(limit)} limit=${limit} columns=${2}
-                set=${settings(limit) !== ""} note=${limit.used !== null &&
+            limits.map((limit, i) => html`<${Row} key=${nameOf(limit) + i} limit=${limit}
+                columns=${2} set=${settings(limit) !== ""} note=${limit.used !== null &&
                     html`<small>${count(limit.used)} running</small>`}>
                 <th scope="row">${nameOf(limit)}${limit.kind &&
                     html`<small>, in all queues</small>`}</th>
@@ -121,8 +116,7 @@ function Group({ group }) {
         <th scope="row" class="long"><${GroupLink} queue=${queue} group=${name} /></th>
         <${Figure} of=${group.active} unit="active" /><${Figure} of=${group.blocked}
             unit="blocked" />
-        <td>${own ? settings(group) : settings(group) && html`<small>${settings(group)}</small>`
-            }</td><//>`;
+        <td class=${own ? "" : "no"}>${settings(group)}</td><//>`;
 }
 
 /** @param {{queue: string}} $ */

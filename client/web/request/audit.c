@@ -36,23 +36,18 @@ static struct {
     size_t open;
 } audit; /* only used by one thread */
 
-static void keep_params(struct order *o, const struct http_param *params, size_t count)
-{
-    size_t used = 0;
-    for (size_t i = 0; i < count && used < sizeof o->params; i++)
-        if (strcmp(params[i].name, "token") != 0)
-            used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
-                                     used ? " " : "", params[i].name, params[i].value);
-}
-
 void audit_add(const struct request *r)
 {
     struct order *o = &audit.orders[audit.count++ % KEPT];
+    size_t used = 0;
     audit.open += o->open ? 0 : 1;
     *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
     (void)snprintf(o->who, sizeof o->who, "%s", grant_name(&r->grant));
     (void)snprintf(o->name, sizeof o->name, "%s", r->name);
-    keep_params(o, r->params, r->param_count);
+    for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)
+        if (strcmp(r->params[i].name, "token") != 0)
+            used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
+                                     used ? " " : "", r->params[i].name, r->params[i].value);
 }
 
 /* Returns the record of this request; NULL if it is not an order. */
@@ -77,13 +72,16 @@ void audit_jobs(const struct request *r, const uint64_t *ids, size_t count)
     log_line("info", "audit: jobs token=%s count=%zu first=%s", o->who, count, o->name);
 }
 
-void audit_body(const struct request *r, const struct http_param *params, size_t count)
+void audit_body(const struct request *r, const json_t *body)
 {
     struct order *o = find(r);
-    if (!o)
-        return;
-    keep_params(o, params, count);
-    log_line("info", "audit: body token=%s %s", o->who, o->params);
+    struct buf text;
+    buf_init(&text, r->body.len * JSON_GROWTH);
+    if (o && !json_print(body, &text)) {
+        (void)snprintf(o->params, sizeof o->params, "%.*s", SLICE_FMT(buf_slice(&text)));
+        log_line("info", "audit: body token=%s %s", o->who, o->params);
+    }
+    buf_fini(&text);
 }
 
 void audit_end(const struct request *r)

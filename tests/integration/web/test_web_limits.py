@@ -20,8 +20,7 @@ WRONG = (
     ({"queue": "q", "kind": "k", "concurrency": 1}, "not both"),
     ({"queue": "q q", "concurrency": 1}, "not a valid name"),
     ({"queue": 5, "concurrency": 1}, "queue must be text"),
-    ({"queue": "q", "concurency": 1}, 'did you mean "concurrency"'),
-    ({"queue": "q", "group": "g", "rate": "1/s"}, 'did you mean "group_key"'),
+    ({"queue": "q", "group": "g", "rate": "1/s"}, 'unknown key "group"; there are'),
     ({"queue": "q", "concurrency": -1}, "from 0 to"),
     ({"queue": "q", "concurrency": 1.5}, "concurrency must be"),
     ({"queue": "q", "concurrency": 1, "rate": 5}, "rate: "),
@@ -62,7 +61,6 @@ class Calls(TokenCase):
         self.put({"queue": "default", "concurrency": 1, "rate": "600/1m"})
         limit = self.put({"queue": "default", "rate": None})
         self.assertEqual((limit["concurrency"], limit["rate"]), (1, None))
-        self.assertEqual(self.put(limit), limit, "an answer can be sent back")
         self.assertTrue(self.put({"kind": "good", "concurrency": 7, "hold": "1h"})["held_until"])
         self.assertIsNone(self.put({"kind": "good", "hold": "0s"})["held_until"])
         self.put({"queue": "default", "each_group": True, "concurrency": 9})
@@ -79,7 +77,7 @@ class Calls(TokenCase):
         removed, last = self.get("/v1/orders?limit=2")
         self.assertEqual((removed["about"], removed["what"], removed["params"]),
                          ("limits", "DELETE", "kind=good"))
-        self.assertEqual(last["params"], "queue=default each_group=true concurrency=9")
+        self.assertEqual(last["params"], '{"queue":"default","each_group":true,"concurrency":9}')
         self.assertIn(f"token=operate {last['params']}", self.web.log())
 
         # A token for some queues neither sees nor changes the others, or kinds.
