@@ -9,7 +9,7 @@ from lib.main import main
 ROLES = ("worker", "client", "monitor", "admin")
 TABLE = received()
 # Their examples name queues that the keys with patterns are not for.
-NAME_QUEUES = {"SUBMIT", "PAUSE", "SCHEDULE_PUT"}
+NAME_QUEUES = {"SUBMIT", "PAUSE", "SCHEDULE_PUT", "LIMIT_SET", "GROUPS"}
 
 
 def examples():
