@@ -70,6 +70,6 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
 /* A hold as people see it: in Unix time, and all 0 if it is over. */
 struct hold hold_shown(const struct core *core, struct hold hold);
 /* Adds an OP_GROUP_LIMIT with a copy of the change. NULL: the core has failed. */
-struct op *group_change(struct core *core, const struct limit_change *change);
+struct op *group_change(struct core *core, const struct limit_change *from);
 
 #endif
