@@ -81,7 +81,7 @@ class Shop(unittest.TestCase):
                          for attempt in (first[-1], second[0]))
         self.assertGreater(after - before, 0.15)
         self.assertEqual([(limit["kind"], limit["rate"]) for limit in self.get("limits")],
-                         [("customers.sync", "5/s")])
+                         [("customers.sync", "5/1s")])
 
     def start(self):
         self.cluster = Cluster()
