@@ -270,6 +270,9 @@ void client_act(struct world *w, struct client_peer *c)
     m->hello = rng_below(&w->rng, JOB_STATE_COUNT + 1);
     for (uint32_t i = 0; i < count; i++)
         m->items[i].id = w->ids[rng_below(&w->rng, known)];
+    const struct worker *k = &w->workers[m->hello % WORKERS];
+    if (type == EV_CANCEL && w->mix && k->held_count > 0) /* few of those IDs are running */
+        m->items[0].id = k->held[m->number % k->held_count].id;
     if (type == EV_CANCEL && chance(w, 8))
         m->type = EV_CANCEL_ALL;
     c->pending++;
