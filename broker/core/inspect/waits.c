@@ -145,7 +145,7 @@ static void say_owner(const struct telling *t)
     const struct job_head *owner = &t->view->group->first;
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
-        say_behind(t, "is parked: retry or delete it", "");
+        say_behind(t, "is parked: muster retry or muster parked delete lets the group go on", "");
     else if (owner->state == JOB_CANCELLED)
         say_behind(t, "was cancelled, and has to stop first", "");
     else if (owner->state == JOB_SCHEDULED)

@@ -27,11 +27,14 @@ static void take_limit(struct scope_file *f, const struct yaml_node *map, struct
     struct yaml_pair pair = {0};
     uint32_t faults = f->faults.count;
     while (yaml_next_pair(&f->tree, map, &pair))
-        if (set.queue.len && !set.each_group && pair.value->kind == YAML_MAP &&
-            slice_is(yaml_text(&f->tree, pair.key), "each_group"))
-            take_limit(f, pair.value, (struct msg_limit_set){.queue = set.queue, .each_group = 1});
-        else
+        if (set.each_group || !slice_is(yaml_text(&f->tree, pair.key), "each_group"))
             take_setting(f, &pair, &set);
+        else if (!set.queue.len)
+            SCOPE_FAULT(f, pair.key, "each_group is for queues: a group belongs to a queue");
+        else if (pair.value->kind != YAML_MAP)
+            SCOPE_FAULT(f, pair.key, "each_group must be a map, such as {concurrency: 2}");
+        else
+            take_limit(f, pair.value, (struct msg_limit_set){.queue = set.queue, .each_group = 1});
     if (set.burst && !set.rate_count && f->faults.count == faults)
         SCOPE_FAULT(f, map, "burst needs a rate");
     if (set.has || set.unset)

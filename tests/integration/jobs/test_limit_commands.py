@@ -1,4 +1,5 @@
 """Limits and groups from the command line and in muster.yaml, with real workers."""
+import json
 import signal
 
 from lib.cluster import ANYWHERE, READY, Case
@@ -8,6 +9,16 @@ from lib.terminal import seen
 from lib.up import ANY_PORT, APP, COMMAND, UpCase
 
 GATED = {"k": 'exec sh "$HANDLERS/gate.sh" gate'}
+HOLDING = {
+    "exec": """--exec=*=echo "${MUSTER_GROUP-None}" >&2; echo hold 1h $(tr -d '"') >&3; exit 75""",
+    "serve": "--serve=*=exec /usr/bin/python3 -IS -Xutf8 serve.py",
+    "app": '--app=exec /usr/bin/python3 -IS "$HANDLERS/app.py"'}
+SERVE = """
+import json, sys
+for job in map(json.loads, sys.stdin):
+    print(job.get("group_key"), file=sys.stderr, flush=True)
+    print(json.dumps({"id": job["id"], **job["args"]["answer"]}), flush=True)
+"""
 
 
 def settings(limits):
@@ -104,7 +115,33 @@ class Commands(Case):
             "  c: {each_group: {concurency: 1}}\n  d: 5\n  e: {groups: {}}\nother: {}\n")).err
         self.assertRegex(text, r":3:13: rate: .*\n.*:4:6: burst needs a rate\n.*:5:20: unknown key"
                                r".*\n.*:6:6: .*\n.*:7:7: unknown key.*\n.*:8:1: ")
+        text = self.muster("limit", "set", "--file=-", status=2, stdin=(
+            "queues:\n  a: {each_group: true}\nkinds:\n  k: {each_group: {rate: 1/s}}\n")).err
+        self.assertRegex(text, r":2:7: each_group must be a map.*\n.*:4:7: each_group is for q")
         self.assertEqual(self.json("limit", "list") + self.json("groups", "q"), [])
+
+    def test_handlers_see_their_group_and_hold(self):
+        """Each case has a queue and a kind of its own, since a hold stops the next one."""
+        (self.cluster.folder / "hello.json").write_text('{"hello": 1, "slots": 9, "kinds": ["*"]}')
+        (self.cluster.folder / "serve.py").write_text(SERVE)
+        group = "é \"$x'"
+        cases = {"none": ([], None, "kind"), "own": (["--group", group], None, "group"),
+                 "kind": (["--group", group], "kind", "kind"),
+                 "queue": (["--group", group], "queue", "queue")}
+        for form, flag in HOLDING.items():
+            self.cluster.start_worker(flag, name=form, queues=[f"{form}.{name}" for name in cases])
+            for name, (words, scope, held) in cases.items():
+                name = f"{form}.{name}"
+                answer = {"hold": "1h", **({"scope": scope} if scope else {})}
+                args = (scope or "") if form == "exec" else {"answer": answer}
+                job = self.submit(name, json.dumps(args), "--queue", name, *words)
+                told = wait_for(lambda: (one := self.show(job))["state"] == "scheduled"
+                                and one["attempts"] and one, f"{name} holds")
+                self.assertEqual(told["failures"], 0)
+                if form != "app":
+                    self.assertEqual(told["attempts"][0]["log"], f"{group if words else None}\n")
+                waits = self.show(self.submit(name, "--queue", name, *words))["waits"]
+                self.assertRegex(waits["text"], f"^{held} .* is held until .* by job {job}")
 
 
 class Shards(Case):

@@ -65,7 +65,7 @@ class Shown(Asking, Case):
         worker.results(2, worker.jobs(1), wire.PARKED)
         worker.expect("RESULTS_ACK")
         self.assertWaits(second, "group",
-                         "^job ID of group order:17 is parked: retry or delete it$", first)
+                         "^job ID of group order:17 is parked: .*muster parked delete", first)
         self.muster("pause", "q")
         self.assertWaits(second, "paused", "its queue is paused")
 
