@@ -238,6 +238,8 @@ int key_holder(struct store *s, struct slice queue, struct slice key,
 /* Frees the key, if any, of a job that a user cancelled or deleted. If the job still `runs`, the
  * key is blocked until OP_STOPPED. */
 int key_free(struct store *s, const struct job_head *head, bool runs) MUSTER_MUSTCHECK;
+/* As OP_STOPPED says; the job need not have a key. */
+int key_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 /* Whether a row of the table can be deleted. A key lasts a day, or 10 minutes if it is temporary,
  * and as long as its job exists or runs. */
 int key_is_over(struct store *s, struct slice key, const struct key_record *r,

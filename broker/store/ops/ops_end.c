@@ -252,3 +252,14 @@ int op_end(struct store *s, struct batch *b, struct op *op)
     }
     return error;
 }
+
+int op_stopped(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    uint64_t id = op->stopped.id;
+    struct slice log = op->stopped.log;
+    int error = log.len ? history_add_log(s, id, op->stopped.run, log, op->stopped.log_bytes) : 0;
+    if (!error)
+        error = gate_stopped(s, id, op->stopped.goes_on);
+    return error ? error : key_stopped(s, id, op->stopped.goes_on);
+}

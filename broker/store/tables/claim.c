@@ -4,7 +4,7 @@
  * row in the same table (empty queue name, job's id) marks the key as free. Its `hash` is the
  * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
  * immediately. */
-#include "broker/store/flow/flow.h"
+#include "broker/store/inner.h"
 #include "broker/store/tables/unique.h"
 #include "broker/store/tables/value_hash.h"
 
@@ -153,22 +153,15 @@ int key_free(struct store *s, const struct job_head *head, bool runs)
                &(struct key_record){.id = head->id, .hash = epoch, .created_ms = s->now_ms});
 }
 
-int op_stopped(struct store *s, struct batch *b, struct op *op)
+int key_stopped(struct store *s, uint64_t id, bool goes_on)
 {
-    (void)b;
     struct key k;
     struct key_record r;
-    struct slice key = key_freed(&k, op->stopped.id), log = op->stopped.log;
-    int error =
-        log.len ? history_add_log(s, op->stopped.id, op->stopped.run, log, op->stopped.log_bytes)
-                : 0;
-    if (!error)
-        error = gate_stopped(s, op->stopped.id, op->stopped.goes_on);
-    if (!error)
-        error = get(s, key, &r);
+    struct slice key = key_freed(&k, id);
+    int error = get(s, key, &r);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    r.hash = op->stopped.goes_on ? s->epoch + 1 : 0;
+    r.hash = goes_on ? s->epoch + 1 : 0;
     return put(s, key, &r);
 }
 
