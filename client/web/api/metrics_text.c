@@ -196,6 +196,15 @@ static void write_millis(struct page *p, const struct metric *m, const struct gr
     write_scaled(p, m, g, 1000);
 }
 
+/* An older broker has no limits, so only a pause keeps its ready jobs back. */
+static void write_waiting(struct page *p, const struct metric *m, const struct group *g)
+{
+    double age;
+    struct slice queue = g->list->map;
+    if (number_at(queue, m->where, &age) || number_at(queue, "oldest_ready_s", &age))
+        put_line(p, m, g, field_bool(queue, "paused", false) ? 0 : age);
+}
+
 static void write_info(struct page *p, const struct metric *m, const struct group *g)
 {
     struct slice text = field_text(g->list->map, m->where);
