@@ -304,6 +304,12 @@ def make_rules():
     bad_message("jobs with a kind too many", "malformed", "JOBS", JOBS, kinds=["a", "b"])
     bad_message("jobs with args left over", "malformed", "JOBS", JOBS, args=ARGS + b"\xc0\xc0")
     bad_message("jobs with metas and no lengths", "malformed", "JOBS", JOBS, metas=b"x")
+    for what, code, lengths, keys in (
+        ("group keys shorter than their lengths", "malformed", [1, 2], b"ab"),
+        ("group lengths for one of two jobs", "malformed", [2], b"ab"),
+        ("a group key of 257 bytes", "too_big", [0, 257], b"g" * 257),
+    ):
+        bad_message(f"jobs with {what}", code, "JOBS", JOBS, group_lengths=lengths, group_keys=keys)
     bad_message(
         "jobs with a meta over its limit",
         "too_big",
