@@ -80,7 +80,7 @@ const char *group_key_fault(const char *group_key)
     return utf8_is_text(slice_str(group_key)) ? NULL : "must be UTF-8; this may be Latin-1";
 }
 
-static int check_scope(const struct muster_limit *l, bool flags, char *why)
+static int check_scope(const struct limit_texts *l, bool flags, char *why)
 {
     const char *dashes = flags ? "--" : "", *name = l->queue ? l->queue : l->kind;
     const char *group = flags ? "--group" : "group_key";
@@ -103,11 +103,9 @@ static int check_scope(const struct muster_limit *l, bool flags, char *why)
     return fault ? refuse(why, "%s: %s", group, fault) : 0;
 }
 
-int limit_read(const struct muster_limit *limit, bool flags, struct msg_limit_set *ret,
+int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
                char why[LIMIT_WHY_SIZE])
 {
-    const char *const texts[LIMIT_SETTINGS] = {limit->concurrency, limit->rate, limit->burst,
-                                               limit->hold};
     const char *dashes = flags ? "--" : "";
     *ret = (struct msg_limit_set){.queue = slice_str(limit->queue),
                                   .kind = slice_str(limit->kind),
@@ -115,7 +113,8 @@ int limit_read(const struct muster_limit *limit, bool flags, struct msg_limit_se
                                   .each_group = limit->each_group};
     int error = check_scope(limit, flags, why);
     for (enum limit_setting i = 0; i < LIMIT_SETTINGS && !error; i++)
-        error = texts[i] ? limit_read_setting(ret, i, texts[i], flags, why) : 0;
+        if (limit->settings[i])
+            error = limit_read_setting(ret, i, limit->settings[i], flags, why);
     if (error)
         return error;
     if (!ret->has && !ret->unset)
@@ -145,46 +144,7 @@ struct ask ask_limits(void)
     return (struct ask){.request.type = MSG_LIMITS, .whom = ASK_CONNECTED, .how.by = merge_lists};
 }
 
-struct ask ask_groups(const struct muster_group_filter *filter)
+struct ask ask_groups(const struct msg_groups *filter)
 {
-    return (struct ask){.request = {.type = MSG_GROUPS,
-                                    .groups = {.queue = slice_str(filter->queue),
-                                               .after = slice_str(filter->after),
-                                               .limit = filter->limit,
-                                               .group_key = slice_str(filter->group_key),
-                                               .limited = filter->limited}},
-                        .whom = ASK_LOWEST};
-}
-
-int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, uint64_t timeout_ms,
-                     muster_reply_t **ret_reply)
-{
-    struct msg_limit_set set;
-    char why[LIMIT_WHY_SIZE] = "the limit is NULL";
-    if (limit && !limit_read(limit, false, &set, why)) {
-        struct ask a = ask_limit_set(&set);
-        return question_ask(client, &a, timeout_ms, ret_reply);
-    }
-    if (ret_reply && (*ret_reply = calloc(1, sizeof **ret_reply))) {
-        (void)snprintf((*ret_reply)->code, sizeof(*ret_reply)->code, "%s", err_code(MUSTER_EINVAL));
-        (void)snprintf((*ret_reply)->text, sizeof(*ret_reply)->text, "%s", why);
-    }
-    return MUSTER_EINVAL;
-}
-
-int muster_limits(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
-{
-    struct ask a = ask_limits();
-    return question_ask(client, &a, timeout_ms, ret_reply);
-}
-
-int muster_groups(muster_client_t *client, const struct muster_group_filter *filter,
-                  uint64_t timeout_ms, muster_reply_t **ret_reply)
-{
-    if (ret_reply)
-        *ret_reply = NULL;
-    if (!filter || !filter->queue)
-        return MUSTER_EINVAL;
-    struct ask a = ask_groups(filter);
-    return question_ask(client, &a, timeout_ms, ret_reply);
+    return (struct ask){.request = {.type = MSG_GROUPS, .groups = *filter}, .whom = ASK_LOWEST};
 }

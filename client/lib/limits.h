@@ -9,6 +9,13 @@
 
 enum limit_setting { LIMIT_CONCURRENCY, LIMIT_RATE, LIMIT_BURST, LIMIT_HOLD, LIMIT_SETTINGS };
 
+/* Whose limit it is, and its settings. One that is NULL stays as it is. */
+struct limit_texts {
+    const char *queue, *kind, *group_key;
+    bool each_group;
+    const char *settings[LIMIT_SETTINGS];
+};
+
 /* The keys in files and JSON, which are also the flags. */
 extern const char *const limit_setting_names[LIMIT_SETTINGS];
 
@@ -18,7 +25,7 @@ int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, con
                        bool flags, char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
 /* Reads whose limit it is, and all its settings, of which there must be one. The message borrows
  * the names. Errors as above. */
-int limit_read(const struct muster_limit *limit, bool flags, struct msg_limit_set *ret,
+int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
                char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
 /* Returns what is wrong with the name of a group, or NULL. The words continue the option's name. */
 const char *group_key_fault(const char *group_key);
@@ -28,6 +35,7 @@ const char *group_key_fault(const char *group_key);
 struct ask ask_limit_set(const struct msg_limit_set *set);
 /* The answer has an entry for each limit at each broker, as for queues. */
 struct ask ask_limits(void);
-struct ask ask_groups(const struct muster_group_filter *filter);
+/* While the reply has `more`, continue after its `after_name`. A page may be empty even then. */
+struct ask ask_groups(const struct msg_groups *filter);
 
 #endif

@@ -219,15 +219,6 @@ static int take_name(const struct cli *cli, const char *command, const char *kin
     return 0;
 }
 
-static int set_file(struct cli *cli, const char *name, bool replace)
-{
-    struct scope_file file;
-    int status = scope_file_read(&file, cli, name, &defaults_form, replace);
-    status = status ? status : order(cli, file.messages, file.count, replace);
-    scope_file_fini(&file);
-    return status;
-}
-
 static int run_set(struct cli *cli, const void *values, char **args, int count)
 {
     const struct set_values *v = values;
@@ -241,7 +232,7 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
     if (v->file && (v->kind || v->queue || set.has))
         return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
     if (v->file)
-        return set_file(cli, v->file, v->replace);
+        return scope_file_send(cli, v->file, &defaults_form, v->replace, order);
     if (v->replace)
         return cli_usage(cli, "defaults set", "--replace needs --file");
     int status = take_name(cli, "defaults set", v->kind, v->queue, &set);

@@ -7,13 +7,11 @@
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/limits.h"
-#include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
-#define SCOPE_BYTES 160
 #define ALL_BUT_HOLD                                                                               \
     (MSG_BIT(limit_set, concurrency) | MSG_BIT(limit_set, rate_count) |                            \
      MSG_BIT(limit_set, rate_period_ms) | MSG_BIT(limit_set, burst))
@@ -31,23 +29,44 @@
             limit.group_key)
 
 struct limit_values {
-    struct muster_limit limit;
+    struct limit_texts limit;
     const char *file;
     bool replace;
 };
 
 static const struct option_row set_rows[] = {
     SCOPE_ROWS,
-    ROW("concurrency", TEXT, "N", "how many jobs may run at once", limit.concurrency),
-    ROW("rate", TEXT, "N/DURATION", "how many jobs may start: 5/s, 600/1m", limit.rate),
-    ROW("burst", TEXT, "N", "how many starts the rate allows at once", limit.burst),
-    ROW("hold", TEXT, "DURATION", "start nothing for this long; 0s lifts a hold", limit.hold),
+    ROW("concurrency", TEXT, "N", "how many jobs may run at once",
+        limit.settings[LIMIT_CONCURRENCY]),
+    ROW("rate", TEXT, "N/DURATION", "how many jobs may start: 5/s, 600/1m",
+        limit.settings[LIMIT_RATE]),
+    ROW("burst", TEXT, "N", "how many starts the rate allows at once", limit.settings[LIMIT_BURST]),
+    ROW("hold", TEXT, "DURATION", "start nothing for this long; 0s lifts a hold",
+        limit.settings[LIMIT_HOLD]),
     ROW("file", TEXT, "FILE", "all limits in a YAML file; - is standard input", file),
     ROW("replace", FLAG, NULL, "with --file: remove the limits that are not in the file", replace),
     {0},
 };
 
 static const struct option_row unset_rows[] = {SCOPE_ROWS, {0}};
+
+/* Asks, and adds the answer, a map or an array of them, to `rows`. `ret_next`, unless NULL, gets
+ * the group after which to continue, or "". Returns the exit status. */
+static int ask_rows(const struct cli *cli, struct ask a, json_t *rows, char *ret_next)
+{
+    muster_reply_t *reply;
+    int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply), status = 0;
+    json_t *body = error ? NULL : msgpack_to_jansson(reply_body(reply));
+    if (json_is_array(body) ? json_array_extend(rows, body) : json_array_append(rows, body))
+        status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
+    else if (ret_next)
+        (void)snprintf(ret_next, KEY_MAX_BYTES + 1, "%s", reply->more ? reply->after_name : "");
+    if (error && a.whom == ASK_EVERYBODY && brokers_at(cli->client, 1))
+        cli_remark(cli, "the limit may have changed at some brokers; repeat the command");
+    json_decref(body);
+    muster_reply_destroy(&reply);
+    return status;
+}
 
 /* ---- output ---- */
 
@@ -68,6 +87,20 @@ static void add_texts(json_t *rows)
     }
 }
 
+/* Columns for what few limits have appear only if they are needed. */
+static void print_rows(const struct cli *cli, struct table_column *columns, json_t *rows)
+{
+    static const char *const rare[] = {"burst", "own_limits", "held_ms", "held_by", "owner", NULL};
+    if (cli->json) {
+        table_print_json(rows);
+        return;
+    }
+    add_texts(rows);
+    table_drop_unused(columns, rows, rare);
+    table_squeeze(cli, columns, rows, "group_key", 12);
+    table_print(cli, columns, rows);
+}
+
 static void print_limits(const struct cli *cli, json_t *rows)
 {
     struct table_column columns[] = {
@@ -77,93 +110,68 @@ static void print_limits(const struct cli *cli, json_t *rows)
         {"BURST", "burst", TABLE_NUMBER},   {"HOLD", "held_ms", TABLE_MS},
         {"HELD BY", "held_by", TABLE_TEXT}, {0},
     };
-    if (cli->json) {
-        table_print_json(rows);
-        return;
-    }
-    add_texts(rows);
-    table_drop_unused(columns, rows, (const char *[]){"burst", "held_ms", "held_by", NULL});
-    table_squeeze(cli, columns, rows, "group_key", 12);
-    table_print(cli, columns, rows);
+    print_rows(cli, columns, rows);
 }
 
-/* ---- set and unset ---- */
+/* ---- set, unset and list ---- */
 
-/* Adds the limit, as it is afterwards, to `rows`, unless that is NULL. */
-static int change(const struct cli *cli, const struct msg_limit_set *set, json_t *rows)
+static bool is_among(const struct msg_limit_set *a, const struct msg *sets, size_t count)
 {
-    muster_reply_t *reply;
-    struct ask a = ask_limit_set(set);
-    int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply);
-    int status = error ? cli_reply_error(cli, error, reply, "") : 0;
-    if (error && a.whom == ASK_EVERYBODY && brokers_at(cli->client, 1))
-        cli_remark(cli, "the limit may have changed at some brokers; repeat the command");
-    if (!error && rows)
-        (void)json_array_append_new(rows, msgpack_to_jansson(reply_body(reply)));
-    muster_reply_destroy(&reply);
-    return status;
-}
-
-/* Adds "queue mail" or the like to `seen`, and returns whether it is new. */
-static bool note_scope(json_t *seen, const struct msg_limit_set *set, char ret[SCOPE_BYTES])
-{
-    (void)snprintf(ret, SCOPE_BYTES, "%s%s %.*s", set->each_group ? "each group of " : "",
-                   set->kind.len ? "kind" : "queue",
-                   SLICE_FMT(set->kind.len ? set->kind : set->queue));
-    return !json_object_get(seen, ret) && json_object_set_new(seen, ret, json_true()) == 0;
+    for (const struct msg *m = sets; m < sets + count; m++)
+        if (slice_eq(m->limit_set.queue, a->queue) && slice_eq(m->limit_set.kind, a->kind) &&
+            m->limit_set.each_group == a->each_group)
+            return true;
+    return false;
 }
 
 /* Holds stay: they come from handlers, and end by themselves. */
 static int remove_others(const struct cli *cli, const struct msg *sets, size_t count)
 {
-    char scope[SCOPE_BYTES];
-    muster_reply_t *all;
-    json_t *seen = json_object();
-    for (size_t i = 0; i < count; i++)
-        (void)note_scope(seen, &sets[i].limit_set, scope);
-    int error = muster_limits(cli->client, cli_timeout_ms(cli), &all);
-    int status = error ? cli_reply_error(cli, error, all, "") : 0;
-    struct field_list list = field_list_of(all);
-    for (struct slice entry; !status && field_list_next(&list, &entry);) {
-        struct msg_limit_set set = {.queue = field_text(entry, "queue"),
-                                    .kind = field_text(entry, "kind"),
-                                    .each_group = field_bool(entry, "each_group", false),
+    json_t *all = json_array(), *removed = json_array();
+    int status = ask_rows(cli, ask_limits(), all, NULL);
+    for (size_t i = 0; i < json_array_size(all) && !status; i++) {
+        const json_t *row = json_array_get(all, i);
+        struct msg_limit_set set = {.queue = slice_str(json_text(row, "queue")),
+                                    .kind = slice_str(json_text(row, "kind")),
+                                    .each_group = json_is_true(json_object_get(row, "each_group")),
                                     .unset = ALL_BUT_HOLD};
-        bool limited =
-            field_token(entry, "concurrency").kind != WIRE_NIL || field_text(entry, "rate").len;
-        if (limited && note_scope(seen, &set, scope) && !(status = change(cli, &set, NULL)))
-            cli_remark(cli, "removed the limit of %s, which is not in the file", scope);
+        bool limited = json_is_number(json_object_get(row, "concurrency")) ||
+                       json_is_string(json_object_get(row, "rate"));
+        if (limited && !is_among(&set, sets, count) &&
+            !(status = ask_rows(cli, ask_limit_set(&set), removed, NULL)))
+            cli_remark(cli, "removed the limit of %s%s %.*s, which is not in the file",
+                       set.each_group ? "each group of " : "", set.kind.len ? "kind" : "queue",
+                       SLICE_FMT(set.kind.len ? set.kind : set.queue));
     }
-    muster_reply_destroy(&all);
-    json_decref(seen);
+    json_decref(removed);
+    json_decref(all);
     return status;
 }
 
 /* A limit may come before its queue's first job, so only a likely typing error is worth a word. */
 static void tell_similar(const struct cli *cli, struct slice queue)
 {
-    char name[SCOPE_BYTES], meant[QUEUE_MEANT_BYTES];
+    char name[NAME_MAX_BYTES + 1], meant[QUEUE_MEANT_BYTES];
     (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(queue));
     if (queue_is_missing(cli, name, meant) && *meant)
         cli_remark(cli, "there is no queue %s yet%s", name, meant);
 }
 
-static int change_all(struct cli *cli, struct msg *sets, size_t count, bool replace)
+static int change_all(struct cli *cli, const struct msg *sets, size_t count, bool replace)
 {
     bool at_each_broker = false;
     int status = cli_open(cli);
-    if (status)
-        return status;
     json_t *rows = json_array();
-    status = replace ? remove_others(cli, sets, count) : 0;
+    if (!status && replace)
+        status = remove_others(cli, sets, count);
     for (size_t i = 0; i < count && !status; i++) {
-        struct msg_limit_set *set = &sets[i].limit_set;
+        struct msg_limit_set set = sets[i].limit_set;
         if (replace)
-            set->unset = ALL_BUT_HOLD & ~set->has;
-        status = change(cli, set, rows);
-        if (!status && set->queue.len)
-            tell_similar(cli, set->queue);
-        at_each_broker |= !set->group_key.len && !set->each_group && set->has & ALL_BUT_HOLD;
+            set.unset = ALL_BUT_HOLD & ~set.has;
+        status = ask_rows(cli, ask_limit_set(&set), rows, NULL);
+        if (!status && set.queue.len)
+            tell_similar(cli, set.queue);
+        at_each_broker |= !set.group_key.len && !set.each_group && set.has & ALL_BUT_HOLD;
     }
     if (!status)
         print_limits(cli, rows);
@@ -174,16 +182,7 @@ static int change_all(struct cli *cli, struct msg *sets, size_t count, bool repl
     return status;
 }
 
-static int set_file(struct cli *cli, const char *name, bool replace)
-{
-    struct scope_file file;
-    int status = scope_file_read(&file, cli, name, &limits_form, replace);
-    status = status ? status : change_all(cli, file.messages, file.count, replace);
-    scope_file_fini(&file);
-    return status;
-}
-
-static int change_one(struct cli *cli, const char *command, const struct muster_limit *limit)
+static int change_one(struct cli *cli, const char *command, const struct limit_texts *limit)
 {
     struct msg set;
     char why[LIMIT_WHY_SIZE];
@@ -194,71 +193,67 @@ static int change_one(struct cli *cli, const char *command, const struct muster_
 static int run_set(struct cli *cli, const void *values, char **args, int count)
 {
     const struct limit_values *v = values;
-    const struct muster_limit *l = &v->limit;
+    const struct limit_texts *l = &v->limit;
+    bool single = l->queue || l->kind || l->group_key || l->each_group;
     (void)args;
     (void)count;
-    if (v->file && (l->queue || l->kind || l->group_key || l->each_group || l->concurrency ||
-                    l->rate || l->burst || l->hold))
+    for (enum limit_setting i = 0; i < LIMIT_SETTINGS; i++)
+        single = single || l->settings[i];
+    if (v->file && single)
         return cli_usage(cli, "limit set", "--file can be combined only with --replace");
     if (v->replace && !v->file)
         return cli_usage(cli, "limit set", "--replace needs --file");
-    return v->file ? set_file(cli, v->file, v->replace) : change_one(cli, "limit set", l);
+    return v->file ? scope_file_send(cli, v->file, &limits_form, v->replace, change_all)
+                   : change_one(cli, "limit set", l);
 }
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
 {
-    struct muster_limit l = ((const struct limit_values *)values)->limit;
+    struct limit_texts l = ((const struct limit_values *)values)->limit;
     (void)args;
     (void)count;
-    l.concurrency = l.rate = l.hold = "none";
+    l.settings[LIMIT_CONCURRENCY] = l.settings[LIMIT_RATE] = l.settings[LIMIT_HOLD] = "none";
     return change_one(cli, "limit unset", &l);
 }
 
-/* ---- list ---- */
-
 static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
-    muster_reply_t *reply;
     (void)values;
     (void)args;
     (void)count;
+    json_t *rows = json_array();
     int status = cli_open(cli);
-    if (status)
-        return status;
-    int error = muster_limits(cli->client, cli_timeout_ms(cli), &reply);
-    json_t *rows = error ? NULL : msgpack_to_jansson(reply_body(reply));
-    if (rows) {
+    status = status ? status : ask_rows(cli, ask_limits(), rows, NULL);
+    if (!status) {
         print_limits(cli, rows);
         cli_note(cli, "%sfor single groups, see muster groups QUEUE --limited",
                  json_array_size(rows) ? "" : "no limits; ");
-    } else {
-        status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
     }
     json_decref(rows);
-    muster_reply_destroy(&reply);
     return status;
 }
 
 /* ---- groups ---- */
 
 struct groups_values {
-    struct muster_group_filter filter;
+    const char *group_key, *after;
+    bool limited;
     struct option_number limit;
 };
 
 static const struct option_row groups_rows[] = {
-    {"group", OPTION_TEXT, "GROUP", "only this group",
-     offsetof(struct groups_values, filter.group_key), 0, 0},
+    {"group", OPTION_TEXT, "GROUP", "only this group", offsetof(struct groups_values, group_key), 0,
+     0},
     {"limited", OPTION_FLAG, NULL, "only groups with limits of their own, or a hold",
-     offsetof(struct groups_values, filter.limited), 0, 0},
+     offsetof(struct groups_values, limited), 0, 0},
     {"limit", OPTION_COUNT, "N", "maximum number of groups (100)",
      offsetof(struct groups_values, limit), 1, 100000},
     {"after", OPTION_TEXT, "GROUP", "only names after this one",
-     offsetof(struct groups_values, filter.after), 0, 0},
+     offsetof(struct groups_values, after), 0, 0},
     {0},
 };
 
-static void print_groups(const struct cli *cli, json_t *rows)
+static int run_groups(struct cli *cli, const void *values, char **args, int count)
 {
     struct table_column columns[] = {
         {"GROUP", "group_key", TABLE_TEXT},      {"ACTIVE", "active", TABLE_NUMBER},
@@ -267,62 +262,35 @@ static void print_groups(const struct cli *cli, json_t *rows)
         {"EXCEPTION", "own_limits", TABLE_TEXT}, {"HOLD", "held_ms", TABLE_MS},
         {"OWNER", "owner", TABLE_TEXT},          {0},
     };
-    add_texts(rows);
-    table_drop_unused(columns, rows,
-                      (const char *[]){"burst", "own_limits", "held_ms", "owner", NULL});
-    table_squeeze(cli, columns, rows, "group_key", 12);
-    table_print(cli, columns, rows);
-}
-
-/* A page may be empty although there are more. */
-static int read_groups(const struct cli *cli, struct muster_group_filter filter, uint64_t limit,
-                       json_t *rows, bool *ret_more)
-{
-    muster_reply_t *before = NULL, *reply;
-    int status = 0;
-    for (*ret_more = true; *ret_more && !status && json_array_size(rows) < limit; before = reply) {
-        filter.limit = (uint32_t)min_u64(limit - json_array_size(rows), LIST_MAX);
-        int error = muster_groups(cli->client, &filter, cli_timeout_ms(cli), &reply);
-        json_t *page = error ? NULL : msgpack_to_jansson(reply_body(reply));
-        if (json_array_extend(rows, page))
-            status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
-        json_decref(page);
-        *ret_more = muster_reply_more(reply, NULL);
-        filter.after = muster_reply_after_name(reply);
-        muster_reply_destroy(&before);
-    }
-    muster_reply_destroy(&before);
-    return status;
-}
-
-static int run_groups(struct cli *cli, const void *values, char **args, int count)
-{
     const struct groups_values *v = values;
-    struct muster_group_filter filter = v->filter;
     const char *fault;
-    bool more;
+    char next[KEY_MAX_BYTES + 1] = "";
+    uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
+    struct msg_groups filter = {.queue = slice_str(args[0]),
+                                .after = slice_str(v->after),
+                                .group_key = slice_str(v->group_key),
+                                .limited = v->limited};
     (void)count;
-    filter.queue = args[0];
-    if (!name_valid(slice_str(filter.queue)))
-        return cli_usage(cli, "groups", "invalid queue name \"%s\"", filter.queue);
-    if (filter.group_key && (fault = group_key_fault(filter.group_key)))
+    if (!name_valid(filter.queue))
+        return cli_usage(cli, "groups", "invalid queue name \"%s\"", args[0]);
+    if (v->group_key && (fault = group_key_fault(v->group_key)))
         return cli_usage(cli, "groups", "--group: %s", fault);
-    if (filter.after && *filter.after && (fault = group_key_fault(filter.after)))
+    if (filter.after.len && (fault = group_key_fault(v->after)))
         return cli_usage(cli, "groups", "--after: %s", fault);
     int status = cli_open(cli);
-    if (status)
-        return status;
     json_t *rows = json_array();
-    status = read_groups(cli, filter, v->limit.given ? v->limit.value : LIST_DEFAULT, rows, &more);
-    if (!status && cli->json)
-        table_print_json(rows);
-    else if (!status)
-        print_groups(cli, rows);
-    if (!status && more)
+    for (bool more = true; more && !status && json_array_size(rows) < limit; more = *next) {
+        filter.limit = min_u64(limit - json_array_size(rows), LIST_MAX);
+        status = ask_rows(cli, ask_groups(&filter), rows, next);
+        filter.after = slice_str(next);
+    }
+    if (!status)
+        print_rows(cli, columns, rows);
+    if (!status && *next)
         (v->limit.given ? cli_note : cli_remark)(
             cli, "there are more; use a higher --limit, or --after with the last group");
     else if (!status && !json_array_size(rows) && cli->terminal &&
-             !queue_tell_missing(cli, filter.queue))
+             !queue_tell_missing(cli, args[0]))
         cli_note(cli, "no groups; a group is listed while it has waiting or running jobs, limits "
                       "of its own, or a hold");
     json_decref(rows);

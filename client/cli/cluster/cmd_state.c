@@ -8,16 +8,6 @@
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
-static const struct table_column queue_columns[] = {
-    {"QUEUE", "queue", TABLE_TEXT},           {"PAUSED", "paused", TABLE_TEXT},
-    {"READY", "ready", TABLE_NUMBER},         {"RUNNING", "running", TABLE_NUMBER},
-    {"SCHEDULED", "scheduled", TABLE_NUMBER}, {"BLOCKED", "blocked", TABLE_NUMBER},
-    {"PARKED", "parked", TABLE_NUMBER},       {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
-    {"IN/S", "submitted_per_s", TABLE_RATE},  {"OUT/S", "completed_per_s", TABLE_RATE},
-    {"FAIL/S", "failed_per_s", TABLE_RATE},   {"WAIT", "wait_ms.p95", TABLE_MS},
-    {"RUN", "run_ms.p95", TABLE_MS},          {0},
-};
-
 typedef int ask_fn(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply);
 
 /* Asks, and prints JSON or, for people, returns the body as a tree. `of_one`: the answer concerns
@@ -44,7 +34,15 @@ static int ask(struct cli *cli, ask_fn *question, bool of_one, json_t **ret_tree
 
 static void print_queues(const struct cli *cli, json_t *rows)
 {
-    struct table_column columns[sizeof queue_columns / sizeof queue_columns[0]];
+    struct table_column columns[] = {
+        {"QUEUE", "queue", TABLE_TEXT},           {"PAUSED", "paused", TABLE_TEXT},
+        {"READY", "ready", TABLE_NUMBER},         {"RUNNING", "running", TABLE_NUMBER},
+        {"SCHEDULED", "scheduled", TABLE_NUMBER}, {"BLOCKED", "blocked", TABLE_NUMBER},
+        {"PARKED", "parked", TABLE_NUMBER},       {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
+        {"IN/S", "submitted_per_s", TABLE_RATE},  {"OUT/S", "completed_per_s", TABLE_RATE},
+        {"FAIL/S", "failed_per_s", TABLE_RATE},   {"WAIT", "wait_ms.p95", TABLE_MS},
+        {"RUN", "run_ms.p95", TABLE_MS},          {0},
+    };
     size_t i;
     json_t *row;
     json_array_foreach(rows, i, row)
@@ -56,7 +54,6 @@ static void print_queues(const struct cli *cli, json_t *rows)
     }
     if (json_array_size(rows) == 0)
         cli_note(cli, "no queues: a queue is created when its first job is submitted");
-    memcpy(columns, queue_columns, sizeof columns);
     table_drop_unused(columns, rows, (const char *[]){"blocked", NULL});
     table_print(cli, columns, rows);
 }
@@ -153,13 +150,11 @@ const struct cli_command cmd_queues = {
     .run = run_queues,
     .of_all = true,
     .details =
-        "READY, RUNNING, SCHEDULED, BLOCKED and PARKED count jobs; BLOCKED ones wait in the line "
-        "of\n"
-        "their group. OLDEST is how long the oldest job has been ready, or waiting for its "
-        "group's\n"
-        "turn. IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per\n"
-        "second over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and\n"
-        "ran, no longer than this. --json has more.",
+        "READY, RUNNING, SCHEDULED, BLOCKED and PARKED count jobs; BLOCKED ones wait in their\n"
+        "group's line. OLDEST is how long the oldest job has been ready, or waiting for its turn.\n"
+        "IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per second\n"
+        "over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and ran,\n"
+        "no longer than this. --json has more.",
 };
 const struct cli_command cmd_stats = {
     .run = run_stats,

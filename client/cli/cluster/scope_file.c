@@ -54,32 +54,29 @@ static void take_tree(struct scope_file *f, const struct scope_form *form)
     yaml_faults_sort(&f->faults);
 }
 
-int scope_file_read(struct scope_file *ret, const struct cli *cli, const char *name,
-                    const struct scope_form *form, bool may_be_empty)
+int scope_file_send(struct cli *cli, const char *name, const struct scope_form *form, bool replace,
+                    scope_send_fn *send)
 {
     const char *path = strcmp(name, "-") == 0 ? "/dev/stdin" : name;
     char line[PATH_MAX + 1000];
     int status = 0;
-    *ret = (struct scope_file){.messages = calloc(MESSAGES_MAX, sizeof *ret->messages)};
-    yaml_faults_init(&ret->faults, FAULTS_MAX);
-    int error = ret->messages ? yaml_tree_read(&ret->tree, path, &ret->faults) : MUSTER_ENOMEM;
+    struct scope_file f = {.messages = calloc(MESSAGES_MAX, sizeof *f.messages)};
+    yaml_faults_init(&f.faults, FAULTS_MAX);
+    int error = f.messages ? yaml_tree_read(&f.tree, path, &f.faults) : MUSTER_ENOMEM;
     if (!error)
-        take_tree(ret, form);
-    for (uint32_t i = 0; i < ret->faults.count; i++) {
-        yaml_fault_print(&ret->faults.list[i], path, line, sizeof line);
+        take_tree(&f, form);
+    for (uint32_t i = 0; i < f.faults.count; i++) {
+        yaml_fault_print(&f.faults.list[i], path, line, sizeof line);
         status = cli_error(cli, MUSTER_EINVAL, "%s", line);
     }
-    if (!status && (error || yaml_faults_any(&ret->faults)))
-        return cli_error(cli, MUSTER_ENOMEM, "out of memory"); /* any other error has a fault */
-    if (!status && !ret->count && !may_be_empty)
-        return cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
-                         section_names[form->section]);
+    if (!status && (error || yaml_faults_any(&f.faults)))
+        status = cli_error(cli, MUSTER_ENOMEM, "out of memory"); /* any other error has a fault */
+    if (!status && !f.count && !replace)
+        status = cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
+                           section_names[form->section]);
+    status = status ? status : send(cli, f.messages, f.count, replace);
+    yaml_tree_fini(&f.tree);
+    yaml_faults_fini(&f.faults);
+    free(f.messages);
     return status;
-}
-
-void scope_file_fini(struct scope_file *f)
-{
-    yaml_tree_fini(&f->tree);
-    yaml_faults_fini(&f->faults);
-    free(f->messages);
 }

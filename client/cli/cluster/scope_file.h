@@ -27,11 +27,12 @@ struct scope_form {
 
 extern const struct scope_form defaults_form, limits_form;
 
-/* `name` "-" is standard input. Returns 0, or the exit status after reporting the mistakes. Call
- * scope_file_fini() in any case. */
-int scope_file_read(struct scope_file *ret, const struct cli *cli, const char *name,
-                    const struct scope_form *form, bool may_be_empty);
-void scope_file_fini(struct scope_file *f);
+/* Sends the messages; with `replace`, all other settings are removed. Returns the exit status. */
+typedef int scope_send_fn(struct cli *cli, const struct msg *sets, size_t count, bool replace);
+/* Reads the file ("-": standard input) and sends it, or reports all its mistakes. Returns the exit
+ * status. */
+int scope_file_send(struct cli *cli, const char *name, const struct scope_form *form, bool replace,
+                    scope_send_fn *send);
 /* For `take`: adds the message for the settings in `map`. */
 void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message);
 

@@ -201,16 +201,21 @@ static bool is_used(const json_t *array, const char *key)
     return false;
 }
 
-void table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys)
+bool table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys)
 {
     struct table_column *to = columns;
+    bool stays = false;
     for (; columns->title; columns++) {
-        bool optional = *keys && strcmp(*keys, columns->key) == 0;
-        keys += optional;
-        if (!optional || is_used(array, columns->key))
-            *to++ = *columns;
+        const char *const *key = keys;
+        while (*key && strcmp(*key, columns->key) != 0)
+            key++;
+        if (*key && !is_used(array, columns->key))
+            continue;
+        stays = stays || *key;
+        *to++ = *columns;
     }
     *to = *columns;
+    return stays;
 }
 
 int table_width(const struct table_column *columns, const json_t *array)

@@ -29,9 +29,9 @@ void table_print(const struct cli *cli, const struct table_column *columns, cons
  * which alone has titles. Later parts may need wider columns. */
 void table_print_part(const struct cli *cli, const struct table_column *columns,
                       const json_t *array, int widths[TABLE_COLUMNS_MAX]);
-/* Removes the columns with these keys if they would show only "-", 0 or no. The keys are in the
- * order of the columns, and NULL ends them. */
-void table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys);
+/* Removes the columns with these keys if they would show only "-", 0 or no. NULL ends the keys.
+ * Without an array, all of them go. Returns whether one of them stays. */
+bool table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys);
 /* Returns the width of the table on a terminal. */
 int table_width(const struct table_column *columns, const json_t *array);
 /* Returns the first layout that fits the terminal, or the last one. Without a terminal, returns the

@@ -22,7 +22,7 @@ void web_limits(struct request *r)
 /* ---- changing one ---- */
 
 /* Answers with the limit as it is afterwards. */
-static void change(struct request *r, const struct muster_limit *limit)
+static void change(struct request *r, const struct limit_texts *limit)
 {
     char why[LIMIT_WHY_SIZE];
     struct msg_limit_set set;
@@ -39,27 +39,24 @@ static void change(struct request *r, const struct muster_limit *limit)
 
 void web_limit_unset(struct request *r)
 {
-    struct muster_limit limit = {.queue = http_param(r, "queue"),
-                                 .kind = http_param(r, "kind"),
-                                 .group_key = http_param(r, "group_key"),
-                                 .concurrency = "none",
-                                 .rate = "none",
-                                 .burst = "none",
-                                 .hold = "none"};
+    struct limit_texts limit = {.queue = http_param(r, "queue"),
+                                .kind = http_param(r, "kind"),
+                                .group_key = http_param(r, "group_key"),
+                                .settings = {"none", "none", "none", "none"}};
     if (param_flag(r, "each_group", &limit.each_group))
         change(r, &limit);
 }
 
 /* Returns false after answering. A setting that is a number is written to `numbers`. */
 static bool read_pair(struct request *r, const char *name, const json_t *value,
-                      struct muster_limit *to, char numbers[LIMIT_SETTINGS][NUMBER_BYTES])
+                      struct limit_texts *to, char numbers[LIMIT_SETTINGS][NUMBER_BYTES])
 {
     const struct {
         const char *name, **text;
-    } keys[] = {{"concurrency", &to->concurrency},
-                {"rate", &to->rate},
-                {"burst", &to->burst},
-                {"hold", &to->hold}, /* the settings come first */
+    } keys[] = {{"concurrency", &to->settings[LIMIT_CONCURRENCY]},
+                {"rate", &to->settings[LIMIT_RATE]},
+                {"burst", &to->settings[LIMIT_BURST]},
+                {"hold", &to->settings[LIMIT_HOLD]}, /* the settings come first */
                 {"queue", &to->queue},
                 {"kind", &to->kind},
                 {"group_key", &to->group_key}};
@@ -96,7 +93,7 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
 
 static void set_from(struct request *r, json_t *body)
 {
-    struct muster_limit limit = {0};
+    struct limit_texts limit = {0};
     char numbers[LIMIT_SETTINGS][NUMBER_BYTES];
     for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
         if (!read_pair(r, json_object_iter_key(at), json_object_iter_value(at), &limit, numbers))
@@ -136,7 +133,7 @@ static void tell_groups(struct request *r, int error, muster_reply_t *reply)
     buf_init(&out, reply_body(reply).len + KEY_MAX_BYTES + 64);
     struct map_writer map = wire_map_begin(&out);
     wire_raw(put_key(&map, "groups"), reply_body(reply));
-    put_cstr(&map, "next", muster_reply_more(reply, NULL) ? muster_reply_after_name(reply) : NULL);
+    put_cstr(&map, "next", reply->more ? reply->after_name : NULL);
     wire_map_end(&map);
     answer_value(r, 200, buf_slice(&out));
     buf_fini(&out);
@@ -144,14 +141,17 @@ static void tell_groups(struct request *r, int error, muster_reply_t *reply)
 
 void web_groups(struct request *r)
 {
-    struct muster_group_filter filter = {.queue = r->name};
+    const char *group_key, *after;
+    bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_path_name(r, "a queue's name") ||
-        !param_group_key(r, "group_key", &filter.group_key) ||
-        !param_group_key(r, "after", &filter.after) || !param_flag(r, "limited", &filter.limited) ||
+    if (!param_path_name(r, "a queue's name") || !param_group_key(r, "group_key", &group_key) ||
+        !param_group_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
-    filter.limit = (uint32_t)limit;
-    struct ask a = ask_groups(&filter);
+    struct ask a = ask_groups(&(struct msg_groups){.queue = slice_str(r->name),
+                                                   .after = slice_str(after),
+                                                   .limit = limit,
+                                                   .group_key = slice_str(group_key),
+                                                   .limited = limited});
     pending_ask(r, &a, tell_groups);
 }
