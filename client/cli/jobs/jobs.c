@@ -7,6 +7,7 @@
 
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
+#include "client/lib/job_option.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
@@ -134,11 +135,11 @@ static void print_progress(const struct cli *cli, const json_t *job)
 /* Most jobs have none of these. */
 static void print_group(const struct cli *cli, const json_t *job)
 {
-    static const char *const keys[] = {"group_key",    "ordered",  "skip_parked",  "unique_key",
-                                       "unique_until", "debounce", "debounce_max", "blocked"};
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        if (!json_is_false(json_object_get(job, keys[i])))
-            table_print_field(cli, TABLE_FIELD_WIDTH, keys[i], json_object_get(job, keys[i]));
+    for (enum job_option i = JOB_OPTION_FLOW; i <= JOB_OPTIONS; i++) {
+        const char *key = i < JOB_OPTIONS ? job_option_rows[i].key : "blocked";
+        if (!json_is_false(json_object_get(job, key)))
+            table_print_field(cli, TABLE_FIELD_WIDTH, key, json_object_get(job, key));
+    }
 }
 
 bool jobs_print_one(const struct cli *cli, struct slice entry)

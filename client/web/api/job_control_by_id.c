@@ -256,8 +256,6 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
 {
     static const char *const keys[] = {"priority",      "max_attempts", "backoff", "run_timeout",
                                        "total_timeout", "stall",        "meta"};
-    static const char *const flow[] = {"group_key",    "ordered",  "skip_parked", "unique_key",
-                                       "unique_until", "debounce", "debounce_max"};
     struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);
@@ -269,9 +267,11 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
         if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
             wire_raw(put_key(&line, keys[i]), value);
     }
-    for (size_t i = 0; i < sizeof flow / sizeof *flow; i++)
-        if (field_text(job, flow[i]).len || field_bool(job, flow[i], false))
-            wire_raw(put_key(&line, flow[i]), field_value(job, flow[i]));
+    for (enum job_option i = JOB_OPTION_FLOW; i < JOB_OPTIONS; i++) {
+        const char *key = job_option_rows[i].key;
+        if (field_text(job, key).len || field_bool(job, key, false))
+            wire_raw(put_key(&line, key), field_value(job, key));
+    }
     wire_map_end(&line);
     if (redact_to_json(buf_slice(map), out) || buf_append(out, "\n", 1))
         out->error = out->error ? out->error : MUSTER_EPROTO;
