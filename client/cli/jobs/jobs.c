@@ -262,6 +262,16 @@ static void print_brief(const struct jobs_out *out, const json_t *job)
     (void)putchar('\n');
 }
 
+/* GROUP and WAITS appear if needed; on a narrow terminal, they take the place of CREATED. */
+static void choose_columns(struct jobs_out *out)
+{
+    static const char *const rare[] = {"group_key", "held_back", NULL};
+    memcpy(out->columns, job_columns, sizeof job_columns);
+    if (table_drop_unused(out->columns, out->page, rare) &&
+        table_width(out->columns, out->page) > table_room(out->cli))
+        table_drop_unused(out->columns, NULL, (const char *[]){"created_at", NULL});
+}
+
 void jobs_flush(struct jobs_out *out)
 {
     size_t index;
@@ -277,11 +287,8 @@ void jobs_flush(struct jobs_out *out)
         if (out->brief && !out->sum)
             print_brief(out, job);
     }
-    if (!out->widths[0]) { /* the first page decides */
-        memcpy(out->columns, job_columns, sizeof job_columns);
-        table_drop_unused(out->columns, out->page,
-                          (const char *[]){"group_key", "held_back", NULL});
-    }
+    if (!out->widths[0]) /* the first page decides */
+        choose_columns(out);
     table_squeeze(out->cli, out->columns, out->page, "group_key", 16);
     if (!out->brief)
         table_print_part(out->cli, out->columns, out->page, out->widths);

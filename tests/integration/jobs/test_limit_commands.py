@@ -74,6 +74,9 @@ class Commands(Case):
             self.assertEqual([one["group_key"] for one in self.json("groups", "default", *words)],
                              names)
         self.assertLessEqual(max(map(len, seen(self.cluster, 80, "groups", "default")[1])), 80)
+        listed = seen(self.cluster, 100, "list")[1]
+        self.assertRegex(listed[0], "GROUP +STATE +WAITS")
+        self.assertLessEqual(max(map(len, listed)), 100)
         self.assertRegex(self.muster("show", jobs["a b"][1]).out,
                          rf"\ngroup_key +a b\nordered +yes\nblocked +yes\nwaits +group\n"
                          rf".*{jobs['a b'][0]}")
