@@ -32,11 +32,23 @@ await browse(address, async page => {
     await link("tenant-20").waitFor();
     await press("Previous");
 
-    await row("each group").filter({ hasText: "0 at once" }).waitFor();
+    await press("New limit…");
+    await fill("Jobs at once", "3");
+    await fill("Rate", "5");
+    await press("Set limit");
+    await page.getByRole("alert").filter({ hasText: "rate: " }).waitFor();
     await page.setViewportSize({ width: 390, height: 900 });
     assert.deepEqual(await faults(page), []);
     assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
     await page.setViewportSize({ width: 1440, height: 900 });
+    await fill("Rate", "600/1m");
+    await press("Set limit");
+    await press("Change…", row("3 at once, 600/1m"));
+    await fill("Jobs at once", "");
+    await press("Set limit");
+    await row("3 at once").waitFor({ state: "detached" });
+    await press("Remove limit", row("600/1m"));
+    await row("600/1m").waitFor({ state: "detached" });
     await press("Lift hold", row("kind none"));
     await row("kind none").waitFor({ state: "detached" });
 
@@ -68,4 +80,4 @@ await browse(address, async page => {
     await press("Run good");
     await heading(/^good is waiting/);
     await page.getByText(`${ODD}, in order`).waitFor();
-});
+}, { expected: /status of 400/ });

@@ -2,23 +2,25 @@
 
 import { call, path } from "./api.js";
 import { write } from "./find.js";
-import { Act, Figure, html, visible } from "./parts.js";
+import { Act, Choice, Field, Figure, html, onEscape, visible } from "./parts.js";
 import { link } from "./router.js";
-import { useGet } from "./store.js";
+import { may, seesAll, useGet } from "./store.js";
 import { count, when } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 const PAGE = 20;  // groups
 
-/** What a limit is for, as /v1/limits takes it. @param {Partial<Limit>} limit */
+/** @typedef {Partial<Limit>} Draft what a limit is for, and its settings so far */
+
+/** What a limit is for, as /v1/limits takes it. @param {Draft} limit */
 const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
     : { queue, ...group_key ? { group_key } : each_group && { each_group } };
 
-/** @param {Partial<Limit>} limit */
+/** @param {Draft} limit */
 const nameOf = ({ queue, kind, each_group }) =>
     kind ? `kind ${kind}` : each_group ? "each group" : `queue ${queue}`;
 
-/** "2 at once, 30/1m" @param {Partial<Limit>} limit */
+/** "2 at once, 30/1m" @param {Draft} limit */
 const settings = ({ concurrency, rate, burst }) => [
     typeof concurrency === "number" && `${count(concurrency)} at once`, rate,
     burst && `burst ${count(burst)}`].filter(Boolean).join(", ");
@@ -28,41 +30,93 @@ export const GroupLink = ({ queue, group }) =>
     html`<a dir="auto" href=${link("jobs", { q: write({ queue, group, words: [] }) })}>${
         visible(group)}</a>`;
 
-/** @param {{id: string}} $ */
-const JobLink = ({ id }) => html`<a href=${link("job", { id })}><code>${id}</code></a>`;
+// ---- setting one ----
 
-/** The last cells of a row. @param {{limit: Partial<Limit>, children: any}} $ */
-function Hold({ limit, children }) {
-    const { held_until: until, held_by: by } = limit;
-    return html`<td class="fill">${until && html`<span data-state="paused">held until ${
-            when(until)}${by && html` by job <${JobLink} id=${by} />`}</span> `}${children}</td>
-        <td class="acts">${until && html`<${Act} label="Lift hold"
-            run=${() => call("PUT", "limits", {}, { ...scopeOf(limit), hold: "0s" })} />`}</td>`;
+const FIELDS = /** @type {const} */ ([["concurrency", "Jobs at once", "any number; 0 pauses"],
+    ["rate", "Rate", "none, or 600/1m"], ["burst", "Burst", "starts at once"]]);
+
+/** Sends only what was edited: a group's other settings may be those of each group.
+ * @param {{queue: string, old?: Draft, close: () => void}} $ */
+function Form({ queue, old, close }) {
+    const [scope, setScope] = useState("This queue");
+    const [name, setName] = useState("");
+    const [edited, setEdited] = useState(/** @type {Record<string, string>} */ ({}));
+    const scopes = /** @type {Record<string, Draft>} */ ({
+        "This queue": { queue }, "Each group": { queue, each_group: true },
+        "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
+    const named = { "One group": "Group", "A kind": "Kind" }[scope];
+    const run = async () => {
+        const given = Object.entries(edited).filter(([, text]) => old || text.trim())
+            .map(([key, text]) => [key, text.trim() || null]);
+        await call("PUT", "limits", {},
+            { ...old ? scopeOf(old) : scopes[scope], ...Object.fromEntries(given) });
+        close();
+    };
+    return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
+        ${!old && html`<${Choice} label="Limit for" words=${Object.keys(scopes)} value=${scope}
+            set=${setScope} />`}
+        <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
+        ${named && html`<div><${Field} name="name" label=${named} value=${name}
+            set=${setName} /></div>`}
+        ${FIELDS.map(([key, label, hint]) => html`<${Field} name=${key} label=${label} hint=${hint}
+            value=${edited[key] ?? old?.[key] ?? ""}
+            set=${(/** @type {string} */ text) => setEdited({ ...edited, [key]: text })} />`)}
+        <div><${Act} class="go" run=${run} label="Set limit" />${" "}
+            <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
 }
+
+/** A table's row with the limit's hold and buttons at its end, and the form below it.
+ * @param {{limit: Draft, set: boolean, columns: number, children: any, note?: any}} $ */
+function Row({ limit, set, columns, children, note }) {
+    const [open, setOpen] = useState(false);
+    const { queue, held_until: until, held_by: by } = limit, scope = scopeOf(limit);
+    return html`<tr>${children}
+        <td class="fill">${until && html`<span data-state="paused">held until ${when(until)}${
+            by && html` by job <a href=${link("job", { id: by })}><code>${by}</code></a>`}</span> `
+            }${note}</td>
+        <td class="acts">${until && html`<${Act} label="Lift hold"
+                run=${() => call("PUT", "limits", {}, { ...scope, hold: "0s" })} /> `}
+            ${may("operate") && html`<button class="quiet" aria-expanded=${open}
+                onClick=${() => setOpen(!open)}>${set ? "Change…" : "Limit…"}</button>`}
+            ${set && html`<${Act} class="quiet" label="Remove limit"
+                run=${() => call("DELETE", "limits", scope)} />`}</td></tr>
+        ${open && html`<tr class="more"><td class="fill" colspan=${columns + 2}><${Form}
+            queue=${queue} old=${limit} close=${() => setOpen(false)} /></td></tr>`}`;
+}
+
+// ---- limits ----
 
 /** Those of kinds apply in every queue. @param {{queue: string}} $ */
 export function Limits({ queue }) {
-    const all = /** @type {Limit[]} */ (useGet("limits").data ?? []);  // an older broker has none
+    const { data } = useGet("limits");  // null: the broker is too old to have any
+    const [open, setOpen] = useState(false);
+    const all = /** @type {Limit[]} */ (data ?? []);
     const limits = [...all.filter(one => one.queue === queue), ...all.filter(one => one.kind)];
-    return limits.length > 0 && html`<div class="head"><h2>Limits</h2>
-            <small>Change them with <code>muster limit set</code></small></div>
-        <table class="stack" aria-label="Limits"><tbody>${limits.map((limit, i) => html`
-            <tr key=${nameOf(limit) + i}><th scope="row">${nameOf(limit)}${limit.kind &&
-                html`<small>, in all queues</small>`}</th><td>${settings(limit)}</td>
-            <${Hold} limit=${limit}>${limit.used !== null &&
-                html`<small>${count(limit.used)} running</small>`}<//></tr>`)}</tbody></table>`;
+    if (!data || (!limits.length && !may("operate"))) return null;
+    return html`<div class="head"><h2>Limits</h2>${!limits.length && html`<small>none</small>`}
+            ${may("operate") && html`<button aria-expanded=${open} onClick=${() => setOpen(!open)}>
+                New limit…</button>`}</div>
+        ${open && html`<${Form} queue=${queue} close=${() => setOpen(false)} />`}
+        ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
+            limits.map((limit, i) => html`<${Row} key=${nameOf(limit) + i} limit=${limit}
+                columns=${2} set=${settings(limit) !== ""} note=${limit.used !== null &&
+                    html`<small>${count(limit.used)} running</small>`}>
+                <th scope="row">${nameOf(limit)}${limit.kind &&
+                    html`<small>, in all queues</small>`}</th>
+                <td>${settings(limit)}</td><//>`)}</tbody></table>`}`;
 }
+
+// ---- groups ----
 
 /** @param {{group: JobGroup}} $ */
 function Group({ group }) {
     const { queue, group_key: name, owner, own_limits: own } = group;
-    return html`<tr>
+    return html`<${Row} limit=${group} set=${own} columns=${4} note=${owner && html`<small>in order,
+            at job <a href=${link("job", { id: owner })}><code>${owner}</code></a></small>`}>
         <th scope="row" class="long"><${GroupLink} queue=${queue} group=${name} /></th>
         <${Figure} of=${group.active} unit="active" /><${Figure} of=${group.blocked}
             unit="blocked" />
-        <td class=${own ? "" : "no"}>${settings(group)}</td>
-        <${Hold} limit=${group}>${owner &&
-            html`<small>in order, at job <${JobLink} id=${owner} /></small>`}<//></tr>`;
+        <td class=${own ? "" : "no"}>${settings(group)}</td><//>`;
 }
 
 /** @param {{queue: string}} $ */

@@ -2,20 +2,10 @@
 
 import { readArgs } from "./again.js";
 import { post } from "./api.js";
-import { Act, html, onEscape } from "./parts.js";
+import { Act, Field, html, onEscape } from "./parts.js";
 import { go, link } from "./router.js";
 import { kinds, useGet } from "./store.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
-
-/** @param {{name: string, label: string, value: string, set: (value: string) => void,
- *          words?: string[], hint?: string, at?: any}} $ */
-const Field = ({ name, label, value, set, words = [], hint, at }) => html`<label>
-    <small>${label}</small>
-    <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
-        autocomplete="off" spellcheck="false"
-        onInput=${(/** @type {any} */ event) => set(event.target.value)} />
-    <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
-    </label>`;
 
 /** @param {{queue?: string, group?: string, close: () => void}} $ */
 export function NewJob({ queue: given = "default", group: shown = "", close }) {

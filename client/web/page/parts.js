@@ -130,6 +130,16 @@ export const Choice = ({ label, words, value, set }) => html`
     <div role="group" aria-label=${label}>${words.map(word => html`<button class="quiet"
         aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`)}</div>`;
 
+/** @param {{name: string, label: string, value: string, set: (value: string) => void,
+ *          words?: string[], hint?: string, at?: any}} $ */
+export const Field = ({ name, label, value, set, words = [], hint, at }) => html`<label>
+    <small>${label}</small>
+    <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
+        autocomplete="off" spellcheck="false"
+        onInput=${(/** @type {any} */ event) => set(event.target.value)} />
+    <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
+    </label>`;
+
 /** What is typed is in the address. @param {{view: string, value: string, by: string}} $ */
 export const Filter = ({ view, value, by }) => html`<form class="ask" role="search"
         onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
