@@ -148,3 +148,43 @@ struct ask ask_groups(const struct msg_groups *filter)
 {
     return (struct ask){.request = {.type = MSG_GROUPS, .groups = *filter}, .whom = ASK_LOWEST};
 }
+
+int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    const struct muster_limit l = limit ? *limit : (struct muster_limit){0};
+    const struct limit_texts texts = {
+        l.queue, l.kind, l.group_key, l.each_group, {l.concurrency, l.rate, l.burst, l.hold}};
+    struct msg_limit_set set;
+    char why[LIMIT_WHY_SIZE];
+    if (!limit_read(&texts, false, &set, why)) {
+        struct ask a = ask_limit_set(&set);
+        return question_ask(client, &a, timeout_ms, ret_reply);
+    }
+    if (ret_reply && (*ret_reply = calloc(1, sizeof **ret_reply))) {
+        (void)snprintf((*ret_reply)->code, sizeof(*ret_reply)->code, "%s", err_code(MUSTER_EINVAL));
+        (void)snprintf((*ret_reply)->text, sizeof(*ret_reply)->text, "%s", why);
+    }
+    return MUSTER_EINVAL;
+}
+
+int muster_limits(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_limits();
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}
+
+int muster_groups(muster_client_t *client, const struct muster_group_filter *filter,
+                  uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    if (ret_reply)
+        *ret_reply = NULL;
+    if (!filter || !filter->queue)
+        return MUSTER_EINVAL;
+    struct ask a = ask_groups(&(struct msg_groups){.queue = slice_str(filter->queue),
+                                                   .after = slice_str(filter->after),
+                                                   .limit = filter->limit,
+                                                   .group_key = slice_str(filter->group_key),
+                                                   .limited = filter->limited});
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}

@@ -29,6 +29,11 @@ bool muster_reply_more(const muster_reply_t *reply, uint64_t *ret_after)
     return reply && reply->more;
 }
 
+const char *muster_reply_after_name(const muster_reply_t *reply)
+{
+    return reply ? reply->after_name : "";
+}
+
 void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch, uint64_t *ret_turn)
 {
     if (ret_epoch)

@@ -336,6 +336,44 @@ MUSTER_API int muster_snapshot(muster_client_t *client, uint64_t timeout_ms,
 MUSTER_API int muster_backup(muster_client_t *client, const char *directory, uint64_t token,
                              uint64_t hold_ms, uint64_t timeout_ms, muster_reply_t **ret_reply);
 
+/* ---- limits and groups ---- */
+
+/* Brokers that are too old for these calls return MUSTER_EUNKNOWN_TYPE. */
+
+/* Whose limit it is, and its settings as on the command line. A setting that is NULL stays as it
+ * is, and "none" removes it. */
+struct muster_limit {
+    const char *queue, *kind; /* exactly one of the two */
+    const char *group_key;    /* with a queue: the limit of this group */
+    bool each_group;          /* or that of each of its groups */
+    const char *concurrency;  /* how many jobs may run at once: "20" */
+    const char *rate;         /* how many may start: "600/1m" */
+    const char *burst;        /* how many starts the rate allows at once */
+    const char *hold;         /* start nothing for this long: "30s" */
+};
+
+/* Changes a limit, and returns it as a map. After MUSTER_EINVAL, muster_reply_text() names the
+ * mistake. With several brokers, each gets the limit of a queue or kind, and counts its own jobs;
+ * if one does not answer, the others are changed, and the call can be repeated. */
+MUSTER_API int muster_limit_set(muster_client_t *client, const struct muster_limit *limit,
+                                uint64_t timeout_ms, muster_reply_t **ret_reply);
+/* Returns an array with the limits and holds of each broker, except those of single groups. */
+MUSTER_API int muster_limits(muster_client_t *client, uint64_t timeout_ms,
+                             muster_reply_t **ret_reply);
+
+struct muster_group_filter {
+    const char *queue;     /* required */
+    const char *group_key; /* only this group; NULL: all */
+    const char *after;     /* only names after this one; NULL: from the first */
+    uint32_t limit;        /* 0: 100; at most 1000 */
+    bool limited;          /* only groups with limits of their own, or a hold */
+};
+
+/* Returns an array of the queue's groups, by name. While muster_reply_more() is true, continue
+ * after muster_reply_after_name(). */
+MUSTER_API int muster_groups(muster_client_t *client, const struct muster_group_filter *filter,
+                             uint64_t timeout_ms, muster_reply_t **ret_reply);
+
 /* ---- replies ---- */
 
 /* A reply belongs to the caller and is for one thread at a time. NULL is an empty one. None of
@@ -350,6 +388,8 @@ MUSTER_API const char *muster_reply_code(const muster_reply_t *reply);
 MUSTER_API const char *muster_reply_text(const muster_reply_t *reply);
 /* Whether there is more. To continue, use *ret_after (may be NULL). */
 MUSTER_API bool muster_reply_more(const muster_reply_t *reply, uint64_t *ret_after);
+/* For muster_groups(): the name after which to continue, valid until the reply is destroyed. */
+MUSTER_API const char *muster_reply_after_name(const muster_reply_t *reply);
 /* For muster_snapshot(): the broker's epoch, and the last turn whose events are included. */
 MUSTER_API void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch,
                                   uint64_t *ret_turn);

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 #include <poll.h>
 
-#include "client/lib/limits.h"
 #include "client/lib/question.h"
 #include "tests/unit/client/lib/auto_broker.h"
 
@@ -136,17 +135,21 @@ static void test_closed(void **state)
 /* A broker that knows no groups must not get a CANCEL that it might take for all jobs. */
 static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state)
 {
-    const struct ask asks[] = {
-        ask_limit_set(&(struct msg_limit_set){.queue = slice_str("q"), .concurrency = 1}),
-        ask_limits(), ask_groups(&(struct msg_groups){.queue = slice_str("q")})};
+    struct muster_limit limit = {.queue = "q", .rate = "5"};
+    const struct muster_group_filter groups = {.queue = "q"};
     const struct client_search search = {.group_key = "g"};
     (void)state;
     muster_client_destroy(&client);
     brokers[0].old = true;
     assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(muster_limit_set(client, &limit, PATIENCE_MS, &last), MUSTER_EINVAL);
+    assert_non_null(strstr(muster_reply_text(last), "rate: \"5\" has no period"));
+    limit.rate = "5/s";
     for (int i = 0; i < 5; i++) {
         muster_reply_destroy(&last);
-        int error = i < 3    ? question_ask(client, &asks[i], PATIENCE_MS, &last)
+        int error = i == 0   ? muster_limit_set(client, &limit, PATIENCE_MS, &last)
+                    : i == 1 ? muster_limits(client, PATIENCE_MS, &last)
+                    : i == 2 ? muster_groups(client, &groups, PATIENCE_MS, &last)
                     : i == 3 ? client_list(client, NULL, &search, 0, PATIENCE_MS, &last)
                              : client_cancel_all(client, NULL, "g", NULL, PATIENCE_MS, &last);
         assert_int_equal(error, MUSTER_EUNKNOWN_TYPE);
