@@ -43,6 +43,14 @@ void group_encode(struct enc *e, const struct group_record *r)
     limit_encode(e, &r->state.own, &r->state.hold);
 }
 
+/* The core is told the band of this key. */
+static bool is_filing(struct slice key)
+{
+    if (key.len == KEY_TURN_BYTES)
+        return key_u32_at(key, 0) != 0 && key.data[4] < PRIORITY_COUNT;
+    return !key.len || (key.len == KEY_AGENDA_BYTES && key_u32_at(key, 0) == 0);
+}
+
 bool group_decode(struct dec *d, struct group_record *ret)
 {
 #define FIELD(member, most) ret->member = (__typeof__(ret->member))dec_upto(d, most);
@@ -52,7 +60,7 @@ bool group_decode(struct dec *d, struct group_record *ret)
     if (filed.len)
         memcpy(ret->filed, filed.data, filed.len);
     limit_decode(d, &ret->state.own, &ret->state.hold);
-    return !d->bad;
+    return !d->bad && is_filing(filed);
 }
 
 void line_encode(struct enc *e, const struct line_record *r)

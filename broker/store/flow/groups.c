@@ -59,7 +59,8 @@ static int load(struct store *s, struct group *g)
     g->stored = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
         error = each_group_read(s, queue, &g->each_group);
-    update_times(s, g);
+    if (!error)
+        update_times(s, g);
     return error;
 }
 

@@ -33,6 +33,11 @@ static int answer_with(struct unblocking *u, const struct record *job)
     return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
 }
 
+static bool stands_for(const struct line_record *row, const struct job_head *head)
+{
+    return head->flags & JOB_BLOCKED && head->lane == row->lane && head->priority == row->priority;
+}
+
 static int take(struct unblocking *u, struct group *g, const struct line_record *first)
 {
     struct store *s = u->s;
@@ -40,7 +45,7 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
     struct record job;
     struct lane *lane = lane_row_find(s, first->lane);
     int error = job_get(s, first->id, &job);
-    if (error == MUSTER_ENOTFOUND || (!error && !(lane && job.head.flags & JOB_BLOCKED)))
+    if (error == MUSTER_ENOTFOUND || (!error && !(lane && stands_for(first, &job.head))))
         return store_damaged(s, TABLE_LINE, key_line(&k, g->record.line, first));
     if (error)
         return error;

@@ -183,6 +183,59 @@ static void test_a_turn_of_no_group_is_damage(void **state)
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
+/* Replaces the row of the group "00000" with one that has a good checksum, and submits to it. */
+static void assert_damage(struct fixture *fx, struct group_record r)
+{
+    struct key k;
+    struct enc e;
+    key_group(&k, slice_str("default"), slice_str("00000"));
+    fx_reopen(fx);
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(row_begin(fx->store, GROUP_BOUND, &e), 0);
+    group_encode(&e, &r);
+    assert_int_equal(row_put(fx->store, &e, TABLE_GROUP, key_slice(&k), PUT_SET), 0);
+    assert_int_equal(engine_commit(fx->engine), 0);
+    submit(fx, 1, 1, 5);
+    assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
+}
+
+static void test_a_group_that_cannot_be_is_damage(void **state)
+{
+    static const struct group_record wrong[] = {
+        {.state.own.rate_count = 5}, /* without a period */
+        {.filed_len = 3},
+        {.filed_len = KEY_AGENDA_BYTES, .filed = {0, 0, 0, 1, 200}},
+        {.filed_len = KEY_TURN_BYTES, .filed = {0, 0, 0, 1, PRIORITY_COUNT}},
+        {.filed_len = KEY_TURN_BYTES}, /* in no lane */
+    };
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    fx_commit(fx);
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+        assert_damage(fx, wrong[i]);
+}
+
+static void test_a_job_in_line_for_another_lane_is_damage(void **state)
+{
+    struct fixture *fx = *state;
+    struct key k;
+    struct enc e;
+    fx_lane(fx, 1, "default", "k");
+    fx_lane(fx, 2, "default", "other");
+    uint64_t first = submit(fx, 2, 1, 5)->submit.first_id;
+    fx_commit(fx);
+    struct line_record second = {.id = first + 256, .lane = 2, .priority = PRIORITY_DEFAULT};
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(row_begin(fx->store, LINE_BOUND, &e), 0);
+    line_encode(&e, &second);
+    key_line(&k, second.id, &second);
+    assert_int_equal(row_put(fx->store, &e, TABLE_LINE, key_slice(&k), PUT_SET), 0);
+    assert_int_equal(engine_commit(fx->engine), 0);
+    complete(fx, first);
+    unblock(fx, 8, 0);
+    assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
+}
+
 int main(void)
 {
 #define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
@@ -193,6 +246,8 @@ int main(void)
         ON(lmdb, test_a_new_limit_reaches_many_groups_in_slices),
         ON(memory, test_a_group_stays_until_its_rate_is_paid),
         ON(memory, test_a_turn_of_no_group_is_damage),
+        ON(memory, test_a_group_that_cannot_be_is_damage),
+        ON(memory, test_a_job_in_line_for_another_lane_is_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
