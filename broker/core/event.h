@@ -7,7 +7,6 @@
 #define BROKER_CORE_EVENT_H
 
 #include "broker/model/batch.h"
-#include "broker/model/limit.h"
 #include "broker/model/schedule_def.h"
 #include "proto/model/access.h"
 
@@ -28,7 +27,7 @@ struct job_refs {
 
 static inline uint64_t job_refs_id(const struct job_refs *refs, uint32_t at)
 {
-    return refs->ids.len ? slice_u64_at(refs->ids, at) : refs->first_id + 256 * (uint64_t)at;
+    return refs->ids.len ? slice_u64_at(refs->ids, at) : refs->first_id + ID_STEP * (uint64_t)at;
 }
 
 static inline uint32_t job_refs_run(const struct job_refs *refs, uint32_t at)

@@ -180,6 +180,18 @@ static inline uint64_t core_smooth_ms(const struct core *core)
     return (uint64_t)((int64_t)core->now_ms + core->smooth_offset);
 }
 
+/* Converts a time by the clock for delays to a wait from now; 0 if it is over. */
+static inline uint64_t core_ms_until(const struct core *core, uint64_t smooth_ms)
+{
+    return smooth_ms > core_smooth_ms(core) ? smooth_ms - core_smooth_ms(core) : 0;
+}
+
+/* Whether every worker from before the start has said what it runs, or has been given up. */
+static inline bool core_knows_runs(const struct core *core)
+{
+    return !core->grace_until && core->doubt_count == 0 && core->not_resident == 0;
+}
+
 /* Sets the event being handled. For an answer of the store, that is the event that asked. */
 static inline void work_for(struct core *core, enum event_type event, route_t route)
 {

@@ -7,10 +7,10 @@
 #ifndef BROKER_MODEL_BATCH_H
 #define BROKER_MODEL_BATCH_H
 
+#include "broker/model/group.h"
 #include "broker/model/job.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
-#include "broker/model/limit.h"
 #include "proto/model/access.h"
 #include "proto/model/schedule.h"
 
@@ -54,8 +54,6 @@ struct job_search {
     struct slice key;   /* only the job of each queue that has this idempotency key; empty: any */
     struct slice group; /* only jobs of this group; empty: any */
 };
-
-struct group_view;
 
 /* Everything about one job, for people. */
 struct job_view {
@@ -197,11 +195,11 @@ struct op {
             const struct defaults *row; /* in the arena; without defaults, the row is deleted */
         } defaults;
         struct {
-            const struct limit_row *row; /* in the arena; if it says nothing, it is deleted */
+            struct limit_row row; /* if it says nothing, it is deleted */
         } limit;
         struct {
-            const struct limit_change *change; /* in the arena; result: EINVAL if it is refused */
-            struct limit_view *view; /* in the arena, filled in by the store; NULL: not wanted */
+            struct limit_change change; /* result: EINVAL if it is refused */
+            struct limit_view view;     /* out; borrows the names from `change` */
         } group_limit;
         struct {
             uint64_t first_seq;              /* it may use this one, first_seq + 256, ... */
@@ -270,7 +268,7 @@ struct op {
             bool starts;                   /* it is handed out when this is stored */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             const struct attempt *attempt; /* to record, or NULL */
-            const struct job_head *stored; /* out, in the arena, for a job with a group */
+            struct job_head stored;        /* out, for a job with a group; else ID 0 */
             struct record *record;         /* out with want */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */

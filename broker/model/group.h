@@ -2,6 +2,7 @@
 #ifndef BROKER_MODEL_GROUP_H
 #define BROKER_MODEL_GROUP_H
 
+#include "broker/model/job.h"
 #include "broker/model/limit.h"
 
 /* Times are by the clock for delays. */
@@ -50,6 +51,22 @@ static inline struct group_verdict group_judge(const struct group_state *g, cons
     if (g->hold.until_ms > now_ms && g->hold.until_ms >= rate_ms)
         return (struct group_verdict){GROUP_HELD, g->hold.until_ms};
     return (struct group_verdict){rate_ms > now_ms ? GROUP_RATE : GROUP_FREE, rate_ms};
+}
+
+/* What people see of a group. Times are Unix ms. */
+struct group_view {
+    struct slice name;
+    struct group_state state; /* a hold that is over is 0 */
+    struct limit limit;       /* in force */
+    /* Only for the group of a blocked job: */
+    struct job_head first;        /* its owner, or else the first in its line */
+    struct group_verdict verdict; /* what that one waits for; GROUP_OWNED: it is not in the line */
+};
+
+/* Whether a filter for the group `wanted` (empty: any, or none) includes the jobs of `group`. */
+static inline bool group_selects(struct slice wanted, struct slice group)
+{
+    return wanted.len == 0 || slice_eq(wanted, group);
 }
 
 #endif

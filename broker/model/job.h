@@ -5,6 +5,8 @@
 #include "broker/model/job_spec.h"
 #include "proto/model/job_state.h"
 
+#define ID_STEP 256 /* between the IDs of a shard, which are counter << 8 | shard */
+
 /* Stored, so a bit never changes its meaning. */
 enum job_flag {
     /* its last run was handed out and lost; the next one needs a new run number, and so a commit */

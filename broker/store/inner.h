@@ -222,7 +222,7 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
 int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
                 uint64_t bytes) MUSTER_MUSTCHECK;
 
-/* ---- claim.c: idempotency keys ---- */
+/* ---- claim.c: idempotency keys and unique keys ---- */
 
 struct claim {
     struct slice queue, key, kind, args;
@@ -244,6 +244,18 @@ int key_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
  * and as long as its job exists or runs. */
 int key_is_over(struct store *s, struct slice key, const struct key_record *r,
                 bool *ret) MUSTER_MUSTCHECK;
+
+/* Finds the job into which a submit with this spec is merged. *ret_id is 0 if there is none. */
+int unique_holder(struct store *s, uint32_t lane, const struct job_spec *spec,
+                  uint64_t *ret_id) MUSTER_MUSTCHECK;
+/* Gives the key to a new job. */
+int unique_claim(struct store *s, uint32_t lane, struct slice key, uint64_t id) MUSTER_MUSTCHECK;
+/* Merges a debounced job of the OP_SUBMIT into the job `holder`. */
+int unique_debounce(struct store *s, const struct op *op, uint64_t holder,
+                    struct slice args) MUSTER_MUSTCHECK;
+/* Call before a job's head is replaced. If its time has come, but it was postponed meanwhile, this
+ * schedules `head` again. `spec` is the stored one, and may change. */
+void unique_postpone(const struct job_head *old, struct job_head *head, struct job_spec *spec);
 
 /* ---- schedules.c: definitions and states ---- */
 

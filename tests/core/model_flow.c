@@ -172,7 +172,7 @@ static void charge_group(struct model *m, const struct known_job *j)
 
 void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
 {
-    const struct job_head *h = op->update.stored ? op->update.stored : &op->update.head;
+    const struct job_head *h = op->update.stored.id ? &op->update.stored : &op->update.head;
     const struct attempt *a = op->update.attempt;
     if (!a || !slice_is(a->code, "total_timeout")) /* which parks it */
         judge_still(j, h);

@@ -18,19 +18,6 @@ static void answer(struct core *core, uint64_t after, const struct event *e,
     a->limits.one = true;
 }
 
-static void ask_store(struct core *core, const struct event *e, const struct limit_change *change)
-{
-    struct request *r = request_new(core, e);
-    struct limit_view *view = batch_alloc(core_batch(core), sizeof *view);
-    struct op *op = r && view ? group_change(core, change) : NULL;
-    if (!op) {
-        core_fail(core, "out of memory for a limit");
-        return;
-    }
-    op->owner = r;
-    op->group_limit.view = view;
-}
-
 void on_stored_group_limit(struct core *core, struct op *op)
 {
     const struct request *r = op->owner;
@@ -41,7 +28,7 @@ void on_stored_group_limit(struct core *core, struct op *op)
     if (op->result)
         request_refuse(core, &e, MUSTER_EINVAL, WHY_BURST_ALONE);
     else
-        answer(core, 0, &e, op->group_limit.view);
+        answer(core, 0, &e, &op->group_limit.view);
 }
 
 void core_on_limit_set(struct core *core, const struct event *e)
@@ -53,7 +40,8 @@ void core_on_limit_set(struct core *core, const struct event *e)
     if (to->hold.until_ms)
         to->hold.until_ms += core_smooth_ms(core);
     if (to->scope == LIMIT_OF_GROUP) {
-        ask_store(core, e, &change);
+        struct request *r = request_new(core, e);
+        group_change(core, change)->owner = r;
         return;
     }
     enum ignore_reason why = limiter_change(core, &change);
@@ -94,10 +82,8 @@ void core_on_limits(struct core *core, const struct event *e)
     for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
         size_t cursor = 0;
         for (const struct limiter *l; (l = strmap_next(&maps[scope], &cursor));) {
-            if (scope != LIMIT_OF_KIND && !access_covers(e->access, l->row.name))
-                continue;
-            views[count] = (struct limit_view){l->row, l->used};
-            views[count++].row.hold = hold_shown(core, l->row.hold);
+            if (scope == LIMIT_OF_KIND || access_covers(e->access, l->row.name))
+                views[count++] = limiter_view(core, l);
         }
     }
     qsort(views, count, sizeof *views, by_name);

@@ -306,7 +306,7 @@ void core_on_submit(struct core *core, const struct event *e)
 
 static struct job_head head_of(const struct op *op, uint32_t at)
 {
-    uint64_t id = op->submit.first_id + 256 * (uint64_t)at;
+    uint64_t id = op->submit.first_id + ID_STEP * (uint64_t)at;
     bool keyed = op->submit.key_lengths.len && slice_u32_at(op->submit.key_lengths, at) > 0;
     bool row = keyed || op->submit.state == JOB_SCHEDULED || (op->submit.flags & JOB_SCHEDULE) != 0;
     uint32_t flags = op->submit.flags | (keyed ? JOB_KEYED : 0) | (row ? JOB_HAS_ROW : 0);

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "broker/core/inspect/inner.h"
-#include "broker/model/group_view.h"
 #include "proto/base/text/text.h"
 #include "proto/model/rate.h"
 
@@ -81,24 +80,38 @@ static void say_concurrency(const struct telling *t, const struct limit_view *l)
             plural(most), group ? " ready or running" : "");
 }
 
+/* The limiter of its queue or kind that keeps the lane's jobs back, or NULL. */
+static const struct limiter *closed_limiter(const struct core *core, const struct lane *lane)
+{
+    const struct limiter *l = lane->queue->limiter;
+    /* If both are closed, a rate says least about when the job will start. */
+    if (!limiter_closed(l) || (l->closed == WAITS_RATE && limiter_closed(lane->limiter)))
+        l = lane->limiter;
+    if (!limiter_closed(l))
+        return NULL;
+    return l->closed != WAITS_HOLD || core_ms_until(core, l->row.hold.until_ms) ? l : NULL;
+}
+
 /* Returns false if no limit of its queue or kind keeps it back. */
 static bool say_lane_limit(const struct telling *t, const struct lane *lane)
 {
-    struct limit_view l;
-    uint64_t next_ms;
-    enum waits_reason reason = lane_limited(t->core, lane, &l, &next_ms);
-    if (reason == WAITS_HOLD)
+    const struct limiter *by = closed_limiter(t->core, lane);
+    if (!by)
+        return false;
+    const struct limit_view l = limiter_view(t->core, by);
+    uint64_t wait_ms = heap_has(&by->node) ? core_ms_until(t->core, by->wake_ms) : 0;
+    if (by->closed == WAITS_HOLD)
         say_hold(t, &l.row);
-    else if (reason == WAITS_RATE)
-        say_rate(t, &l.row, next_ms);
-    else if (reason == WAITS_LIMIT)
+    else if (by->closed == WAITS_RATE)
+        say_rate(t, &l.row, t->core->wall_ms + wait_ms);
+    else if (by->closed == WAITS_LIMIT)
         say_concurrency(t, &l);
-    else if (reason == WAITS_RESTART)
+    else
         say(t, WAITS_LIMIT, 0,
             "the broker restarted, and %s %.*s has a concurrency limit: nothing starts until the "
             "workers have said what they run",
             scope_name(&l.row), SLICE_FMT(l.row.name));
-    return reason != WAITS_NONE;
+    return true;
 }
 
 /* ---- groups ---- */
@@ -120,16 +133,13 @@ static void say_behind(const struct telling *t, const char *what, const char *de
 /* Returns false unless the first job of the group is of a kind that cannot start. */
 static bool say_stuck_kind(const struct telling *t)
 {
-    struct limit_view l;
-    uint64_t next_ms;
     char what[NAME_MAX_BYTES + 64];
     const struct lane *lane = lane_at(t->core, t->view->group->first.lane);
     if (!lane)
         return false;
     enum waits_reason reason = lane_waits(t->core, lane);
-    bool limited = lane->number != t->view->head.lane &&
-                   lane_limited(t->core, lane, &l, &next_ms) != WAITS_NONE &&
-                   l.row.scope == LIMIT_OF_KIND;
+    const struct limiter *by = closed_limiter(t->core, lane);
+    bool limited = lane->number != t->view->head.lane && by && by == lane->limiter;
     if (has_workers(reason) && !limited)
         return false;
     (void)snprintf(what, sizeof what, "goes first, and is of kind %.*s: ", SLICE_FMT(lane->kind));

@@ -492,8 +492,8 @@ static void job_ended(struct core *core, const struct job *job, const struct don
 static void place_stored(struct core *core, struct job *job, const struct op *op)
 {
     const struct record *r = op->update.record;
-    if (op->update.stored)
-        job->head = *op->update.stored;
+    if (op->update.stored.id)
+        job->head = op->update.stored;
     if (job->head.flags & JOB_BLOCKED) {
         job_forget(core, job);
     } else if (job->head.state == JOB_READY) {

@@ -1,17 +1,10 @@
-/* holds.c: what the hold of a handler holds, and changes of single groups, which the store makes.
- */
+/* holds.c: what the hold of a handler holds, and changes of single groups. */
 #include "broker/core/jobs/inner.h"
 
-struct op *group_change(struct core *core, const struct limit_change *from)
+struct op *group_change(struct core *core, struct limit_change change)
 {
-    struct limit_change *change = batch_alloc(core_batch(core), sizeof *change);
-    if (!change) {
-        core_fail(core, "out of memory for a limit");
-        return NULL;
-    }
-    *change = *from;
-    change->to.name = core_keep(core, from->to.name);
-    change->to.group = core_keep(core, from->to.group);
+    change.to.name = core_keep(core, change.to.name);
+    change.to.group = core_keep(core, change.to.group);
     struct op *op = core_op(core, OP_GROUP_LIMIT);
     op->group_limit.change = change;
     return op;
@@ -31,7 +24,7 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
     if (end->hold == HOLD_GROUP && job->spec->group_key.len) {
         change.to.scope = LIMIT_OF_GROUP;
         change.to.group = job->spec->group_key;
-        (void)group_change(core, &change);
+        (void)group_change(core, change);
         return;
     }
     /* A kind has jobs in any queue, so only a key for all queues may hold it. */
@@ -44,8 +37,6 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
 
 struct hold hold_shown(const struct core *core, struct hold hold)
 {
-    uint64_t now = core_smooth_ms(core);
-    if (hold.until_ms <= now)
-        return (struct hold){0};
-    return (struct hold){core->wall_ms + (hold.until_ms - now), hold.by};
+    uint64_t left_ms = core_ms_until(core, hold.until_ms);
+    return left_ms ? (struct hold){core->wall_ms + left_ms, hold.by} : (struct hold){0};
 }

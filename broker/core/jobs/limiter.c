@@ -11,6 +11,13 @@ struct limiter *limiter_find(const struct core *core, enum limit_scope scope, st
     return strmap_get(&core->limiters.by_name[scope], name);
 }
 
+struct limit_view limiter_view(const struct core *core, const struct limiter *l)
+{
+    struct limit_view view = {l->row, l->used};
+    view.row.hold = hold_shown(core, l->row.hold);
+    return view;
+}
+
 /* ---- opening and closing ---- */
 
 static void refresh_bands(struct core *core, const struct limiter *l)
@@ -145,19 +152,6 @@ static void limiter_drop(struct core *core, struct limiter *l)
 
 /* ---- changing ---- */
 
-static void store(struct core *core, const struct limit_row *from)
-{
-    struct limit_row *row = batch_alloc(core_batch(core), sizeof *row);
-    if (!row) {
-        core_fail(core, "out of memory for a limit");
-        return;
-    }
-    *row = *from;
-    row->name = core_keep(core, from->name);
-    core_op(core, OP_LIMIT)->limit.row = row;
-    core->limiters.batch = core->batch_last;
-}
-
 static void set(struct core *core, struct limiter *l, const struct limit_row *to)
 {
     core->limiters.with_limits += (uint32_t)(limit_any(&to->limit) - limit_any(&l->row.limit));
@@ -185,7 +179,9 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
     if (!l && (limit_any(&to.limit) || to.hold.until_ms))
         l = limiter_new(core, to.scope, to.name);
     if (l) {
-        store(core, &to);
+        to.name = core_keep(core, to.name);
+        core_op(core, OP_LIMIT)->limit.row = to;
+        core->limiters.batch = core->batch_last;
         set(core, l, &to);
     }
     return WHY_NONE;
@@ -193,16 +189,10 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
 
 /* ---- time ---- */
 
-/* Until then, workers may come back with runs that count. */
-static bool runs_are_known(const struct core *core)
-{
-    return !core->grace_until && core->doubt_count == 0 && core->not_resident == 0;
-}
-
 void limiters_tick(struct core *core)
 {
     struct limiters *all = &core->limiters;
-    if (!all->counted && runs_are_known(core)) {
+    if (!all->counted && core_knows_runs(core)) {
         all->counted = true;
         for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
             size_t cursor = 0;
@@ -225,12 +215,12 @@ void limiters_tick(struct core *core)
 uint64_t limiters_deadline(const struct core *core)
 {
     const struct limiters *all = &core->limiters;
-    if (!all->counted && all->with_limits > 0 && runs_are_known(core))
+    if (!all->counted && all->with_limits > 0 && core_knows_runs(core))
         return core->now_ms;
     if (!heap_top(&all->timed))
         return UINT64_MAX;
     uint64_t wake = CONTAINER_OF(heap_top(&all->timed), const struct limiter, node)->wake_ms;
-    return core->now_ms + (wake > core_smooth_ms(core) ? wake - core_smooth_ms(core) : 0);
+    return core->now_ms + core_ms_until(core, wake);
 }
 
 /* ---- the broker's start and end ---- */

@@ -35,6 +35,8 @@ uint64_t limiters_deadline(const struct core *core);
 
 /* NULL: it has no limit and no hold. */
 struct limiter *limiter_find(const struct core *core, enum limit_scope scope, struct slice name);
+/* Borrows the name from the limiter. */
+struct limit_view limiter_view(const struct core *core, const struct limiter *l);
 /* Connects a new lane to the limiter of its kind. */
 void limiter_join(struct core *core, struct lane *lane);
 /* Makes the change in memory and in the open batch. Returns WHY_NONE, or why nothing changed. Not
@@ -69,7 +71,7 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
               const struct access *access);
 /* A hold as people see it: in Unix time, and all 0 if it is over. */
 struct hold hold_shown(const struct core *core, struct hold hold);
-/* Adds an OP_GROUP_LIMIT with a copy of the change. NULL: the core has failed. */
-struct op *group_change(struct core *core, const struct limit_change *from);
+/* Adds an OP_GROUP_LIMIT with a copy of the change. */
+struct op *group_change(struct core *core, struct limit_change change);
 
 #endif

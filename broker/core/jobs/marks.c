@@ -59,7 +59,7 @@ uint32_t marks_cover_submit(struct core *core, struct band *band, uint64_t first
     if (count > want - ahead)
         count = want - ahead;
     band->marked_coming += count;
-    mark_raise(core, band, first_seq + 256 * (uint64_t)(count - 1));
+    mark_raise(core, band, first_seq + ID_STEP * (uint64_t)(count - 1));
     return count;
 }
 

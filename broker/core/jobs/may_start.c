@@ -40,9 +40,8 @@ uint32_t lane_at_once(const struct lane *lane)
     return allowed(lane->limiter, false, allowed(lane->queue->limiter, false, UINT32_MAX));
 }
 
-uint32_t lane_room(const struct core *core, const struct lane *lane)
+uint32_t lane_room(const struct lane *lane)
 {
-    (void)core;
     return allowed(lane->limiter, true, allowed(lane->queue->limiter, true, UINT32_MAX));
 }
 
@@ -70,20 +69,4 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
             return WAITS_BEHIND;
     }
     return WAITS_NO_CREDIT;
-}
-
-enum waits_reason lane_limited(const struct core *core, const struct lane *lane,
-                               struct limit_view *ret, uint64_t *ret_next_ms)
-{
-    const struct limiter *l = lane->queue->limiter;
-    /* If both are closed, a rate says least about when the job will start. */
-    if (!limiter_closed(l) || (l->closed == WAITS_RATE && limiter_closed(lane->limiter)))
-        l = lane->limiter;
-    if (!limiter_closed(l))
-        return WAITS_NONE;
-    uint64_t now = core_smooth_ms(core);
-    *ret = (struct limit_view){l->row, l->used};
-    ret->row.hold = hold_shown(core, l->row.hold);
-    *ret_next_ms = core->wall_ms + (heap_has(&l->node) && l->wake_ms > now ? l->wake_ms - now : 0);
-    return l->closed == WAITS_HOLD && !ret->row.hold.until_ms ? WAITS_NONE : l->closed;
 }

@@ -30,9 +30,8 @@ static inline bool lane_has_rate(const struct lane *lane)
     return (a && a->row.limit.rate_count) || (b && b->row.limit.rate_count);
 }
 
-/* The most jobs of the lane that its queue's and kind's limits allow now; UINT32_MAX: any number.
- */
-uint32_t lane_room(const struct core *core, const struct lane *lane);
+/* The most jobs that the limits of the lane's queue and kind allow now; UINT32_MAX: any number. */
+uint32_t lane_room(const struct lane *lane);
 /* The same once its running jobs have ended and its rates have rested; 0 during a hold. */
 uint32_t lane_at_once(const struct lane *lane);
 
@@ -72,10 +71,5 @@ bool is_overdue(const struct core *core, const struct job_head *head, const stru
 
 /* For people: what holds back the ready jobs of the lane. */
 enum waits_reason lane_waits(const struct core *core, const struct lane *lane);
-/* The same for the limits of its queue and kind: WAITS_HOLD, WAITS_LIMIT, WAITS_RESTART or
- * WAITS_RATE, with the limit (borrowed for the step) and the Unix time of a rate's next start; or
- * WAITS_NONE. */
-enum waits_reason lane_limited(const struct core *core, const struct lane *lane,
-                               struct limit_view *ret, uint64_t *ret_next_ms);
 
 #endif

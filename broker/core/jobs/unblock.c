@@ -46,11 +46,9 @@ void unblock_report(struct core *core, const struct flow_report *report)
     }
 }
 
-/* Whether every worker from before the start has said what it runs, or has been given up. */
 static bool may_settle(const struct core *core)
 {
-    return core->unblock.unsettled && !core->grace_until && !core->doubt_count &&
-           !core->not_resident;
+    return core->unblock.unsettled && core_knows_runs(core);
 }
 
 bool unblock_wanted(const struct core *core)
@@ -66,7 +64,7 @@ uint64_t unblock_deadline(const struct core *core)
     const struct unblock *u = &core->unblock;
     if (u->agenda_ms == UINT64_MAX || u->asking || core->in_flight_count == IN_FLIGHT_MAX)
         return UINT64_MAX;
-    return core->now_ms + (agenda_is_due(core) ? 0 : u->agenda_ms - core_smooth_ms(core));
+    return core->now_ms + core_ms_until(core, u->agenda_ms);
 }
 
 static uint64_t free_credit(const struct core *core, const struct lane *lane)
@@ -85,7 +83,7 @@ static uint32_t hunger(const struct core *core, const struct band *band)
 {
     if (!lane_open(band->lane) || !band->complete)
         return 0;
-    uint64_t wanted = 1 + min_u64(free_credit(core, band->lane), lane_room(core, band->lane));
+    uint64_t wanted = 1 + min_u64(free_credit(core, band->lane), lane_room(band->lane));
     uint64_t has = (uint64_t)band->resident + band->unblocking;
     return (uint32_t)min_u64(wanted > has ? wanted - has : 0,
                              band->turns ? UNBLOCK_MAX : band->freed);
@@ -132,7 +130,7 @@ void unblock_ask(struct core *core)
     /* This saves a commit. But the mark also passes all jobs that are being submitted, which a
      * restart would put in doubt. */
     for (uint32_t i = 0; i < count && core->uncommitted <= UNCOMMITTED_FEW; i++)
-        mark_raise(core, band_of(core, &bands[i]), first_seq + 256 * (uint64_t)(most - 1));
+        mark_raise(core, band_of(core, &bands[i]), first_seq + ID_STEP * (uint64_t)(most - 1));
     const void *kept = core_keep(core, slice_of(bands, count * sizeof *bands)).data;
     struct op *op = core_op(core, OP_UNBLOCK);
     op->unblock.first_seq = first_seq;

@@ -2,7 +2,6 @@
  * each is then cancelled as by ID. The answer says where the slice ended, and the client continues
  * from there, so nothing needs to be remembered here. */
 #include "broker/core/requests/inner.h"
-#include "broker/model/group_view.h"
 
 /* Jobs per slice: one commit, which takes the store some milliseconds. */
 #define SLICE_PLAIN 4096

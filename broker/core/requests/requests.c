@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "broker/core/requests/inner.h"
-#include "broker/model/group_view.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/search.h"
 

@@ -1,5 +1,4 @@
 /* groups.c: handles GROUPS, which returns a page of a queue's groups. */
-#include "broker/model/group_view.h"
 #include "broker/run/in/translate_parts.h"
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"

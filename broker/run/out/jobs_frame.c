@@ -3,8 +3,6 @@
  * copied together, and if this is true of all, they are not copied. */
 #include "broker/run/out/jobs_frame.h"
 
-#define ID_STEP 256 /* IDs of the same shard: counter + 1 */
-
 void jobs_frame_init(struct jobs_frame *f, size_t max_bytes)
 {
     memset(f, 0, sizeof *f);

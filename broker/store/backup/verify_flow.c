@@ -66,7 +66,7 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
 static int check_filing(struct verify *v, struct slice key, struct slice queue,
                         const struct group_record *g)
 {
-    struct key all, k;
+    struct key k;
     struct dec d;
     struct limit limit;
     struct line_record first;
@@ -81,8 +81,7 @@ static int check_filing(struct verify *v, struct slice key, struct slice queue,
             return demand(v, TABLE_GROUP, key, error, true, "");
     }
     /* After a change of the limit for each group, one row stands for those not yet filed again. */
-    struct slice turn = g->filed_len ? key_filed(&k, g, key)
-                                     : key_agenda(&k, 0, key_group(&all, queue, SLICE_EMPTY));
+    struct slice turn = g->filed_len ? key_filed(&k, g, key) : key_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, turn, &d);
     return demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
@@ -142,8 +141,8 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
     struct turn_record r;
     struct group_record g;
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
-    if (good && key_u32_at(key, 0) == 0 && key_u64_at(key, 4) != 0)
-        r.group = slice_of(key.data + KEY_AGENDA_BYTES, key.len - KEY_AGENDA_BYTES);
+    if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
+        r.group = agenda_group(key);
     else if (!good || !turn_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
     else if (key_u32_at(key, 0) == 0)

@@ -34,10 +34,6 @@ int group_read(struct store *s, struct slice key, struct group_record *ret) MUST
 /* The limit in force for a group of this queue. */
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
                    struct limit *ret) MUSTER_MUSTCHECK;
-/* Changes one group's own limit or hold. *ret_result is MUSTER_EINVAL if limit_apply() refuses.
- * `ret_view` may be NULL; it borrows the names from `change`. */
-int group_limit_change(struct store *s, const struct limit_change *change,
-                       struct limit_view *ret_view, int *ret_result) MUSTER_MUSTCHECK;
 
 /* ---- turns.c: table TURN ---- */
 
@@ -45,8 +41,6 @@ int group_limit_change(struct store *s, const struct limit_change *change,
  * the owner is not in it. */
 int line_first(struct store *s, const struct group_record *group,
                struct line_record *ret) MUSTER_MUSTCHECK;
-/* Call this after a change of the queue's limit for each group. */
-int each_group_changed(struct store *s, struct slice queue) MUSTER_MUSTCHECK;
 /* Unix ms: since when the band's oldest blocked job has waited only for a worker; 0: none does. */
 int turns_since(struct store *s, uint32_t lane, uint8_t priority,
                 uint64_t *ret_ms) MUSTER_MUSTCHECK;

@@ -13,6 +13,7 @@
 #define KEY_LINE_BYTES   17
 #define KEY_TURN_BYTES   17
 #define KEY_AGENDA_BYTES 12 /* before the group's key */
+#define AGENDA_SWEEP_MS  0  /* the time of the rows that stand for all groups of a queue */
 
 struct group_record {
     struct group_state state;
@@ -79,6 +80,24 @@ static inline struct slice key_agenda(struct key *k, uint64_t at_ms, struct slic
     key_add_u64(k, at_ms);
     key_add_bytes(k, group);
     return key_slice(k);
+}
+
+/* TURN: the row on the agenda that stands for all groups of a queue */
+static inline struct slice key_sweep(struct key *k, struct slice queue)
+{
+    struct key all;
+    return key_agenda(k, AGENDA_SWEEP_MS, key_group(&all, queue, SLICE_EMPTY));
+}
+
+/* The parts of a key on the agenda. */
+static inline uint64_t agenda_ms(struct slice key)
+{
+    return key_u64_at(key, 4);
+}
+
+static inline struct slice agenda_group(struct slice key)
+{
+    return slice_of(key.data + KEY_AGENDA_BYTES, key.len - KEY_AGENDA_BYTES);
 }
 
 /* Splits a group's key; false if it is not one. */

@@ -1,5 +1,5 @@
-/* groups.c: table GROUP. Many jobs of a transaction share a group, so groups are changed in memory,
- * and each is filed and written once. */
+/* groups.c: table GROUP, and changes of limits. Many jobs of a transaction share a group, so groups
+ * are changed in memory, and each is filed and written once. */
 #include <stdlib.h>
 
 #include "broker/store/flow/inner.h"
@@ -14,19 +14,11 @@ int group_read(struct store *s, struct slice key, struct group_record *ret)
     return error || group_decode(&d, ret) ? error : store_damaged(s, TABLE_GROUP, key);
 }
 
-static int each_group_read(struct store *s, struct slice queue, struct limit *ret)
-{
-    struct limit_row row = {0};
-    int error = limit_row_get(s, LIMIT_OF_EACH_GROUP, queue, &row);
-    *ret = row.limit;
-    return error;
-}
-
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
                    struct limit *ret)
 {
     struct limit each_group;
-    int error = each_group_read(s, queue, &each_group);
+    int error = limit_of_each_group(s, queue, &each_group);
     *ret = group_limit(state, &each_group);
     return error;
 }
@@ -58,7 +50,7 @@ static int load(struct store *s, struct group *g)
     int error = group_read(s, g->key, &g->record);
     g->stored = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
-        error = each_group_read(s, queue, &g->each_group);
+        error = limit_of_each_group(s, queue, &g->each_group);
     if (!error)
         update_times(s, g);
     return error;
@@ -133,21 +125,33 @@ void groups_forget(struct store *s)
     idmap_init(&s->flow.bands);
 }
 
-int group_limit_change(struct store *s, const struct limit_change *change,
-                       struct limit_view *ret_view, int *ret_result)
+int op_limit(struct store *s, struct batch *b, struct op *op)
 {
+    (void)b;
+    struct key k;
+    const struct limit_row *row = &op->limit.row;
+    int error = limit_row_put(s, row);
+    if (error || row->scope != LIMIT_OF_EACH_GROUP)
+        return error;
+    error = groups_flush(s); /* they have a copy of the old limit */
+    return error ? error : agenda_put_sweep(s, row->name, key_group(&k, row->name, SLICE_EMPTY));
+}
+
+int op_group_limit(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
     struct key k;
     struct group *g;
+    const struct limit_change *change = &op->group_limit.change;
+    struct limit_view *view = &op->group_limit.view;
     int error = group_edit(s, key_group(&k, change->to.name, change->to.group), &g);
     if (error)
         return error;
     struct group_state *state = &g->record.state;
-    *ret_result = limit_apply(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
+    op->result = limit_apply(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
     update_times(s, g);
-    if (ret_view) {
-        *ret_view = (struct limit_view){.row = change->to, .used = state->active};
-        ret_view->row.limit = state->own;
-        ret_view->row.hold = state->hold;
-    }
+    *view = (struct limit_view){.row = change->to, .used = state->active};
+    view->row.limit = state->own;
+    view->row.hold = state->hold;
     return 0;
 }

@@ -4,8 +4,6 @@
 
 #include "broker/store/flow/flow.h"
 
-#define AGENDA_SWEEP_MS 0 /* the time of the rows that stand for all groups of a queue */
-
 /* A group that this transaction changes. */
 struct group {
     struct group *next;
@@ -45,11 +43,6 @@ int turn_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
 /* Reads the agenda's first row from `from_ms` on. MUSTER_ENOTFOUND: none. */
 int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
                  struct dec *ret) MUSTER_MUSTCHECK;
-/* The group's key within the key of a row on the agenda. */
-static inline struct slice agenda_group(const struct key *k)
-{
-    return slice_of(k->bytes + KEY_AGENDA_BYTES, k->len - KEY_AGENDA_BYTES);
-}
 /* Puts those groups of a queue on the agenda whose keys follow `after`. */
 int agenda_put_sweep(struct store *s, struct slice queue, struct slice after) MUSTER_MUSTCHECK;
 

@@ -2,7 +2,6 @@
  * whose turn it is in the bands that have room. */
 #include "broker/store/flow/inner.h"
 
-#define ID_STEP    256
 #define ARGS_BYTES (4u << 20) /* of one answer; the core reads further args like any backlog */
 /* Filing a group costs as much as taking a job, so a band that wants many gets several at a time:
  * so few that the groups' numbers of active jobs stay close together. */
@@ -100,13 +99,13 @@ static int work_off_agenda(struct unblocking *u)
     int error = 0;
     while (!error) {
         error = agenda_first(u->s, AGENDA_SWEEP_MS + 1, &k, &d);
-        if (error || key_u64_at(key_slice(&k), 4) > u->s->smooth_ms)
+        if (error || agenda_ms(key_slice(&k)) > u->s->smooth_ms)
             break;
         if (u->steps_left == 0) {
             u->op->unblock.more = true;
             break;
         }
-        error = serve(u, &k, agenda_group(&k), 1);
+        error = serve(u, &k, agenda_group(key_slice(&k)), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -141,9 +140,9 @@ static int sweep(struct unblocking *u)
     struct turn_record position;
     struct group *g;
     int error = agenda_first(s, AGENDA_SWEEP_MS, &row, &d);
-    if (error || key_u64_at(key_slice(&row), 4) != AGENDA_SWEEP_MS)
+    if (error || agenda_ms(key_slice(&row)) != AGENDA_SWEEP_MS)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    struct slice all = agenda_group(&row); /* what the keys of its groups begin with */
+    struct slice all = agenda_group(key_slice(&row)); /* what the keys of its groups begin with */
     if (!turn_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
         return store_damaged(s, TABLE_TURN, key_slice(&row));
     key_copy(&last, position.group);

@@ -103,16 +103,8 @@ int group_file(struct store *s, struct group *g)
 
 int agenda_put_sweep(struct store *s, struct slice queue, struct slice after)
 {
-    struct key all, k;
-    key_agenda(&k, AGENDA_SWEEP_MS, key_group(&all, queue, SLICE_EMPTY));
-    return turn_put(s, key_slice(&k), &(struct turn_record){.group = after});
-}
-
-int each_group_changed(struct store *s, struct slice queue)
-{
     struct key k;
-    int error = groups_flush(s); /* they have a copy of the old limit */
-    return error ? error : agenda_put_sweep(s, queue, key_group(&k, queue, SLICE_EMPTY));
+    return turn_put(s, key_sweep(&k, queue), &(struct turn_record){.group = after});
 }
 
 /* ---- reading ---- */
@@ -173,7 +165,7 @@ static int report(struct store *s, struct flow_report *ret)
     struct dec d;
     struct turn_record turn;
     int error = agenda_first(s, 0, &k, &d);
-    ret->agenda_ms = error ? UINT64_MAX : key_u64_at(key_slice(&k), 4);
+    ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
     size_t at = 0;
     uint64_t noted;
     while ((!error || error == MUSTER_ENOTFOUND) && idmap_next(&s->flow.bands, &at, &noted)) {

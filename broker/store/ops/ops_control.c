@@ -1,6 +1,5 @@
-/* ops_control.c: lanes, queues, defaults, limits, marks, worker sessions. */
-#include "broker/store/flow/flow.h"
-#include "broker/store/tables/limit_rows.h"
+/* ops_control.c: lanes, queues, defaults, marks, worker sessions. */
+#include "broker/store/inner.h"
 
 static int drop_marks(struct store *s, uint32_t lane)
 {
@@ -104,20 +103,6 @@ int op_defaults(struct store *s, struct batch *b, struct op *op)
         return error;
     defaults_encode(&e, d);
     return row_put(s, &e, TABLE_DEFAULTS, key, PUT_SET);
-}
-
-int op_limit(struct store *s, struct batch *b, struct op *op)
-{
-    (void)b;
-    const struct limit_row *row = op->limit.row;
-    int error = limit_row_put(s, row);
-    return error || row->scope != LIMIT_OF_EACH_GROUP ? error : each_group_changed(s, row->name);
-}
-
-int op_group_limit(struct store *s, struct batch *b, struct op *op)
-{
-    (void)b;
-    return group_limit_change(s, op->group_limit.change, op->group_limit.view, &op->result);
 }
 
 int op_mark(struct store *s, struct batch *b, struct op *op)

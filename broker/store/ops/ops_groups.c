@@ -1,5 +1,4 @@
 /* ops_groups.c: answers questions about groups: those of a queue, and that of a blocked job. */
-#include "broker/model/group_view.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 
@@ -64,63 +63,49 @@ static bool is_wanted(const struct store *s, const struct op *op, const struct g
     return limited || (!op->groups.limited && (g->active || g->blocked || g->owner));
 }
 
-static int add_group(struct store *s, struct op *op, struct page *page, const struct cursor *c,
-                     struct slice name)
+static int add_group(struct store *s, struct op *op, struct page *page, struct slice name,
+                     const struct group_state *g)
 {
-    struct dec d;
-    struct group_record g;
-    if (!frame_open(TABLE_GROUP, c->key, c->value, &d) || !group_decode(&d, &g))
-        return store_damaged(s, TABLE_GROUP, c->key);
-    if (!is_wanted(s, op, &g.state))
-        return 0;
     struct group_view *view = &op->groups.views[op->groups.count++];
     view->name = page_copy(page, name);
-    return view->name.len ? fill_view(s, op->groups.queue, &g.state, view) : store_nomem(s);
+    return view->name.len ? fill_view(s, op->groups.queue, g, view) : store_nomem(s);
 }
 
-static int walk(struct store *s, struct op *op, struct page *page, struct cursor *c)
+static int walk(struct store *s, struct op *op, struct page *page)
 {
-    struct key k;
-    struct slice only = op->groups.only, queue, name, last = SLICE_EMPTY;
-    (void)key_group(&k, op->groups.queue, only.len ? only : op->groups.after);
+    struct key from, k;
+    struct dec d;
+    struct group_record g;
+    struct slice only = op->groups.only, queue, name;
+    size_t prefix = op->groups.queue.len + 1;
+    key_group(&from, op->groups.queue, only.len ? only : op->groups.after);
     if (!only.len)
-        key_add_u8(&k, 0); /* the next possible name */
-    int error = cursor_seek(c, key_slice(&k));
+        key_add_u8(&from, 0); /* the next possible name */
+    int error = groups_flush(s);
     for (uint32_t looks = 0; !error; looks++) {
-        if (!key_group_split(c->key, &queue, &name))
-            return store_damaged(s, TABLE_GROUP, c->key);
-        if (!slice_eq(queue, op->groups.queue) || (only.len && !slice_eq(name, only)))
-            return 0;
+        error = row_first(s, TABLE_GROUP, key_slice(&from), prefix, &k, &d);
+        if (error)
+            break;
+        if (!key_group_split(key_slice(&k), &queue, &name) || !group_decode(&d, &g))
+            return store_damaged(s, TABLE_GROUP, key_slice(&k));
+        if (only.len && !slice_eq(name, only))
+            break;
         if (looks == LOOK_MAX || op->groups.count == op->groups.limit) {
-            op->groups.last = page_copy(page, last);
+            op->groups.last = page_copy(page, slice_of(from.bytes + prefix, from.len - prefix - 1));
             return op->groups.last.len ? 0 : store_nomem(s);
         }
-        error = add_group(s, op, page, c, name);
-        if (error)
-            return error;
-        last = name;
-        error = cursor_next(c);
+        error = is_wanted(s, op, &g.state) ? add_group(s, op, page, name, &g.state) : 0;
+        key_after(&from, key_slice(&k));
     }
-    return error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 int op_groups(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct cursor c;
     struct page *page = page_new();
-    if (!page)
-        return store_nomem(s);
-    op->groups.views = page_alloc(page, op->groups.limit * sizeof *op->groups.views);
+    op->groups.views = page ? page_alloc(page, op->groups.limit * sizeof *op->groups.views) : NULL;
     op->groups.count = 0;
     op->groups.last = SLICE_EMPTY;
-    if (!op->groups.views)
-        return page_answer(page, op, store_nomem(s));
-    int error = groups_flush(s);
-    if (!error) {
-        error = cursor_open(&c, s->engine, TABLE_GROUP);
-        error = error ? store_failed(s, error) : walk(s, op, page, &c);
-        cursor_close(&c);
-    }
-    return page_answer(page, op, error);
+    return page_answer(page, op, op->groups.views ? walk(s, op, page) : store_nomem(s));
 }

@@ -6,7 +6,6 @@
  * stop after any number of rows, and `last` is an id up to which nothing was missed. */
 #include <stdlib.h>
 
-#include "broker/model/group_view.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"

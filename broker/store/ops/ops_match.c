@@ -3,7 +3,6 @@
  *
  * This order misses no job, however long the walk takes: a plain job that gets a row by id in the
  * meantime is found in the second half, and a row by id remains until its job ends. */
-#include "broker/model/group_view.h"
 #include "broker/store/inner.h"
 
 #define LOOK_MAX 20000 /* rows and lanes examined per call */

@@ -1,9 +1,6 @@
 /* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
  * group or time gets a row by id and an index entry. */
 #include "broker/store/flow/flow.h"
-#include "broker/store/tables/unique.h"
-
-#define ID_STEP 256 /* ids are counter << 8 | shard */
 
 /* The columns of a SUBMIT, checked for consistency, from the next job on. */
 struct columns {

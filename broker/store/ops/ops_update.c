@@ -1,7 +1,6 @@
 /* ops_update.c: updates a job's head. The job gets a row by id, if it has none, and moves to the
  * index of its new state. */
 #include "broker/store/flow/flow.h"
-#include "broker/store/tables/unique.h"
 
 /* Copies the record's slices to s->gather, because the next write may invalidate them. */
 static int gather_slices(struct store *s, struct record *r)
@@ -117,22 +116,9 @@ static int record_attempt(struct store *s, const struct op *op, uint64_t *ret_by
     return error;
 }
 
-/* The store decides where a job with a group goes, and tells the core. */
-static int pass_gate(struct store *s, struct batch *b, struct op *op, struct record *present,
-                     struct job_head *head)
-{
-    struct job_head *stored = batch_alloc(b, sizeof(*stored));
-    if (!stored)
-        return store_nomem(s);
-    unique_postpone(&present->head, head, &present->spec);
-    int error = gate_update(s, lane_row_find(s, head->lane), op, present, head);
-    *stored = *head;
-    op->update.stored = stored;
-    return error;
-}
-
 int op_update(struct store *s, struct batch *b, struct op *op)
 {
+    (void)b;
     struct record present;
     struct lane *lane;
     struct key k;
@@ -140,7 +126,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     bool had_row;
     uint64_t bytes;
     op->update.record = NULL;
-    op->update.stored = NULL;
+    op->update.stored.id = 0;
     op->update.done_number = 0;
     int error = take_present(s, op, &present, &had_row);
     if (error == MUSTER_ENOTFOUND) {
@@ -159,8 +145,11 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (head.state == JOB_RUNNING)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
-    if (!error && present.head.flags & JOB_GROUPED)
-        error = pass_gate(s, b, op, &present, &head);
+    if (!error && present.head.flags & JOB_GROUPED) {
+        unique_postpone(&present.head, &head, &present.spec);
+        error = gate_update(s, lane, op, &present, &head);
+        op->update.stored = head;
+    }
     if (!error)
         error = leave(s, lane, &present.head, had_row);
     if (!error && op->update.from_start)

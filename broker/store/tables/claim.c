@@ -5,7 +5,6 @@
  * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
  * immediately. */
 #include "broker/store/inner.h"
-#include "broker/store/tables/unique.h"
 #include "broker/store/tables/value_hash.h"
 
 #define TEMPORARY_AGE_MS 600000

@@ -47,15 +47,16 @@ bool limit_row_decode(struct slice key, struct slice value, struct limit_row *re
     return !d.bad;
 }
 
-int limit_row_get(struct store *s, enum limit_scope scope, struct slice name, struct limit_row *ret)
+int limit_of_each_group(struct store *s, struct slice queue, struct limit *ret)
 {
     struct dec d;
     struct key k;
-    *ret = (struct limit_row){.scope = (uint8_t)scope, .name = name};
-    int error = row_get(s, TABLE_LIMIT, key_limit(&k, scope, name), &d);
+    struct hold none;
+    *ret = (struct limit){0};
+    int error = row_get(s, TABLE_LIMIT, key_limit(&k, LIMIT_OF_EACH_GROUP, queue), &d);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    limit_decode(&d, &ret->limit, &ret->hold);
+    limit_decode(&d, ret, &none);
     return d.bad ? store_damaged(s, TABLE_LIMIT, key_slice(&k)) : 0;
 }
 

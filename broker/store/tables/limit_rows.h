@@ -13,9 +13,8 @@ void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold);
 
 /* Returns false if the row is damaged. The name is borrowed from the key. */
 bool limit_row_decode(struct slice key, struct slice value, struct limit_row *ret);
-/* Without such a row, limit and hold are 0. Returns 0, or the store's error. */
-int limit_row_get(struct store *s, enum limit_scope scope, struct slice name,
-                  struct limit_row *ret);
+/* The queue's limit for each group; all 0 if it has none. Returns 0, or the store's error. */
+int limit_of_each_group(struct store *s, struct slice queue, struct limit *ret);
 /* Deletes the row if it has neither a limit nor a hold. */
 int limit_row_put(struct store *s, const struct limit_row *row);
 

@@ -33,7 +33,7 @@ static void fill(struct fixture *fx)
                                                 .name = {(const uint8_t *)"q", 1},
                                                 .limit = {.capped = true, .concurrency = 2}};
     fx_lane(fx, 1, "q", "k");
-    fx_op(fx, OP_LIMIT)->limit.row = &each_group;
+    fx_op(fx, OP_LIMIT)->limit.row = each_group;
     fx_commit(fx);
     fx_op(fx, OP_UNBLOCK)->unblock.most = 1; /* ends the sweep after the limit */
     ids.ordered = submit(fx, "o", 3, true, false);

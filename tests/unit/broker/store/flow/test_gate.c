@@ -40,10 +40,8 @@ static struct op *unblock(struct fixture *fx, uint32_t most, uint32_t want)
 
 static void limit_each_group(struct fixture *fx, struct limit limit)
 {
-    struct op *op = fx_op(fx, OP_LIMIT);
-    struct limit_row *row = batch_alloc(fx->b, sizeof(*row));
-    *row = (struct limit_row){LIMIT_OF_EACH_GROUP, slice_str("default"), .limit = limit};
-    op->limit.row = row;
+    fx_op(fx, OP_LIMIT)->limit.row =
+        (struct limit_row){LIMIT_OF_EACH_GROUP, slice_str("default"), .limit = limit};
 }
 
 static void complete(struct fixture *fx, uint64_t id)
