@@ -97,7 +97,8 @@ static void warn(const struct cli *cli, const struct submit_values *v,
                  const struct job_options *options)
 {
     uint64_t expires_ms = options->values[JOB_OPTION_expires_in].number;
-    if (expires_ms && options->values[JOB_OPTION_delay].number >= expires_ms)
+    if (expires_ms && (options->values[JOB_OPTION_delay].number >= expires_ms ||
+                       options->values[JOB_OPTION_debounce].number >= expires_ms))
         cli_remark(cli, "the job will never run: it expires before its delay is over");
     if (cli->timeout.given && !v->wait && !v->asked[JOB_OPTION_run_timeout])
         cli_note(cli, "--timeout limits only how long to wait for the broker; for the job's time "
