@@ -124,7 +124,7 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
 /* Commits; the file did not grow by more than was reckoned. */
 static void commit_within_room(struct fixture *fx)
 {
-    struct room before, after;
+    struct room before = {0}, after = {0};
     assert_int_equal(engine_room(fx->engine, 0, &before), 0);
     uint64_t need = room_needed(fx->store, &fx->b, 1);
     fx_commit(fx);
