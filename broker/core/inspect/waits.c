@@ -49,8 +49,12 @@ static void say_hold(const struct telling *t, const struct limit_row *row)
     time_format(row->hold.until_ms, until);
     if (by)
         job_id_format(by, id);
-    say(t, WAITS_HOLD, by, "%s %.*s is held until %s%s%s; muster limit set --hold 0s lifts that",
-        scope_name(row), SLICE_FMT(row->name), until, by ? " by job " : "", id);
+    bool group = row->scope == LIMIT_OF_GROUP; /* its name is any text, so not for a command */
+    say(t, WAITS_HOLD, by,
+        "%s %.*s is held until %s%s%s; muster limit set %s--%s %.*s --hold 0s lifts that",
+        scope_name(row), SLICE_FMT(row->name), until, by ? " by job " : "", id,
+        group ? "--queue QUEUE " : "", scope_name(row),
+        SLICE_FMT(group ? slice_str("GROUP") : row->name));
 }
 
 static void say_rate(const struct telling *t, const struct limit_row *row, uint64_t next_ms)

@@ -82,7 +82,7 @@ class Shown(Asking, Case):
         self.limit(queue="q", group_key="a", concurrency=1)
         self.assertWaits(last, "limit", r"^group a has \d of 1 job ready or running")
         self.limit(queue="q", group_key="a", hold_ms=HOUR)
-        self.assertWaits(last, "hold", f"^group a is held until {TIME}; .*--hold 0s")
+        self.assertWaits(last, "hold", f"^group a is held until {TIME}; .*--group GROUP --hold 0s")
 
         # A kind that nobody handles holds up its group.
         self.worker("kinds", 4, kinds=["k"])
@@ -119,7 +119,7 @@ class Shown(Asking, Case):
         [job] = self.admin.submit("k", queue="q")
         self.assertWaits(job, "rate", f"^kind k starts jobs at a rate of 1/1h, the next at {TIME}")
         self.limit(queue="q", hold_ms=HOUR)
-        self.assertWaits(job, "hold", f"^queue q is held until {TIME};")
+        self.assertWaits(job, "hold", f"^queue q is held until {TIME}; .* set --queue q --hold 0s")
 
     def test_options_stay_with_a_job(self):
         [job] = self.admin.submit("k", **keys("unique", ["doc:ä"]), debounce_ms=HOUR)
