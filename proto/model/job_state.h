@@ -18,7 +18,21 @@ enum outcome {
 };
 
 /* SUBMIT_ACK.outcomes */
-enum submit_outcome { SUBMIT_NEW, SUBMIT_DUPLICATE, SUBMIT_CONFLICT, SUBMIT_OUTCOME_COUNT };
+enum submit_outcome {
+    SUBMIT_NEW,
+    SUBMIT_DUPLICATE,
+    SUBMIT_CONFLICT,
+    /* Refused because of a batch, with the ID 0. */
+    SUBMIT_BATCH_ENDED,
+    SUBMIT_TOO_FEW_MEMBERS,
+    SUBMIT_BATCH_CYCLE,
+    SUBMIT_BATCH_CONFLICT,
+    SUBMIT_DENIED,
+    SUBMIT_OUTCOME_COUNT
+};
+
+/* SUBMIT.run_if */
+enum run_if { RUN_IF_COMPLETED, RUN_IF_ENDED, RUN_IF_FAILED };
 
 /* PARKED.action */
 enum parked_action {

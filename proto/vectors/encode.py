@@ -91,13 +91,13 @@ GOODBYE 4
 UNKNOWN 5 1:epoch:NUM
 ERROR 6 1:code:STR 2:text:STR
 CANCEL 7 1:ids:COL64 2:runs:COL32 3:all:NUM 4:queue:STR 5:kind:STR 6:state:STR 7:cursor:BIN
-    8:group_key:STR
+    8:group_key:STR 9:batch:STR
 CREDIT 8 1:hello:NUM 2:credit:NUM
 JOBS 9 1:epoch:NUM 2:hello:NUM 3:count:NUM 4:first_id:NUM 5:ids:COL64 6:runs:COL32 7:queues:STRS
     8:kinds:STRS 9:lanes:COL32 10:attempts:COL32 11:run_timeouts_ms:COL32 12:arg_lengths:COL32
     13:args:BIN 14:meta_lengths:COL32 15:metas:BIN 16:schedules:STRS 17:schedule_of:COL32
     18:nominals_ms:COL64 83:checkpoint_lengths:COL32 84:checkpoints:BIN 67:group_lengths:COL32
-    68:group_keys:BIN
+    68:group_keys:BIN 69:batch_lengths:COL32 70:batches:BIN 71:after_lengths:COL32 72:afters:BIN
 RESULTS 10 1:hello:NUM 2:number:NUM 3:count:NUM 4:first_id:NUM 5:ids:COL64 6:runs:COL32
     7:outcomes:COL8 8:result_lengths:COL32 9:results:BIN 10:detail_lengths:COL32 11:details:BIN
     12:run_us:COL32
@@ -108,12 +108,13 @@ CHECKPOINT 14 1:ids:COL64 2:runs:COL32 3:numbers:COL32 4:lengths:COL32 5:values:
 CHECKPOINT_ACK 15 1:ids:COL64 2:runs:COL32 3:numbers:COL32
 LOG_PART 49 1:offset:NUM 2:bytes:BIN
 SUBMIT 16 1:number:NUM 2:confirmed:NUM 3:queue:STR 4:kind:STR 5:priority:NUM 6:delay_ms:NUM
-    7:at_ms:NUM 8:max_attempts:NUM 9:backoff_kind:NUM 10:backoff_base_ms:NUM
-    11:backoff_cap_ms:NUM 12:backoff_jitter_permille:NUM 13:run_timeout_ms:NUM
-    14:expires_in_ms:NUM 15:group:STR 16:meta:BIN 17:notify:NUM 18:count:NUM
-    19:arg_lengths:COL32 20:args:BIN 21:key_lengths:COL32 22:keys:BIN 23:group_lengths:COL32
-    24:group_keys:BIN 25:ordered:NUM 26:skip_parked:NUM 27:unique_lengths:COL32 28:unique_keys:BIN
-    29:unique_until:NUM 30:debounce_ms:NUM 31:debounce_max_ms:NUM 32:in_order:NUM
+    7:at_ms:NUM 8:max_attempts:NUM 9:backoff_kind:NUM 10:backoff_base_ms:NUM 11:backoff_cap_ms:NUM
+    12:backoff_jitter_permille:NUM 13:run_timeout_ms:NUM 14:expires_in_ms:NUM 15:group:STR
+    16:meta:BIN 17:notify:NUM 18:count:NUM 19:arg_lengths:COL32 20:args:BIN 21:key_lengths:COL32
+    22:keys:BIN 23:group_lengths:COL32 24:group_keys:BIN 25:ordered:NUM 26:skip_parked:NUM
+    27:unique_lengths:COL32 28:unique_keys:BIN 29:unique_until:NUM 30:debounce_ms:NUM
+    31:debounce_max_ms:NUM 32:in_order:NUM 33:batch:STR 34:after:STR 35:run_if:NUM 36:expect:NUM
+    37:keep_result:NUM 38:source:NUM 39:position:NUM 40:seal:NUM
 SUBMIT_ACK 17 1:number:NUM 2:count:NUM 3:first_id:NUM 4:ids:COL64 5:outcomes:COL8
 BUSY 18 1:number:NUM 2:reason:STR 3:retry_ms:NUM 4:text:STR
 DONE 19 1:number:NUM 2:count:NUM 3:ids:COL64 4:states:COL8 5:result_lengths:COL32 6:results:BIN
@@ -121,8 +122,8 @@ DONE 19 1:number:NUM 2:count:NUM 3:ids:COL64 4:states:COL8 5:result_lengths:COL3
 DONE_ACK 20 1:number:NUM
 GET 24 1:ids:COL64
 WAIT 25 1:ids:COL64 2:hold_ms:NUM
-LIST 26 1:state:STR 2:queue:STR 3:kind:STR 4:after:NUM 5:limit:NUM 6:group_key:STR
-PARKED 27 1:action:NUM 2:ids:COL64 3:all:NUM 4:queue:STR 5:kind:STR 6:after:NUM
+LIST 26 1:state:STR 2:queue:STR 3:kind:STR 4:after:NUM 5:limit:NUM 6:group_key:STR 7:batch:STR
+PARKED 27 1:action:NUM 2:ids:COL64 3:all:NUM 4:queue:STR 5:kind:STR 6:after:NUM 7:batch:STR
 PAUSE 28 1:queue:STR 2:paused:NUM
 QUEUES 29
 WORKERS 30
@@ -153,6 +154,8 @@ LIMIT_SET 51 1:queue:STR 2:kind:STR 3:group_key:STR 4:each_group:NUM 5:concurren
     6:rate_count:NUM 7:rate_period_ms:NUM 8:burst:NUM 9:hold_ms:NUM 10:unset:NUM
 LIMITS 52
 GROUPS 53 1:queue:STR 2:after:STR 3:limit:NUM 4:group_key:STR 5:limited:NUM
+BATCHES 54 1:name:STR 2:after:STR 3:limit:NUM 4:state:STR 5:totals:NUM
+BATCH_RESULTS 55 1:name:STR 2:after:NUM 3:limit:NUM
 """
 
 

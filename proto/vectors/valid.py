@@ -228,6 +228,8 @@ def make_client():
     good("submit of ordered jobs in two groups", "SUBMIT", 8, **SUBMIT, **groups)
     unique = dict(unique_lengths=[1, 2], unique_keys=b"abc", debounce_ms=5000)
     good("submit of debounced jobs", "SUBMIT", 9, **SUBMIT, **unique)
+    step = dict(batch="ship", after="pay,pack", run_if=1, expect=0, keep_result=1, in_order=1)
+    good("submit of members that wait for two batches", "SUBMIT", 10, **SUBMIT, **step)
     good("submit acknowledged, all new", "SUBMIT_ACK", 5, number=1, count=2, first_id=ID)
     good(
         "submit acknowledged with a duplicate and a conflict",
@@ -290,6 +292,8 @@ def make_client():
     good("a group is held", "LIMIT_SET", 58, queue="sync", group_key="acme", hold_ms=30000)
     good("limits", "LIMITS", 59)
     good("the next page of groups", "GROUPS", 60, queue="sync", after="acme", limit=50)
+    good("batches by their prefix", "BATCHES", 61, name="order-17/*", state="running", limit=50)
+    good("the results of a batch", "BATCH_RESULTS", 62, name="import-17", after=ID)
     good("queues", "QUEUES", 30)
     good("workers", "WORKERS", 31)
     good("stats", "STATS", 32)

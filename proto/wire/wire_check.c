@@ -267,6 +267,8 @@ static const struct rule jobs_rules[] = {
     RULE(lengths, jobs, traceparent_lengths, traceparents, 0),
     RULE(sizes, jobs, group_lengths, group_lengths, KEY_MAX_BYTES),
     RULE(lengths, jobs, group_lengths, group_keys, 0),
+    RULE(lengths, jobs, batch_lengths, batches, 0),
+    RULE(lengths, jobs, after_lengths, afters, 0),
     END,
 };
 static const struct rule results_rules[] = {

@@ -120,7 +120,14 @@ static void failure(struct buf *out, const struct namer *n, const struct action 
 
 static void submit_ack(struct buf *out, const struct namer *n, const struct action *a)
 {
-    static const char *const outcomes[SUBMIT_OUTCOME_COUNT] = {"", "=duplicate", "=conflict"};
+    static const char *const outcomes[SUBMIT_OUTCOME_COUNT] = {"",
+                                                               "=duplicate",
+                                                               "=conflict",
+                                                               "=batch_ended",
+                                                               "=too_few_members",
+                                                               "=batch_cycle",
+                                                               "=batch_conflict",
+                                                               "=denied"};
     uint64_t first = a->submit_ack.first_id, count = a->submit_ack.count;
     buf_printf(out, " %llu:", (unsigned long long)a->submit_ack.number);
     if (!a->submit_ack.ids && elided(out, n, a->submit_ack.count, first, first + 256 * (count - 1)))
