@@ -135,7 +135,11 @@ static void obey(struct maker *m)
                                            {"text_lengths", "texts"},
                                            {"lengths", "values"},
                                            {"checkpoint_lengths", "checkpoints"},
-                                           {"traceparent_lengths", "traceparents"}};
+                                           {"traceparent_lengths", "traceparents"},
+                                           {"group_lengths", "group_keys"},
+                                           {"unique_lengths", "unique_keys"},
+                                           {"batch_lengths", "batches"},
+                                           {"after_lengths", "afters"}};
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
         match(m, pairs[i][0], pairs[i][1]);
     limit_cells(m, "lanes", 0, LANES);
