@@ -24,15 +24,21 @@ static uint64_t needs(const struct msg *request)
 {
     switch (request->type) {
     case MSG_PARKED:
-        return request->parked.action >= MUSTER_PARKED_FROM_START ? CAN_REPORTS
-               : request->parked.action == MUSTER_PARKED_RUN_NOW  ? CAN_RUN_NOW
-                                                                  : 0;
+        return request->parked.batch.len                            ? CAN_BATCHES
+               : request->parked.action >= MUSTER_PARKED_FROM_START ? CAN_REPORTS
+               : request->parked.action == MUSTER_PARKED_RUN_NOW    ? CAN_RUN_NOW
+                                                                    : 0;
     case MSG_LIST:
         return (request->list.before ? CAN_NEWEST : 0) | (searches(&request->list) ? CAN_FIND : 0) |
                (request->list.key.len ? CAN_KEYED : 0) |
-               (request->list.group_key.len ? CAN_FLOW : 0);
+               (request->list.group_key.len ? CAN_FLOW : 0) |
+               (request->list.batch.len ? CAN_BATCHES : 0);
     case MSG_CANCEL:
-        return request->cancel.group_key.len ? CAN_FLOW : 0;
+        return (request->cancel.group_key.len ? CAN_FLOW : 0) |
+               (request->cancel.batch.len ? CAN_BATCHES : 0);
+    case MSG_BATCHES:
+    case MSG_BATCH_RESULTS:
+        return CAN_BATCHES;
     case MSG_LIMIT_SET:
     case MSG_LIMITS:
     case MSG_GROUPS:

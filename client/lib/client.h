@@ -218,6 +218,7 @@ struct client_search {
     const struct access *within; /* only these queues; NULL: all */
     const char *key;             /* only jobs with this idempotency key; NULL: any */
     const char *group_key;       /* only jobs of this group; NULL: any */
+    const char *batch;           /* only members of this batch, as for ask_only_batch() */
 };
 /* Whether a text is within the limits of LIST, in bytes and words. */
 bool client_search_fits(const char *text);
@@ -229,10 +230,10 @@ int client_list(muster_client_t *handle, const struct muster_filter *filter,
                 const struct client_search *search, uint64_t before, uint64_t timeout_ms,
                 muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
-/* For muster's own programs: muster_cancel_all() for the jobs of one group; NULL: of any. */
+/* For muster's own programs: muster_cancel_all() for the group and batch of `search`. */
 int client_cancel_all(muster_client_t *handle, const struct muster_filter *filter,
-                      const char *group_key, const muster_reply_t *before, uint64_t timeout_ms,
-                      muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+                      const struct client_search *search, const muster_reply_t *before,
+                      uint64_t timeout_ms, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* For muster's own programs: what a job has logged after `offset`. The answer comes when there is
  * something, when the job is not running, or after hold_ms. The body is a map. */

@@ -10,7 +10,7 @@ enum ask_whom {
     ASK_ROUTE,     /* `route` */
     ASK_FROM,      /* the same, or the next one if another leads to the same broker */
     ASK_SHARD,     /* the one whose jobs' ids end in the byte `route` */
-    ASK_LOWEST,    /* the one with the lowest shard, which has all groups */
+    ASK_LOWEST,    /* the one with the lowest shard, which has all groups and batches */
     ASK_CONNECTED, /* all that are connected, or the first that will be */
     ASK_EVERYBODY,
     ASK_OWNERS /* of `ids`: the message's ids are filled in for each */
@@ -44,6 +44,12 @@ struct ask ask_parked_all(enum muster_parked_action action, const struct muster_
  */
 struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply_t *before);
 void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply);
+/* Limits a LIST, or a CANCEL or PARKED by filter, to the members of a batch; a * at the end of the
+ * name matches any rest. NULL changes nothing. */
+void ask_only_batch(struct ask *a, const char *name);
+/* While the reply has `more`, continue after its `after_name`. A page may be empty even then. */
+struct ask ask_batches(const struct msg_batches *filter);
+struct ask ask_batch_results(const char *name, uint64_t after, uint32_t limit);
 /* Returns the route to ask after that of an ASK_FROM; SIZE_MAX: none. */
 size_t question_next_route(muster_client_t *handle, size_t asked);
 struct ask ask_log(const struct log_place *place);

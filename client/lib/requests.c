@@ -168,6 +168,20 @@ bool client_search_fits(const char *text)
     return text_search_begin(&words, slice_str(text));
 }
 
+void ask_only_batch(struct ask *a, const char *name)
+{
+    struct msg *m = &a->request;
+    if (!name)
+        return;
+    a->whom = ASK_LOWEST;
+    if (m->type == MSG_LIST)
+        m->list.batch = slice_str(name);
+    else if (m->type == MSG_CANCEL)
+        m->cancel.batch = slice_str(name);
+    else
+        m->parked.batch = slice_str(name);
+}
+
 struct ask ask_list(const struct muster_filter *filter, const struct client_search *search,
                     uint64_t before)
 {
@@ -188,6 +202,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->no_values = search->no_values;
         m->key = slice_str(search->key);
         m->group_key = slice_str(search->group_key);
+        ask_only_batch(&a, search->batch);
         if (search->within)
             m->queues =
                 (struct strs){.items = search->within->patterns, .count = search->within->count};
@@ -254,7 +269,7 @@ struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply
 
 void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply)
 {
-    size_t next = question_next_route(client, a->route);
+    size_t next = a->whom == ASK_FROM ? question_next_route(client, a->route) : SIZE_MAX;
     reply->next_route = a->route;
     if (!reply->more && next != SIZE_MAX) {
         reply->more = true;
@@ -264,11 +279,12 @@ void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t 
 }
 
 int client_cancel_all(muster_client_t *client, const struct muster_filter *filter,
-                      const char *group_key, const muster_reply_t *before, uint64_t timeout_ms,
-                      muster_reply_t **ret_reply)
+                      const struct client_search *search, const muster_reply_t *before,
+                      uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_cancel_all(filter, before);
-    a.request.cancel.group_key = slice_str(group_key);
+    a.request.cancel.group_key = slice_str(search->group_key);
+    ask_only_batch(&a, search->batch);
     int error = question_ask(client, &a, timeout_ms, ret_reply);
     if (!error && *ret_reply)
         ask_cancelled(client, &a, *ret_reply);
@@ -278,7 +294,40 @@ int client_cancel_all(muster_client_t *client, const struct muster_filter *filte
 int muster_cancel_all(muster_client_t *client, const struct muster_filter *filter,
                       const muster_reply_t *before, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
-    return client_cancel_all(client, filter, NULL, before, timeout_ms, ret_reply);
+    const struct client_search any = {0};
+    return client_cancel_all(client, filter, &any, before, timeout_ms, ret_reply);
+}
+
+struct ask ask_batches(const struct msg_batches *filter)
+{
+    return (struct ask){.request = {.type = MSG_BATCHES, .batches = *filter}, .whom = ASK_LOWEST};
+}
+
+int muster_batches(muster_client_t *client, const struct muster_batch_filter *filter,
+                   uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    const struct muster_batch_filter f = filter ? *filter : (struct muster_batch_filter){0};
+    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(f.name),
+                                                     .state = slice_str(f.state),
+                                                     .after = slice_str(f.after),
+                                                     .limit = f.limit});
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}
+
+struct ask ask_batch_results(const char *name, uint64_t after, uint32_t limit)
+{
+    const struct msg_batch_results m = {.name = slice_str(name), .after = after, .limit = limit};
+    return (struct ask){.request = {.type = MSG_BATCH_RESULTS, .batch_results = m},
+                        .whom = ASK_LOWEST};
+}
+
+int muster_batch_results(muster_client_t *client, const char *name, uint64_t after, uint32_t limit,
+                         uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    struct ask a = ask_batch_results(name, after, limit);
+    if (ret_reply)
+        *ret_reply = NULL;
+    return name && *name ? question_ask(client, &a, timeout_ms, ret_reply) : MUSTER_EINVAL;
 }
 
 struct ask ask_pause(const char *queue, bool paused)

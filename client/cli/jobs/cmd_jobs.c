@@ -225,12 +225,13 @@ static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t 
 static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
 {
     struct muster_filter filter = {.state = v->state, .queue = v->queue, .kind = v->kind};
+    const struct client_search search = search_of(&v->found);
     muster_reply_t *before = NULL, *reply;
     bool more = true;
     int status = EXIT_DONE;
     while (more && !status) {
-        int error = client_cancel_all(cli->client, &filter, v->found.group, before,
-                                      cli_timeout_ms(cli), &reply);
+        int error =
+            client_cancel_all(cli->client, &filter, &search, before, cli_timeout_ms(cli), &reply);
         if (error)
             progress_clear(&c->progress);
         status = error ? cli_reply_error(cli, error, reply, "") : add_slice(cli, c, reply);

@@ -374,6 +374,26 @@ struct muster_group_filter {
 MUSTER_API int muster_groups(muster_client_t *client, const struct muster_group_filter *filter,
                              uint64_t timeout_ms, muster_reply_t **ret_reply);
 
+/* ---- batches ---- */
+
+struct muster_batch_filter {
+    const char *name;  /* only this batch; a * at the end matches any rest; NULL: all */
+    const char *state; /* "open", "running", "parked", "failed" or "completed"; NULL: any */
+    const char *after; /* only names after this one; NULL: from the first */
+    uint32_t limit;    /* 0: 100; at most 1000 */
+};
+
+/* Returns an array of batches, by name; `filter` may be NULL. While muster_reply_more() is true,
+ * continue after muster_reply_after_name(). MUSTER_ENOTFOUND: no batch has this exact name. */
+MUSTER_API int muster_batches(muster_client_t *client, const struct muster_batch_filter *filter,
+                              uint64_t timeout_ms, muster_reply_t **ret_reply);
+/* Returns an array with the results of the members that have "keep_result", by rising ID above
+ * `after`. `limit` is as above. Continue with the ID from muster_reply_more().
+ * MUSTER_EDISK_RESERVE: some results were not kept, because the broker's disk was nearly full. */
+MUSTER_API int muster_batch_results(muster_client_t *client, const char *name, uint64_t after,
+                                    uint32_t limit, uint64_t timeout_ms,
+                                    muster_reply_t **ret_reply);
+
 /* ---- replies ---- */
 
 /* A reply belongs to the caller and is for one thread at a time. NULL is an empty one. None of
@@ -388,7 +408,7 @@ MUSTER_API const char *muster_reply_code(const muster_reply_t *reply);
 MUSTER_API const char *muster_reply_text(const muster_reply_t *reply);
 /* Whether there is more. To continue, use *ret_after (may be NULL). */
 MUSTER_API bool muster_reply_more(const muster_reply_t *reply, uint64_t *ret_after);
-/* For muster_groups(): the name after which to continue, valid until the reply is destroyed. */
+/* For groups and batches: the name after which to continue, valid until the reply is destroyed. */
 MUSTER_API const char *muster_reply_after_name(const muster_reply_t *reply);
 /* For muster_snapshot(): the broker's epoch, and the last turn whose events are included. */
 MUSTER_API void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch,

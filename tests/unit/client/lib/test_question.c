@@ -151,8 +151,26 @@ static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state
                     : i == 1 ? muster_limits(client, PATIENCE_MS, &last)
                     : i == 2 ? muster_groups(client, &groups, PATIENCE_MS, &last)
                     : i == 3 ? client_list(client, NULL, &search, 0, PATIENCE_MS, &last)
-                             : client_cancel_all(client, NULL, "g", NULL, PATIENCE_MS, &last);
+                             : client_cancel_all(client, NULL, &search, NULL, PATIENCE_MS, &last);
         assert_int_equal(error, MUSTER_EUNKNOWN_TYPE);
+    }
+}
+
+static void test_older_brokers_are_not_asked_about_batches(void **state)
+{
+    const struct client_search search = {.batch = "b"};
+    struct ask asks[] = {ask_batches(&(struct msg_batches){0}), ask_batch_results("b", 0, 0),
+                         ask_list(NULL, &search, 0), ask_cancel_all(NULL, NULL),
+                         ask_parked_all(MUSTER_PARKED_RETRY, NULL)};
+    (void)state;
+    ask_only_batch(&asks[3], "b");
+    ask_only_batch(&asks[4], "b");
+    muster_client_destroy(&client);
+    brokers[0].old = true;
+    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++) {
+        muster_reply_destroy(&last);
+        assert_int_equal(question_ask(client, &asks[i], PATIENCE_MS, &last), MUSTER_EUNKNOWN_TYPE);
     }
 }
 
@@ -164,6 +182,7 @@ int main(void)
         TEST(test_given_up),
         TEST(test_closed),
         TEST(test_older_brokers_are_not_asked_about_limits_or_groups),
+        TEST(test_older_brokers_are_not_asked_about_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
