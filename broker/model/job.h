@@ -24,12 +24,18 @@ enum job_flag {
     JOB_LOSS_COUNTED = 2048,    /* `losses` includes its last run, unless a worker still has it */
     JOB_STARTED = 1 << 12,      /* it has a unique key, and has been handed out at least once */
     JOB_GROUPED = 1 << 13,      /* it has a group, and so a row by ID */
-    JOB_BLOCKED = 1 << 14,      /* scheduled, but without a time: it waits in its group's line */
+    JOB_BLOCKED = 1 << 14,      /* scheduled, but without a time: it waits in a line */
     JOB_RESERVED = 1 << 15,     /* ready, and its group's rate keeps one start for it */
     JOB_CHARGED = 1 << 16,      /* ready, and has used that start */
+    JOB_AWAITS = 1 << 17,       /* its batches have not let it go; if blocked, it waits for them */
+    JOB_BATCH_FAILED = 1 << 18, /* to be cancelled: one of them can no longer complete */
+    JOB_NOT_NEEDED = 1 << 19,   /* to be cancelled: it waits for a failure, and all completed */
 };
+#define JOB_UNWANTED (JOB_BATCH_FAILED | JOB_NOT_NEEDED)
 /* The store sets these, and the core follows it. */
-#define JOB_STORE_FLAGS (JOB_STARTED | JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
+#define JOB_STORE_FLAGS                                                                            \
+    (JOB_STARTED | JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_AWAITS |           \
+     JOB_UNWANTED)
 #define GIVEN_BACK_MAX  3
 #define GIVEN_BACK_ONCE (JOB_GIVEN_BACK / GIVEN_BACK_MAX) /* the lower of its two bits */
 

@@ -66,7 +66,7 @@ static int tx_commit(struct store *s, struct batch *last)
     if (!error && (tx_changes(s) || s->parked_full))
         error = retain(s);
     if (!error)
-        error = groups_flush(s);
+        error = flow_flush(s);
     if (!error && last)
         error = turns_report(s, last);
     if (!error)

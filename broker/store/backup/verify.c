@@ -307,6 +307,9 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_LINE] = verify_line,
     [TABLE_TURN] = verify_turn,
     [TABLE_STOPPING] = verify_stopping,
+    [TABLE_BATCH] = verify_batch,
+    [TABLE_UNFINISHED] = verify_unfinished,
+    [TABLE_RESULT] = verify_result,
 };
 
 static int check_table(struct verify *v, enum table table)

@@ -100,6 +100,9 @@ int verify_group(struct verify *v, struct slice key, struct slice value);
 int verify_line(struct verify *v, struct slice key, struct slice value);
 int verify_turn(struct verify *v, struct slice key, struct slice value);
 int verify_stopping(struct verify *v, struct slice key, struct slice value);
+int verify_batch(struct verify *v, struct slice key, struct slice value);
+int verify_unfinished(struct verify *v, struct slice key, struct slice value);
+int verify_result(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
 int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
                         struct queue_tally *q);

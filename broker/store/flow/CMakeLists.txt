@@ -1,2 +1,3 @@
 # Groups: which of their jobs become ready, and when.
-target_sources(muster_store PRIVATE flow_rows.c gate.c groups.c ops_unblock.c turns.c)
+target_sources(muster_store PRIVATE
+  flow_rows.c gate.c groups.c job_batch_rows.c ops_unblock.c turns.c)

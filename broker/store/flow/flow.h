@@ -25,8 +25,9 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 
 /* ---- groups.c: table GROUP ---- */
 
-/* Writes the groups that this transaction has changed. Call it before reading GROUP or TURN. */
-int groups_flush(struct store *s) MUSTER_MUSTCHECK;
+/* Writes the groups and batches that this transaction has changed. Call it before reading them,
+ * or TURN. */
+int flow_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Discards what is in memory, at the end of a transaction. */
 void groups_forget(struct store *s);
 /* Also returns MUSTER_ENOTFOUND. */
@@ -34,6 +35,19 @@ int group_read(struct store *s, struct slice key, struct group_record *ret) MUST
 /* The limit in force for a group of this queue. */
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
                    struct limit *ret) MUSTER_MUSTCHECK;
+
+/* ---- job_batch_rows.c: reading batches. Call flow_flush() first. These functions also return
+ * MUSTER_ENOTFOUND, and their slices are valid until the next write. ---- */
+
+int job_batch_read(struct store *s, struct slice name, struct job_batch *ret) MUSTER_MUSTCHECK;
+/* The first batch from the name `from` on that has its first `same` bytes. */
+int job_batch_first(struct store *s, struct slice from, size_t same, struct key *ret_name,
+                    struct job_batch *ret) MUSTER_MUSTCHECK;
+/* The batch's first kept result with an ID above `after`. */
+int job_batch_result(struct store *s, const struct job_batch *batch, uint64_t after,
+                     struct kept_result *ret) MUSTER_MUSTCHECK;
+/* Reads two rows, however many batches there are. Never MUSTER_ENOTFOUND. */
+int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTCHECK;
 
 /* ---- turns.c: table TURN ---- */
 
@@ -44,7 +58,7 @@ int line_first(struct store *s, const struct group_record *group,
 /* Unix ms: since when the band's oldest blocked job has waited only for a worker; 0: none does. */
 int turns_since(struct store *s, uint32_t lane, uint8_t priority,
                 uint64_t *ret_ms) MUSTER_MUSTCHECK;
-/* Sets b->flow at the end of a transaction, after groups_flush(). */
+/* Sets b->flow at the end of a transaction, after flow_flush(). */
 int turns_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 /* Sets boot->flow and boot->stopping. */
 int turns_boot(struct store *s, struct page *page, struct boot *boot) MUSTER_MUSTCHECK;

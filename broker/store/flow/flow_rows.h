@@ -7,6 +7,7 @@
 #define BROKER_STORE_FLOW_FLOW_ROWS_H
 
 #include "broker/model/group.h"
+#include "broker/model/job_batch.h"
 #include "broker/store/tables/codec.h"
 #include "broker/store/tables/keys.h"
 
@@ -118,5 +119,9 @@ bool turn_decode(struct dec *d, struct turn_record *ret);
 #define STOPPING_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
 void stopping_encode(struct enc *e, const struct stopping_record *r);
 bool stopping_decode(struct dec *d, struct stopping_record *ret);
+#define JOB_BATCH_BOUND 256 /* without its slices */
+void job_batch_encode(struct enc *e, const struct job_batch *r);
+bool job_batch_decode(struct dec *d, struct job_batch *ret);
+bool result_decode(struct dec *d, struct slice key, struct kept_result *ret);
 
 #endif

@@ -66,7 +66,7 @@ int group_edit(struct store *s, struct slice key, struct group **ret)
     if (!g)
         return store_nomem(s);
     g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
-    int error = flow->edited.count < EDITED_MAX ? 0 : groups_flush(s);
+    int error = flow->edited.count < EDITED_MAX ? 0 : flow_flush(s);
     if (!error)
         error = load(s, g);
     if (!error && strmap_put(&flow->edited, g->key, g) != 0)
@@ -105,7 +105,7 @@ static void free_first(struct flow *flow)
     free(g);
 }
 
-int groups_flush(struct store *s)
+int flow_flush(struct store *s)
 {
     int error = 0;
     while (s->flow.first && !error) {
@@ -133,7 +133,7 @@ int op_limit(struct store *s, struct batch *b, struct op *op)
     int error = limit_row_put(s, row);
     if (error || row->scope != LIMIT_OF_EACH_GROUP)
         return error;
-    error = groups_flush(s); /* they have a copy of the old limit */
+    error = flow_flush(s); /* they have a copy of the old limit */
     return error ? error : agenda_put_sweep(s, row->name, key_group(&k, row->name, SLICE_EMPTY));
 }
 

@@ -13,7 +13,7 @@ struct group {
     bool stored;             /* it has a row */
 };
 
-/* Finds or creates a group, to be written by groups_flush(). The pointer is valid until that is
+/* Finds or creates a group, to be written by flow_flush(). The pointer is valid until that is
  * called, or this function for another group. */
 int group_edit(struct store *s, struct slice key, struct group **ret) MUSTER_MUSTCHECK;
 /* What keeps this job of the group back now, if it is the first. */

@@ -162,11 +162,11 @@ static int unblock(struct unblocking *u)
     const struct op *op = u->op;
     int error = op->unblock.settle ? gate_settle(u->s) : 0;
     if (!error)
-        error = groups_flush(u->s);
+        error = flow_flush(u->s);
     if (!error)
         error = sweep(u);
     if (!error)
-        error = groups_flush(u->s);
+        error = flow_flush(u->s);
     if (!error)
         error = work_off_agenda(u);
     uint32_t early = op->unblock.count;

@@ -143,7 +143,7 @@ int turns_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_
     struct turn_record turn;
     const struct line_record band = {.lane = lane, .priority = priority};
     uint64_t active = 0;
-    int error = groups_flush(s);
+    int error = flow_flush(s);
     *ret_ms = 0;
     for (int n = 0; n < LEVELS_SEEN && !error; n++) {
         error = turn_from(s, key_turn(&from, &band, active), &k, &turn);

@@ -81,7 +81,7 @@ static int walk(struct store *s, struct op *op, struct page *page)
     key_group(&from, op->groups.queue, only.len ? only : op->groups.after);
     if (!only.len)
         key_add_u8(&from, 0); /* the next possible name */
-    int error = groups_flush(s);
+    int error = flow_flush(s);
     for (uint32_t looks = 0; !error; looks++) {
         error = row_first(s, TABLE_GROUP, key_slice(&from), prefix, &k, &d);
         if (error)

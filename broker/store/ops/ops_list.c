@@ -494,7 +494,7 @@ static int list(struct listing *l)
         return store_misuse(l->s, "more to look for than there can be", 0);
     int error = history_flush(l->s);
     if (!error)
-        error = groups_flush(l->s);
+        error = flow_flush(l->s);
     if (l->op->list.search.key.len)
         return error ? error : list_by_key(l);
     if (!error)

@@ -176,7 +176,7 @@ int op_jobs(struct store *s, struct batch *b, struct op *op)
         a.views = page_alloc(a.page, ((size_t)op->jobs.count + 1) * sizeof(*a.views));
     int error = a.views ? history_flush(s) : store_nomem(s);
     if (!error)
-        error = groups_flush(s);
+        error = flow_flush(s);
     if (!error)
         error = find_jobs(&a, op);
     op->jobs.views = a.views;

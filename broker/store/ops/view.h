@@ -7,7 +7,7 @@
 /* Copies what `r` borrows into `page`, and reads the attempts if the job has a row by id. */
 int view_of_record(struct store *s, const struct record *r, struct page *page,
                    struct job_view *ret) MUSTER_MUSTCHECK;
-/* Adds the group of a blocked job to its view. Call groups_flush() before reading the job. */
+/* Adds the group of a blocked job to its view. Call flow_flush() before reading the job. */
 int view_add_group(struct store *s, struct page *page, struct job_view *job) MUSTER_MUSTCHECK;
 
 #endif

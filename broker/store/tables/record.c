@@ -17,7 +17,7 @@
 #define HEAD_BITS  9
 #define HEAD_BOUND 128
 
-#define SPEC_BOUND 192
+#define SPEC_BOUND 224
 
 static const uint32_t spec_bits = 0
 #define SPEC_NUMBER(bit, type, member, usual) | 1u << (bit)

@@ -1,0 +1,92 @@
+/* job_batch.h: a batch of jobs as users know it, and the rule that says when a job that waits for
+ * batches may go. A batch has *members* and *waiters*. */
+#ifndef BROKER_MODEL_JOB_BATCH_H
+#define BROKER_MODEL_JOB_BATCH_H
+
+#include "broker/model/job.h"
+
+/* Times are Unix ms, or 0 if it has not happened. */
+struct job_batch {
+    uint64_t number; /* ID of the job that began it; no member has a lower one */
+    uint64_t low;    /* the lowest number among it and all that its members wait for, however far */
+    uint64_t created_ms, sealed_ms, ended_ms; /* it has ended while it is failed or completed */
+    uint64_t members;                         /* ever accepted */
+    uint64_t pending;                         /* they wait, run or are stopping */
+    uint64_t parked, completed;
+    uint64_t lost;    /* cancelled, expired or deleted; also those that are still stopping */
+    uint64_t waiters; /* jobs that name it in `after` and have not ended */
+    uint64_t results, results_dropped; /* kept; not kept for lack of space */
+    uint64_t source, position; /* as in SUBMIT; the number of jobs that it has had from it */
+    uint64_t agenda_ms;        /* the time of its row on the agenda; 0: it has none */
+    uint64_t sweep_from;       /* the ID from which its line is to be judged; 0: all is */
+    bool cancelled;
+    struct slice queue; /* of its first member */
+    struct slice after; /* up to 32 batches that its members wait for, with commas between */
+};
+
+enum job_batch_state {
+    BATCH_OPEN,
+    BATCH_RUNNING,
+    BATCH_PARKED,
+    BATCH_FAILED,
+    BATCH_COMPLETED,
+    BATCH_STATE_COUNT
+};
+
+struct job_batch_totals {
+    uint64_t in_state[BATCH_STATE_COUNT];
+    uint64_t oldest_ms; /* when the oldest one that has not ended was created; 0: there is none */
+};
+
+struct kept_result {
+    uint64_t id;
+    struct slice queue, result; /* msgpack, or empty */
+};
+
+static inline bool job_batch_cannot_complete(const struct job_batch *b)
+{
+    return b->lost || b->cancelled;
+}
+
+static inline enum job_batch_state job_batch_state(const struct job_batch *b)
+{
+    if (!b->sealed_ms)
+        return BATCH_OPEN;
+    if (b->pending)
+        return BATCH_RUNNING;
+    if (job_batch_cannot_complete(b))
+        return BATCH_FAILED;
+    return b->parked ? BATCH_PARKED : BATCH_COMPLETED;
+}
+
+/* What one batch says about a waiter. The highest answer of all its batches counts. */
+enum waiter_verdict {
+    WAITER_MAY_GO,     /* unless another batch objects */
+    WAITER_NOT_NEEDED, /* the same */
+    WAITER_WAITS,
+    WAITER_GOES,
+    WAITER_BATCH_FAILED,
+};
+
+static inline enum waiter_verdict job_batch_judge(const struct job_batch *b, enum run_if run_if)
+{
+    enum job_batch_state state = job_batch_state(b);
+    if (run_if == RUN_IF_ENDED)
+        return state > BATCH_RUNNING ? WAITER_MAY_GO : WAITER_WAITS;
+    if (state == BATCH_COMPLETED)
+        return run_if == RUN_IF_FAILED ? WAITER_NOT_NEEDED : WAITER_MAY_GO;
+    if (run_if == RUN_IF_FAILED)
+        return b->parked || job_batch_cannot_complete(b) ? WAITER_GOES : WAITER_WAITS;
+    return job_batch_cannot_complete(b) ? WAITER_BATCH_FAILED : WAITER_WAITS;
+}
+
+/* Takes the first name from a list with commas between. */
+static inline struct slice names_shift(struct slice *names)
+{
+    const uint8_t *comma = memchr(names->data, ',', names->len);
+    struct slice name = slice_of(names->data, comma ? (size_t)(comma - names->data) : names->len);
+    *names = comma ? slice_of(comma + 1, names->len - name.len - 1) : SLICE_EMPTY;
+    return name;
+}
+
+#endif
