@@ -91,21 +91,46 @@ static bool takes_json(const struct job_option_row *row)
            !JOB_OPTION_HAS_TEXT(row->kind);
 }
 
+/* Joins the names of an array with commas. */
+static int names_text(struct parser *p, struct slice array, char *text, size_t size)
+{
+    struct wire_reader r = {array};
+    struct wire_token list, name;
+    size_t used = 0;
+    int error = wire_read(&r, &list);
+    text[0] = '\0';
+    for (uint32_t i = 0; !error && i < list.count; i++) {
+        char why[BATCH_WHY_SIZE];
+        if (wire_read(&r, &name) || name.kind != WIRE_STR)
+            return wrong(p, MUSTER_EINVAL, "not an array of strings");
+        if (batch_name_check(name.bytes, why))
+            return wrong(p, MUSTER_EINVAL, "%s", why);
+        if (i == AFTER_NAMES_MAX)
+            return wrong(p, MUSTER_EINVAL, AFTER_TOO_MANY);
+        used += (size_t)snprintf(text + used, size - used, "%s%.*s", i ? "," : "",
+                                 SLICE_FMT(name.bytes));
+    }
+    return error;
+}
+
 /* Returns the text that the value would have on the command line. */
 static int option_text(struct parser *p, enum job_option option, const struct wire_token *t,
                        struct slice value, char *text)
 {
+    size_t size = option == JOB_OPTION_after ? JOB_OPTION_TEXT_BYTES : META_MAX_BYTES + 1;
+    if (option == JOB_OPTION_after && t->kind == WIRE_ARRAY)
+        return names_text(p, value, text, size);
     if (t->kind == WIRE_UINT) {
-        (void)snprintf(text, JOB_OPTION_TEXT_BYTES, "%" PRIu64, t->uint);
+        (void)snprintf(text, size, "%" PRIu64, t->uint);
         return 0;
     }
     if (t->kind == WIRE_STR || !takes_json(&job_option_rows[option]))
-        return text_value(p, t, text, JOB_OPTION_TEXT_BYTES);
+        return text_value(p, t, text, size);
     buf_reset(&p->line->meta);
     if (msgpack_to_json(value, &p->line->meta))
         return wrong(p, MUSTER_EINVAL, "cannot be written as JSON");
-    if (p->line->meta.len >= JOB_OPTION_TEXT_BYTES)
-        return wrong(p, MUSTER_ETOOBIG, "longer than %d bytes", JOB_OPTION_TEXT_BYTES - 1);
+    if (p->line->meta.len >= size)
+        return wrong(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
     memcpy(text, p->line->meta.data, p->line->meta.len);
     text[p->line->meta.len] = '\0';
     return 0;
@@ -131,6 +156,10 @@ static int set_option(struct parser *p, enum job_option option, const struct wir
         return error;
     if (option == JOB_OPTION_idempotency_key && !*text)
         return 0; /* no key: the line gets the one for its number */
+    if (t->kind == WIRE_ARRAY && !*text) {
+        job_option_unset(&p->line->job.options, option); /* it waits for nothing */
+        return 0;
+    }
     make_room(p, option);
     error = job_option_set(&p->line->job.options, option, text, why);
     return error ? wrong(p, error, "%s", why) : 0;
@@ -153,6 +182,7 @@ static const char *own_name(struct slice key)
         {"jobId", "idempotency_key"},
         {"group", "group_key"},
         {"unique", "unique_key"},
+        {"depends_on", "after"},
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (slice_is(key, names[i][0]))

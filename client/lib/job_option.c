@@ -29,6 +29,9 @@
 #define UNSAID_KEY      UNSAID_VALUE
 #define UNSAID_META     UNSAID_VALUE
 #define UNSAID_TRACE    UNSAID_VALUE
+#define UNSAID_RUN_IF   UNSAID_VALUE
+#define UNSAID_BATCH    UNSAID_VALUE
+#define UNSAID_BATCHES  UNSAID_VALUE
 
 const struct job_options job_options_unsaid = {.values = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
@@ -65,13 +68,14 @@ static int read_duration(const struct job_option_row *row, const char *text, uin
     return MUSTER_EINVAL;
 }
 
-static int read_choice(const char *text, const char *zero, const char *one, uint64_t *ret,
-                       char *why)
+/* There are two or three words. */
+static int read_choice(const char *text, const char *const words[3], uint64_t *ret, char *why)
 {
-    *ret = strcmp(text, one) == 0;
-    if (*ret || strcmp(text, zero) == 0)
-        return 0;
-    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be %s or %s, not \"%.100s\"", zero, one, text);
+    for (*ret = 0; *ret < 3 && words[*ret]; ++*ret)
+        if (strcmp(text, words[*ret]) == 0)
+            return 0;
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be %s%s%s or %s, not \"%.100s\"", words[0],
+                   words[2] ? ", " : "", words[2] ? words[1] : "", words[*ret - 1], text);
     return MUSTER_EINVAL;
 }
 
@@ -125,9 +129,16 @@ static int read_value(const struct job_option_row *row, const char *text, struct
     case JOB_OPTION_IS_TIME:
         return time_read(text, &ret->number, why);
     case JOB_OPTION_IS_FLAG:
-        return read_choice(text, "false", "true", &ret->number, why);
+        return read_choice(text, (const char *[3]){"false", "true"}, &ret->number, why);
     case JOB_OPTION_IS_UNTIL:
-        return read_choice(text, "started", "ended", &ret->number, why);
+        return read_choice(text, (const char *[3]){"started", "ended"}, &ret->number, why);
+    case JOB_OPTION_IS_RUN_IF:
+        return read_choice(text, (const char *[3]){"completed", "ended", "failed"}, &ret->number,
+                           why);
+    case JOB_OPTION_IS_BATCH:
+        return batch_name_check(slice_str(text), why);
+    case JOB_OPTION_IS_BATCHES:
+        return batch_names_check(slice_str(text), why);
     case JOB_OPTION_IS_BACKOFF:
         return backoff_read(text, &parsed, why);
     case JOB_OPTION_IS_KEY:
@@ -170,12 +181,15 @@ int job_options_agree(const struct job_options *options, bool flags,
                       char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_value *values = options->values;
-    if (!options->flow)
+    if (!options->flow && !options->own)
         return 0;
-    struct job_options_given given = {.debounce_ms = values[JOB_OPTION_debounce].number,
-                                      .debounce_max_ms = values[JOB_OPTION_debounce_max].number};
+    struct job_options_given given = {.own = options->own,
+                                      .debounce_ms = values[JOB_OPTION_debounce].number,
+                                      .debounce_max_ms = values[JOB_OPTION_debounce_max].number,
+                                      .batch = job_option_text(options, JOB_OPTION_batch),
+                                      .after = job_option_text(options, JOB_OPTION_after)};
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
-        given.options |= values[i].number ? JOB_OPTION_BIT(i) : 0;
+        given.options |= values[i].number != job_option_rows[i].unsaid ? JOB_OPTION_BIT(i) : 0;
     return job_options_conflict(given, flags, why);
 }
 
@@ -184,7 +198,18 @@ bool job_options_in_order(const struct job_options *options)
 {
     const struct job_value *values = options->values;
     return values[JOB_OPTION_ordered].number || values[JOB_OPTION_debounce].number ||
+           values[JOB_OPTION_after].number ||
            (values[JOB_OPTION_unique_key].number && !values[JOB_OPTION_group_key].number);
+}
+
+const char *job_options_too_new(const struct job_options *options, uint64_t capabilities)
+{
+    uint32_t of_groups = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
+    if (options->flow != of_groups && !(capabilities & CAN_BATCHES))
+        return "the broker is too old for batches; upgrade it";
+    if (of_groups && !(capabilities & CAN_FLOW))
+        return "the broker is too old for groups and unique jobs; upgrade it";
+    return NULL;
 }
 
 static int check(const struct job_value *value, const struct job_option_row *row)
@@ -202,9 +227,12 @@ static int check(const struct job_value *value, const struct job_option_row *row
         return value->number > row->most ? MUSTER_ETOOBIG : 0;
     case JOB_OPTION_IS_TIME:
     case JOB_OPTION_IS_KEY:
-    case JOB_OPTION_IS_FLAG: /* no struct of a program has these three */
+    case JOB_OPTION_IS_FLAG: /* no struct of a program has these */
     case JOB_OPTION_IS_UNTIL:
     case JOB_OPTION_IS_TRACE:
+    case JOB_OPTION_IS_RUN_IF:
+    case JOB_OPTION_IS_BATCH:
+    case JOB_OPTION_IS_BATCHES:
         break;
     }
     return 0;

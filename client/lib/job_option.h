@@ -8,8 +8,8 @@
 #include "proto/wire/msg.h"
 #include "proto/wire/option_fields.h"
 
-#define JOB_OPTION_TEXT_BYTES (META_MAX_BYTES + 1) /* the longest text */
-#define JOB_OPTION_WHY_SIZE   400
+#define JOB_OPTION_TEXT_BYTES (AFTER_MAX_BYTES + 1) /* the longest text */
+#define JOB_OPTION_WHY_SIZE   BATCH_WHY_SIZE
 
 /* For all texts that job_options_copy() copies. */
 enum {
@@ -22,8 +22,10 @@ enum {
 #include "proto/model/job_options.def"
 };
 
-/* The first option of groups and unique jobs. A broker needs CAN_FLOW for these. */
-#define JOB_OPTION_FLOW JOB_OPTION_group_key
+/* The first option of groups and unique jobs, and the first of batches, which follow them. Jobs
+ * with any of these go to the lowest shard. */
+#define JOB_OPTION_FLOW    JOB_OPTION_group_key
+#define JOB_OPTION_BATCHES JOB_OPTION_batch
 
 struct job_value {
     const char *text; /* NULL: it is a number, or not set */
@@ -38,6 +40,12 @@ struct job_options {
     uint32_t flow;
 };
 
+static inline struct slice job_option_text(const struct job_options *options,
+                                           enum job_option option)
+{
+    return slice_of(options->values[option].text, options->values[option].number);
+}
+
 /* No option is requested. */
 extern const struct job_options job_options_unsaid;
 
@@ -51,8 +59,10 @@ void job_option_unset(struct job_options *options, enum job_option option);
 /* job_options_conflict() for these options. */
 int job_options_agree(const struct job_options *options, bool flags,
                       char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
-/* Whether the job must be stored after the earlier ones of which this is true. */
+/* Whether the job must not be stored before those that were sent earlier. */
 bool job_options_in_order(const struct job_options *options);
+/* Returns why a broker with these capabilities cannot take the job; NULL if it can. */
+const char *job_options_too_new(const struct job_options *options, uint64_t capabilities);
 
 /* The functions below ignore the values of the kind KEY, which differ from job to job. */
 

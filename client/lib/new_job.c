@@ -67,6 +67,8 @@ void muster_job_destroy(muster_job_t **job)
 {
     if (!job || !*job)
         return;
+    for (unsigned i = 0; i < JOB_OPTIONS; i++)
+        free((*job)->texts[i]);
     free((*job)->args);
     free(*job);
     *job = NULL;
@@ -89,10 +91,13 @@ static int unknown(const char *name, char *why, size_t why_bytes)
 static int set(muster_job_t *job, enum job_option option, const char *text,
                char why[JOB_OPTION_WHY_SIZE])
 {
-    struct job_value *value = &job->job.options.values[option];
-    int error = job_option_set(&job->job.options, option, text, why);
-    if (!error && value->text == text)
-        value->text = memcpy(job->texts[option], text, value->number + 1);
+    char *copy = strdup(text);
+    int error = copy ? job_option_set(&job->job.options, option, copy, why) : MUSTER_ENOMEM;
+    if (!copy)
+        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "%s", err_text(error));
+    free(error ? copy : job->texts[option]);
+    if (!error)
+        job->texts[option] = copy;
     return error;
 }
 

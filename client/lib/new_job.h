@@ -26,7 +26,7 @@ int new_job_of(const struct muster_job *job, struct new_job *ret) MUSTER_MUSTCHE
 struct muster_new_job {
     struct new_job job;
     char kind[NAME_MAX_BYTES + 1];
-    char texts[JOB_OPTIONS][JOB_OPTION_TEXT_BYTES];
+    char *texts[JOB_OPTIONS];
     void *args;
 };
 

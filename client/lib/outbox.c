@@ -11,7 +11,7 @@
 /* A spare batch keeps at most this much in a buffer. */
 #define SPARE_BUFFER_BYTES (4 * BATCH_BYTES_TARGET)
 #define BATCH_BUFFER_MAX   (1u << 30) /* far above any broker's limit */
-#define TEMPLATE_BYTES     2048       /* maximum size of a SUBMIT without its columns */
+#define TEMPLATE_BYTES     2048       /* of a SUBMIT without its columns and `after` */
 
 static const uint8_t empty_map[] = {0x80};
 
@@ -138,7 +138,7 @@ void outbox_give_back(struct outbox_batch *b)
 
 size_t outbox_batch_bytes(const struct outbox_batch *b)
 {
-    return TEMPLATE_BYTES + b->bytes;
+    return TEMPLATE_BYTES + b->template.options.values[JOB_OPTION_after].number + b->bytes;
 }
 
 /* Of what usually differs. */
@@ -149,6 +149,8 @@ static uint64_t hash_of(const struct new_job *job)
     hash += hash_bytes(slice_of(queue->text, queue->number));
     hash = hash * 31 + values[JOB_OPTION_priority].number;
     hash = hash * 31 + values[JOB_OPTION_delay].number + values[JOB_OPTION_at].number;
+    if (job->options.flow)
+        hash += hash_bytes(job_option_text(&job->options, JOB_OPTION_batch));
     return hash ^ hash >> 32;
 }
 
@@ -173,6 +175,12 @@ bool outbox_has_room(const struct outbox *o)
            o->closed_count < (small ? OUTBOX_CLOSED_SMALL_MAX : OUTBOX_CLOSED_MAX);
 }
 
+/* Whether the job waits for others, and so must not overtake any earlier job. */
+static bool is_waiter(const struct new_job *job)
+{
+    return job->options.values[JOB_OPTION_after].number > 0;
+}
+
 static int open_batch(struct outbox *o, const struct new_job *job, struct outbox_batch **ret)
 {
     if (!outbox_has_room(o))
@@ -185,6 +193,8 @@ static int open_batch(struct outbox *o, const struct new_job *job, struct outbox
         outbox_give_back(b);
         return error;
     }
+    if (is_waiter(job))
+        outbox_close_all(o);
     if (b->template.in_order) { /* closed batches go in their order, and before this one */
         if (o->in_order)
             close_batch(o, o->in_order);
@@ -263,17 +273,13 @@ static int append(struct outbox_batch *b, const struct new_job *job,
     return 0;
 }
 
-static struct slice key_of(const struct new_job *job, enum job_option option)
-{
-    return slice_of(job->options.values[option].text, job->options.values[option].number);
-}
-
 int outbox_add(struct outbox *o, const struct new_job *job)
 {
     struct slice args = job->args.data ? job->args : slice_of(empty_map, sizeof empty_map);
-    struct slice key = key_of(job, JOB_OPTION_idempotency_key);
-    const struct slice values[OUTBOX_COLUMNS] = {args, key, key_of(job, JOB_OPTION_group_key),
-                                                 key_of(job, JOB_OPTION_unique_key)};
+    struct slice key = job_option_text(&job->options, JOB_OPTION_idempotency_key);
+    const struct slice values[OUTBOX_COLUMNS] = {
+        args, key, job_option_text(&job->options, JOB_OPTION_group_key),
+        job_option_text(&job->options, JOB_OPTION_unique_key)};
     if (!job->kind || args.len == 0)
         return MUSTER_EINVAL;
     if (key.len > KEY_MAX_BYTES || args.len > BATCH_BUFFER_MAX / 2)
@@ -284,7 +290,8 @@ int outbox_add(struct outbox *o, const struct new_job *job)
     struct outbox_batch *b = find_open(o, job);
     size_t more = args.len + key.len + values[OUTBOX_GROUP_KEYS].len +
                   values[OUTBOX_UNIQUE_KEYS].len + lengths_bytes(&job->options);
-    if (b && outbox_batch_bytes(b) + more > OUTBOX_BATCH_BYTES) {
+    if (b &&
+        (outbox_batch_bytes(b) + more > OUTBOX_BATCH_BYTES || (b != o->last && is_waiter(job)))) {
         if (!outbox_has_room(o))
             return MUSTER_EFULL;
         close_batch(o, b);

@@ -65,10 +65,9 @@ static void send_message(struct route *r, const struct msg *message)
 
 static void send_submit(struct route *r, struct outbox_batch *b, uint64_t confirmed)
 {
-    if (b->template.options.flow && !(r->core.capabilities & CAN_FLOW)) {
-        client_core_refuse(
-            &r->core, &b->submit, MUSTER_EUNKNOWN_TYPE,
-            slice_str("the broker is too old for groups and unique jobs; upgrade it"));
+    const char *too_new = job_options_too_new(&b->template.options, r->core.capabilities);
+    if (too_new) {
+        client_core_refuse(&r->core, &b->submit, MUSTER_EUNKNOWN_TYPE, slice_str(too_new));
         return;
     }
     if (b->template.in_order) /* only `confirmed` tells that an earlier SUBMIT was refused */

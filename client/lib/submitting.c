@@ -28,7 +28,7 @@ static struct route *owner_of(const struct client *c, const struct new_job *job)
     return best;
 }
 
-/* Whether the job needs the broker that has all groups and unique keys, of several. */
+/* Whether the job needs the broker that has all groups, unique keys and batches, of several. */
 static bool is_for_lowest(const struct client *c, const struct new_job *job)
 {
     return job->options.flow && c->route_count > 1;
@@ -93,7 +93,7 @@ static int check_own(const struct new_job *job, char why[JOB_OPTIONS_CONFLICT_SI
     const struct job_value *key = &job->options.values[JOB_OPTION_idempotency_key];
     if (job->args.data && wire_value_check(job->args))
         return MUSTER_EINVAL;
-    if (job->options.flow && job_options_agree(&job->options, false, why))
+    if (job_options_agree(&job->options, false, why))
         return MUSTER_EINVAL;
     return utf8_is_text(slice_of(key->text, key->number)) ? 0 : MUSTER_EINVAL;
 }

@@ -46,22 +46,27 @@ static bool listens(const struct outbox_batch *b)
     return false;
 }
 
-/* Runs the callback for a job. If its key is in use with other args, says by which job. */
-static void run_ack(const struct outbox_job *job, struct muster_ack *ack)
+/* Says which batch has refused the job, or which job has its key with other args. */
+static void explain(const struct job_options *options, enum submit_outcome outcome,
+                    struct muster_ack *ack, char text[BATCH_WHY_SIZE])
 {
-    char text[160], id[MUSTER_ID_TEXT_BYTES];
-    if (ack->error == MUSTER_ECONFLICT && ack->id) {
+    char id[MUSTER_ID_TEXT_BYTES];
+    int error = batch_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
+                              job_option_text(options, JOB_OPTION_after),
+                              options->values[JOB_OPTION_expect].number, text);
+    if (error) {
+        *ack = (struct muster_ack){.error = error, .text = text};
+    } else if (ack->id) {
         muster_id_format(ack->id, id);
-        (void)snprintf(text, sizeof text, "%s, by job %s", ack->text, id);
+        (void)snprintf(text, BATCH_WHY_SIZE, "%s, by job %s", ack->text, id);
         ack->text = text;
     }
-    job->on_ack(job->user, ack);
 }
 
 /* Runs the jobs' callbacks, either all of them, or only those of muster_submit_wait(), once. */
 static int run_acks(struct outbox_batch *b, const struct verdict *v, bool waited_only)
 {
-    char copy[1025];
+    char copy[1025], text[BATCH_WHY_SIZE];
     int count = 0;
     (void)snprintf(copy, sizeof copy, "%.*s", SLICE_FMT(v->text));
     for (uint32_t i = 0; i < b->count; i++) {
@@ -69,7 +74,9 @@ static int run_acks(struct outbox_batch *b, const struct verdict *v, bool waited
         if (!job->on_ack || (waited_only && job->on_ack != client_waited_ack))
             continue;
         struct muster_ack ack = ack_of(v, i, copy[0] ? copy : err_text(v->error));
-        run_ack(job, &ack);
+        if (ack.error && !v->error)
+            explain(&b->template.options, v->outcomes.data[i], &ack, text);
+        job->on_ack(job->user, &ack);
         if (waited_only)
             job->on_ack = NULL;
         count++;

@@ -21,6 +21,9 @@
 #define UNTIL_AT(message, member)    PLACE(message, member)
 #define META_AT(message, member)     PLACE(message, member)
 #define TRACE_AT(message, member)    PLACE(message, member)
+#define RUN_IF_AT(message, member)   PLACE(message, member)
+#define BATCH_AT(message, member)    PLACE(message, member)
+#define BATCHES_AT(message, member)  PLACE(message, member)
 
 #define SCHEDULE_KEPT(KIND, member) KIND##_AT(schedule, member)
 #define SCHEDULE_BOTH(KIND, member) KIND##_AT(schedule, member)
@@ -71,7 +74,8 @@ enum job_option job_option_of(struct slice key)
 /* For names that people choose, muster has no value of its own. */
 static bool is_name(const struct job_option_row *row)
 {
-    return row->kind == JOB_OPTION_IS_NAME || row->kind == JOB_OPTION_IS_KEY;
+    return row->kind == JOB_OPTION_IS_NAME || row->kind == JOB_OPTION_IS_KEY ||
+           row->kind == JOB_OPTION_IS_BATCH || row->kind == JOB_OPTION_IS_BATCHES;
 }
 
 bool job_option_is_none(enum job_option option, struct slice text)
@@ -108,6 +112,11 @@ static const struct rule {
     EXCLUDES(debounce, unique_until, " ended: a job that has started cannot get new args"),
     EXCLUDES(debounce, delay, ": both say when the job starts"),
     EXCLUDES(debounce, at, ": both say when the job starts"),
+    NEEDS(run_if, after, ", which names the batches to wait for"),
+    NEEDS(expect, after, ", which names the batches to wait for"),
+    NEEDS(keep_result, batch, ": the batch keeps the result"),
+    EXCLUDES(unique_key, batch, ": a merged submit would be no member; use an idempotency key"),
+    EXCLUDES(unique_key, after, ": a merged submit would not wait; use an idempotency key"),
 };
 
 static int broken(const struct rule *rule, bool flags, char why[JOB_OPTIONS_CONFLICT_SIZE])
@@ -124,9 +133,21 @@ int job_options_conflict(struct job_options_given given, bool flags,
 {
     static const struct rule too_short = {JOB_OPTION_debounce_max, JOB_OPTION_debounce, false,
                                           "must be at least as long as", ""};
+    static const struct rule unordered = {
+        JOB_OPTION_unique_key, JOB_OPTION_group_key, true, "needs",
+        " if the job is not ordered: without one, jobs with the same key run one at a time"};
+    static const struct rule circle = {JOB_OPTION_after, JOB_OPTION_batch, false,
+                                       "cannot have the name in",
+                                       ": the job would wait for itself"};
     uint32_t has = given.options, group = JOB_OPTION_BIT(JOB_OPTION_group_key);
-    if (has & JOB_OPTION_BIT(JOB_OPTION_unique_key) && !(has & group)) /* the key is its group */
+    has |= given.own & (JOB_OPTION_BIT(JOB_OPTION_run_if) | JOB_OPTION_BIT(JOB_OPTION_expect));
+    if (has & JOB_OPTION_BIT(JOB_OPTION_unique_key) && !(has & group)) { /* the key is its group */
+        if (given.own & JOB_OPTION_BIT(JOB_OPTION_ordered))
+            return broken(&unordered, flags, why);
         has |= group | JOB_OPTION_BIT(JOB_OPTION_ordered);
+    }
+    if (given.batch.len && batch_names_have(given.after, given.batch))
+        return broken(&circle, flags, why);
     for (const struct rule *r = rules; r < rules + sizeof rules / sizeof rules[0]; r++)
         if (has & JOB_OPTION_BIT(r->first) && r->needs == !(has & JOB_OPTION_BIT(r->second)))
             return broken(r, flags, why);

@@ -8,6 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
+#include "proto/model/batch_names.h"
 #include "proto/model/job_options.h"
 
 struct backoff;
@@ -23,13 +24,16 @@ enum job_option_kind {
     JOB_OPTION_IS_BACKOFF,
     JOB_OPTION_IS_KEY,
     JOB_OPTION_IS_META,
-    JOB_OPTION_IS_TRACE
+    JOB_OPTION_IS_TRACE,
+    JOB_OPTION_IS_RUN_IF,
+    JOB_OPTION_IS_BATCH,
+    JOB_OPTION_IS_BATCHES
 };
 /* All others are numbers. */
 #define JOB_OPTION_HAS_TEXT(kind)                                                                  \
     ((kind) != JOB_OPTION_IS_NUMBER && (kind) != JOB_OPTION_IS_DURATION &&                         \
      (kind) != JOB_OPTION_IS_TIME && (kind) != JOB_OPTION_IS_FLAG &&                               \
-     (kind) != JOB_OPTION_IS_UNTIL)
+     (kind) != JOB_OPTION_IS_UNTIL && (kind) != JOB_OPTION_IS_RUN_IF)
 
 /* Position in a message's struct. A backoff has four members, of which this is the first. */
 struct job_option_place {
@@ -60,13 +64,15 @@ bool job_option_is_own(enum job_option option, uint64_t value);
 
 /* The options of one job, as far as they can contradict each other. */
 struct job_options_given {
-    uint32_t options; /* JOB_OPTION_BIT() of those that are neither 0 nor empty */
+    uint32_t options; /* JOB_OPTION_BIT() of those that differ from what is unsaid */
+    uint32_t own;     /* and of those that were given with that very value */
     uint64_t debounce_ms, debounce_max_ms;
+    struct slice batch, after;
 };
 #define JOB_OPTIONS_CONFLICT_SIZE 160
 
-/* Returns MUSTER_EINVAL if the options of groups and unique jobs do not go together, with a
- * sentence that names them by their keys or, with `flags`, as on the command line. */
+/* Returns MUSTER_EINVAL if the options do not go together, with a sentence that names them by their
+ * keys or, with `flags`, as on the command line. */
 int job_options_conflict(struct job_options_given given, bool flags,
                          char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 

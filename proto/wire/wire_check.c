@@ -1,4 +1,5 @@
 /* wire_check.c: the rules that involve several fields of a message, as a table. */
+#include "proto/model/batch_names.h"
 #include "proto/wire/wire_table.h"
 
 /* A field that a rule refers to. */
@@ -267,7 +268,9 @@ static const struct rule jobs_rules[] = {
     RULE(lengths, jobs, traceparent_lengths, traceparents, 0),
     RULE(sizes, jobs, group_lengths, group_lengths, KEY_MAX_BYTES),
     RULE(lengths, jobs, group_lengths, group_keys, 0),
+    RULE(sizes, jobs, batch_lengths, batch_lengths, NAME_MAX_BYTES),
     RULE(lengths, jobs, batch_lengths, batches, 0),
+    RULE(sizes, jobs, after_lengths, after_lengths, AFTER_MAX_BYTES),
     RULE(lengths, jobs, after_lengths, afters, 0),
     END,
 };

@@ -113,6 +113,9 @@ static int take_option(struct request *r, enum job_option option, const struct a
     case JOB_OPTION_IS_FLAG:
     case JOB_OPTION_IS_UNTIL:
     case JOB_OPTION_IS_KEY:
+    case JOB_OPTION_IS_RUN_IF:
+    case JOB_OPTION_IS_BATCH:
+    case JOB_OPTION_IS_BATCHES:
         break; /* each has its own rules */
     }
     return 0;

@@ -17,7 +17,8 @@ struct new_job submit_job(const struct submit_values *v, const char *kind);
 /* Whether the keys of a file's lines are derived from their content. */
 bool submit_by_content(const struct submit_values *v);
 /* Why jobs wait for a broker that does not answer. */
-#define SUBMIT_FOR_LOWEST "jobs with a group or unique key need the broker with the lowest shard"
+#define SUBMIT_FOR_LOWEST                                                                          \
+    "jobs with a group, unique key or batch need the broker with the lowest shard"
 /* submit KIND [ARGS]. */
 int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count);
 /* submit --file. */

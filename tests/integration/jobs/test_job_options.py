@@ -23,7 +23,7 @@ SAMPLES = {
 }
 # Options of groups and unique jobs, most of which need another one: class Flow
 FLOW = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
-        "debounce_max")
+        "debounce_max", "batch", "after", "run_if", "expect", "keep_result")
 OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
 # What is shown as a time, and so differs a little from job to job.
 TIMES = {"delay": "run_at", "at": "run_at", "expires_in": "expires_at"}

@@ -375,8 +375,8 @@ static void test_own_value_is_said(void **state)
     buf_init(&frame, 1 << 16);
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
         const struct job_option_row *row = &job_option_rows[i];
-        bool word =
-            row->kind == JOB_OPTION_IS_NAME || row->kind == JOB_OPTION_IS_KEY; /* like others */
+        bool word = row->kind == JOB_OPTION_IS_NAME || row->kind == JOB_OPTION_IS_KEY ||
+                    row->kind == JOB_OPTION_IS_BATCH || row->kind == JOB_OPTION_IS_BATCHES;
         if (row->kind == JOB_OPTION_IS_META)
             assert_int_equal(no_default_of(i, "", &frame), row->submit.bit);
         else
@@ -405,6 +405,9 @@ static void test_each_option_parts_batches(void **state)
         [JOB_OPTION_IS_FLAG] = {"true", "false"},
         [JOB_OPTION_IS_UNTIL] = {"ended", "started"},
         [JOB_OPTION_IS_BACKOFF] = {"fixed:3s", "none"},
+        [JOB_OPTION_IS_RUN_IF] = {"ended", "failed"},
+        [JOB_OPTION_IS_BATCH] = {"a", "b"},
+        [JOB_OPTION_IS_BATCHES] = {"a", "a,b"},
         [JOB_OPTION_IS_META] = {"a", "b"},
         [JOB_OPTION_IS_TRACE] = {"00-" TRACE_ID "-00f067aa0ba902b7-01",
                                  "00-" TRACE_ID "-00f067aa0ba902b8-01"},
@@ -421,7 +424,7 @@ static void test_each_option_parts_batches(void **state)
         }
         if (box.open_count + box.closed_count != sets)
             fail_msg("%s: %zu batches of %zu", job_option_rows[i].key, box.open_count, sets);
-        while (box.open_count)
+        while (box.open_count + box.closed_count)
             outbox_give_back(take());
         box.gate = box.taken;
     }

@@ -1,0 +1,121 @@
+/* batch_names.c: lists of names, their rules, and the sentences for refusals. */
+#include "proto/model/batch_names.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#define SHOWN_BYTES 140 /* of a name or a list, in a sentence */
+#define SHOWN(text) (int)((text).len < SHOWN_BYTES ? (text).len : SHOWN_BYTES), (text).data
+
+struct slice batch_names_shift(struct slice *names)
+{
+    const uint8_t *comma = names->len ? memchr(names->data, ',', names->len) : NULL;
+    struct slice first = slice_of(names->data, comma ? (size_t)(comma - names->data) : names->len);
+    *names = comma ? slice_of(comma + 1, names->len - first.len - 1) : SLICE_EMPTY;
+    return first;
+}
+
+bool batch_names_have(struct slice names, struct slice name)
+{
+    while (names.len)
+        if (slice_eq(batch_names_shift(&names), name))
+            return true;
+    return false;
+}
+
+__attribute__((format(printf, 3, 4))) static int say(char *why, int error, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, BATCH_WHY_SIZE, format, args);
+    va_end(args);
+    return error;
+}
+
+/* Exactly as muster prints the IDs of the years 2022 to 2057, so that no word or date is one. */
+static bool is_job_id(struct slice name)
+{
+    char text[JOB_ID_TEXT_BYTES];
+    uint64_t id;
+    if (name.len != sizeof text - 1 || name.data[0] < '6' || name.data[0] > '9')
+        return false;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(name));
+    if (job_id_parse(text, &id))
+        return false;
+    job_id_format(id, text);
+    return slice_is(name, text);
+}
+
+int batch_name_check(struct slice name, char why[BATCH_WHY_SIZE])
+{
+    if (!name.len)
+        return say(why, MUSTER_EINVAL, "a name must not be empty");
+    if (!name_valid(name))
+        return say(why, MUSTER_EINVAL, "\"%.*s\" is not a name: use " NAME_RULE, SHOWN(name));
+    if (is_job_id(name))
+        return say(why, MUSTER_EINVAL,
+                   "%.*s is a job's ID, but jobs wait for batches: give the first job a batch, "
+                   "such as order-17/pay, and the next one that name in \"after\"",
+                   SHOWN(name));
+    return 0;
+}
+
+int batch_names_check(struct slice names, char why[BATCH_WHY_SIZE])
+{
+    if (!names.len || names.data[names.len - 1] == ',')
+        return batch_name_check(SLICE_EMPTY, why);
+    for (unsigned count = 0; names.len; count++) {
+        if (count == AFTER_NAMES_MAX)
+            return say(why, MUSTER_EINVAL, AFTER_TOO_MANY);
+        struct slice name = batch_names_shift(&names);
+        if (batch_name_check(name, why))
+            return MUSTER_EINVAL;
+        if (batch_names_have(names, name))
+            return say(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
+    }
+    return 0;
+}
+
+static int too_few(struct slice after, uint64_t expect, char *why)
+{
+    bool several = after.len && memchr(after.data, ',', after.len);
+    const char *which = several ? "one of the batches" : "batch";
+    if (expect > 1)
+        return say(why, MUSTER_EEXPECT,
+                   "%s %.*s has had fewer than the %" PRIu64
+                   " members expected; submit the missing ones first",
+                   which, SHOWN(after), expect);
+    return say(why, MUSTER_EEXPECT,
+               "%s %.*s has no members; check the name and submit them first, or set expect to 0 "
+               "if it may be empty",
+               which, SHOWN(after));
+}
+
+int batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
+                  uint64_t expect, char why[BATCH_WHY_SIZE])
+{
+    struct slice named = batch.len ? batch : after;
+    switch (outcome) {
+    case SUBMIT_BATCH_ENDED:
+        return say(why, MUSTER_EBATCH_ENDED,
+                   "batch %.*s has ended, and takes no more members; use a new name, such as one "
+                   "with the date",
+                   SHOWN(named));
+    case SUBMIT_TOO_FEW_MEMBERS:
+        return too_few(after, expect, why);
+    case SUBMIT_BATCH_CYCLE:
+        return say(why, MUSTER_EBATCH_CYCLE,
+                   "a job already waits for batch %.*s, so its new members can wait only for "
+                   "completed or newer batches; put this job into a new batch",
+                   SHOWN(named));
+    case SUBMIT_BATCH_CONFLICT:
+        return say(why, MUSTER_EBATCH_CONFLICT,
+                   "batch %.*s was made from another input; use a new name", SHOWN(named));
+    case SUBMIT_DENIED:
+        return say(why, MUSTER_EDENIED,
+                   "one of its batches belongs to a queue that you may not use; use other names");
+    default:
+        return 0;
+    }
+}

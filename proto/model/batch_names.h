@@ -1,0 +1,27 @@
+/* batch_names.h: the names in the options `batch` and `after`, and why a batch refuses a job. */
+#ifndef PROTO_MODEL_BATCH_NAMES_H
+#define PROTO_MODEL_BATCH_NAMES_H
+
+#include "proto/base/err.h"
+#include "proto/base/text/text.h"
+#include "proto/model/job_state.h"
+
+#define AFTER_NAMES_MAX 32
+#define AFTER_MAX_BYTES (AFTER_NAMES_MAX * (NAME_MAX_BYTES + 1) - 1) /* with commas between */
+#define AFTER_TOO_MANY  "more than 32 batches; put their jobs into one batch"
+#define BATCH_WHY_SIZE  400
+
+/* Takes the first name off a list with commas between. */
+struct slice batch_names_shift(struct slice *names);
+bool batch_names_have(struct slice names, struct slice name);
+
+/* Return MUSTER_EINVAL, with the reason, unless it is a value of `batch`, or of `after`. */
+int batch_name_check(struct slice name, char why[BATCH_WHY_SIZE]) MUSTER_MUSTCHECK;
+int batch_names_check(struct slice names, char why[BATCH_WHY_SIZE]) MUSTER_MUSTCHECK;
+
+/* Returns the error for a job with these options that a batch has refused, with a sentence that
+ * says what to do; 0 for other outcomes. */
+int batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
+                  uint64_t expect, char why[BATCH_WHY_SIZE]);
+
+#endif
