@@ -75,6 +75,7 @@ struct job_grant {
 };
 /* Returns the latest progress of its run; NULL if there is none or the job is not in memory. */
 const struct progress *core_job_progress(const struct core *core, uint64_t id);
+bool core_job_runs(const struct core *core, uint64_t id);
 void core_job_grant(const struct core *core, const struct job *job, struct job_grant *ret);
 
 enum session_state {
@@ -132,6 +133,7 @@ enum waits_reason {
     WAITS_HOLD,
     WAITS_TURN,
     WAITS_GROUP,
+    WAITS_BATCH,
     WAITS_COUNT
 };
 const char *waits_name(enum waits_reason reason);

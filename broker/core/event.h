@@ -135,7 +135,7 @@ struct event {
         } list;
         struct {
             int state; /* enum job_state, or -1 for any that has not ended */
-            struct slice queue, kind, group;
+            struct slice queue, kind, group, batch;
             uint64_t upto; /* highest ID to cancel; 0: the current one */
             struct match_at from;
         } cancel_all;
@@ -143,7 +143,7 @@ struct event {
             uint8_t action;   /* enum parked_action */
             bool all;         /* by filter instead of ids */
             struct slice ids; /* COL64 */
-            struct slice queue, kind;
+            struct slice queue, kind, batch;
             uint64_t after;
         } parked;
         struct {

@@ -9,6 +9,7 @@
 
 #include "broker/model/group.h"
 #include "broker/model/job.h"
+#include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
 #include "proto/model/access.h"
@@ -40,8 +41,9 @@ struct checkpoint {
     struct slice value;   /* one msgpack value */
 };
 
-/* Special states for OP_LIST: any; or parked or waiting for another attempt after a failure. */
-enum { LIST_ANY = -1, LIST_FAILED = -2 };
+/* Special states for OP_LIST: any; parked or waiting for another attempt after a failure;
+ * scheduled, ready or running. */
+enum { LIST_ANY = -1, LIST_FAILED = -2, LIST_PENDING = -3 };
 
 /* More filters for OP_LIST. All 0: none. */
 struct job_search {
@@ -53,6 +55,7 @@ struct job_search {
     const struct access *within; /* only these queues; NULL: all */
     struct slice key;   /* only the job of each queue that has this idempotency key; empty: any */
     struct slice group; /* only jobs of this group; empty: any */
+    struct slice batch; /* as for job_batch_selects() */
 };
 
 /* Everything about one job, for people. */
@@ -65,7 +68,8 @@ struct job_view {
     uint64_t started_ms, finished_ms; /* 0: not known */
     struct attempt *attempts;
     uint32_t attempt_count;
-    const struct group_view *group; /* of a blocked job; otherwise NULL */
+    const struct group_view *group;       /* of a job in its line; otherwise NULL */
+    const struct job_batch_view *awaited; /* one that keeps it blocked; otherwise NULL */
     /* filled in by the core for a job in memory */
     uint8_t waits;            /* enum waits_reason, 0: none */
     struct slice waits_text;  /* with figures; empty: the reason's own */
@@ -328,8 +332,8 @@ struct op {
             uint64_t last; /* everything up to this one was examined */
         } list;
         struct {
-            struct slice queue, kind, group; /* empty: any */
-            uint64_t upto;                   /* highest ID wanted */
+            struct slice queue, kind, group, batch; /* empty: any */
+            uint64_t upto;                          /* highest ID wanted */
             uint32_t limit;   /* maximum number; for rows by ID, fewer are requested */
             struct match_at { /* position of the walk; all 0: the beginning */
                 bool by_id;   /* rows by ID, by seq, after the plain jobs of all lanes */
@@ -375,6 +379,23 @@ struct op {
             uint32_t count;
             struct slice last; /* out: the last one examined, if there are more */
         } groups;
+        struct {
+            struct slice name, after; /* result, for an exact name: ENOTFOUND or EDENIED */
+            uint8_t state;            /* enum job_batch_state; BATCH_STATE_COUNT: any */
+            uint32_t limit;
+            struct job_batch_view *views; /* out */
+            struct batch_holder *holders; /* out, for an exact name; otherwise NULL */
+            uint32_t count, holder_count;
+            struct slice last; /* out: the last one examined, if there are more */
+        } batches;
+        struct job_batch_totals batch_totals; /* out */
+        struct {
+            struct slice name; /* result: as above, or EDISK_RESERVE if some were dropped */
+            uint64_t after;
+            uint32_t limit, count;
+            struct kept_result *rows; /* out */
+            uint64_t last;            /* out: the last ID examined, if there are more */
+        } batch_results;
         struct {
             uint8_t session[SESSION_ID_BYTES];
             uint64_t number; /* OP_DONE_TAKEN: confirmed up to this one; OP_DONE: those after it */

@@ -4,6 +4,7 @@
 #define BROKER_MODEL_JOB_BATCH_H
 
 #include "broker/model/job.h"
+#include "proto/model/access.h"
 
 /* Times are Unix ms, or 0 if it has not happened. */
 struct job_batch {
@@ -38,6 +39,19 @@ struct job_batch_totals {
     uint64_t oldest_ms; /* when the oldest one that has not ended was created; 0: there is none */
 };
 
+struct job_batch_view {
+    struct slice name;
+    struct job_batch batch;
+};
+
+/* A member that has not completed. */
+#define HOLDERS_MAX 10
+struct batch_holder {
+    uint64_t id;
+    uint8_t state; /* as stored */
+    struct slice queue, kind;
+};
+
 struct kept_result {
     uint64_t id;
     struct slice queue, result; /* msgpack, or empty */
@@ -57,6 +71,26 @@ static inline enum job_batch_state job_batch_state(const struct job_batch *b)
     if (job_batch_cannot_complete(b))
         return BATCH_FAILED;
     return b->parked ? BATCH_PARKED : BATCH_COMPLETED;
+}
+
+static inline const char *job_batch_state_name(enum job_batch_state state)
+{
+    static const char *const names[BATCH_STATE_COUNT] = {"open", "running", "parked", "failed",
+                                                         "completed"};
+    return names[state];
+}
+
+/* A filter for batches is a name, the beginning of names with a * after it, or empty for any. */
+static inline bool job_batch_is_exact(struct slice wanted)
+{
+    return wanted.len && wanted.data[wanted.len - 1] != '*';
+}
+
+/* Whether the filter includes the members of `batch`, which is empty for other jobs. */
+static inline bool job_batch_selects(struct slice wanted, struct slice batch)
+{
+    const struct access pattern = {.patterns = &wanted, .count = 1};
+    return !wanted.len || (batch.len && access_covers(&pattern, batch));
 }
 
 /* What one batch says about a waiter. The highest answer of all its batches counts. */

@@ -29,6 +29,12 @@ const struct progress *core_job_progress(const struct core *core, uint64_t id)
     return job ? job->progress : NULL;
 }
 
+bool core_job_runs(const struct core *core, uint64_t id)
+{
+    const struct job *job = job_find(core, id);
+    return job && job->place == PLACE_OUT;
+}
+
 bool core_worker_next(const struct core *core, const void **cursor, struct slice who,
                       struct worker_view *ret)
 {

@@ -20,6 +20,7 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_HOLD] = "hold",
         [WAITS_TURN] = "turn",
         [WAITS_GROUP] = "group",
+        [WAITS_BATCH] = "batch",
     };
     return reason < WAITS_COUNT ? names[reason] : "";
 }
@@ -39,6 +40,7 @@ const char *waits_text(enum waits_reason reason)
         [WAITS_RESTART] = "the broker restarted, and a worker may still be running it",
         [WAITS_CANNOT_START] =
             "every worker that handles this kind failed to start it: muster workers says why",
+        [WAITS_BATCH] = "it waits for its batches",
     };
     return reason < WAITS_COUNT && texts[reason] ? texts[reason] : "";
 }
@@ -46,6 +48,8 @@ const char *waits_text(enum waits_reason reason)
 static enum waits_reason waits_of(const struct core *core, const struct job_view *view,
                                   const struct job *job)
 {
+    if (view->head.flags & JOB_BLOCKED && view->head.flags & JOB_AWAITS)
+        return WAITS_BATCH;
     if (view->head.state == JOB_SCHEDULED)
         return view->head.attempts > 0 ? WAITS_RETRY : WAITS_SCHEDULED;
     if (view->head.state != JOB_READY)

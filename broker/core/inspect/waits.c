@@ -1,4 +1,4 @@
-/* waits.c: says why a limit, a hold or a group keeps a job back, and what would let it go. */
+/* waits.c: says why a limit, hold, group or batch keeps a job back, and what would let it go. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -210,11 +210,51 @@ static void say_group(const struct telling *t, const struct lane *lane)
             SLICE_FMT(g->name), l.used, plural(l.used));
 }
 
+/* ---- batches ---- */
+
+struct count_text {
+    char text[sizeof "18,446,744,073,709,551,615"];
+};
+
+/* "19,998" */
+static struct count_text count_text(uint64_t count)
+{
+    struct count_text with_commas = {""};
+    char digits[sizeof with_commas.text], *to = with_commas.text;
+    int left = snprintf(digits, sizeof digits, "%" PRIu64, count);
+    for (const char *from = digits; left > 0;) {
+        *to++ = *from++;
+        if (--left && left % 3 == 0)
+            *to++ = ',';
+    }
+    return with_commas;
+}
+
+static void say_batch(const struct telling *t)
+{
+    char parked[NAME_MAX_BYTES + 96] = "";
+    const struct job_batch *b = &t->view->awaited->batch;
+    struct slice name = t->view->awaited->name;
+    enum run_if run_if = (enum run_if)t->view->spec.run_if;
+    if (!t->whole && !slice_eq(b->queue, t->view->queue))
+        return; /* the reader may not be allowed to see the batch */
+    if (b->parked)
+        (void)snprintf(parked, sizeof parked, ", %s parked; see muster parked list --batch %.*s",
+                       count_text(b->parked).text, SLICE_FMT(name));
+    say(t, WAITS_BATCH, 0, "it waits for %sbatch %.*s: %s of %s completed%s",
+        run_if == RUN_IF_FAILED  ? "a failure in "
+        : run_if == RUN_IF_ENDED ? "the end of "
+                                 : "",
+        SLICE_FMT(name), count_text(b->completed).text, count_text(b->members).text, parked);
+}
+
 void view_explain(struct core *core, struct job_view *view, bool whole)
 {
     const struct telling t = {core, view, whole};
     const struct lane *lane = view->error ? NULL : lane_at(core, view->head.lane);
-    if (lane && view->group)
+    if (lane && view->awaited)
+        say_batch(&t);
+    else if (lane && view->group)
         say_group(&t, lane);
     else if (lane && has_workers(view->waits))
         (void)say_lane_limit(&t, lane);

@@ -52,6 +52,7 @@ static void cancel_running(struct core *core, const struct event *e, struct canc
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || job->head.id > x->upto ||
                 !group_selects(e->cancel_all.group, job->spec->group_key) ||
+                !job_batch_selects(e->cancel_all.batch, job->spec->batch) ||
                 !access_selects(e->access, e->cancel_all.queue, e->cancel_all.kind,
                                 lane->queue->name, lane->kind))
                 continue;
@@ -76,11 +77,13 @@ static void ask_store(struct core *core, const struct event *e, const struct can
     struct slice queue = core_keep(core, e->cancel_all.queue);
     struct slice kind = core_keep(core, e->cancel_all.kind);
     struct slice group = core_keep(core, e->cancel_all.group);
+    struct slice batch = core_keep(core, e->cancel_all.batch);
     const struct access *access = access_for_store(core, e->access);
     struct op *op = core_op(core, OP_MATCH);
     op->match.queue = queue;
     op->match.kind = kind;
     op->match.group = group;
+    op->match.batch = batch;
     op->access = access;
     op->match.upto = x->upto;
     op->match.from = e->cancel_all.from;

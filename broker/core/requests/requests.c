@@ -119,18 +119,22 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
     op->access = access;
     op->list.after = after;
     op->list.limit = limit;
+    if (e->type == EV_PARKED)
+        op->list.search.batch = core_keep(core, e->parked.batch);
     if (e->type == EV_LIST) {
         op->list.before = e->list.before;
         op->list.search = e->list.search;
         op->list.search.text = core_keep(core, e->list.search.text);
         op->list.search.key = core_keep(core, e->list.search.key);
         op->list.search.group = core_keep(core, e->list.search.group);
+        op->list.search.batch = core_keep(core, e->list.search.batch);
         op->list.search.within = access_for_store(core, e->list.search.within);
     }
     if (state == JOB_READY)
         leave_out_running(core, op);
     op->owner = r;
-    bool searches = op->list.search.text.len || op->list.search.ended || op->list.search.group.len;
+    const struct job_search *search = &op->list.search;
+    bool searches = search->text.len || search->ended || search->group.len || search->batch.len;
     core_add_read_cost(core, (searches ? SEARCH_COST : limit) + core->lane_count);
 }
 
@@ -171,6 +175,7 @@ static void list_running(struct core *core, const struct event *e)
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || !is_between(job->head.id, e) ||
                 !group_selects(e->list.search.group, job->spec->group_key) ||
+                !job_batch_selects(e->list.search.batch, job->spec->batch) ||
                 !access_selects(e->access, e->list.queue, e->list.kind, lane->queue->name,
                                 lane->kind) ||
                 !access_covers(e->list.search.within, lane->queue->name))

@@ -11,7 +11,7 @@
 
 /* Describes jobs by ID, or by filter. */
 static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
-                       struct slice kind, struct slice group)
+                       struct slice kind, struct slice group, struct slice batch)
 {
     char first[JOB_ID_TEXT_BYTES] = "";
     r->translator->by_ids = ids.len > 0;
@@ -22,8 +22,9 @@ static void about_jobs(struct request *r, const char *verb, struct slice ids, st
         else
             about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
     } else {
-        about(r, "%s all queue=%.*s kind=%.*s%s%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind),
-              group.len ? " group=" : "", SLICE_FMT(group));
+        about(r, "%s all queue=%.*s kind=%.*s%s%.*s%s%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind),
+              group.len ? " group=" : "", SLICE_FMT(group), batch.len ? " batch=" : "",
+              SLICE_FMT(batch));
     }
 }
 
@@ -76,19 +77,22 @@ static int take_cancel_all(struct request *r)
     r->event->cancel_all.queue = cancel->queue;
     r->event->cancel_all.kind = cancel->kind;
     r->event->cancel_all.group = cancel->group_key;
+    r->event->cancel_all.batch = cancel->batch;
     r->event->cancel_all.upto = 0;
     r->event->cancel_all.from = (struct match_at){0};
     if (cancel->cursor.len && cancel_cursor_decode(cancel->cursor, &r->event->cancel_all.from,
                                                    &r->event->cancel_all.upto) != 0)
         return refuse(r, MUSTER_EINVAL, "invalid cursor");
     int error = check_filter(r, "queue", cancel->queue);
+    error = error ? error : check_pattern(r, "batch", cancel->batch);
     return error ? error : check_filter(r, "kind", cancel->kind);
 }
 
 int take_cancel(struct request *r)
 {
     const struct msg_cancel *cancel = &r->msg->cancel;
-    about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key);
+    about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key,
+               cancel->batch);
     if ((cancel->ids.len != 0) == (cancel->all != 0))
         return refuse(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
     if (cancel->all)
@@ -132,7 +136,8 @@ static int take_search(struct request *r, const struct msg_list *list)
                                   .since_ms = list->since,
                                   .until_ms = list->until,
                                   .key = list->key,
-                                  .group = list->group_key};
+                                  .group = list->group_key,
+                                  .batch = list->batch};
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
     if (!text_search_begin(&words, list->text))
@@ -155,6 +160,7 @@ int take_list(struct request *r)
     r->event->list.limit = list->limit ? (uint32_t)list->limit : LIST_DEFAULT;
     int error = take_search(r, list);
     error = error ? error : check_filter(r, "queue", list->queue);
+    error = error ? error : check_pattern(r, "batch", list->batch);
     return error ? error : check_filter(r, "kind", list->kind);
 }
 
@@ -166,7 +172,8 @@ int take_parked(struct request *r)
                                         [PARKED_RUN_NOW] = "run now",
                                         [PARKED_FROM_START] = "run from the start",
                                         [PARKED_RETRY_FROM_START] = "retry from the start"};
-    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind, SLICE_EMPTY);
+    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind, SLICE_EMPTY,
+               parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))
         return refuse(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
     r->event->parked.action = (uint8_t)parked->action;
@@ -174,8 +181,10 @@ int take_parked(struct request *r)
     r->event->parked.ids = parked->ids;
     r->event->parked.queue = parked->queue;
     r->event->parked.kind = parked->kind;
+    r->event->parked.batch = parked->batch;
     r->event->parked.after = parked->after;
     int error = check_filter(r, "queue", parked->queue);
+    error = error ? error : check_pattern(r, "batch", parked->batch);
     return error ? error : check_filter(r, "kind", parked->kind);
 }
 

@@ -36,6 +36,11 @@ int check_filter(struct request *r, const char *field, struct slice name)
     return name.len ? check_name(r, field, name) : 0;
 }
 
+int check_pattern(struct request *r, const char *field, struct slice pattern)
+{
+    return access_pattern_valid(pattern) ? 0 : check_name(r, field, pattern);
+}
+
 int check_access(struct request *r, struct slice queue)
 {
     if (access_covers(&r->sender->access, queue))

@@ -22,6 +22,8 @@ int refuse(struct request *r, int error, const char *format, ...)
 int check_name(struct request *r, const char *field, struct slice name);
 
 int check_filter(struct request *r, const char *field, struct slice name);
+/* The same for a filter that may end in a *. */
+int check_pattern(struct request *r, const char *field, struct slice pattern);
 /* Whether the sender's key includes the queue. */
 int check_access(struct request *r, struct slice queue);
 /* Describes an order for the audit log. */

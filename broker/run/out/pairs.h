@@ -2,6 +2,7 @@
 #ifndef BROKER_RUN_OUT_PAIRS_H
 #define BROKER_RUN_OUT_PAIRS_H
 
+#include "broker/model/job_batch.h"
 #include "broker/model/limit.h"
 #include "proto/base/text/text.h"
 #include "proto/model/rate.h"
@@ -22,6 +23,17 @@ static inline void put_id(struct buf *out, uint64_t id)
     char text[JOB_ID_TEXT_BYTES];
     job_id_format(id, text);
     wire_cstr(out, id ? text : NULL);
+}
+
+/* Names with commas between, as an array. */
+static inline void put_batch_names(struct buf *out, struct slice names)
+{
+    uint32_t count = 0;
+    for (struct slice rest = names; rest.len; count++)
+        (void)names_shift(&rest);
+    wire_array(out, count);
+    while (names.len)
+        wire_str(out, names_shift(&names));
 }
 
 /* As in a limit and in a group. The hold's time is Unix ms. */

@@ -253,6 +253,20 @@ static void put_group_and_unique(struct map_writer *map, const struct job_spec *
     put_limit(map, "debounce_max", spec->debounce_max_ms);
 }
 
+static void put_batches(struct map_writer *map, const struct job_spec *spec)
+{
+    const char *run_if = spec->run_if == RUN_IF_ENDED    ? "ended"
+                         : spec->run_if == RUN_IF_FAILED ? "failed"
+                                                         : "completed";
+    put_text(map, "batch", spec->batch);
+    put_bool(map, "keep_result", spec->keep_result);
+    if (spec->after.len)
+        put_batch_names(put_key(map, "after"), spec->after);
+    else
+        put_cstr(map, "after", NULL);
+    put_cstr(map, "run_if", spec->after.len ? run_if : NULL);
+}
+
 /* What an order did to it; nothing if the request was not an order. */
 static void put_changed(struct map_writer *map, const struct job_view *view)
 {
@@ -293,6 +307,7 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_time(&map, "nominal_time", view->spec.nominal_ms);
     put_spec(&map, view);
     put_group_and_unique(&map, &view->spec);
+    put_batches(&map, &view->spec);
     put_text(&map, "unwatched", slice_str(view->stall_unwatched ? "stall" : ""));
     put_number(&map, "failures", head->failures);
     put_number(&map, "losses", head->losses);

@@ -85,6 +85,8 @@ static bool wants_state(const struct op *op, enum job_state state)
 {
     if (op->list.search.ended && !has_ended(state))
         return false;
+    if (op->list.state == LIST_PENDING)
+        return !has_ended(state);
     int wanted = op->list.state == LIST_FAILED ? JOB_SCHEDULED : op->list.state;
     return wanted == LIST_ANY || wanted == (int)state;
 }
@@ -109,7 +111,7 @@ static bool head_fits(const struct op *op, const struct job_head *head)
         return false; /* parked since then */
     if (op->list.state == LIST_FAILED)
         return job_has_failed(head);
-    return state_fits(op, head->state);
+    return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
 }
 
 static bool runs(const struct op *op, uint64_t id)
@@ -340,10 +342,12 @@ static int list_history(struct listing *l, const struct stream *x)
     if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
         return 0;
     if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
-        search->within || search->ended || search->group.len || l->words.count) {
+        search->within || search->ended || search->group.len || search->batch.len ||
+        l->words.count) {
         int error = history_peek(l->s, &x->entry, &job);
         if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind, job.group) ||
-            !end_fits(op, job.finished_ms) || !history_has_words(l, &job))
+            !job_batch_selects(search->batch, job.batch) || !end_fits(op, job.finished_ms) ||
+            !history_has_words(l, &job))
             return error;
     }
     int error = place_for_view(l, &view);
@@ -361,7 +365,8 @@ static int list_record(struct listing *l, const struct record *r)
     bool wanted;
     int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
     if (error || !head_fits(l->op, &r->head) || runs(l->op, r->head.id) ||
-        !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key))
+        !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key) ||
+        !job_batch_selects(l->op->list.search.batch, r->spec.batch))
         return error;
     error = record_has_words(l, r, lane, &wanted);
     if (error || !wanted)
@@ -485,20 +490,19 @@ static int list(struct listing *l)
     l->op->list.views = NULL;
     l->op->list.count = 0;
     l->op->list.more = false;
+    int error = history_flush(l->s);
+    error = error ? error : flow_flush(l->s);
+    error = error ? error : members_begin(l->s, l->op->list.search.batch, &l->op->list.after);
     l->op->list.last = l->falling ? l->op->list.before : l->op->list.after;
     if (l->falling && l->end < l->op->list.last)
         l->op->list.last = l->end;
-    if (l->op->list.after == UINT64_MAX)
-        return 0;
+    if (error || l->op->list.after == UINT64_MAX)
+        return error;
     if (!text_search_begin(&l->words, l->op->list.search.text))
         return store_misuse(l->s, "more to look for than there can be", 0);
-    int error = history_flush(l->s);
-    if (!error)
-        error = flow_flush(l->s);
     if (l->op->list.search.key.len)
-        return error ? error : list_by_key(l);
-    if (!error)
-        error = open_cursors(l);
+        return list_by_key(l);
+    error = open_cursors(l);
     if (!error)
         error = add_streams(l);
     return error ? error : merge(l);

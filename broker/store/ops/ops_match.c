@@ -3,7 +3,8 @@
  *
  * This order misses no job, however long the walk takes: a plain job that gets a row by id in the
  * meantime is found in the second half, and a row by id remains until its job ends. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
+#include "broker/store/ops/view.h"
 
 #define LOOK_MAX 20000 /* rows and lanes examined per call */
 
@@ -12,6 +13,7 @@ struct matching {
     struct op *op;
     struct page *page;
     struct cursor cursor;
+    uint64_t after; /* no job up to this ID can match */
     uint32_t looks;
     bool full; /* this call has done enough */
 };
@@ -32,6 +34,8 @@ static bool fits(const struct matching *m, const struct lane *lane)
 static int add(struct matching *m, const struct record *r)
 {
     struct op *op = m->op;
+    if (!job_batch_selects(op->match.batch, r->spec.batch))
+        return 0;
     if (!op->match.records)
         op->match.records = page_alloc(m->page, op->match.limit * sizeof(*r));
     if (!op->match.records)
@@ -50,6 +54,7 @@ static int match_band(struct matching *m, struct match_at *at)
     struct record r;
     bool ref;
     struct cursor *c = &m->cursor;
+    at->seq = at->seq > m->after ? at->seq : m->after;
     if (at->seq >= m->op->match.upto)
         return 0;
     int error = cursor_seek(c, key_ready(&k, at->lane, at->priority, at->seq + 1));
@@ -119,6 +124,7 @@ static int match_by_id(struct matching *m)
     struct key k;
     struct match_at *at = &m->op->match.at;
     struct cursor *c = &m->cursor;
+    at->seq = at->seq > m->after ? at->seq : m->after;
     if (at->seq >= m->op->match.upto)
         return 0;
     int error = cursor_seek(c, key_u64(&k, at->seq + 1));
@@ -155,7 +161,10 @@ int op_match(struct store *s, struct batch *b, struct op *op)
     op->match.records = NULL;
     op->match.count = 0;
     op->match.at = op->match.from;
-    int error = op->match.from.by_id ? 0 : walk(&m, TABLE_READY, match_lanes);
+    int error = flow_flush(s);
+    error = error ? error : members_begin(s, op->match.batch, &m.after);
+    if (!error && !op->match.from.by_id)
+        error = walk(&m, TABLE_READY, match_lanes);
     /* Never returns jobs of both halves in one call, since those with a row by id cost more to
      * end. */
     bool turned = op->match.at.by_id && !op->match.from.by_id && op->match.count > 0;

@@ -39,7 +39,10 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
     if (!error)
         tell_last_attempt(ret);
-    return !error && ret->head.flags & JOB_BLOCKED ? view_add_group(s, page, ret) : error;
+    if (error || !(ret->head.flags & JOB_BLOCKED))
+        return error;
+    return ret->head.flags & JOB_AWAITS ? view_add_awaited(s, page, ret)
+                                        : view_add_group(s, page, ret);
 }
 
 /* ---- jobs by id ---- */

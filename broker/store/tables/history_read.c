@@ -189,7 +189,8 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
                                  .code = j->code,
                                  .message = j->message,
                                  .meta = spec.meta,
-                                 .group = spec.group_key};
+                                 .group = spec.group_key,
+                                 .batch = spec.batch};
     return 0;
 }
 

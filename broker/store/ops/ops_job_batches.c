@@ -1,0 +1,198 @@
+/* ops_job_batches.c: answers questions about batches of jobs, and about what a waiter waits for. */
+#include "broker/store/flow/flow.h"
+#include "broker/store/ops/view.h"
+#include "proto/base/compare.h"
+
+#define LOOK_MAX   20000      /* rows examined per call */
+#define PAGE_BYTES (4u << 20) /* after which a page takes no more */
+
+static int fill_view(struct store *s, struct page *page, struct slice name,
+                     const struct job_batch *batch, struct job_batch_view *ret)
+{
+    *ret = (struct job_batch_view){.name = page_copy(page, name), .batch = *batch};
+    ret->batch.queue = page_copy(page, batch->queue);
+    ret->batch.after = page_copy(page, batch->after);
+    bool copied = ret->name.len == name.len && ret->batch.queue.len == batch->queue.len &&
+                  ret->batch.after.len == batch->after.len;
+    return copied ? 0 : store_nomem(s);
+}
+
+int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
+{
+    struct job_batch batch, chosen = {0};
+    struct slice chosen_name = SLICE_EMPTY;
+    for (struct slice rest = job->spec.after; rest.len && !chosen.parked;) {
+        struct slice name = names_shift(&rest);
+        int error = job_batch_read(s, name, &batch);
+        if (error)
+            return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
+        bool waits = job_batch_judge(&batch, (enum run_if)job->spec.run_if) == WAITER_WAITS;
+        if (waits && (!chosen_name.len || batch.parked)) {
+            chosen = batch;
+            chosen_name = name;
+        }
+    }
+    if (!chosen_name.len) /* the sweep has not reached it yet */
+        return 0;
+    struct job_batch_view *view = page_alloc(page, sizeof *view);
+    job->awaited = view;
+    return view ? fill_view(s, page, chosen_name, &chosen, view) : store_nomem(s);
+}
+
+int members_begin(struct store *s, struct slice wanted, uint64_t *after)
+{
+    struct job_batch batch;
+    if (!job_batch_is_exact(wanted))
+        return 0;
+    int error = job_batch_read(s, wanted, &batch);
+    if (error)
+        *after = UINT64_MAX;
+    else if (*after < batch.number)
+        *after = batch.number - 1;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* ---- one batch ---- */
+
+/* The batch with this name, or op->result says why there is none for the asker. */
+static int read_named(struct store *s, struct op *op, struct slice name, struct job_batch *ret)
+{
+    int error = job_batch_read(s, name, ret);
+    if (error == MUSTER_ENOTFOUND)
+        op->result = error;
+    else if (!error && !access_covers(op->access, ret->queue))
+        op->result = MUSTER_EDENIED;
+    return op->result ? 0 : error;
+}
+
+/* Adds members in this state of OP_LIST, of which there are `count`. */
+static int add_holders(struct store *s, struct op *op, struct page *page, int state, uint64_t count)
+{
+    struct op found = {.type = OP_LIST, .access = op->access};
+    found.list.state = state;
+    found.list.search.batch = op->batches.name;
+    found.list.limit = (uint32_t)min_u64(count, HOLDERS_MAX - op->batches.holder_count);
+    int error = found.list.limit ? op_list(s, NULL, &found) : 0;
+    for (uint32_t i = 0; i < found.list.count && !error; i++) {
+        const struct job_view *job = &found.list.views[i];
+        struct batch_holder *to = &op->batches.holders[op->batches.holder_count++];
+        *to = (struct batch_holder){job->id, job->head.state, page_copy(page, job->queue),
+                                    page_copy(page, job->kind)};
+        error = to->queue.len && to->kind.len ? 0 : store_nomem(s);
+    }
+    blob_unref(found.memory);
+    return error;
+}
+
+static bool state_fits(const struct op *op, const struct job_batch *batch)
+{
+    return op->batches.state == BATCH_STATE_COUNT || op->batches.state == job_batch_state(batch);
+}
+
+static int find_one(struct store *s, struct op *op, struct page *page)
+{
+    struct job_batch batch;
+    int error = read_named(s, op, op->batches.name, &batch);
+    if (error || op->result || !state_fits(op, &batch))
+        return error;
+    op->batches.holders = page_alloc(page, HOLDERS_MAX * sizeof *op->batches.holders);
+    if (!op->batches.holders)
+        return store_nomem(s);
+    error = fill_view(s, page, op->batches.name, &batch, &op->batches.views[op->batches.count++]);
+    error = error ? error : add_holders(s, op, page, JOB_PARKED, batch.parked);
+    return error ? error : add_holders(s, op, page, LIST_PENDING, batch.pending);
+}
+
+/* ---- many ---- */
+
+static int walk(struct store *s, struct op *op, struct page *page)
+{
+    struct key from, name;
+    struct job_batch batch;
+    struct slice prefix = op->batches.name;
+    prefix.len -= prefix.len > 0; /* its star */
+    key_after(&from, op->batches.after); /* ends in NUL, which no name contains */
+    if (prefix.len && memcmp(from.bytes, prefix.data, min_u64(from.len, prefix.len)) < 0)
+        key_copy(&from, prefix);
+    for (uint32_t looks = 0;; looks++) {
+        int error = job_batch_first(s, key_slice(&from), 0, &name, &batch);
+        if (error || !job_batch_selects(op->batches.name, key_slice(&name)))
+            return error == MUSTER_ENOTFOUND ? 0 : error;
+        if (looks == LOOK_MAX || op->batches.count == op->batches.limit) {
+            op->batches.last = page_copy(page, slice_of(from.bytes, from.len - 1));
+            return op->batches.last.len ? 0 : store_nomem(s);
+        }
+        if (access_covers(op->access, batch.queue) && state_fits(op, &batch))
+            error = fill_view(s, page, key_slice(&name), &batch,
+                              &op->batches.views[op->batches.count++]);
+        if (error)
+            return error;
+        key_after(&from, key_slice(&name));
+    }
+}
+
+int op_batches(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct page *page = page_new();
+    size_t bytes = op->batches.limit * sizeof *op->batches.views;
+    op->result = 0;
+    op->batches.views = page ? page_alloc(page, bytes) : NULL;
+    op->batches.count = op->batches.holder_count = 0;
+    op->batches.last = SLICE_EMPTY;
+    int error = op->batches.views ? flow_flush(s) : store_nomem(s);
+    if (!error)
+        error = job_batch_is_exact(op->batches.name) ? find_one(s, op, page) : walk(s, op, page);
+    return page_answer(page, op, error);
+}
+
+int op_batch_totals(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    int error = flow_flush(s);
+    return error ? error : job_batch_totals(s, &op->batch_totals);
+}
+
+/* ---- results ---- */
+
+static int walk_results(struct store *s, struct op *op, struct page *page,
+                        const struct job_batch *batch)
+{
+    struct kept_result r;
+    uint64_t after = op->batch_results.after;
+    for (uint32_t looks = 0;; looks++, after = r.id) {
+        int error = job_batch_result(s, batch, after, &r);
+        if (error)
+            return error == MUSTER_ENOTFOUND ? 0 : error;
+        if (looks == LOOK_MAX || op->batch_results.count == op->batch_results.limit ||
+            page_used(page) >= PAGE_BYTES) {
+            op->batch_results.last = after;
+            return 0;
+        }
+        if (!access_covers(op->access, r.queue))
+            continue;
+        struct kept_result *to = &op->batch_results.rows[op->batch_results.count++];
+        *to = (struct kept_result){r.id, page_copy(page, r.queue), page_copy(page, r.result)};
+        if (to->queue.len != r.queue.len || to->result.len != r.result.len)
+            return store_nomem(s);
+    }
+}
+
+int op_batch_results(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct job_batch batch = {0};
+    struct page *page = page_new();
+    size_t bytes = op->batch_results.limit * sizeof *op->batch_results.rows;
+    op->result = 0;
+    op->batch_results.rows = page ? page_alloc(page, bytes) : NULL;
+    op->batch_results.count = 0;
+    op->batch_results.last = 0;
+    int error = op->batch_results.rows ? flow_flush(s) : store_nomem(s);
+    error = error ? error : read_named(s, op, op->batch_results.name, &batch);
+    if (!error && !op->result && batch.results_dropped)
+        op->result = MUSTER_EDISK_RESERVE;
+    if (!error && !op->result)
+        error = walk_results(s, op, page, &batch);
+    return page_answer(page, op, error);
+}
