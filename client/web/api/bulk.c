@@ -16,6 +16,7 @@
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
+#include "client/web/request/batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
@@ -42,7 +43,7 @@ struct entry {
     uint64_t at;
     uint32_t line;
     int16_t error;
-    uint8_t answered, duplicate;
+    bool answered : 1, duplicate : 1, member : 1; /* member: it has a number in `batches` */
 };
 
 /* Aligned, so that the address of an entry leads to its chunk. */
@@ -75,7 +76,10 @@ struct bulk {
     struct idempotency_keys keys;
     char key[KEY_MAX_BYTES + 1];
     bool temporary_keys;
-    bool watch_tokens;       /* only on request: they cost a quarter of the time */
+    bool watch_tokens;  /* only on request: they cost a quarter of the time */
+    struct buf batches; /* for watch tokens: submit_batch_number() of each member */
+    size_t told_batches;
+    struct batch_scope scope;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
 };
@@ -91,6 +95,7 @@ static void bulk_free(struct bulk *b)
     b->web->bulks.texts_bytes -= b->texts.len;
     buf_fini(&b->line);
     buf_fini(&b->texts);
+    buf_fini(&b->batches);
     idempotency_keys_fini(&b->keys);
     free(b);
 }
@@ -133,15 +138,15 @@ static void answer(struct bulk *b, struct entry *e, int error, const char *text)
 
 static size_t write_entry(const struct bulk *b, const struct entry *e, char to[ANSWER_BYTES])
 {
-    char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
+    char id[MUSTER_ID_TEXT_BYTES], watch[SUBMIT_TOKENS_BYTES];
     const char *duplicate = e->duplicate ? "true" : "false";
     if (!e->error) {
         muster_id_format(e->at, id);
-        if (!b->watch_tokens)
-            return (size_t)snprintf(to, ANSWER_BYTES, STORED "}\n", e->line, id, duplicate);
-        submit_watch_token(b->request, e->at, watch);
-        return (size_t)snprintf(to, ANSWER_BYTES, STORED ",\"watch_token\":\"%s\"}\n", e->line, id,
-                                duplicate, watch);
+        uint64_t batch = e->member ? slice_u64_at(buf_slice(&b->batches), b->told_batches) : 0;
+        *watch = '\0';
+        if (b->watch_tokens)
+            submit_watch_tokens(b->request, e->at, batch, watch);
+        return (size_t)snprintf(to, ANSWER_BYTES, STORED "%s}\n", e->line, id, duplicate, watch);
     }
     struct buf text, json;
     buf_init(&text, ANSWER_BYTES);
@@ -173,6 +178,7 @@ static bool next_answer(struct bulk *b)
         return false;
     b->text_sent = 0;
     b->text_len = write_entry(b, e->answered ? e : &lost, b->text);
+    b->told_batches += e->member;
     if (++b->told_count % CHUNK_ENTRIES == 0)
         b->told = b->told->next;
     return true;
@@ -221,6 +227,14 @@ static void add_key(struct bulk *b, struct new_job *job, char key[KEY_MAX_BYTES 
     *own = (struct job_value){key, strlen(key)};
 }
 
+static void note_batch(struct bulk *b, struct entry *e, const struct new_job *job)
+{
+    uint8_t bytes[sizeof(uint64_t)];
+    uint64_t number = submit_batch_number(b->request, job);
+    column_put_u64(bytes, 0, number);
+    e->member = number && !buf_append(&b->batches, bytes, sizeof bytes);
+}
+
 /* Submits the job of a line. MUSTER_EFULL: there was no room, and it is not counted yet. */
 static int take_job(struct bulk *b, struct slice text)
 {
@@ -234,6 +248,8 @@ static int take_job(struct bulk *b, struct slice text)
         return MUSTER_ENOMEM;
     if (!error && !token_scope_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
+    if (!error)
+        error = batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
     if (!error) {
         add_key(b, &line->job, key);
         line->job.temporary_key = b->temporary_keys;
@@ -242,6 +258,8 @@ static int take_job(struct bulk *b, struct slice text)
         error = submit_send(b->web, &line->job);
         b->open += !error;
     }
+    if (!error && b->watch_tokens)
+        note_batch(b, e, &line->job);
     if (error == MUSTER_EFULL)
         b->count--;
     else if (error)
@@ -410,6 +428,7 @@ static void on_end(struct request *r)
     struct bulk *b = r->state;
     pending_remove(&b->pending);
     list_remove(&b->queued.link);
+    batch_scope_fini(&b->scope);
     b->request = NULL;
     if (b->open == 0)
         bulk_free(b);
@@ -449,6 +468,7 @@ void web_bulk(struct request *r)
     b->queued.again = again;
     list_init(&b->queued.link);
     buf_init(&b->line, r->web->options.max_body);
+    buf_init(&b->batches, LINES_MAX * sizeof(uint64_t));
     buf_init(&b->texts, TEXTS_BYTES);
     (void)buf_append(&b->texts, "", 1);
     r->web->bulks.texts_bytes += b->texts.len;

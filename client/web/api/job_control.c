@@ -119,7 +119,7 @@ void web_delete(struct request *r)
 /* An order is carried out in slices, so that the brokers can serve others in between. */
 struct order {
     struct muster_filter filter;      /* borrows from the request */
-    const char *group_key;            /* the same; NULL: any */
+    const char *group_key, *batch;    /* the same; NULL: any */
     enum muster_parked_action action; /* 0: cancel */
     uint64_t count, running;
     struct ask slice; /* the current one */
@@ -185,19 +185,39 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
         o->action ? ask_parked_all(o->action, &o->filter) : ask_cancel_all(&o->filter, before);
     if (o->group_key) /* only cancelling has it */
         o->slice.request.cancel.group_key = slice_str(o->group_key);
+    ask_only_batch(&o->slice, o->batch);
     pending_ask(r, &o->slice, on_slice);
+}
+
+static void cancel_if_own(struct request *r, int error, muster_reply_t *reply)
+{
+    if (token_scope_batch(r, error, reply))
+        ask_slice(r, NULL);
+}
+
+/* Cancelling changes the batch itself, whatever the queue in the filter. */
+static void begin_order(struct request *r)
+{
+    const struct order *o = r->state;
+    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(o->batch)});
+    if (o->action || !o->batch || grant_is_whole(&r->grant))
+        ask_slice(r, NULL);
+    else if (strchr(o->batch, '*'))
+        (void)token_scope_all(r, "with a * this is an order for batches");
+    else
+        pending_ask(r, &a, cancel_if_own);
 }
 
 /* Orders for all jobs need an explicit parameter. */
 static void order_all(struct request *r, enum muster_parked_action action)
 {
     struct muster_filter filter = {0};
-    const char *group_key;
+    const char *group_key, *batch;
     bool all = false;
     if (job_control_by_id(r, action) || !param_filter(r, &filter) || !param_flag(r, "all", &all) ||
-        !param_group_key(r, "group_key", &group_key))
+        !param_group_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
         return;
-    if (!filter.queue && !filter.kind && !group_key && !all) {
+    if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
         return;
     }
@@ -208,10 +228,10 @@ static void order_all(struct request *r, enum muster_parked_action action)
         problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    *o = (struct order){.filter = filter, .group_key = group_key, .action = action};
+    *o = (struct order){.filter = filter, .group_key = group_key, .batch = batch, .action = action};
     r->state = o;
     r->on_end = order_free;
-    ask_slice(r, NULL);
+    begin_order(r);
 }
 
 void web_cancel_all(struct request *r)

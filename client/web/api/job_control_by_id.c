@@ -267,7 +267,7 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
         if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
             wire_raw(put_key(&line, keys[i]), value);
     }
-    for (enum job_option i = JOB_OPTION_FLOW; i < JOB_OPTIONS; i++) {
+    for (enum job_option i = JOB_OPTION_FLOW; i < JOB_OPTION_BATCHES; i++) {
         const char *key = job_option_rows[i].key;
         if (field_text(job, key).len || field_bool(job, key, false))
             wire_raw(put_key(&line, key), field_value(job, key));

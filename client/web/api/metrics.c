@@ -108,7 +108,11 @@ static void ask_broker(struct scrape *s, size_t broker)
 {
     const struct web *w = s->pending.request->web;
     struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->overdue.cursor.at};
-    struct ask asks[METRICS_ASKS] = {ask_stats(), ask_queues(), ask_workers(), ask_limits(),
+    struct ask asks[METRICS_ASKS] = {ask_stats(),
+                                     ask_queues(),
+                                     ask_workers(),
+                                     ask_limits(),
+                                     ask_batches(&(struct msg_batches){.totals = 1}),
                                      ask_first(&schedules)};
     size_t count = answerable(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;

@@ -16,6 +16,7 @@ enum of {
     OF_WORKERS,
     OF_QUEUE_LIMIT,
     OF_KIND_LIMIT,
+    OF_BATCHES,
     OF_SCHEDULES,
     OF_COUNT
 };
@@ -31,6 +32,7 @@ static const struct {
     [OF_WORKERS] = {METRICS_WORKERS, NULL, NULL},
     [OF_QUEUE_LIMIT] = {METRICS_LIMITS, "queue", "queue"},
     [OF_KIND_LIMIT] = {METRICS_LIMITS, "kind", "kind"},
+    [OF_BATCHES] = {METRICS_BATCHES, NULL, NULL},
     [OF_SCHEDULES] = {METRICS_SCHEDULES, NULL, NULL},
 };
 

@@ -10,6 +10,7 @@ enum metrics_ask {
     METRICS_QUEUES,
     METRICS_WORKERS,
     METRICS_LIMITS,
+    METRICS_BATCHES,
     METRICS_SCHEDULES, /* its body is a map made by metrics_overdue.h */
     METRICS_ASKS
 };

@@ -6,6 +6,7 @@
 #include "client/lib/client.h"
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
+#include "client/web/request/batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
@@ -17,9 +18,18 @@
 struct submit {
     struct pending pending;
     struct queued_submit queued;
+    struct batch_scope scope;
+    uint64_t batch;   /* submit_batch_number() */
     bool handed_over; /* to the client's handle */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
 };
+
+static void submit_free(struct submit *s)
+{
+    batch_scope_fini(&s->scope);
+    list_remove(&s->queued.link);
+    free(s);
+}
 
 static void add_location(struct request *r, uint64_t job)
 {
@@ -42,22 +52,34 @@ static void tell_refused(struct request *r, const struct muster_ack *ack)
         add_location(r, ack->id);
 }
 
-void submit_watch_token(const struct request *r, uint64_t job, char ret[SIGNED_TOKEN_TEXT_BYTES])
+uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
 {
-    grant_watch(&r->grant, job, (clock_wall_ms() + r->web->options.watch_ms) / 1000, ret);
+    const struct job_value *name = &job->options.values[JOB_OPTION_batch];
+    return name->text ? signed_token_batch(r->grant.token, slice_of(name->text, name->number)) : 0;
+}
+
+void submit_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
+                         char ret[SUBMIT_TOKENS_BYTES])
+{
+    char token[SIGNED_TOKEN_TEXT_BYTES];
+    uint64_t until_unix = (clock_wall_ms() + r->web->options.watch_ms) / 1000;
+    grant_watch(&r->grant, job, until_unix, token);
+    size_t used = (size_t)snprintf(ret, SUBMIT_TOKENS_BYTES, ",\"watch_token\":\"%s\"", token);
+    if (!batch)
+        return;
+    grant_watch(&r->grant, batch, until_unix, token);
+    (void)snprintf(ret + used, SUBMIT_TOKENS_BYTES - used, ",\"batch_watch_token\":\"%s\"", token);
 }
 
 /* Names contain no characters that need escaping in JSON. */
 static void tell_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
 {
-    char id[MUSTER_ID_TEXT_BYTES], watch[SIGNED_TOKEN_TEXT_BYTES];
+    char id[MUSTER_ID_TEXT_BYTES], watch[SUBMIT_TOKENS_BYTES];
     struct buf text;
     muster_id_format(ack->id, id);
-    submit_watch_token(r, ack->id, watch);
+    submit_watch_tokens(r, ack->id, s->batch, watch);
     buf_init(&text, 1024);
-    (void)buf_printf(&text,
-                     "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s,"
-                     "\"watch_token\":\"%s\"}\n",
+    (void)buf_printf(&text, "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s%s}\n",
                      id, s->kind, s->queue, ack->duplicate ? "true" : "false", watch);
     http_answer(r, ack->duplicate ? 200 : 201, "application/json", &text);
     add_location(r, ack->id);
@@ -72,7 +94,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
         tell_refused(r, ack);
     else if (r)
         tell_stored(r, s, ack);
-    free(s);
+    submit_free(s);
 }
 
 /* Withdraws the job if it was not sent yet; otherwise, it may still be stored. */
@@ -89,8 +111,7 @@ static void late(struct pending *p, int error)
     /* 504 would mean that it may have been stored */
     problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
             problem_text(error));
-    list_remove(&s->queued.link);
-    free(s);
+    submit_free(s);
 }
 
 int submit_send(struct web *w, struct new_job *job)
@@ -176,11 +197,14 @@ static bool send_job(struct submit *s, struct new_job *job)
 {
     struct request *r = s->pending.request;
     const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
+    char why[ACCESS_WHY_BYTES] = "";
     (void)snprintf(s->kind, sizeof s->kind, "%s", job->kind);
     (void)snprintf(s->queue, sizeof s->queue, "%.*s", (int)queue->number, queue->text);
     job->on_ack = on_ack;
     job->user = s;
-    int error = submit_send(r->web, job);
+    s->batch = submit_batch_number(r, job);
+    int error = batch_scope_check(&s->scope, r, job, why, sizeof why);
+    error = error ? error : submit_send(r->web, job);
     if (error == MUSTER_EFULL) {
         submit_queue_wait(r->web, &s->queued);
         return false;
@@ -188,7 +212,7 @@ static bool send_job(struct submit *s, struct new_job *job)
     list_remove(&s->queued.link);
     s->handed_over = !error;
     if (error)
-        on_ack(s, &(struct muster_ack){.error = error, .text = err_text(error)});
+        on_ack(s, &(struct muster_ack){.error = error, .text = *why ? why : err_text(error)});
     return true;
 }
 
@@ -220,8 +244,7 @@ static bool again(struct queued_submit *waiting)
     if (read_job(r))
         return send_job(s, &r->web->line.job);
     pending_remove(&s->pending);
-    list_remove(&s->queued.link);
-    free(s);
+    submit_free(s);
     return true;
 }
 

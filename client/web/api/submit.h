@@ -9,6 +9,8 @@
 struct request;
 struct web;
 
+#define SUBMIT_TOKENS_BYTES (2 * SIGNED_TOKEN_TEXT_BYTES + 48)
+
 /* For a job that was submitted but not acknowledged: MUSTER_ETIMEOUT, whatever the reason. */
 #define SUBMIT_UNSURE                                                                              \
     "the job may have been stored; with an idempotency key it is safe to repeat the request"
@@ -25,7 +27,11 @@ bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
 /* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
  * W3C Trace Context. Borrows from the request. */
 struct new_job submit_template(const struct request *r);
-/* The watch token for a job that this request has submitted. */
-void submit_watch_token(const struct request *r, uint64_t job, char ret[SIGNED_TOKEN_TEXT_BYTES]);
+/* What stands for the job's batch in a watch token; 0 if it has none. */
+uint64_t submit_batch_number(const struct request *r, const struct new_job *job);
+/* Writes the keys with the watch tokens for a job that this request has submitted, and for its
+ * batch unless that is 0, each after a comma. */
+void submit_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
+                         char ret[SUBMIT_TOKENS_BYTES]);
 
 #endif

@@ -149,7 +149,7 @@ static bool find_who(const struct access_rules *rules, const struct access_reque
     case SHOWN_ADDRESS:
         if (token_begins(r->token))
             return refuse(v, 401,
-                          "addresses are written into logs: only a job's watch token may stand "
+                          "addresses are written into logs: only a watch token may stand "
                           "there, others in \"Authorization: Bearer TOKEN\"");
         return take_pass(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case SHOWN_COOKIE:
@@ -196,9 +196,11 @@ static bool check_role(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
-        return refuse(v, 403, "a watch token allows only reading one job and its events");
-    if (v->grant.job && r->job != v->grant.job)
-        return refuse(v, 403, "this watch token is for another job");
+        return refuse(v, 403,
+                      "a watch token allows only reading one job and its events, or one batch");
+    if (v->grant.job &&
+        v->grant.job != (r->batch.len ? signed_token_batch(token, r->batch) : r->job))
+        return refuse(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
     if (rights[r->right].roles[token->role])

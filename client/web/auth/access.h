@@ -43,8 +43,8 @@ struct access_request {
     bool changes; /* the method is neither GET nor HEAD */
     enum right right;
     enum access_subject about;
-    struct slice queue, schedule; /* named by the request */
-    uint64_t job;                 /* the job that it refers to, or 0 */
+    struct slice queue, schedule, batch; /* named by the request */
+    uint64_t job;                        /* the job that it refers to, or 0 */
 };
 
 struct access_verdict {

@@ -6,7 +6,7 @@
 
 struct grant {
     struct token *token; /* a reference; NULL: none */
-    uint64_t job;        /* for a watch token: the only job that it reaches; otherwise 0 */
+    uint64_t job;        /* for a watch token: as in struct signed_token; otherwise 0 */
     uint64_t until_unix; /* seconds; 0: as long as the token is valid */
 };
 

@@ -22,6 +22,14 @@ static void seal(const struct token *by, enum signed_token_kind kind, const uint
     (void)crypto_generichash(ret, ALL_BYTES - SEAL_AT, said, sizeof said, by->key, sizeof by->key);
 }
 
+uint64_t signed_token_batch(const struct token *by, struct slice name)
+{
+    /* Another length than a seal's makes it another function. */
+    uint8_t hash[crypto_generichash_BYTES_MIN];
+    (void)crypto_generichash(hash, sizeof hash, name.data, name.len, by->key, sizeof by->key);
+    return slice_u64_at(slice_of(hash, sizeof hash), 0) | 1;
+}
+
 void signed_token_write(const struct token *by, enum signed_token_kind kind,
                         const struct signed_token *pass, char ret[SIGNED_TOKEN_TEXT_BYTES])
 {

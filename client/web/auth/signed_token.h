@@ -1,6 +1,6 @@
 /* signed_token.h: credentials that are signed with a token's key and stored nowhere: watch tokens
- * for a single job, meant for the page of the job's owner, and browser sessions. They expire, and
- * become invalid when the token that signed them is revoked. */
+ * for a single job or batch, meant for the page of its owner, and browser sessions. They expire,
+ * and become invalid when the token that signed them is revoked. */
 #ifndef CLIENT_WEB_AUTH_SIGNED_TOKEN_H
 #define CLIENT_WEB_AUTH_SIGNED_TOKEN_H
 
@@ -12,10 +12,13 @@
 enum signed_token_kind { SIGNED_TOKEN_WATCH = 'w', SIGNED_TOKEN_SESSION = 's' };
 
 struct signed_token {
-    uint64_t job;        /* 0 for sessions */
+    uint64_t job;        /* its ID, or signed_token_batch(); 0 for sessions */
     uint64_t until_unix; /* in seconds */
 };
 
+/* The number that stands for a batch in watch tokens; never 0. It depends on the signer's key, so
+ * nobody can find a name that has the number of another batch or of a job. */
+uint64_t signed_token_batch(const struct token *by, struct slice name);
 void signed_token_write(const struct token *by, enum signed_token_kind kind,
                         const struct signed_token *pass, char ret[SIGNED_TOKEN_TEXT_BYTES]);
 /* Returns the token that signed it, and its content; NULL if it was none of ours. The caller must

@@ -8,6 +8,7 @@
 #include "client/web/http/problem.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
+#include "proto/model/access.h"
 #include "proto/model/job_state.h"
 #include "proto/settings/setting_table.h"
 
@@ -93,10 +94,17 @@ bool param_time(struct request *r, const char *name, uint64_t *ret_unix_ms)
            refuse(r, name, text, "a time such as 2026-11-22T09:15:00Z");
 }
 
-static bool is_name(struct request *r, const char *name, const char **ret)
+bool param_name(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     return !*ret || name_valid(slice_str(*ret)) || refuse(r, name, *ret, NAME_RULE);
+}
+
+bool param_batch(struct request *r, const char *name, const char **ret)
+{
+    *ret = http_param(r, name);
+    return !*ret || access_pattern_valid(slice_str(*ret)) ||
+           refuse(r, name, *ret, NAME_RULE ", and may end with *");
 }
 
 bool param_group_key(struct request *r, const char *name, const char **ret)
@@ -116,5 +124,5 @@ bool param_filter(struct request *r, struct muster_filter *ret)
         return refuse(r, "state", ret->state,
                       "scheduled, ready, running, completed, cancelled, expired or parked (failed "
                       "for good)");
-    return is_name(r, "queue", &ret->queue) && is_name(r, "kind", &ret->kind);
+    return param_name(r, "queue", &ret->queue) && param_name(r, "kind", &ret->kind);
 }

@@ -23,6 +23,10 @@ bool param_flag(struct request *r, const char *name, bool *ret);
 bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint64_t *ret_ms);
 /* A time such as 2026-11-22T09:15:00Z; unchanged if missing. */
 bool param_time(struct request *r, const char *name, uint64_t *ret_unix_ms);
+/* A name such as a queue's; NULL if missing. */
+bool param_name(struct request *r, const char *name, const char **ret);
+/* The name of a batch, or its beginning and a *; NULL if missing. */
+bool param_batch(struct request *r, const char *name, const char **ret);
 /* The name of a group; NULL if missing. */
 bool param_group_key(struct request *r, const char *name, const char **ret);
 /* `state`, `queue` and `kind`. */

@@ -151,6 +151,8 @@ static void find_subject(const struct request *r, struct access_request *ret)
         ret->about = ABOUT_ITSELF;
     } else if (route_begins(r, "/v1/queues/")) {
         ret->queue = slice_str(r->name);
+    } else if (route_begins(r, "/v1/batches/")) {
+        ret->batch = slice_str(r->name);
     } else if (*r->name && job_id_parse(r->name, &ret->job)) {
         ret->job = 0;
     }

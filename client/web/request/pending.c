@@ -79,7 +79,8 @@ struct asked {
 
 static struct turns *turns_for(struct web *w, const struct ask *a)
 {
-    return a->request.type == MSG_LIST                      ? &w->turns[TURNS_PAGES]
+    return a->request.type == MSG_LIST || a->request.type == MSG_BATCH_RESULTS
+               ? &w->turns[TURNS_PAGES]
            : a->request.type == MSG_GET && a->id_count == 1 ? &w->turns[TURNS_JOBS]
                                                             : NULL;
 }

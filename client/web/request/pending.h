@@ -31,8 +31,8 @@ void pending_review(struct web *w);
 
 /* Asks, and calls `then` with the answer; that function answers the request or asks again. The
  * reply is destroyed afterwards. An error may come with or without a reply; pass both to
- * pending_problem(). A request can only ask one question at a time. What a LIST borrows must stay
- * valid until the answer, since the question may have to wait. */
+ * pending_problem(). A request can only ask one question at a time. What a LIST or BATCH_RESULTS
+ * borrows must stay valid until the answer, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
 /* Answers with the error of a question. `about` says what it referred to, or is "". */

@@ -32,6 +32,22 @@ bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *
     return false;
 }
 
+/* A watch token reaches no further than its signer: the name may be another queue's by now. */
+bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply)
+{
+    char why[ACCESS_WHY_BYTES];
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return false;
+    }
+    if (access_covers(&r->grant.token->queues, field_text(field_first(reply), "queue")))
+        return true;
+    (void)snprintf(why, sizeof why, "this token is not for the queue of this batch");
+    admission_refused(r, why);
+    problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
 bool token_scope_queue(struct request *r, const char *queue)
 {
     char why[ACCESS_WHY_BYTES];
@@ -104,18 +120,42 @@ void token_scope_answer(struct request *r, int error, muster_reply_t *reply)
 
 /* ---- watch tokens ---- */
 
-void token_scope_watched(struct slice job, struct buf *to)
+static void put_only(struct slice from, const char *const *keys, size_t count, struct buf *to)
 {
-    static const char *const keys[] = {"id",         "kind",        "state",
-                                       "progress",   "created_at",  "run_at",
-                                       "started_at", "finished_at", "result"};
     struct map_writer map = wire_map_begin(to);
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        struct slice value = field_value(job, keys[i]);
+    for (size_t i = 0; i < count; i++) {
+        struct slice value = field_value(from, keys[i]);
         if (value.len)
             wire_raw(put_key(&map, keys[i]), value);
         else
             wire_nil(put_key(&map, keys[i]));
     }
     wire_map_end(&map);
+}
+
+void token_scope_watched(struct slice job, struct buf *to)
+{
+    static const char *const keys[] = {"id",         "kind",        "state",
+                                       "progress",   "created_at",  "run_at",
+                                       "started_at", "finished_at", "result"};
+    put_only(job, keys, sizeof keys / sizeof *keys, to);
+}
+
+void token_scope_show_batch(const struct request *r, struct slice batch, struct buf *to)
+{
+    static const char *const keys[] = {"name",   "state",     "members", "pending",
+                                       "parked", "completed", "lost"};
+    struct field_list pairs = field_pairs_of(batch);
+    if (r->grant.job) {
+        put_only(batch, keys, sizeof keys / sizeof *keys, to);
+        return;
+    }
+    wire_map(to, pairs.count);
+    for (struct slice key, value; field_pair_next(&pairs, &key, &value);) {
+        wire_str(to, key);
+        if (slice_is(key, "held_by"))
+            token_scope_list(r, value, to);
+        else
+            wire_raw(to, value);
+    }
 }

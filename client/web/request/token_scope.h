@@ -9,6 +9,8 @@
 
 /* Whether a job from a reply exists and is in one of the token's queues. */
 bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply);
+/* The same for the answer to a question about one batch. */
+bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply);
 /* For a queue that the body names. */
 bool token_scope_queue(struct request *r, const char *queue);
 /* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
@@ -23,5 +25,7 @@ void token_scope_list(const struct request *r, struct slice array, struct buf *t
 void token_scope_answer(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */
 void token_scope_watched(struct slice job, struct buf *to);
+/* Appends a batch's map with what the token may see of it. */
+void token_scope_show_batch(const struct request *r, struct slice batch, struct buf *to);
 
 #endif

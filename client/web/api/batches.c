@@ -1,0 +1,142 @@
+/* batches.c: lists batches, returns one or waits for its end, and returns its results. */
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/http/params.h"
+#include "client/web/request/pending.h"
+#include "client/web/request/token_scope.h"
+#include "client/web/routes.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/wire/map_writer.h"
+
+#define POLL_MS 200 /* the broker holds no answer about a batch */
+
+/* {KEY: [...], "next": NEXT}: `next` continues the list as `after`, or is null. */
+static void tell_page(struct request *r, const char *key, const muster_reply_t *reply,
+                      const char *next)
+{
+    struct buf out;
+    buf_init(&out, reply_body(reply).len + NAME_MAX_BYTES + 64);
+    struct map_writer map = wire_map_begin(&out);
+    token_scope_list(r, reply_body(reply), put_key(&map, key));
+    put_cstr(&map, "next", reply->more ? next : NULL);
+    wire_map_end(&map);
+    answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
+}
+
+/* ---- many ---- */
+
+static void tell_batches(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error)
+        pending_problem(r, error, reply, "");
+    else
+        tell_page(r, "batches", reply, reply->after_name);
+}
+
+void web_batches(struct request *r)
+{
+    const char *name, *after;
+    uint64_t limit = LIST_DEFAULT;
+    if (!param_batch(r, "name", &name) || !param_name(r, "after", &after) ||
+        !param_number(r, "limit", 1, LIST_MAX, &limit))
+        return;
+    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(name),
+                                                     .after = slice_str(after),
+                                                     .state = slice_str(http_param(r, "state")),
+                                                     .limit = limit});
+    pending_ask(r, &a, tell_batches);
+}
+
+/* ---- one ---- */
+
+static void ask_batch(struct request *r, pending_reply_fn *then)
+{
+    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(r->name)});
+    pending_ask(r, &a, then);
+}
+
+struct waiting {
+    struct pending pause;
+    uint64_t until_ms;
+};
+
+static void on_batch(struct request *r, int error, muster_reply_t *reply)
+{
+    struct waiting *w = r->state;
+    struct slice batch = field_first(reply), state = field_text(batch, "state");
+    struct buf shown;
+    if (!token_scope_batch(r, error, reply))
+        return;
+    if ((slice_is(state, "open") || slice_is(state, "running")) && clock_ms() < w->until_ms) {
+        pending_add(&w->pause, r, POLL_MS);
+        w->pause.until_ms = clock_ms() + POLL_MS;
+        return;
+    }
+    buf_init(&shown, batch.len + 256);
+    token_scope_show_batch(r, batch, &shown);
+    answer_value(r, 200, buf_slice(&shown));
+    buf_fini(&shown);
+}
+
+static void after_pause(struct pending *p, int error)
+{
+    if (error)
+        pending_problem(p->request, error, NULL, "");
+    else
+        ask_batch(p->request, on_batch);
+}
+
+static void waiting_free(struct request *r)
+{
+    free(r->state);
+}
+
+/* With `wait`, answers when the batch is neither open nor running, or when that time is over. */
+void web_batch(struct request *r)
+{
+    uint64_t wait_ms = 0;
+    if (!param_path_name(r, "a batch's name") ||
+        !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
+        return;
+    struct waiting *w = r->state = malloc(sizeof *w);
+    if (!w) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    *w = (struct waiting){.pause.late = after_pause, .until_ms = clock_ms() + wait_ms};
+    r->on_end = waiting_free;
+    ask_batch(r, on_batch);
+}
+
+/* ---- its results ---- */
+
+static void tell_results(struct request *r, int error, muster_reply_t *reply)
+{
+    char next[MUSTER_ID_TEXT_BYTES];
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return;
+    }
+    muster_id_format(reply->after, next);
+    tell_page(r, "results", reply, next);
+}
+
+static void ask_results(struct request *r, int error, muster_reply_t *reply)
+{
+    uint64_t limit = LIST_DEFAULT, after = 0;
+    const char *text = http_param(r, "after");
+    if (!token_scope_batch(r, error, reply) || !param_number(r, "limit", 1, LIST_MAX, &limit) ||
+        (text && !param_id(r, "after", text, &after)))
+        return;
+    struct ask a = ask_batch_results(r->name, after, (uint32_t)limit);
+    pending_ask(r, &a, tell_results);
+}
+
+void web_batch_results(struct request *r)
+{
+    if (param_path_name(r, "a batch's name"))
+        ask_batch(r, ask_results);
+}

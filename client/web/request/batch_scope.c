@@ -1,0 +1,62 @@
+/* batch_scope.c: asks for the queue of each batch that a job names, one after the other. */
+#include "client/web/request/batch_scope.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/request/admission.h"
+#include "client/web/web.h"
+#include "proto/base/text/words.h"
+#include "proto/model/batch_names.h"
+
+#define NAMES_BYTES (NAME_MAX_BYTES + AFTER_MAX_BYTES + 2)
+
+void batch_scope_fini(struct batch_scope *s)
+{
+    if (s->question)
+        (void)client_stop_asking(s->request->web->client, s->question);
+    free(s->names);
+    *s = (struct batch_scope){0};
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct batch_scope *s = user;
+    s->question = NULL;
+    s->error = error == MUSTER_ENOTFOUND ? 0 : error;
+    if (!error && !grant_reaches(&s->request->grant, field_text(field_first(reply), "queue")))
+        s->error = MUSTER_EDENIED;
+    muster_reply_destroy(&reply);
+}
+
+int batch_scope_check(struct batch_scope *s, const struct request *r, const struct new_job *job,
+                      char *why, size_t why_size)
+{
+    const struct job_value *batch = &job->options.values[JOB_OPTION_batch],
+                           *after = &job->options.values[JOB_OPTION_after];
+    char names[NAMES_BYTES];
+    if ((!batch->text && !after->text) || grant_is_whole(&r->grant))
+        return 0;
+    (void)snprintf(names, sizeof names, "%.*s,%.*s", (int)batch->number,
+                   batch->text ? batch->text : "", (int)after->number,
+                   after->text ? after->text : "");
+    if (!s->names || strcmp(names, s->names) != 0) {
+        batch_scope_fini(s);
+        s->request = r;
+        s->unseen = s->names = strdup(names);
+        s->error = s->names ? 0 : MUSTER_ENOMEM;
+    }
+    for (struct slice name; !s->question && !s->error && item_take(&s->unseen, &name);) {
+        struct ask a = ask_batches(&(struct msg_batches){.name = name});
+        if (name.len)
+            s->error = client_question(r->web->client, &a, on_answer, s, &s->question);
+    }
+    if (s->error == MUSTER_EDENIED) {
+        (void)snprintf(why, why_size,
+                       "the job names a batch of a queue that the token %s is not for",
+                       grant_name(&r->grant));
+        admission_refused(r, why);
+    }
+    return s->question ? MUSTER_EFULL : s->error;
+}

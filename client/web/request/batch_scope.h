@@ -1,0 +1,26 @@
+/* batch_scope.h: keeps tokens that are limited to queues from joining or sealing the batches of
+ * other queues. The broker cannot do that, since it only knows the key of muster web. */
+#ifndef CLIENT_WEB_REQUEST_BATCH_SCOPE_H
+#define CLIENT_WEB_REQUEST_BATCH_SCOPE_H
+
+#include "client/lib/new_job.h"
+#include "client/lib/question.h"
+#include "client/web/http/http.h"
+
+/* Starts as zeros. It remembers the last job's batches, so that their members need one question. */
+struct batch_scope {
+    const struct request *request;
+    struct question *question;
+    char *names;        /* with commas */
+    const char *unseen; /* the rest of them; NULL: none */
+    int error;          /* of the last answer */
+};
+
+/* Returns 0 if the job may be submitted. MUSTER_EFULL: the broker is being asked, so wait as for
+ * room (submit_queue.h). MUSTER_EDENIED comes with `why`. */
+int batch_scope_check(struct batch_scope *s, const struct request *r, const struct new_job *job,
+                      char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Call before the request ends. */
+void batch_scope_fini(struct batch_scope *s);
+
+#endif
