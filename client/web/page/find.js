@@ -11,7 +11,8 @@ export const STATES =
     ["parked", "running", "ready", "blocked", "scheduled", "completed", "cancelled", "expired"];
 const HINTS = 8;
 const ID = /^[0-9a-hjkmnp-tv-z]{13}$/i;
-const KEYS = /** @type {const} */ (["state", "queue", "kind", "group", "since", "until", "ended"]);
+const KEYS = /** @type {const} */ (
+    ["state", "queue", "kind", "group", "batch", "since", "until", "ended"]);
 /** A group's name is any text, so it may be written as a string of JSON. */
 const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
 

@@ -35,7 +35,7 @@ function Live() {
 
 /** @param {{view: string}} $ */
 function Top({ view }) {
-    const current = { job: "jobs", queue: "" }[view] ?? view;
+    const current = { job: "jobs", batch: "batches", queue: "" }[view] ?? view;
     return html`<header>
         <a class="brand" href=${link("")}>${MARK}muster</a>
         <nav aria-label="Pages">${VIEWS.map(([name, title]) => html`
@@ -84,7 +84,7 @@ function Bottom({ keys }) {
 function useFocus() {
     const main = useRef(/** @type {HTMLElement | null} */ (null));
     const first = useRef(true);
-    const { view, params } = route(), place = `${view} ${params.get("id")}`;
+    const { view, params } = route(), place = `${view} ${params.get("id") ?? params.get("name")}`;
     useEffect(() => {
         const { activeElement: at } = document;
         if (!first.current && !at?.closest(".find")) main.current?.focus({ preventScroll: true });

@@ -3,9 +3,10 @@
 import { get, path, post } from "./api.js";
 import { Again, asCommand, keptArgs } from "./again.js";
 import { Attempts, Log } from "./attempts.js";
+import { BatchLink } from "./batches.js";
 import { useFollowed } from "./follow.js";
 import { GroupLink } from "./limits.js";
-import { Act, brief, Copy, Head, html, pretty, visible, Waiting } from "./parts.js";
+import { Act, brief, Copy, Head, html, pretty, Terms, visible, Waiting } from "./parts.js";
 import { useOrders } from "./audit.js";
 import { go, link, route } from "./router.js";
 import { may, useGet, useRead } from "./store.js";
@@ -125,6 +126,9 @@ function Facts({ job }) {
             ${job.queue}</a>, priority ${job.priority}`],
         ["Group", job.group_key && html`<${GroupLink} queue=${job.queue} group=${job.group_key} />${
             job.ordered && ", in order"}${job.skip_parked && ", skipped if parked"}`],
+        ["Batch", job.batch && html`<${BatchLink} name=${job.batch} />`],
+        ["After", job.after && html`${job.after.map(name => html`<${BatchLink} name=${name} />, `)
+            }if ${job.run_if}`],
         ["Unique key", job.unique_key && `${visible(job.unique_key)}, until ${job.unique_until}`],
         ["Debounce", job.debounce &&
             `${job.debounce}${job.debounce_max ? `, at most ${job.debounce_max}` : ""}`],
@@ -149,8 +153,7 @@ function Facts({ job }) {
     ]);
     return html`<div class="head"><h2>Job</h2>
             <a href=${`v1/${path("jobs", job.id)}`} target="_blank">JSON</a></div>
-        <dl>${rows.filter(([, value]) => value).map(([name, value]) =>
-            html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
+        <${Terms} rows=${rows} />`;
 }
 
 /** What to do with one that has failed for good. @param {{job: Job}} $ */

@@ -26,9 +26,10 @@ const at = (word, time) => time && `${word} ${
     /^[a-z]+$/.test(time) ? time : when(timeOf(time) ?? "", true)}`;
 
 /** "parked email.send jobs in mail since yesterday" @param {import("./find.js").Filter} filter */
-const named = ({ state, kind, queue, group, words, since, until, ended }, one = false) => [
+const named = ({ state, kind, queue, group, batch, words, since, until, ended }, one = false) => [
     state, kind, one ? "job" : "jobs", group && `of group ${visible(group)}`,
-    queue && `in ${queue}`, words.length && `with ${words.join(" and ")}`, at("since", since),
+    batch && `of batch ${batch}`, queue && `in ${queue}`,
+    words.length && `with ${words.join(" and ")}`, at("since", since),
     at("ended since", ended), at("until", until)].filter(Boolean).join(" ");
 
 /** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
@@ -45,7 +46,7 @@ function title(filter, page, all) {
  * @param {import("./find.js").Filter} filter @param {string | undefined} state
  * @param {Queue[] | null} queues */
 const total = (filter, state, queues) => !queues || filter.kind || filter.group ||
-    isSought(filter) || !state || !COUNTED.includes(state) ? null : queues
+    filter.batch || isSought(filter) || !state || !COUNTED.includes(state) ? null : queues
     .filter(one => !filter.queue || one.queue === filter.queue)
     .reduce((all, one) => all + (one[/** @type {"blocked"} */ (state)] ?? 0), 0);
 
@@ -126,20 +127,20 @@ const WHOLE = { parked: [["retry", "Retry"], ["delete", "Delete"]],
     scheduled: [["cancel", "Cancel"]] };
 
 /** Whether an order can name exactly the jobs of the list: only cancelling knows groups, and it
- * takes blocked jobs for scheduled ones.
+ * takes blocked jobs for scheduled ones; with a batch, it would cancel the batch itself.
  * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
 const isWhole = (filter, queues) => !isSought(filter) && (filter.state ?? "") in WHOLE &&
-    (filter.state === "parked" ? !filter.group : filter.state !== "scheduled" ||
-        total({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
+    (filter.state === "parked" ? !filter.group : !filter.batch && (filter.state !== "scheduled" ||
+        total({ queue: filter.queue, words: [] }, "blocked", queues) === 0));
 
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
  *          restart: () => void}} $ */
 function Whole({ filter, all, clear, restart }) {
-    const { state = "", kind, queue, group } = filter, [told, setTold] = useState("");
+    const { state = "", kind, queue, group, batch } = filter, [told, setTold] = useState("");
     const run = (/** @type {"retry" | "cancel" | "delete"} */ what) => async () => {
         const done = DONE[what], answer = await post(`jobs/${what}`, { kind, queue,
             all: kind || queue ? null : true, state: what === "delete" ? null : state,
-            group_key: group });
+            group_key: group, batch });
         setTold(`${count(answer[done])} ${done}`);
         restart();
     };
@@ -223,6 +224,9 @@ function List({ q }) {
                 Show ${count(newer.length)} newer</button>`}
         ${filter.queue && html`<a href=${link("queue", { name: filter.queue })}>Queue ${
             filter.queue}</a>`}
+        ${filter.batch && html`<a href=${filter.batch.endsWith("*")
+            ? link("batches", { q: filter.batch }) : link("batch", { name: filter.batch })}>Batch ${
+            filter.batch}</a>`}
         ${may("submit") && html`<button aria-expanded=${asks} onClick=${() => setAsks(!asks)}>
             New job…</button>`}<//>
         ${asks && html`<${NewJob} queue=${filter.queue} group=${filter.group}

@@ -6,8 +6,8 @@ import { hold } from "./store.js";
 import { useLayoutEffect, useState } from "./vendor/hooks.js";
 
 export const VIEWS = [
-    ["", "Home", "h"], ["jobs", "Jobs", "j"], ["errors", "Errors", "e"],
-    ["workers", "Workers", "w"], ["schedules", "Schedules", "s"]];
+    ["", "Home", "h"], ["jobs", "Jobs", "j"], ["batches", "Batches", "b"],
+    ["errors", "Errors", "e"], ["workers", "Workers", "w"], ["schedules", "Schedules", "s"]];
 
 const KEYS = [
     ["/", "find a job"], ["n", "next row"], ["p", "previous row"], ["Enter", "open it"],

@@ -12,6 +12,8 @@ import { render } from "./vendor/preact.js";
 const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
     jobs: async () => (await import("./jobs.js")).Jobs,
     job: async () => (await import("./job.js")).JobPage,
+    batches: async () => (await import("./batches.js")).Batches,
+    batch: async () => (await import("./batch.js")).BatchPage,
     queue: async () => (await import("./queue.js")).QueuePage,
     errors: async () => (await import("./errors.js")).Errors,
     workers: async () => (await import("./workers.js")).Workers,

@@ -140,12 +140,17 @@ export const Field = ({ name, label, value, set, words = [], hint, at }) => html
     <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
     </label>`;
 
-/** What is typed is in the address. @param {{view: string, value: string, by: string}} $ */
-export const Filter = ({ view, value, by }) => html`<form class="ask" role="search"
+/** Those without a value are left out. @param {{rows: [string, any][]}} $ */
+export const Terms = ({ rows }) => html`<dl>${rows.filter(([, value]) => value)
+    .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
+
+/** What is typed is in the address, beside the parameters in `keep`.
+ * @param {{view: string, value: string, by: string, keep?: Record<string, string>}} $ */
+export const Filter = ({ view, value, by, keep }) => html`<form class="ask" role="search"
         onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
     <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
         onInput=${(/** @type {any} */ event) =>
-            go(link(view, { q: event.target.value }), true)} /></form>`;
+            go(link(view, { q: event.target.value, ...keep }), true)} /></form>`;
 
 // ---- what users wrote ----
 

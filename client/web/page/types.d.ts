@@ -58,6 +58,9 @@ interface Job {
     unique_until?: "started" | "ended" | null;
     debounce?: string | null;
     debounce_max?: string | null;
+    batch?: string | null;
+    after?: string[] | null;
+    run_if?: "completed" | "ended" | "failed" | null;
     blocked?: boolean;
     waits: { reason: string; text: string; job?: string | null } | null;
     stopping: boolean;
@@ -70,6 +73,21 @@ interface Jobs {
     jobs: Job[];
     next: string | null;
     looked_to: string | null;
+}
+
+interface Member { id: string; kind: string; state: State }
+
+interface Batch extends Record<"members" | "pending" | "parked" | "completed" | "lost" | "waiters"
+        | "results" | "results_dropped", number> {
+    name: string;
+    queue: string;
+    state: "open" | "running" | "parked" | "failed" | "completed";
+    cancelled: boolean;
+    after: string[];
+    created_at: string;
+    sealed_at: string | null;
+    ended_at: string | null;
+    held_by?: Member[];
 }
 
 interface Times {

@@ -9,10 +9,11 @@ import { counted, when } from "./text.js";
 /** Shown as what they wait for; with other reasons a job is "ready" to whoever reads a list. */
 const REASONS = ["scheduled", "retry", "paused", "no_worker", "drained", "cannot_start"];
 
-/** Behind "KIND is waiting: ", for jobs that a limit or their group holds back. */
+/** Behind "KIND is waiting: ", for jobs that a limit, their group or a batch holds back. */
 const HELD = /** @type {Record<string, string>} */ ({
     limit: "a limit is reached", rate: "a rate limit applies", hold: "a hold is in place",
-    turn: "its group is waiting for its turn", group: "another job of its group goes first" });
+    turn: "its group is waiting for its turn", group: "another job of its group goes first",
+    batch: "an earlier batch has to end first" });
 
 /** The word for a job's state, and its shape. @param {Job} job */
 export const stateOf = job => job.blocked ? "blocked"
@@ -117,10 +118,12 @@ function HeldBack({ job }) {
     const { reason, text = "", job: other } = job.waits ?? {};
     return html`<${Advice} title="Why it is waiting">
         <p>${visible(text.charAt(0).toUpperCase() + text.slice(1))}.</p>
-        <p>${other && html`<a class="button" href=${link("job", { id: other })}>${
+        ${reason === "batch" ? html`<p>${job.after?.map(name => html`<a class="button"
+            href=${link("batch", { name })}>View ${name}</a> `)}</p>`
+        : html`<p>${other && html`<a class="button" href=${link("job", { id: other })}>${
             reason === "hold" ? "View the job that set the hold" : "View the job ahead"}</a> `}
             <a class="button" href=${link("queue", { name: job.queue })}>
-                Limits and groups of ${job.queue}</a></p><//>`;
+                Limits and groups of ${job.queue}</a></p>`}<//>`;
 }
 
 /** @param {{job: Job}} $ */

@@ -1,0 +1,97 @@
+// One batch: how far it is, who holds it up, and the steps around it.
+
+import { path, post } from "./api.js";
+import { Bar, counts, useLeft } from "./batches.js";
+import { Act, brief, Head, html, onEscape, Terms, Waiting } from "./parts.js";
+import { link, route } from "./router.js";
+import { Steps } from "./steps.js";
+import { may, seesAll, useGet } from "./store.js";
+import { count, counted, exactly, howFar, span } from "./text.js";
+import { stateOf, waitsFor } from "./waits.js";
+import { useState } from "./vendor/hooks.js";
+
+/** @param {Batch} batch @param {number | null} left */
+function title({ name, state, cancelled, parked, pending, created_at, ended_at }, left) {
+    if (cancelled) return `${name} was cancelled`;
+    switch (state) {
+    case "open": return `${name} is open, with ${counted(pending, "job")} to go`;
+    case "running": return `${name} is running, ${
+        left ? `about ${span(left)}` : counted(pending, "job")} left`;
+    case "parked": return `${name} is held up by ${counted(parked, "parked job")}`;
+    case "failed": return `${name} has failed`;
+    default: return `${name} completed in ${
+        span(Date.parse(ended_at ?? created_at) - Date.parse(created_at))}`;
+    }
+}
+
+/** @param {{member: Member}} $ */
+function Holder({ member }) {
+    const job = /** @type {Job | null} */ (useGet(path("jobs", member.id), {}, 5000).data);
+    const state = job?.state === member.state ? stateOf(job) : member.state;
+    const why = !job ? "" : job.state === "running" ? howFar(job.progress) || `on ${job.worker}`
+        : job.error && ["parked", "retry"].includes(state) ? job.error.message || job.error.code
+        : job.waits ? waitsFor(job) : "";
+    return html`<tr><td data-state=${state}>${state.replace("_", " ")}</td>
+        <th scope="row"><a href=${link("job", { id: member.id })}>${member.kind}</a></th>
+        <td class="cut fill"><small>${brief(why)}</small></td>
+        <td class="wide"><code>${member.id}</code></td></tr>`;
+}
+
+/** @param {{batch: Batch}} $ */
+function HeldBy({ batch: { held_by: members = [], pending, parked } }) {
+    return members.length > 0 && html`<div class="head"><h2>Who holds it up</h2>${
+            members.length < pending + parked &&
+            html`<small>${members.length} of ${count(pending + parked)}</small>`}</div>
+        <table class="stack" aria-label="Who holds it up"><tbody>${members.map(member =>
+            html`<${Holder} key=${member.id} member=${member} />`)}</tbody></table>`;
+}
+
+/** @param {{batch: Batch}} $ */
+const About = ({ batch }) => html`<div class="head"><h2>Batch</h2>
+        <a href=${`v1/${path("batches", batch.name)}`} target="_blank">JSON</a></div>
+    <${Terms} rows=${[
+        ["Members", html`<a href=${link("jobs", { q: `batch:${batch.name}` })}>${
+            counted(batch.members, "job")}</a>`],
+        ["Waiting for it", batch.waiters && counted(batch.waiters, "job")],
+        ["Queue", html`<a href=${link("queue", { name: batch.queue })}>${batch.queue}</a>`],
+        ["Begun", exactly(batch.created_at)],
+        ["Sealed", batch.sealed_at ? exactly(batch.sealed_at) : "when a job first waits for it"],
+        ["Ended", batch.ended_at && exactly(batch.ended_at)],
+        ["Results", batch.results_dropped
+            ? `${count(batch.results_dropped)} were not kept: the disk was full`
+            : batch.results && html`<a href=${`v1/${path("batches", batch.name, "results")}`}
+                target="_blank">${count(batch.results)} kept</a>`]]} />`;
+
+/** @param {{name: string}} $ */
+function One({ name }) {
+    const { data, error } = useGet(path("batches", name), {}, 1000);
+    const batch = /** @type {Batch | null} */ (data), left = useLeft(batch);
+    const [asks, setAsks] = useState(false);
+    if (error?.gone || !name)
+        return html`<${Head} title="Batch ${name} was not found" tab="No batch" />
+            <p>A batch is kept for a day after its last job has gone.${" "}
+                <a href=${link("batches")}>All batches</a></p>`;
+    if (!batch) return html`<${Waiting} title=${name} error=${error} />`;
+    const order = (/** @type {string} */ what, /** @type {string} */ state = "") =>
+        post(`jobs/${what}`, { batch: name, state, queue: seesAll() ? "" : batch.queue });
+    const close = () => setAsks(false);
+    return html`<${Head} title=${title(batch, left)} tab=${`${name}: ${batch.state}`}
+            quiet=${batch.pending > 0}><div>
+            ${batch.parked > 0 && html`<${Act} class="go" label="Retry ${count(batch.parked)}"
+                run=${() => order("retry", "parked")} /> `}
+            ${batch.pending > 0 && may("operate") && html`<button aria-expanded=${asks}
+                onClick=${() => setAsks(!asks)}>Cancel…</button>`}</div><//>
+        ${asks && html`<p class="ask" onKeyDown=${onEscape(close)}>This cancels its jobs that wait
+            or run, and those that wait for it to complete.${" "}
+            <${Act} label="Cancel ${name}" run=${() => order("cancel").then(close)} />${" "}
+            <button class="quiet" onClick=${close}>Keep</button></p>`}
+        <${Bar} batch=${batch} /><p class="under">${counts(batch)}</p>
+        <${Steps} name=${name} />
+        <div class="two">${batch.held_by?.length ? html`<section><${HeldBy} batch=${batch} />
+            </section>` : ""}<section><${About} batch=${batch} /></section></div>`;
+}
+
+export function BatchPage() {
+    const name = route().params.get("name") ?? "";
+    return html`<${One} key=${name} name=${name} />`;
+}

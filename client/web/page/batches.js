@@ -1,0 +1,100 @@
+// Batches by name, each with its bar and the time that it still needs.
+
+import { Figure, Filter, Head, html, Took, Waiting } from "./parts.js";
+import { link, route } from "./router.js";
+import { useGet } from "./store.js";
+import { count, counted, now, when } from "./text.js";
+import { useRef, useState } from "./vendor/hooks.js";
+
+const PAGE = 100;
+const STATES = ["parked", "running", "open", "failed", "completed"];
+const PACE_MS = 60000;  // the time left follows from the pace over so long
+
+/** @param {{name: string}} $ */
+export const BatchLink = ({ name }) => html`<a href=${link("batch", { name })}>${name}</a>`;
+
+/** The word for its state, and its shape. @param {Batch} batch */
+export const stateOf = batch => batch.cancelled ? "cancelled" : batch.state;
+
+/** In ms, by what was seen here: its age would include how long it has waited for others.
+ * @param {Batch | null} batch */
+export function useLeft(batch) {
+    const seen = useRef(/** @type {{at: number, pending: number}[]} */ ([])).current;
+    if (batch?.state !== "running") return null;
+    const { pending } = batch, at = now();
+    if (pending > (seen.at(-1)?.pending ?? 0)) seen.length = 0;
+    if (pending !== seen.at(-1)?.pending) seen.push({ at, pending });
+    while (seen.length > 2 && at - seen[0].at > PACE_MS) seen.shift();
+    const done = seen[0].pending - pending, ms = at - seen[0].at;
+    return done > 0 && ms >= 1000 ? pending / done * ms : null;
+}
+
+/** "19,998 of 20,000 completed, 2 parked" @param {Batch} batch */
+export const counts = ({ members, completed, parked, lost }) => [
+    `${count(completed)} of ${count(members)} completed`, parked && `${count(parked)} parked`,
+    lost && `${count(lost)} cancelled, expired or deleted`].filter(Boolean).join(", ");
+
+/** Trouble is drawn from the right, and one job of a million still shows.
+ * @param {{batch: Batch}} $ */
+export function Bar({ batch }) {
+    const share = (/** @type {number} */ jobs) => jobs && Math.max(jobs / batch.members * 100, 1);
+    const lost = share(batch.lost), parked = share(batch.parked);
+    const part = (/** @type {string} */ state, /** @type {number} */ x,
+        /** @type {number} */ width) =>
+        html`<rect data-state=${state} x="${x}%" width="${width}%" height="100%" />`;
+    return html`<svg class="share" role="img" aria-label=${counts(batch)}>
+        ${part(batch.pending ? "running" : "completed", 0, share(batch.completed))}
+        ${part("parked", 100 - lost - parked, parked)}${part("failed", 100 - lost, lost)}</svg>`;
+}
+
+/** @param {{batch: Batch}} $ */
+function Row({ batch }) {
+    const left = useLeft(batch), state = stateOf(batch);
+    return html`<tr><th scope="row" class="long"><${BatchLink} name=${batch.name} /></th>
+        <td data-state=${state}>${state}</td>
+        <td class="fill"><${Bar} batch=${batch} /></td>
+        <td class="n">${count(batch.completed)} of ${count(batch.members)}</td>
+        <${Figure} class="mid" of=${batch.parked} />
+        ${left === null ? html`<td class="n"></td>` : html`<${Took} ms=${left} />`}
+        <td class="wide"><a href=${link("queue", { name: batch.queue })}>${batch.queue}</a></td>
+        <td class="n mid">${when(batch.created_at, true)}</td></tr>`;
+}
+
+/** @param {Batch[]} batches @param {boolean} all whether there are no other pages */
+function title(batches, all) {
+    const stuck = batches.filter(one => one.parked && !one.cancelled).length;
+    const busy = batches.filter(one => one.pending).length;
+    const said = stuck ? `${counted(stuck, "batch has", "batches have")} parked jobs`
+        : busy ? `${counted(busy, "batch is", "batches are")} under way`
+        : batches.length ? counted(batches.length, "batch", "batches") : "No batches";
+    return all ? said : `${said} on this page`;
+}
+
+export function Batches() {
+    const { params } = route(), q = params.get("q") ?? "", state = params.get("state") ?? "";
+    const [paged, setPaged] = useState({ of: "", pages: [""] });  // each begins after a name
+    const of = `${state} ${q}`, pages = paged.of === of ? paged.pages : [""];
+    const name = `${q.trim().replace(/\*$/, "")}*`;
+    const { data, error } = useGet("batches", { name, state, after: pages.at(-1), limit: PAGE });
+    const batches = /** @type {Batch[]} */ (data?.batches ?? []);
+    const all = !data?.next && pages.length === 1;
+    return html`${data ? html`<${Head} title=${title(batches, all)} tab="Batches" />`
+            : html`<${Waiting} title="Batches" error=${error} />`}
+        <nav aria-label="States">${["", ...STATES].map(one => html`<a data-state=${one || undefined}
+            href=${link("batches", { q, state: one })}
+            aria-current=${one === state ? "true" : undefined}>${one || "all"}</a> `)}</nav>
+        <${Filter} view="batches" value=${q} by="the beginning of the name" keep=${{ state }} />
+        ${batches.length > 0 && html`<table class="stack" aria-label="Batches"><thead><tr>
+            <th>Batch</th><th>State</th><td></td><th class="n">Completed</th>
+            <th class="n mid">Parked</th><th class="n">Left <small></small></th>
+            <th class="wide">Queue</th><th class="n mid">Begun</th></tr></thead>
+            <tbody>${batches.map(one => html`<${Row} key=${one.name} batch=${one} />`)}</tbody>
+            </table>`}
+        ${data && all && !batches.length && !q && !state && html`<p>Jobs that are submitted
+            with <code>--batch NAME</code> or by <code>muster import</code> appear here.</p>`}
+        ${!all && html`<p><button disabled=${pages.length === 1}
+                onClick=${() => setPaged({ of, pages: pages.slice(0, -1) })}>Previous</button>${" "}
+            <button disabled=${!data?.next}
+                onClick=${() => setPaged({ of, pages: [...pages, data.next] })}>Next</button>
+            </p>`}`;
+}
