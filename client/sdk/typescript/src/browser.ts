@@ -1,4 +1,4 @@
-// Follows one job from a web page, by its watch token.
+// Follows one job or batch from a web page, by its watch token.
 import { hasEnded, type JobState, type Progress } from "./info.js";
 import { decode } from "./json.js";
 
@@ -86,5 +86,67 @@ export function watchJob<Result = unknown>(
     stopped = true;
     clearTimeout(timer);
     events.close();
+  };
+}
+
+export interface BatchRef {
+  /** As for a job. */
+  url: string;
+  name: string;
+  /** The `batchWatchToken` of any of its members. */
+  watchToken: string;
+}
+
+/** All fields are undefined until the first answer. */
+export interface BatchView {
+  /** "open" until a job waits for the batch; "parked" while only parked members are left. */
+  state?: "open" | "running" | "parked" | "failed" | "completed" | undefined;
+  members?: number | undefined;
+  pending?: number | undefined;
+  parked?: number | undefined;
+  completed?: number | undefined;
+  /** Members that were cancelled, expired or deleted. */
+  lost?: number | undefined;
+  /** Set when the batch has failed or is no longer available. */
+  error?: Error | undefined;
+}
+
+const POLL_MS = 1000;
+
+/** Calls `onChange` until the batch has completed or failed. Returns a function to stop. */
+export function watchBatch(
+  { url, name, watchToken }: BatchRef,
+  onChange: (view: BatchView) => void,
+): () => void {
+  const address = `${url.replace(/\/+$/, "")}/v1/batches/${encodeURIComponent(name)}`;
+  const query = `?token=${encodeURIComponent(watchToken)}`;
+  let view: BatchView = {};
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let stopped = false;
+
+  /** Undefined: no answer for now. */
+  async function read(): Promise<BatchView | undefined> {
+    const response = await fetch(address + query);
+    if (response.status >= 500 || response.status === 429) return undefined;
+    if (!response.ok) return { ...view, error: new Error("the batch is no longer available") };
+    const batch = (await response.json()) as BatchView;
+    if (batch.state === "failed") batch.error = new Error("the batch has failed");
+    return batch;
+  }
+
+  async function poll(): Promise<void> {
+    const now = await read().catch(() => undefined);
+    if (stopped) return;
+    if (!now?.error && now?.state !== "completed")
+      timer = setTimeout(poll, now ? POLL_MS : RETRY_MS);
+    if (!now || JSON.stringify(now) === JSON.stringify(view)) return;
+    view = now;
+    onChange(view);
+  }
+
+  void poll();
+  return () => {
+    stopped = true;
+    clearTimeout(timer);
   };
 }

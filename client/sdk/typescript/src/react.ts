@@ -1,9 +1,10 @@
 "use client";
-// Follows one job in a React component.
+// Follows one job or batch in a React component.
 import { useEffect, useState } from "react";
-import { type JobRef, type JobView, watchJob } from "./browser.js";
+import type { BatchRef, BatchView, JobRef, JobView } from "./browser.js";
+import { watchBatch, watchJob } from "./browser.js";
 
-export type { JobRef, JobView };
+export type { BatchRef, BatchView, JobRef, JobView };
 
 const NOTHING = {};
 
@@ -18,4 +19,17 @@ export function useJob<Result = unknown>(
     return watchJob<Result>({ url, id, watchToken }, (view) => setLatest({ id, view }));
   }, [url, id, watchToken]);
   return latest && latest.id === id ? latest.view : NOTHING;
+}
+
+/** The same for a batch. */
+export function useBatch(
+  batch: { [Key in keyof BatchRef]?: string | undefined } | null | undefined,
+): BatchView {
+  const { url = "", name, watchToken } = batch ?? {};
+  const [latest, setLatest] = useState<{ name: string; view: BatchView }>();
+  useEffect(() => {
+    if (!name || !watchToken) return undefined;
+    return watchBatch({ url, name, watchToken }, (view) => setLatest({ name, view }));
+  }, [url, name, watchToken]);
+  return latest && latest.name === name ? latest.view : NOTHING;
 }
