@@ -5,6 +5,7 @@
 
 #include "broker/model/job.h"
 #include "proto/model/access.h"
+#include "proto/model/job_batch_state.h"
 
 /* Times are Unix ms, or 0 if it has not happened. */
 struct job_batch {
@@ -23,15 +24,6 @@ struct job_batch {
     bool cancelled;
     struct slice queue; /* of its first member */
     struct slice after; /* up to 32 batches that its members wait for, with commas between */
-};
-
-enum job_batch_state {
-    BATCH_OPEN,
-    BATCH_RUNNING,
-    BATCH_PARKED,
-    BATCH_FAILED,
-    BATCH_COMPLETED,
-    BATCH_STATE_COUNT
 };
 
 struct job_batch_totals {
@@ -71,13 +63,6 @@ static inline enum job_batch_state job_batch_state(const struct job_batch *b)
     if (job_batch_cannot_complete(b))
         return BATCH_FAILED;
     return b->parked ? BATCH_PARKED : BATCH_COMPLETED;
-}
-
-static inline const char *job_batch_state_name(enum job_batch_state state)
-{
-    static const char *const names[BATCH_STATE_COUNT] = {"open", "running", "parked", "failed",
-                                                         "completed"};
-    return names[state];
 }
 
 /* A filter for batches is a name, the beginning of names with a * after it, or empty for any. */

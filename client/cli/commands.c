@@ -87,6 +87,7 @@ static const struct synonym first_words[] = {
     {"cron", "schedule list"},
     {"schedules", "schedule list"},
     {"limits", "limit list"},
+    {"batches", "batch list"},
     {"version", "--version"},
 };
 

@@ -1,9 +1,9 @@
 # Completion of muster, musterd, muster-worker and muster-web in bash.
 #
 # Nothing is listed here: commands, options and the values that have names are read from the
-# programs' own --help when TAB is pressed, and names of queues, kinds, schedules and jobs are asked
-# of the broker, which has half a second to answer. Installed below share/bash-completion; without
-# that package: source this file in ~/.bashrc.
+# programs' own --help when TAB is pressed, and names of queues, kinds, batches, schedules and jobs
+# are asked of the broker, which has half a second to answer. Installed below
+# share/bash-completion; without that package: source this file in ~/.bashrc.
 # shellcheck shell=bash
 
 # Prints "OPTION ARGUMENT DESCRIPTION" a line, parted by tabs, of what a program's --help says.
@@ -66,6 +66,7 @@ _muster_known()
             _muster_strings "${2,,}"
         ;;
     QUEUE*) _muster_ask "$1" queues | _muster_strings queue ;;
+    BATCH*) _muster_ask "$1" batch list "$value" | _muster_strings name ;;
     WORKER) _muster_ask "$1" workers | _muster_strings name ;;
     KIND) _muster_ask "$1" workers | _muster_strings kinds | grep -vxF '*' ;;
     ID*)
@@ -136,7 +137,7 @@ _muster_value()
         fi
         ;;
     KIND=*) [[ $value == *=* ]] && _muster_files "${value%%=*}=" -f ;;
-    QUEUE | KIND | ID) _muster_offer < <(_muster_known "$1" "$2") ;;
+    QUEUE | KIND | ID | BATCH) _muster_offer < <(_muster_known "$1" "$2") ;;
     NAME) [[ $awaited == --source ]] && _muster_offer < <(_muster_known "$1" SOURCE) ;;
     'NAME[:WEIGHT]') _muster_offer < <(_muster_known muster QUEUE) ;;
     STATE | ROLE | RULE | FORMAT | LEVEL | POLICY | N | KIND:*)
@@ -183,7 +184,7 @@ _muster_word()
         ((${#COMPREPLY[@]})) || _muster_files '' -f
         ;;
     FILE* | '[FILE]'*) ((word_count == 0)) && _muster_files '' -f ;;
-    ID* | QUEUE* | KIND* | NAME* | WORKER*)
+    ID* | QUEUE* | KIND* | NAME* | WORKER* | BATCH*)
         if ((word_count == 0)); then
             _muster_offer < <(_muster_known "$1" "${usage%%[^A-Z]*}")
         elif [[ $value == @* ]]; then

@@ -103,13 +103,11 @@ static void answer_totals(struct broker *b, const struct action *a)
 int take_batches(struct request *r)
 {
     const struct msg_batches *m = &r->msg->batches;
-    enum job_batch_state state = 0;
+    enum job_batch_state state = job_batch_state_parse(m->state);
     if (m->totals) {
         (void)answered_from_store(r, answer_totals, OP_BATCH_TOTALS, 1);
         return 0;
     }
-    while (state < BATCH_STATE_COUNT && !slice_is(m->state, job_batch_state_name(state)))
-        state++;
     if (m->state.len && state == BATCH_STATE_COUNT)
         return refuse(r, MUSTER_EINVAL,
                       "state: a batch is open, running, parked, failed or completed");

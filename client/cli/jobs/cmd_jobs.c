@@ -6,6 +6,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/interrupt.h"
+#include "client/cli/jobs/batch_wait.h"
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/jobs/search_options.h"
 #include "client/cli/jobs/unknown_queue.h"
@@ -72,7 +73,7 @@ static const struct option_row show_rows[] = {
 /* A broker that is away may have the job. */
 static int no_such_key(const struct cli *cli, const char *key)
 {
-    int status = search_whole(cli);
+    int status = search_whole(cli, NULL);
     return status ? status
                   : cli_error(
                         cli, MUSTER_ENOTFOUND,
@@ -172,10 +173,26 @@ static int each(struct cli *cli, const char *command, jobs_ask_fn *ask, void *us
     return status;
 }
 
+struct wait_values {
+    const char *batch;
+};
+
+static const struct option_row wait_rows[] = {
+    {"batch", OPTION_NAME, "BATCH", "until no member of this batch waits or runs",
+     offsetof(struct wait_values, batch), 0, 0},
+    {0},
+};
+
 static int run_wait(struct cli *cli, const void *values, char **args, int count)
 {
+    const struct wait_values *v = values;
     struct wait_display waiting;
-    (void)values;
+    if ((count > 0) == (v->batch != NULL))
+        return cli_usage(cli, "wait", "wait needs either IDs or --batch");
+    if (v->batch) {
+        int status = cli_open(cli);
+        return status ? status : batch_wait_and_print(cli, v->batch);
+    }
     wait_display_begin(&waiting, cli, (size_t)count);
     if (wait_display_shown(&waiting) && count == 1)
         interrupt_say("job %s continues; to wait again: muster wait %s", args[0], args[0]);
@@ -296,7 +313,7 @@ static int cancel_found(struct cli *cli, const struct cancel_values *v, struct c
         count = c->count;
         status = status ? status : cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
-    status = status ? status : search_whole(cli);
+    status = status ? status : search_whole(cli, &v->found);
     progress_clear(&c->progress);
     if (status)
         cli_note(cli, "repeat the command to cancel the rest");
@@ -310,13 +327,11 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
         return cli_usage(cli, "cancel", "--state is scheduled, ready or running, not \"%s\"",
                          v->state);
-    int status = search_check(cli, "cancel", &v->found);
-    status = status ? status : cli_open(cli);
+    int status = search_open(cli, "cancel", &v->found);
     if (status)
         return status;
     progress_begin(&c.progress, !cli->json, 0, clock_ms());
-    bool by_listing = v->found.text || v->found.since.given || v->found.until.given;
-    status = by_listing ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
+    status = search_needs_listing(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
     if (cli->json)
         printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
     else if (c.running)
@@ -333,13 +348,14 @@ static int run_cancel(struct cli *cli, const void *values, char **args, int coun
     const struct cancel_values *v = values;
     bool filtered = v->queue || v->kind || v->state || search_given(&v->found);
     if (count > 0 ? filtered || v->all : !filtered && !v->all)
-        return cli_usage(cli, "cancel", "cancel needs IDs, or --queue, --kind, --group or --all");
+        return cli_usage(cli, "cancel",
+                         "cancel needs IDs, or --queue, --kind, --group, --batch or --all");
     if (count == 0 && v->all && (v->queue || v->kind))
         return cli_usage(cli, "cancel", "--all cannot be combined with --queue or --kind");
-    if (count == 0 && !v->all && !v->queue && !v->kind && !v->found.group)
+    if (count == 0 && !v->all && !v->queue && !v->kind && !v->found.group && !v->found.batch)
         return cli_usage(
             cli, "cancel",
-            "--state, --text, --since and --until need --queue, --kind, --group or --all");
+            "--state, --text, --since and --until need --queue, --kind, --group, --batch or --all");
     if (count == 0)
         return cancel_matching(cli, v);
     return each(cli, "cancel", cancel_some, cli, cli_timeout_ms(cli), args, count,
@@ -347,7 +363,8 @@ static int run_cancel(struct cli *cli, const void *values, char **args, int coun
 }
 
 const struct cli_command cmd_wait = {
-    .min_args = 1,
+    .rows = wait_rows,
+    .values_size = sizeof(struct wait_values),
     .max_args = -1,
     .run = run_wait,
     .details = "Prints the jobs when all of them have ended. The exit status is 1 if one of them\n"
@@ -363,5 +380,5 @@ const struct cli_command cmd_cancel = {
         "The processes of a running job get SIGTERM, and SIGKILL after 10 s. With a filter,\n"
         "it cancels all matching jobs that were submitted before the command began; repeat it\n"
         "after an interruption to cancel the rest. Parked jobs have ended already: see muster\n"
-        "parked delete.",
+        "parked delete. With --batch and no other filter, the batch takes no more members.",
 };

@@ -88,15 +88,13 @@ static int list(struct cli *cli, const char *command, const struct list_values *
         return refuse_state(cli, command, state);
     if (v->after && muster_id_parse(v->after, &filter.after))
         return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
-    if (search_check(cli, command, &v->found))
-        return EXIT_USAGE;
     struct client_search search = search_of(&v->found);
     search.ended = v->ended;
     uint64_t before = v->newest ? UINT64_MAX : 0;
     if (v->before && muster_id_parse(v->before, &before))
         return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);
     before += v->before && !before;
-    int status = cli_open(cli);
+    int status = search_open(cli, command, &v->found);
     if (status)
         return status;
     struct jobs_out out;

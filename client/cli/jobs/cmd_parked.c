@@ -5,6 +5,7 @@
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/jobs/search_options.h"
 #include "client/cli/jobs/unknown_queue.h"
+#include "client/lib/question.h"
 #include "proto/base/limits.h"
 
 #define RETRIED (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)
@@ -56,8 +57,9 @@ static int retry_all(struct cli *cli, const struct order *order, struct jobs_out
     struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
     for (;;) {
         muster_reply_t *reply;
-        int error =
-            muster_parked_all(cli->client, order->action, &filter, cli_timeout_ms(cli), &reply);
+        struct ask a = ask_parked_all(order->action, &filter);
+        ask_only_batch(&a, v->found.batch);
+        int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply);
         int status = error ? cli_reply_error(cli, error, reply, "") : jobs_add(out, reply, NULL, 0);
         bool more = !error && muster_reply_more(reply, &filter.after);
         muster_reply_destroy(&reply);
@@ -105,7 +107,7 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     if (!status && (order == &retry || order == &retry_from_start))
         status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
     status = status ? status : search_take(&ids, retry_listed, &r);
-    status = status ? status : search_whole(cli);
+    status = status ? status : search_whole(cli, &v->found);
     buf_fini(&ids);
     return status;
 }
@@ -187,7 +189,7 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
         bool more = !error && muster_reply_more(list, &filter.after);
         muster_reply_destroy(&list);
         if (status || !more)
-            return status ? status : search_whole(cli);
+            return status ? status : search_whole(cli, &v->found);
     }
 }
 
@@ -207,6 +209,7 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
                      const uint64_t *ids, size_t count)
 {
     bool remove = order->action == MUSTER_PARKED_DELETE;
+    bool by_listing = v->found.group || search_needs_listing(&v->found);
     struct jobs_out out;
     int status = 0;
     jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : RETRIED);
@@ -215,9 +218,9 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
     out.idle = order->idle;
     out.sum = v->all && cli->terminal && !cli->json;
     if (v->all)
-        status = remove                    ? delete_all(cli, &out, v)
-                 : search_given(&v->found) ? retry_found(cli, order, &out, v)
-                                           : retry_all(cli, order, &out, v);
+        status = remove       ? delete_all(cli, &out, v)
+                 : by_listing ? retry_found(cli, order, &out, v)
+                              : retry_all(cli, order, &out, v);
     for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST) {
         size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
         status = remove ? delete_some(cli, &out, ids + at, some)
@@ -240,12 +243,11 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
     if (v->all == (count > 0))
         return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
     if (!v->all && (v->queue || v->kind || search_given(&v->found)))
-        return cli_usage(cli, order->command,
-                         "--queue, --kind, --group, --text, --since and --until need --all");
-    int status = search_check(cli, order->command, &v->found);
-    if (!status && !v->all)
-        status = cli_ids(cli, order->command, args, count, &ids);
-    status = status ? status : cli_open(cli);
+        return cli_usage(
+            cli, order->command,
+            "--queue, --kind, --group, --batch, --text, --since and --until need --all");
+    int status = v->all ? 0 : cli_ids(cli, order->command, args, count, &ids);
+    status = status ? status : search_open(cli, order->command, &v->found);
     status = status ? status : carry_out(cli, order, v, ids, (size_t)count);
     free(ids);
     return status;

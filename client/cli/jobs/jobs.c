@@ -50,7 +50,7 @@ static void add_error_text(json_t *job)
 
 bool job_is_held_back(struct slice reason)
 {
-    static const char *const reasons[] = {"limit", "rate", "hold", "turn", "group"};
+    static const char *const reasons[] = {"limit", "rate", "hold", "turn", "group", "batch"};
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
         if (slice_is(reason, reasons[i]))
             return true;

@@ -53,7 +53,7 @@ typedef int jobs_ask_fn(void *user, const uint64_t *ids, size_t count, uint64_t 
 int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
               uint64_t timeout_ms);
 
-/* Whether this is the reason of a job that waits because of a limit, a hold or its group. */
+/* Whether this is the reason of a job that waits for a limit, hold, group or batch. */
 bool job_is_held_back(struct slice reason);
 
 /* Prints a job with all details, for people. Returns false if it cannot be read. */

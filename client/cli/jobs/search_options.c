@@ -1,25 +1,33 @@
-/* search_options.c: the broker's orders know only queue and kind, so for others the jobs are listed
- * first.
- */
+/* search_options.c: the broker's orders know only some filters; for others, jobs are listed. */
 #include "client/cli/jobs/search_options.h"
 
 #include <string.h>
 
+#include "client/cli/jobs/batch_wait.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/limits.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/search.h"
+#include "proto/base/text/text.h"
+#include "proto/model/access.h"
+
+bool search_needs_listing(const struct search_values *v)
+{
+    return v->text || v->since.given || v->until.given;
+}
 
 bool search_given(const struct search_values *v)
 {
-    return v->group || v->text || v->since.given || v->until.given;
+    return v->group || v->batch || search_needs_listing(v);
 }
 
-int search_check(const struct cli *cli, const char *command, const struct search_values *v)
+static int check(const struct cli *cli, const char *command, const struct search_values *v)
 {
     if (v->group && group_key_fault(v->group))
         return cli_usage(cli, command, "--group: %s", group_key_fault(v->group));
+    if (v->batch && (!*v->batch || !access_pattern_valid(slice_str(v->batch))))
+        return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
     if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* it would match every job */
         return cli_usage(cli, command, "--text needs a word");
     if (!v->text || client_search_fits(v->text))
@@ -28,17 +36,33 @@ int search_check(const struct cli *cli, const char *command, const struct search
                      TEXT_SEARCH_BYTES - 1);
 }
 
+int search_open(struct cli *cli, const char *command, const struct search_values *v)
+{
+    json_t *batch = NULL;
+    int status = check(cli, command, v);
+    status = status ? status : cli_open(cli);
+    if (!status && v->batch && !strchr(v->batch, '*'))
+        status = batch_read(cli, v->batch, &batch);
+    json_decref(batch);
+    return status;
+}
+
 struct client_search search_of(const struct search_values *v)
 {
     uint64_t until_ms = v->until.given && !v->until.value ? 1 : v->until.value; /* 0: no limit */
-    return (struct client_search){
-        .group_key = v->group, .text = v->text, .since_ms = v->since.value, .until_ms = until_ms};
+    return (struct client_search){.group_key = v->group,
+                                  .batch = v->batch,
+                                  .text = v->text,
+                                  .since_ms = v->since.value,
+                                  .until_ms = until_ms};
 }
 
-int search_whole(const struct cli *cli)
+int search_whole(const struct cli *cli, const struct search_values *v)
 {
     char why[512];
     size_t cursor = 0;
+    if (v && v->batch) /* one broker has all members */
+        return 0;
     return brokers_absent(cli->client, &cursor, why, sizeof why)
                ? cli_reply_error(cli, MUSTER_ENOBROKER, NULL, "")
                : 0;

@@ -1,5 +1,5 @@
-/* search_options.h: the options --group, --text, --since and --until, which find jobs for several
- * commands. */
+/* search_options.h: the options --group, --batch, --text, --since and --until, which find jobs for
+ * several commands. */
 #ifndef CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
 #define CLIENT_CLI_JOBS_SEARCH_OPTIONS_H
 
@@ -7,7 +7,7 @@
 #include "client/lib/client.h"
 
 struct search_values {
-    const char *group, *text;
+    const char *group, *batch, *text;
     struct option_number since, until;
 };
 
@@ -19,6 +19,9 @@ struct search_values {
 #define SEARCH_ROWS(type, member)                                                                  \
     SEARCH_ROW("group", OPTION_TEXT, "GROUP", "only jobs of this group",                           \
                offsetof(type, member.group)),                                                      \
+        SEARCH_ROW("batch", OPTION_TEXT, "BATCH",                                                  \
+                   "only members of this batch; a * at the end matches any rest",                  \
+                   offsetof(type, member.batch)),                                                  \
         SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
                    "only jobs with all of these words in kind, args, error or result",             \
                    offsetof(type, member.text)),                                                   \
@@ -28,8 +31,11 @@ struct search_values {
                    offsetof(type, member.until))
 
 bool search_given(const struct search_values *v);
-/* Returns 0, or the exit status after reporting what is wrong with the group or the text. */
-int search_check(const struct cli *cli, const char *command, const struct search_values *v);
+/* Whether there are filters that no order knows, so that the jobs must be listed first. */
+bool search_needs_listing(const struct search_values *v);
+/* Checks the values, calls cli_open(), and checks that the batch exists. Returns 0, or the exit
+ * status after reporting the error. */
+int search_open(struct cli *cli, const char *command, const struct search_values *v);
 struct client_search search_of(const struct search_values *v);
 
 /* For orders. These return 0, or the exit status after reporting the error. */
@@ -43,7 +49,7 @@ int search_find(const struct cli *cli, const struct search_values *v, struct mus
 /* Passes them on, as many as a request may have. `take` returns 0 or the exit status. */
 typedef int search_take_fn(void *user, const uint64_t *ids, size_t count);
 int search_take(const struct buf *ids, search_take_fn *take, void *user);
-/* At the end: fails if a broker does not answer, whose jobs are left out. */
-int search_whole(const struct cli *cli);
+/* At the end: fails if a broker does not answer, whose jobs are left out. `v` may be NULL. */
+int search_whole(const struct cli *cli, const struct search_values *v);
 
 #endif

@@ -1,0 +1,179 @@
+/* batch_wait.c: asks for the batch again and again, since the broker keeps nothing in memory for
+ * it. */
+#include "client/cli/jobs/batch_wait.h"
+
+#include <string.h>
+
+#include "client/cli/interrupt.h"
+#include "client/cli/jobs/wait_display.h"
+#include "client/cli/term/job_progress.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+
+#define PAUSE_FIRST_MS 10 /* between two looks; it doubles */
+#define PAUSE_MOST_MS  500
+
+struct waiting {
+    const struct cli *cli;
+    const char *name;
+    json_t *batch; /* at the last look */
+    struct progress line;
+    json_t *progress; /* as that of a job, so that it is shown in the same way */
+};
+
+static json_int_t count_of(const json_t *batch, const char *key)
+{
+    return json_integer_value(json_object_get(batch, key));
+}
+
+/* Replaces *batch, unless there is an error. */
+static int ask(const struct cli *cli, const char *name, uint64_t timeout_ms, json_t **batch,
+               muster_reply_t **ret_reply)
+{
+    const struct muster_batch_filter filter = {.name = name};
+    int error = muster_batches(cli->client, &filter, timeout_ms, ret_reply);
+    json_t *found = error ? NULL : msgpack_to_jansson(field_first(*ret_reply));
+    if (!found)
+        return error ? error : MUSTER_EPROTO;
+    json_decref(*batch);
+    *batch = found;
+    return 0;
+}
+
+int batch_read(const struct cli *cli, const char *name, json_t **ret_batch)
+{
+    muster_reply_t *reply;
+    *ret_batch = NULL;
+    int error = ask(cli, name, cli_timeout_ms(cli), ret_batch, &reply);
+    int status = error ? cli_reply_error(cli, error, reply, "") : 0;
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* Only an import says that more members will come: it seals its batch after the last one. */
+static bool is_incomplete(const json_t *batch)
+{
+    return *json_text(batch, "source") && strcmp(json_text(batch, "state"), "open") == 0;
+}
+
+/* Writes what keeps the last of the named members from running, which is a pending one. */
+static void put_obstacle(const struct waiting *w, char *text, size_t size)
+{
+    const json_t *holders = json_object_get(w->batch, "held_by");
+    const json_t *last = json_array_get(holders, json_array_size(holders) - 1);
+    muster_reply_t *reply = NULL;
+    uint64_t id;
+    (void)snprintf(text, size, "%s", is_incomplete(w->batch) ? "its import has not ended" : "");
+    if (!job_id_parse(json_text(last, "id"), &id) &&
+        !muster_get(w->cli->client, &id, 1, PAUSE_MOST_MS, &reply))
+        wait_display_put_obstacle(field_first(reply), text, size);
+    muster_reply_destroy(&reply);
+}
+
+static void draw(struct waiting *w)
+{
+    char now[TIME_TEXT_BYTES], parked[48] = "", why[256] = "", text[JOB_PROGRESS_TEXT_BYTES];
+    json_int_t total = count_of(w->batch, "members"), done = total - count_of(w->batch, "pending");
+    double percent = total ? (double)done * 100 / (double)total : 0;
+    time_format(clock_wall_ms(), now);
+    if (!w->progress)
+        w->progress =
+            json_pack("{s:f,s:s,s:s}", "first_percent", percent, "first_at", now, "at", now);
+    else if (done != count_of(w->progress, "done"))
+        (void)json_object_set_new(w->progress, "at", json_string(now));
+    else
+        put_obstacle(w, why, sizeof why);
+    if (count_of(w->batch, "parked"))
+        (void)snprintf(parked, sizeof parked, "%" JSON_INTEGER_FORMAT " parked%s",
+                       count_of(w->batch, "parked"), *why ? "; " : "");
+    (void)json_object_update_new(w->progress,
+                                 json_pack("{s:I,s:I,s:f,s:s+}", "done", done, "total", total,
+                                           "percent", percent, "text", parked, why));
+    json_t *job = json_pack("{s:s,s:O}", "state", "running", "progress", w->progress);
+    job_progress_text(job, clock_wall_ms(), text);
+    json_decref(job);
+    progress_line(&w->line, text, clock_ms());
+}
+
+/* A broker that is away may come back. */
+static bool may_pass(int error)
+{
+    return error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_EBUSY ||
+           error == MUSTER_ESHUTDOWN;
+}
+
+static int look_until_idle(struct waiting *w, muster_reply_t **reply)
+{
+    char absence[CLI_ABSENCE_BYTES];
+    uint64_t limit_ms = cli_wait_ms(w->cli), pause_ms = PAUSE_FIRST_MS;
+    for (;; pause_ms = min_u64(2 * pause_ms, PAUSE_MOST_MS)) {
+        muster_reply_destroy(reply);
+        int error = ask(w->cli, w->name, min_u64(limit_ms, CLI_TIMEOUT_MS), &w->batch, reply);
+        if (error ? !may_pass(error) : !count_of(w->batch, "pending") && !is_incomplete(w->batch))
+            return error;
+        uint64_t passed_ms = clock_ms() - w->line.begun_ms;
+        if (passed_ms >= limit_ms)
+            return error ? error : MUSTER_ETIMEOUT;
+        if (error) {
+            cli_put_absence(w->cli, w->cli->broker, absence);
+            progress_line(&w->line, absence, clock_ms());
+        } else if (w->line.shown) {
+            draw(w);
+        }
+        clock_sleep_ms(min_u64(pause_ms, limit_ms - passed_ms));
+    }
+}
+
+static int tell_end(const struct cli *cli, const char *name, const json_t *batch)
+{
+    json_int_t parked = count_of(batch, "parked"), lost = count_of(batch, "lost");
+    if (json_is_true(json_object_get(batch, "cancelled")))
+        cli_remark(cli, "batch %s was cancelled", name);
+    else if (lost)
+        cli_remark(
+            cli, "batch %s cannot complete: %" JSON_INTEGER_FORMAT " cancelled, expired or deleted",
+            name, lost);
+    else if (parked)
+        cli_remark(cli, "%" JSON_INTEGER_FORMAT " parked; see muster parked list --batch %s",
+                   parked, name);
+    else
+        return EXIT_DONE;
+    return EXIT_JOBS;
+}
+
+static int wait_for(struct cli *cli, const char *name, bool print)
+{
+    struct waiting w = {.cli = cli, .name = name};
+    muster_reply_t *reply = NULL;
+    progress_begin(&w.line, !cli->json, 0, clock_ms());
+    if (w.line.shown)
+        interrupt_say("the batch continues; to wait again: muster wait --batch %s", name);
+    int error = look_until_idle(&w, &reply);
+    progress_clear(&w.line);
+    if (print && w.batch && cli->json)
+        cli_print_tree(stdout, json_incref(w.batch));
+    else if (print && w.batch)
+        printf("%s: %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " completed\n", name,
+               count_of(w.batch, "completed"), count_of(w.batch, "members"));
+    (void)fflush(stdout);
+    int status = error ? cli_reply_error(cli, error, reply,
+                                         error == MUSTER_ETIMEOUT ? "the batch has not ended" : "")
+                       : tell_end(cli, name, w.batch);
+    muster_reply_destroy(&reply);
+    json_decref(w.batch);
+    json_decref(w.progress);
+    return status;
+}
+
+int batch_wait(struct cli *cli, const char *name)
+{
+    return wait_for(cli, name, false);
+}
+
+int batch_wait_and_print(struct cli *cli, const char *name)
+{
+    return wait_for(cli, name, true);
+}

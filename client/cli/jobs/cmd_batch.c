@@ -1,0 +1,200 @@
+/* cmd_batch.c: batch show, list and results. */
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+#include "proto/model/job_batch_state.h"
+
+static int open_for(struct cli *cli, const char *command, const char *name)
+{
+    if (!name_valid(slice_str(name)))
+        return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, name);
+    return cli_open(cli);
+}
+
+/* Adds the time since it began, by this machine's clock. */
+static void add_age(json_t *batch)
+{
+    char age[32];
+    uint64_t created_ms, now_ms = clock_wall_ms();
+    if (time_parse(json_text(batch, "created_at"), &created_ms))
+        return;
+    table_duration(age, sizeof age, now_ms > created_ms ? (double)(now_ms - created_ms) : 0);
+    (void)json_object_set_new(batch, "age", json_string(age));
+}
+
+/* ---- show ---- */
+
+static void print_batch(const struct cli *cli, json_t *batch)
+{
+    static const char *const keys[] = {
+        "name",    "queue",  "state",      "cancelled", "members", "completed",
+        "pending", "parked", "lost",       "waiters",   "results", "results_dropped",
+        "after",   "age",    "created_at", "sealed_at", "ended_at"};
+    static const struct table_column columns[] = {{"HELD UP BY", "id", TABLE_TEXT},
+                                                  {"KIND", "kind", TABLE_TEXT},
+                                                  {"QUEUE", "queue", TABLE_TEXT},
+                                                  {"STATE", "state", TABLE_TEXT},
+                                                  {0}};
+    const json_t *holders = json_object_get(batch, "held_by");
+    add_age(batch);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        const json_t *value = json_object_get(batch, keys[i]);
+        if (!json_is_false(value) && !(json_is_integer(value) && !json_integer_value(value)))
+            table_print_field(cli, TABLE_FIELD_WIDTH, keys[i], value);
+    }
+    if (json_array_size(holders))
+        (void)putchar('\n');
+    table_print(cli, columns, holders);
+}
+
+static int run_show(struct cli *cli, const void *values, char **args, int count)
+{
+    json_t *batch = NULL;
+    (void)values;
+    (void)count;
+    int status = open_for(cli, "batch show", args[0]);
+    status = status ? status : batch_read(cli, args[0], &batch);
+    if (!status && cli->json)
+        table_print_json(batch);
+    else if (!status)
+        print_batch(cli, batch);
+    json_decref(batch);
+    return status;
+}
+
+/* ---- list ---- */
+
+struct list_values {
+    const char *state, *after;
+    struct option_number limit;
+};
+
+static const struct option_row list_rows[] = {
+    {"state", OPTION_TEXT, "STATE", "open, running, parked, failed or completed",
+     offsetof(struct list_values, state), 0, 0},
+    {"limit", OPTION_COUNT, "N", "maximum number of batches (100)",
+     offsetof(struct list_values, limit), 1, 100000},
+    {"after", OPTION_NAME, "BATCH", "only names after this one",
+     offsetof(struct list_values, after), 0, 0},
+    {0},
+};
+
+/* Adds a page to `rows`. `next` gets the name after which to continue, or "". */
+static int add_page(const struct cli *cli, const struct muster_batch_filter *filter, json_t *rows,
+                    char next[NAME_MAX_BYTES + 1])
+{
+    muster_reply_t *reply;
+    int error = muster_batches(cli->client, filter, cli_timeout_ms(cli), &reply), status = 0;
+    json_t *page = error ? NULL : msgpack_to_jansson(reply_body(reply));
+    if (json_array_extend(rows, page))
+        status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
+    (void)snprintf(next, NAME_MAX_BYTES + 1, "%s", muster_reply_after_name(reply));
+    json_decref(page);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static void print_list(const struct cli *cli, json_t *rows)
+{
+    static const struct table_column columns[] = {
+        {"BATCH", "name", TABLE_TEXT},        {"STATE", "state", TABLE_TEXT},
+        {"MEMBERS", "members", TABLE_NUMBER}, {"COMPLETED", "completed", TABLE_NUMBER},
+        {"PENDING", "pending", TABLE_NUMBER}, {"PARKED", "parked", TABLE_NUMBER},
+        {"LOST", "lost", TABLE_NUMBER},       {"WAITERS", "waiters", TABLE_NUMBER},
+        {"AGE", "age", TABLE_NUMBER},         {0},
+    };
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        add_age(json_array_get(rows, i));
+    table_print(cli, columns, rows);
+    if (!json_array_size(rows))
+        cli_note(cli, "no batches");
+}
+
+static int run_list(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct list_values *v = values;
+    char pattern[NAME_MAX_BYTES + 2], next[NAME_MAX_BYTES + 1] = "";
+    uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
+    struct muster_batch_filter filter = {.name = pattern, .state = v->state, .after = v->after};
+    struct slice prefix = slice_str(count ? args[0] : "");
+    prefix.len -= prefix.len && prefix.data[prefix.len - 1] == '*';
+    if (prefix.len && !name_valid(prefix))
+        return cli_usage(cli, "batch list", "no name begins with \"%s\": use " NAME_RULE, args[0]);
+    if (v->state && job_batch_state_parse(slice_str(v->state)) == BATCH_STATE_COUNT)
+        return cli_usage(cli, "batch list", "--state is %s, not \"%s\"", list_rows[0].help,
+                         v->state);
+    (void)snprintf(pattern, sizeof pattern, "%.*s*", SLICE_FMT(prefix));
+    int status = cli_open(cli);
+    json_t *rows = json_array();
+    for (bool more = true; more && !status && json_array_size(rows) < limit; more = *next) {
+        filter.limit = (uint32_t)min_u64(limit - json_array_size(rows), LIST_MAX);
+        status = add_page(cli, &filter, rows, next);
+        filter.after = next;
+    }
+    if (!status && cli->json)
+        table_print_json(rows);
+    else if (!status)
+        print_list(cli, rows);
+    if (!status && *next)
+        (v->limit.given ? cli_note : cli_remark)(
+            cli, "there are more; use a higher --limit, or --after with the last batch");
+    json_decref(rows);
+    return status;
+}
+
+/* ---- results ---- */
+
+static int run_results(struct cli *cli, const void *values, char **args, int count)
+{
+    uint64_t after = 0, printed = 0;
+    (void)values;
+    (void)count;
+    int status = open_for(cli, "batch results", args[0]);
+    for (bool more = true; more && !status;) {
+        muster_reply_t *reply;
+        int error = muster_batch_results(cli->client, args[0], after, LIST_MAX, cli_timeout_ms(cli),
+                                         &reply);
+        struct field_list rows = field_list_of(reply);
+        for (struct slice row; field_list_next(&rows, &row); printed++)
+            cli_print_json(row);
+        status = error ? cli_reply_error(cli, error, reply, "") : 0;
+        more = muster_reply_more(reply, &after);
+        muster_reply_destroy(&reply);
+    }
+    if (!status && !printed)
+        cli_note(cli, "no results; they are kept when a member with --keep-result completes");
+    return status;
+}
+
+const struct cli_command cmd_batch_show = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_show,
+    .details =
+        "Pending members wait or run; lost ones were cancelled, expired or deleted. Waiters\n"
+        "are the jobs that wait for the batch. Up to ten members that hold it up follow.",
+};
+const struct cli_command cmd_batch_list = {
+    .rows = list_rows,
+    .values_size = sizeof(struct list_values),
+    .max_args = 1,
+    .run = run_list,
+    .details = "A batch is open until a job waits for it, and is kept for 24 hours after its last\n"
+               "job. For its members, see muster list --batch BATCH.",
+};
+const struct cli_command cmd_batch_results = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_results,
+    .details =
+        "Prints a line of JSON with id, queue and result for each completed member that was\n"
+        "submitted with --keep-result, by rising ID.",
+};

@@ -1,0 +1,32 @@
+/* job_batch_state.h: the states of a batch of jobs, and their names. */
+#ifndef PROTO_MODEL_JOB_BATCH_STATE_H
+#define PROTO_MODEL_JOB_BATCH_STATE_H
+
+#include "proto/base/slice.h"
+
+enum job_batch_state {
+    BATCH_OPEN,
+    BATCH_RUNNING,
+    BATCH_PARKED,
+    BATCH_FAILED,
+    BATCH_COMPLETED,
+    BATCH_STATE_COUNT
+};
+
+static inline const char *job_batch_state_name(enum job_batch_state state)
+{
+    static const char *const names[BATCH_STATE_COUNT] = {"open", "running", "parked", "failed",
+                                                         "completed"};
+    return names[state];
+}
+
+/* Returns BATCH_STATE_COUNT if there is no such state. */
+static inline enum job_batch_state job_batch_state_parse(struct slice name)
+{
+    enum job_batch_state state = BATCH_OPEN;
+    while (state < BATCH_STATE_COUNT && !slice_is(name, job_batch_state_name(state)))
+        state++;
+    return state;
+}
+
+#endif
