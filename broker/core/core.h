@@ -69,7 +69,7 @@ bool core_wants_turn(const struct core *core);
 struct job_grant {
     uint64_t id;
     uint32_t run, attempt, run_timeout_ms, stall_ms, lane;
-    struct slice queue, kind, args, checkpoint, meta, traceparent, group_key;
+    struct slice queue, kind, args, checkpoint, meta, traceparent, group_key, batch, after;
     struct slice schedule; /* the schedule that created it, otherwise empty */
     uint64_t nominal_ms;
 };

@@ -120,8 +120,12 @@ struct end_row {
     bool by_hand;         /* a person cancelled or deleted it: its idempotency key is free again */
     bool ran;             /* it ended a run; by hand: one that goes on until OP_STOPPED */
     bool doubt;           /* it may be running at a worker that has not reported since the start */
+    uint8_t batches;      /* that it is in or waits for, and */
+    bool keeps_result;    /* as in its spec: only to estimate the space */
     void *job;            /* the core's own */
 };
+
+#define BATCH_CANCEL_MAX 1024 /* batches that one OP_BATCH_CANCEL changes */
 
 /* A band that has room for jobs that wait for their turn. */
 struct hungry_band {
@@ -206,15 +210,21 @@ struct op {
             struct limit_view view;     /* out; borrows the names from `change` */
         } group_limit;
         struct {
+            struct slice name; /* as for job_batch_selects() */
+            uint64_t after;    /* for a pattern: only batches with higher numbers */
+            uint64_t last;     /* out: the last number examined, if there are more */
+        } batch_cancel;
+        struct {
             uint64_t first_seq;              /* it may use this one, first_seq + 256, ... */
             uint32_t most;                   /* so many */
             const struct hungry_band *bands; /* in the arena */
             uint32_t band_count;
             bool settle; /* no unreported run from before the broker's start can be going on */
-            struct record *records; /* out: the jobs that are ready now, by rising seq */
+            struct record *records; /* out: jobs that are unwanted, or ready with rising seq */
             uint32_t count;
             uint32_t with_args; /* out: so many of the first ones have their args */
             bool more;          /* out: it has left work on the agenda */
+            bool unsettled;     /* out: and runs to settle */
         } unblock;
         struct {
             uint32_t lane;
@@ -249,7 +259,8 @@ struct op {
             struct slice key_lengths, keys; /* empty: no idempotency keys */
             struct job_keys job_keys;       /* in the same blob as args */
             bool temporary_keys, in_order;  /* as in SUBMIT */
-            uint32_t *stored_flags; /* out, in the arena, if there are job_keys: of each new job */
+            struct batch_terms terms;
+            uint32_t *stored_flags; /* out, in the arena, with job_keys or after: of each new job */
             /* no run from before the broker's start can still be going on */
             bool settled;
             uint8_t session[SESSION_ID_BYTES];
@@ -271,8 +282,9 @@ struct op {
             bool want;                     /* return the record with args, if it is ready */
             bool starts;                   /* it is handed out when this is stored */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
+            uint8_t batches;               /* as in end_row */
             const struct attempt *attempt; /* to record, or NULL */
-            struct job_head stored;        /* out, for a job with a group; else ID 0 */
+            struct job_head stored;        /* out, with a group or batches; else ID 0 */
             struct record *record;         /* out with want */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */
@@ -336,6 +348,7 @@ struct op {
             uint64_t upto;                          /* highest ID wanted */
             uint32_t limit;   /* maximum number; for rows by ID, fewer are requested */
             struct match_at { /* position of the walk; all 0: the beginning */
+                bool batches; /* the walk has not begun: batches are being cancelled, by seq */
                 bool by_id;   /* rows by ID, by seq, after the plain jobs of all lanes */
                 uint8_t priority;
                 uint32_t lane;
@@ -521,7 +534,7 @@ struct boot {
     struct limit_row *limits;
     uint32_t limit_count;
     struct flow_report flow;
-    bool stopping; /* groups count cancelled runs that may still be going on */
+    bool stopping; /* groups or batches count cancelled runs that may still be going on */
     struct boot_schedule {
         uint32_t number;
         bool paused;

@@ -65,6 +65,25 @@ static inline bool job_has_failed(const struct job_head *head)
     return head->state == JOB_PARKED || (delayed && head->failures > 0);
 }
 
+static inline bool job_waits_for_batches(const struct job_head *head)
+{
+    return head->flags & JOB_BLOCKED && head->flags & JOB_AWAITS;
+}
+
+/* The store ends no job itself: it makes it due at once, by any clock, with the reason. */
+static inline void job_make_unwanted(struct job_head *head, uint32_t why)
+{
+    head->state = JOB_SCHEDULED;
+    head->due_ms = head->delay_ms = 0;
+    head->flags = (head->flags & ~(uint32_t)JOB_AT) | why;
+}
+
+/* Whether it is a member of a batch, or waits for some. */
+static inline bool job_has_batches(const struct job_spec *spec)
+{
+    return spec->batch.len || spec->after.len;
+}
+
 static inline uint32_t job_given_back(const struct job_head *head)
 {
     return (head->flags & JOB_GIVEN_BACK) / GIVEN_BACK_ONCE;

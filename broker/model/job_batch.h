@@ -5,11 +5,12 @@
 
 #include "broker/model/job.h"
 #include "proto/model/access.h"
+#include "proto/model/batch_names.h"
 #include "proto/model/job_batch_state.h"
 
 /* Times are Unix ms, or 0 if it has not happened. */
 struct job_batch {
-    uint64_t number; /* ID of the job that began it; no member has a lower one */
+    uint64_t number; /* first ID of the SUBMIT that began it; no member has a lower one */
     uint64_t low;    /* the lowest number among it and all that its members wait for, however far */
     uint64_t created_ms, sealed_ms, ended_ms; /* it has ended while it is failed or completed */
     uint64_t members;                         /* ever accepted */
@@ -24,6 +25,12 @@ struct job_batch {
     bool cancelled;
     struct slice queue; /* of its first member */
     struct slice after; /* up to 32 batches that its members wait for, with commas between */
+};
+
+/* What a SUBMIT asks of its batches, and its jobs do not keep. */
+struct batch_terms {
+    uint64_t expect, source, position;
+    bool seal;
 };
 
 struct job_batch_totals {
@@ -78,6 +85,27 @@ static inline bool job_batch_selects(struct slice wanted, struct slice batch)
     return !wanted.len || (batch.len && access_covers(&pattern, batch));
 }
 
+/* Whether it has completed, or would by being sealed. */
+static inline bool job_batch_is_complete(const struct job_batch *b)
+{
+    return b->completed == b->members && !b->cancelled;
+}
+
+/* Whether no job refers to it any more. */
+static inline bool job_batch_is_idle(const struct job_batch *b)
+{
+    return !b->pending && !b->parked && !b->waiters;
+}
+
+/* How many batches a job is in or waits for. */
+static inline uint8_t job_batches_named(const struct job_spec *spec)
+{
+    uint8_t count = spec->batch.len > 0;
+    for (struct slice names = spec->after; names.len; count++)
+        (void)batch_names_shift(&names);
+    return count;
+}
+
 /* What one batch says about a waiter. The highest answer of all its batches counts. */
 enum waiter_verdict {
     WAITER_MAY_GO,     /* unless another batch objects */
@@ -97,15 +125,6 @@ static inline enum waiter_verdict job_batch_judge(const struct job_batch *b, enu
     if (run_if == RUN_IF_FAILED)
         return b->parked || job_batch_cannot_complete(b) ? WAITER_GOES : WAITER_WAITS;
     return job_batch_cannot_complete(b) ? WAITER_BATCH_FAILED : WAITER_WAITS;
-}
-
-/* Takes the first name from a list with commas between. */
-static inline struct slice names_shift(struct slice *names)
-{
-    const uint8_t *comma = memchr(names->data, ',', names->len);
-    struct slice name = slice_of(names->data, comma ? (size_t)(comma - names->data) : names->len);
-    *names = comma ? slice_of(comma + 1, names->len - name.len - 1) : SLICE_EMPTY;
-    return name;
 }
 
 #endif

@@ -44,11 +44,13 @@ struct pointers { /* a growing array */
     size_t count, cap;
 };
 
-/* What the current transaction has done to groups. */
+/* What the current transaction has done to groups and batches. */
 struct flow {
     struct strmap edited;       /* key -> struct group, not written yet */
     struct group *first, *last; /* the same as a list */
     struct idmap bands;         /* lane << 8 | priority, if their rows in TURN have changed */
+    struct strmap batches;      /* name -> struct batch_edit, not written yet */
+    struct batch_edit *edits;   /* the same as a list */
 };
 
 struct store {
@@ -137,6 +139,8 @@ int row_drop(struct store *s, enum table table, struct slice key) MUSTER_MUSTCHE
 int job_get(struct store *s, uint64_t id, struct record *ret) MUSTER_MUSTCHECK;
 int job_put(struct store *s, const struct job_head *head, const struct job_spec *spec,
             struct slice args) MUSTER_MUSTCHECK;
+/* Copies the record's slices to s->gather, so that they outlast writes. */
+int job_hold(struct store *s, struct record *r) MUSTER_MUSTCHECK;
 /* Stores the whole job in its lane's row, without a row by id. */
 int ready_put_inline(struct store *s, const struct job_head *head, const struct job_spec *spec,
                      struct slice args) MUSTER_MUSTCHECK;
@@ -228,6 +232,7 @@ struct claim {
     struct slice queue, key, kind, args;
     uint64_t id;
     bool settled, temporary; /* as in OP_SUBMIT */
+    bool only_asks;          /* a free key stays free */
 };
 /* *ret_outcome is an enum submit_outcome; *ret_id is the job that holds the key. */
 int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome,

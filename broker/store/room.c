@@ -57,6 +57,20 @@ static void add_groups(struct need *n, uint64_t rows, uint64_t queue, const stru
     n->places += keys->unique_lengths.len ? 2 * rows : 0;
 }
 
+/* A batch has rows in BATCH, UNFINISHED and TURN, and one in LINE for a waiter. */
+static void add_batch_changes(struct need *n, uint64_t count)
+{
+    add_group_changes(n, count, NAME_MAX_BYTES);
+}
+
+/* A waiter is in the line of each of its batches, and its own batch notes their names. */
+static void add_batches(struct need *n, uint64_t rows, const struct job_spec *spec)
+{
+    uint64_t batches = job_batches_named(spec);
+    add_batch_changes(n, batches);
+    n->bytes += spec->after.len ? rows * batches * KEY_BYTES + 2 * AFTER_MAX_BYTES : 0;
+}
+
 /* Ids are ascending, so the jobs are adjacent in all tables, but their keys are scattered. */
 static void add_submit(struct need *n, const struct op *op, struct store *s)
 {
@@ -72,6 +86,8 @@ static void add_submit(struct need *n, const struct op *op, struct store *s)
     }
     if (job_keys_any(&op->submit.job_keys))
         add_groups(n, rows, queue, &op->submit.job_keys);
+    if (op->submit.spec)
+        add_batches(n, rows, op->submit.spec);
     if (op->submit.verdict)
         add_verdict(n, op->submit.verdict);
 }
@@ -87,16 +103,18 @@ static void add_update(struct need *n, const struct op *op)
 {
     n->bytes += 2 * attempt_bytes(op->update.attempt) + 2 * ROW_BYTES;
     n->places += 6;
+    add_batch_changes(n, op->update.batches);
     if (op->update.head.flags & JOB_GROUPED)
         add_group_changes(n, 1, GROUP_KEY_MAX);
 }
 
-/* Each job is like an update, and each step of a sweep is less than that. */
+/* Each job is like an update, and each step of a sweep is less than that. A run that is settled
+ * changes its group and its batch. */
 static void add_unblock(struct need *n, const struct op *op)
 {
     n->bytes += 2 * ROW_BYTES * (uint64_t)op->unblock.most;
     n->places += 2 * (uint64_t)op->unblock.most;
-    add_group_changes(n, 2 * (uint64_t)op->unblock.most, GROUP_KEY_MAX);
+    add_group_changes(n, (op->unblock.settle ? 4 : 2) * (uint64_t)op->unblock.most, GROUP_KEY_MAX);
 }
 
 static void add_checkpoints(struct need *n, const struct op *op)
@@ -115,6 +133,10 @@ static void add_end(struct need *n, const struct op *op)
             n->places += 3 + r->by_hand;
         if (r->flags & JOB_GROUPED)
             add_group_changes(n, 1 + (uint64_t)r->by_hand, GROUP_KEY_MAX);
+        if (r->batches)
+            add_batch_changes(n, r->batches + (uint64_t)r->by_hand);
+        if (r->keeps_result)
+            n->bytes += 2 * (r->result.len + NAME_MAX_BYTES);
         if (r->flags & JOB_NOTIFY)
             n->bytes += r->result.len + r->message.len + ROW_BYTES;
     }
@@ -127,8 +149,8 @@ static void add_stopped(struct need *n, const struct op *op, struct store *s)
     uint64_t log = op->stopped.log.len;
     n->bytes += log ? log + history_row_bytes(s, op->stopped.id) + ROW_BYTES : 0;
     n->places += log ? 2 : 1;
-    if (s->format >= STORE_FORMAT_FLOW)
-        add_group_changes(n, 1, GROUP_KEY_MAX);
+    if (s->format >= STORE_FORMAT_FLOW) /* its group and its batch */
+        add_group_changes(n, 2, GROUP_KEY_MAX);
 }
 
 static void add_op(struct need *n, const struct op *op, struct store *s)
@@ -143,6 +165,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
         add_unblock(n, op);
     else if (op->type == OP_GROUP_LIMIT)
         add_group_changes(n, 1, GROUP_KEY_MAX);
+    else if (op->type == OP_BATCH_CANCEL)
+        add_batch_changes(n, job_batch_is_exact(op->batch_cancel.name) ? 1 : BATCH_CANCEL_MAX);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
     else if (op->type == OP_STOPPED)

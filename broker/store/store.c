@@ -14,6 +14,7 @@
 #include "proto/base/os/clock.h"
 
 #define RECORD_MAX (1u << 30) /* protects against impossible lengths */
+#define EDITED_MAX 1024       /* batches of jobs in memory between two operations */
 #define DISK_LEAST (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
 
 static int (*const operations[OP_TYPE_COUNT])(struct store *, struct batch *, struct op *) = {
@@ -41,7 +42,7 @@ static int tx_abort(struct store *s)
 {
     engine_abort(s->engine);
     clients_forget(s);
-    groups_forget(s);
+    flow_forget(s);
     history_aborted(s);
     int error = engine_begin(s->engine);
     if (error)
@@ -54,7 +55,7 @@ static int tx_abort(struct store *s)
 static bool tx_changes(const struct store *s)
 {
     return s->wrote || s->dirty_lanes.count || s->dirty_queues.count || s->flow.first ||
-           s->id_high_new > s->id_high;
+           s->flow.edits || s->id_high_new > s->id_high;
 }
 
 /* Writes the changes that are still in memory, then makes everything durable. If parked jobs fill
@@ -85,7 +86,7 @@ static int tx_commit(struct store *s, struct batch *last)
     s->id_high = s->id_high_new;
     s->schedule_high = s->schedule_high_new;
     clients_forget(s);
-    groups_forget(s);
+    flow_forget(s);
     history_committed(s);
     return 0;
 }
@@ -136,6 +137,8 @@ static int run_batch(struct store *s, struct batch *b)
         if (op->type >= OP_TYPE_COUNT)
             return store_misuse(s, "there is no such operation", op->type);
         error = operations[op->type](s, b, op);
+        if (!error && s->flow.batches.count > EDITED_MAX)
+            error = flow_flush(s);
     }
     return error;
 }
@@ -269,6 +272,7 @@ int store_open_engine(struct store **ret, struct engine *engine,
     strmap_init(&s->queues);
     strmap_init(&s->clients);
     strmap_init(&s->flow.edited);
+    strmap_init(&s->flow.batches);
     idmap_init(&s->flow.bands);
     history_init(&s->history);
     int error = store_guarded(s, load, NULL);
@@ -313,13 +317,14 @@ struct engine *store_detach(struct store **store)
     struct engine *engine = s->engine;
     *store = NULL;
     clients_forget(s);
-    groups_forget(s);
+    flow_forget(s);
     state_clear(s);
     history_fini(&s->history);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);
     strmap_fini(&s->clients);
     strmap_fini(&s->flow.edited);
+    strmap_fini(&s->flow.batches);
     free(s->dirty_lanes.items);
     free(s->dirty_queues.items);
     buf_fini(&s->scratch);

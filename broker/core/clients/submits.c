@@ -144,7 +144,7 @@ static size_t submit_bytes(const struct op *op)
 {
     const struct job_keys *own = &op->submit.job_keys;
     return op->submit.args.len + op->submit.keys.len + own->group_keys.len + own->unique_keys.len +
-           64 * (size_t)op->submit.count;
+           (64 + op->submit.spec->after.len) * op->submit.count;
 }
 
 static void set_due(const struct core *core, struct op *op, const struct event *e)
@@ -178,6 +178,8 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.keys = e->submit.keys;
     op->submit.job_keys = e->submit.job_keys;
     op->submit.in_order = e->submit.in_order;
+    op->submit.terms = e->submit.terms;
+    op->access = job_has_batches(note->spec) ? access_for_store(core, e->access) : NULL;
     op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
     op->owner = note;
@@ -310,7 +312,7 @@ static struct job_head head_of(const struct op *op, uint32_t at)
     bool keyed = op->submit.key_lengths.len && slice_u32_at(op->submit.key_lengths, at) > 0;
     bool row = keyed || op->submit.state == JOB_SCHEDULED || (op->submit.flags & JOB_SCHEDULE) != 0;
     uint32_t flags = op->submit.flags | (keyed ? JOB_KEYED : 0) | (row ? JOB_HAS_ROW : 0);
-    return (struct job_head){
+    struct job_head head = {
         .id = id,
         .seq = id,
         .created_ms = op->submit.created_ms,
@@ -322,6 +324,9 @@ static struct job_head head_of(const struct op *op, uint32_t at)
         .priority = op->submit.priority,
         .state = op->submit.state,
     };
+    if (head.flags & JOB_UNWANTED)
+        job_make_unwanted(&head, 0);
+    return head;
 }
 
 /* `own` is the spec of a job with a group, otherwise NULL. */
@@ -329,9 +334,10 @@ static void place_one(struct core *core, struct band *band, const struct op *op,
                       const struct job_spec *own, struct slice args)
 {
     const struct submit_note *note = op->owner;
-    if (own && op->submit.stored_flags[at] & JOB_BLOCKED)
+    uint32_t stored = op->submit.stored_flags ? op->submit.stored_flags[at] : 0;
+    if (stored & JOB_BLOCKED)
         return;
-    if (op->submit.state == JOB_READY && !window_takes(core, band)) {
+    if (op->submit.state == JOB_READY && !(stored & JOB_UNWANTED) && !window_takes(core, band)) {
         band->complete = false; /* the job is only in the store */
         return;
     }
@@ -339,7 +345,7 @@ static void place_one(struct core *core, struct band *band, const struct op *op,
     struct job *job = own ? job_load(core, &head, own) : job_new(core, &head, note->spec);
     if (!job)
         return;
-    if (op->submit.state == JOB_SCHEDULED) {
+    if (head.state == JOB_SCHEDULED) {
         due_place(core, job);
     } else {
         job_set_args(job, note->frame, args, SLICE_EMPTY);

@@ -19,6 +19,8 @@ void core_job_grant(const struct core *core, const struct job *job, struct job_g
     ret->meta = job->spec->meta;
     ret->traceparent = job->spec->traceparent;
     ret->group_key = job->spec->group_key;
+    ret->batch = job->spec->batch;
+    ret->after = job->spec->after;
     ret->schedule = job->spec->schedule;
     ret->nominal_ms = job->spec->nominal_ms;
 }

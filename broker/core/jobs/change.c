@@ -63,7 +63,8 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
     op->update.expires_ms = job->spec->expires_ms;
     op->update.job = job;
     job->head.flags |= JOB_HAS_ROW;
-    if (job->head.flags & JOB_GROUPED)
+    op->update.batches = job_batches_named(job->spec);
+    if (job->head.flags & JOB_GROUPED || op->update.batches)
         unblock_after(core, job);
     job->changes++;
     job->batch = core->batch_last;
@@ -286,8 +287,23 @@ static void become_due(struct core *core, struct job *job, bool from_start)
         band->marked_coming -= marks_cover_submit(core, band, job->head.seq, 1);
 }
 
+static void end_unwanted(struct core *core, struct job *job)
+{
+    bool failed = job->head.flags & JOB_BATCH_FAILED;
+    struct run_end end = {
+        .code = slice_str(failed ? "batch_failed" : "not_needed"),
+        .message = slice_str(failed ? "a batch that it waited for can no longer complete"
+                                    : "it waited for a failure, and all its batches completed"),
+        .exit_status = -1};
+    change_end(core, job, JOB_EV_DISCARD, &end);
+}
+
 void change_overdue(struct core *core, struct job *job)
 {
+    if (job->head.flags & JOB_UNWANTED) {
+        end_unwanted(core, job);
+        return;
+    }
     if (is_expired(core, job->spec)) {
         change_end(core, job, JOB_EV_EXPIRE, NULL);
         return;
@@ -412,7 +428,9 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
     row->priority = job->head.priority;
     row->state = job->head.state;
     row->ran = runs(job);
-    if (job->head.flags & JOB_GROUPED) {
+    if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec)) {
+        row->batches = job_batches_named(job->spec);
+        row->keeps_result = job->spec->keep_result;
         row->doubt = job->place == PLACE_DOUBT;
         unblock_after(core, job);
     }

@@ -172,15 +172,15 @@ static void flush(struct core *core, struct session *s)
 
 static void gather(struct core *core, struct session *s, struct job *job)
 {
-    if (s->grant_count > 0 &&
-        s->grant_bytes + job->args.len + job->checkpoint.len > BATCH_BYTES_TARGET)
+    size_t bytes = job->args.len + job->checkpoint.len + job->spec->after.len;
+    if (s->grant_count > 0 && s->grant_bytes + bytes > BATCH_BYTES_TARGET)
         flush(core, s);
     if (!s->grants)
         s->grants = core_memory(core, 0, BATCH_JOBS_MAX * sizeof *s->grants);
     if (!s->grants)
         return;
     s->grants[s->grant_count++] = job;
-    s->grant_bytes += job->args.len + job->checkpoint.len;
+    s->grant_bytes += bytes;
     if (s->grant_count == BATCH_JOBS_MAX)
         flush(core, s);
 }

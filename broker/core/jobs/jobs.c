@@ -168,9 +168,10 @@ void job_unplace(struct core *core, struct job *job)
 void job_stopped(struct core *core, struct job *job, const struct run_end *end)
 {
     bool logged = end && end->log.len;
-    if (job->spec->group_key.len)
+    bool counted = job->spec->group_key.len || job->spec->batch.len;
+    if (counted)
         unblock_after(core, job);
-    if (logged || job->head.flags & (JOB_KEYED | JOB_GROUPED)) {
+    if (logged || counted || job->head.flags & JOB_KEYED) {
         struct op *op = core_op(core, OP_STOPPED);
         op->stopped.id = job->head.id;
         op->stopped.run = job->head.run;

@@ -52,7 +52,8 @@ bool is_expired(const struct core *core, const struct job_spec *spec)
 
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec)
 {
-    return is_expired(core, spec) || core_smooth_ms(core) >= total_ends_ms(head, spec);
+    return head->flags & JOB_UNWANTED || is_expired(core, spec) ||
+           core_smooth_ms(core) >= total_ends_ms(head, spec);
 }
 
 enum waits_reason lane_waits(const struct core *core, const struct lane *lane)

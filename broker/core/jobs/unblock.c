@@ -18,9 +18,12 @@ void unblock_touch(struct core *core, struct band *band)
 
 void unblock_after(struct core *core, const struct job *job)
 {
+    core->unblock.unsettled = core->unblock.unsettled || job->place == PLACE_DOUBT;
+    core->unblock.members = core->unblock.members || job->spec->batch.len;
+    if (!job->spec->group_key.len)
+        return;
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
     core->unblock.changes++;
-    core->unblock.unsettled = core->unblock.unsettled || job->place == PLACE_DOUBT;
     if (!band)
         return;
     band->freed++;
@@ -55,7 +58,7 @@ bool unblock_wanted(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return core->in_flight_count < IN_FLIGHT_MAX &&
-           (u->changes || !list_empty(&u->bands) || may_settle(core) ||
+           (u->changes || u->members || !list_empty(&u->bands) || may_settle(core) ||
             (!u->asking && agenda_is_due(core)));
 }
 
@@ -121,7 +124,7 @@ void unblock_ask(struct core *core)
         return;
     bool settle = may_settle(core);
     uint32_t most = find_hungry(core, bands, &count) + u->changes;
-    if (settle || (agenda_is_due(core) && (most > 0 || !u->asking)))
+    if (settle || u->members || (agenda_is_due(core) && (most > 0 || !u->asking)))
         most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;
     if (most == 0)
         return;
@@ -139,6 +142,7 @@ void unblock_ask(struct core *core)
     op->unblock.band_count = kept ? count : 0;
     op->unblock.settle = settle;
     u->changes = 0;
+    u->members = false;
     u->asking++;
     u->unsettled = u->unsettled && !settle;
 }
@@ -146,7 +150,8 @@ void unblock_ask(struct core *core)
 void on_stored_unblock(struct core *core, struct op *op)
 {
     core->unblock.asking--;
-    core->unblock.behind = op->unblock.more;
+    core->unblock.behind = op->unblock.more || op->unblock.unsettled;
+    core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {
         struct band *band = band_of(core, &op->unblock.bands[i]);
         band->unblocking -= op->unblock.bands[i].want;
@@ -159,6 +164,10 @@ void on_stored_unblock(struct core *core, struct op *op)
         struct job *job = job_load(core, &r->head, &r->spec);
         if (!job)
             return;
+        if (job->head.state == JOB_SCHEDULED) {
+            due_place(core, job);
+            continue;
+        }
         if (i < op->unblock.with_args)
             job_set_args(job, op->memory, r->args, r->checkpoint);
         window_place(core, job);

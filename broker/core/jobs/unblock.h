@@ -1,5 +1,5 @@
-/* unblock.h: asks the store for blocked jobs. The core knows nothing about groups: only in which
- * bands some wait for their turn, and when the store's agenda has work. */
+/* unblock.h: asks the store for blocked jobs. The core knows nothing about groups or batches: only
+ * in which bands some wait for their turn, and when the store's agenda has work. */
 #ifndef BROKER_CORE_JOBS_UNBLOCK_H
 #define BROKER_CORE_JOBS_UNBLOCK_H
 
@@ -10,15 +10,16 @@ struct unblock {
     uint64_t agenda_ms; /* as last reported */
     uint32_t changes;   /* of jobs with a group, in the open batch */
     uint32_t asking;    /* OP_UNBLOCKs on their way */
+    bool members;       /* the open batch changes some of a batch of jobs */
     bool behind;        /* the last one left work on the agenda */
-    bool unsettled;     /* groups may count cancelled runs from before the start */
+    bool unsettled;     /* the store may count cancelled runs from before the start */
 };
 
 /* Takes what the store says at the start, or after a commit. */
 void unblock_report(struct core *core, const struct flow_report *report);
 /* Makes sure that the band's hunger is checked before the batch is sealed. */
 void unblock_touch(struct core *core, struct band *band);
-/* The open batch changes a job that has a group, so the next one of that group may be free. */
+/* The open batch changes a job with a group or batches, so those that wait for it may be free. */
 void unblock_after(struct core *core, const struct job *job);
 /* Whether unblock_ask() has something to look at. */
 bool unblock_wanted(const struct core *core);

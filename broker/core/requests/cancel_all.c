@@ -66,14 +66,36 @@ static void cancel_running(struct core *core, const struct event *e, struct canc
     answer(core, x, &e->cancel_all.from, false);
 }
 
-static void ask_store(struct core *core, const struct event *e, const struct cancelling *like)
+static uint64_t highest_id(const struct core *core)
 {
-    struct cancelling *x = batch_alloc(core_batch(core), sizeof *x);
-    if (!x) {
-        core_fail(core, "out of memory for a request");
-        return;
-    }
-    *x = *like;
+    return core->id_counter << 8 | 0xff;
+}
+
+/* Batches come first, in slices of their own: then they take no members that the walk would miss.
+ */
+static void cancel_batches(struct core *core, const struct event *e, struct cancelling *x)
+{
+    struct slice name = core_keep(core, e->cancel_all.batch);
+    const struct access *access = access_for_store(core, e->access);
+    struct op *op = core_op(core, OP_BATCH_CANCEL);
+    op->batch_cancel.name = name;
+    op->batch_cancel.after = e->cancel_all.from.seq;
+    op->access = access;
+    op->owner = x;
+    core_add_read_cost(core, job_batch_is_exact(name) ? 1 : SLICE_PLAIN);
+}
+
+void on_stored_batch_cancel(struct core *core, struct op *op)
+{
+    struct cancelling *x = op->owner;
+    uint64_t last = op->batch_cancel.last;
+    work_for(core, EV_CANCEL_ALL, x->route);
+    x->upto = highest_id(core);
+    answer(core, x, &(struct match_at){.batches = last != 0, .seq = last}, true);
+}
+
+static void ask_store(struct core *core, const struct event *e, struct cancelling *x)
+{
     struct slice queue = core_keep(core, e->cancel_all.queue);
     struct slice kind = core_keep(core, e->cancel_all.kind);
     struct slice group = core_keep(core, e->cancel_all.group);
@@ -99,11 +121,19 @@ void core_on_cancel_all(struct core *core, const struct event *e)
     if (!request_greeted(core, e))
         return;
     struct cancelling x = {.route = e->route, .request = e->request, .state = e->cancel_all.state};
-    x.upto = e->cancel_all.upto ? e->cancel_all.upto : core->id_counter << 8 | 0xff;
-    if (x.state == JOB_RUNNING)
+    x.upto = e->cancel_all.upto ? e->cancel_all.upto : highest_id(core);
+    bool batches = e->cancel_all.batch.len && (!e->cancel_all.upto || e->cancel_all.from.batches);
+    if (x.state == JOB_RUNNING && !batches) {
         cancel_running(core, e, &x);
-    else
-        ask_store(core, e, &x);
+        return;
+    }
+    struct cancelling *kept = batch_alloc(core_batch(core), sizeof *kept);
+    if (!kept) {
+        core_fail(core, "out of memory for a request");
+        return;
+    }
+    *kept = x;
+    (batches ? cancel_batches : ask_store)(core, e, kept);
 }
 
 void on_stored_match(struct core *core, struct op *op)

@@ -46,14 +46,19 @@ static int check_conflicts(struct request *r, const struct msg_submit *m, struct
 {
     char why[JOB_OPTIONS_CONFLICT_SIZE];
     struct job_options_given given = {.debounce_ms = m->debounce_ms,
-                                      .debounce_max_ms = m->debounce_max_ms};
+                                      .debounce_max_ms = m->debounce_max_ms,
+                                      .batch = m->batch,
+                                      .after = m->after};
     uint32_t shared = GIVEN(ordered, m->ordered) | GIVEN(skip_parked, m->skip_parked) |
                       GIVEN(unique_until, m->unique_until) | GIVEN(debounce, m->debounce_ms) |
-                      GIVEN(debounce_max, m->debounce_max_ms);
+                      GIVEN(debounce_max, m->debounce_max_ms) | GIVEN(batch, m->batch.len) |
+                      GIVEN(after, m->after.len) | GIVEN(run_if, m->run_if) |
+                      GIVEN(keep_result, m->keep_result) |
+                      GIVEN(expect, r->event->submit.terms.expect != 1);
     if (!shared)
         return 0;
     shared |= GIVEN(delay, m->delay_ms) | GIVEN(at, m->at_ms);
-    for (uint32_t i = 0; i < m->count; i++) {
+    for (uint32_t i = 0; i < (job_keys_any(&r->event->submit.job_keys) ? m->count : 1); i++) {
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
         given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);
@@ -61,6 +66,30 @@ static int check_conflicts(struct request *r, const struct msg_submit *m, struct
             return refuse(r, MUSTER_EINVAL, "%s", why);
     }
     return 0;
+}
+
+static int take_batch_options(struct request *r, const struct msg_submit *m)
+{
+    char why[BATCH_WHY_SIZE];
+    struct job_spec *spec = &r->event->submit.asked.spec;
+    spec->batch = m->batch;
+    spec->after = m->after;
+    spec->run_if = (uint32_t)m->run_if;
+    spec->keep_result = (uint32_t)m->keep_result;
+    r->event->submit.terms =
+        (struct batch_terms){.expect = m->has & MSG_BIT(submit, expect) ? m->expect : 1,
+                             .source = m->source,
+                             .position = m->position,
+                             .seal = m->seal != 0};
+    if (m->batch.len && batch_name_check(m->batch, why))
+        return refuse(r, MUSTER_EINVAL, "batch: %s", why);
+    if (m->after.len && batch_names_check(m->after, why))
+        return refuse(r, MUSTER_EINVAL, "after: %s", why);
+    if (m->source && !m->batch.len && job_batches_named(spec) != 1)
+        return refuse(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
+    if (m->position && !m->source)
+        return refuse(r, MUSTER_EINVAL, "position needs source");
+    return m->seal && !m->batch.len ? refuse(r, MUSTER_EINVAL, "seal needs batch") : 0;
 }
 
 /* Groups, order and unique keys. */
@@ -72,7 +101,7 @@ static int take_flow(struct request *r, const struct msg_submit *m)
     spec->unique_until = (uint32_t)m->unique_until;
     spec->debounce_ms = m->debounce_ms;
     spec->debounce_max_ms = m->debounce_max_ms;
-    r->event->submit.in_order = m->in_order != 0;
+    r->event->submit.in_order = m->in_order || m->after.len || m->source;
     r->event->submit.job_keys =
         (struct job_keys){m->group_lengths, m->group_keys, m->unique_lengths, m->unique_keys};
     int error = check_keys(r, "group_keys", m->group_lengths, m->group_keys);
@@ -125,6 +154,8 @@ int take_submit(struct request *r)
         error = take_submit_options(r, submit, &event->submit.asked);
     if (!error)
         error = take_when(r, submit);
+    if (!error)
+        error = take_batch_options(r, submit);
     if (!error)
         error = take_flow(r, submit);
     if (!error)

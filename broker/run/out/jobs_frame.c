@@ -11,6 +11,8 @@ void jobs_frame_init(struct jobs_frame *f, size_t max_bytes)
     buf_init(&f->checkpoints, max_bytes);
     buf_init(&f->traceparents, BATCH_JOBS_MAX * TRACEPARENT_BYTES);
     buf_init(&f->group_keys, BATCH_JOBS_MAX * KEY_MAX_BYTES);
+    buf_init(&f->batches, BATCH_JOBS_MAX * NAME_MAX_BYTES);
+    buf_init(&f->afters, BATCH_JOBS_MAX * AFTER_MAX_BYTES);
 }
 
 void jobs_frame_fini(struct jobs_frame *f)
@@ -20,6 +22,8 @@ void jobs_frame_fini(struct jobs_frame *f)
     buf_fini(&f->checkpoints);
     buf_fini(&f->traceparents);
     buf_fini(&f->group_keys);
+    buf_fini(&f->batches);
+    buf_fini(&f->afters);
 }
 
 static void put_u32(uint8_t *column, uint32_t index, uint32_t value)
@@ -48,6 +52,8 @@ static void reset(struct jobs_frame *f)
     buf_reset(&f->checkpoints);
     buf_reset(&f->traceparents);
     buf_reset(&f->group_keys);
+    buf_reset(&f->batches);
+    buf_reset(&f->afters);
 }
 
 /* Returns the index of the lane in the message. Jobs of the same lane usually follow each other. */
@@ -130,6 +136,8 @@ static void add(struct jobs_frame *f, const struct job_grant *grant)
     add_rare(f->checkpoint_lengths, &f->checkpoints, grant->checkpoint, at);
     add_rare(f->traceparent_lengths, &f->traceparents, grant->traceparent, at);
     add_rare(f->group_lengths, &f->group_keys, grant->group_key, at);
+    add_rare(f->batch_lengths, &f->batches, grant->batch, at);
+    add_rare(f->after_lengths, &f->afters, grant->after, at);
 }
 
 static struct slice column(const uint8_t *bytes, bool there, size_t size)
@@ -179,8 +187,12 @@ int jobs_frame_fill(struct jobs_frame *f, const struct core *core, struct job *c
     ret->traceparents = buf_slice(&f->traceparents);
     ret->group_lengths = column(f->group_lengths, f->group_keys.len != 0, words);
     ret->group_keys = buf_slice(&f->group_keys);
-    const struct buf *const all[] = {&f->args, &f->metas, &f->checkpoints, &f->traceparents,
-                                     &f->group_keys};
+    ret->batch_lengths = column(f->batch_lengths, f->batches.len != 0, words);
+    ret->batches = buf_slice(&f->batches);
+    ret->after_lengths = column(f->after_lengths, f->afters.len != 0, words);
+    ret->afters = buf_slice(&f->afters);
+    const struct buf *const all[] = {&f->args,       &f->metas,   &f->checkpoints, &f->traceparents,
+                                     &f->group_keys, &f->batches, &f->afters};
     int error = 0;
     for (size_t i = 0; i < sizeof all / sizeof all[0] && !error; i++)
         error = all[i]->error;

@@ -30,10 +30,10 @@ static inline void put_batch_names(struct buf *out, struct slice names)
 {
     uint32_t count = 0;
     for (struct slice rest = names; rest.len; count++)
-        (void)names_shift(&rest);
+        (void)batch_names_shift(&rest);
     wire_array(out, count);
     while (names.len)
-        wire_str(out, names_shift(&names));
+        wire_str(out, batch_names_shift(&names));
 }
 
 /* As in a limit and in a group. The hold's time is Unix ms. */

@@ -122,6 +122,7 @@ static void compare_counters(struct verify *v)
             verify_problem(v, TABLE_LANE, key_u32(&k, l->number),
                            "jobs have priorities that it does not name");
     }
+    verify_batch_counts(v);
     if (v->id_seen > v->id_high)
         verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "there are higher ids");
     if (v->schedule_seen > v->schedule_high)

@@ -33,6 +33,10 @@ struct verify {
         bool known, exists;
         struct client_record record;
     } client; /* the last one looked up, since its rows are adjacent */
+    struct {
+        uint64_t pending, parked, stopping, waiters, results; /* balances: see verify_flow.c */
+        uint64_t in_state[BATCH_STATE_COUNT], unfinished;     /* and so are these */
+    } batches;
     uint32_t schedule_high, schedule_seen;
     struct strmap schedules; /* all names so far, with their struct schedule_tally */
     struct {
@@ -106,6 +110,21 @@ int verify_result(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
 int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
                         struct queue_tally *q);
+int verify_job_in_batches(struct verify *v, enum table table, struct slice key,
+                          const struct record *job, struct queue_tally *q);
+int verify_waiter_in_line(struct verify *v, struct slice key);
+int verify_batch_on_agenda(struct verify *v, struct slice key);
 int verify_unique_key(struct verify *v, struct slice key, uint64_t id);
+/* After all rows. */
+void verify_batch_counts(struct verify *v);
+
+/* What a group or batch adds to a balance: odd, so that no multiple of it is 0. */
+static inline uint64_t verify_weight(struct slice key)
+{
+    return hash_bytes(key) | 1;
+}
+/* Reports the problem unless all is `good`. Returns the lookup's error if that is fatal. */
+int verify_demand(struct verify *v, enum table table, struct slice key, int error, bool good,
+                  const char *problem);
 
 #endif

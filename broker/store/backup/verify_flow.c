@@ -7,11 +7,6 @@
 #include "broker/store/flow/flow.h"
 #include "broker/store/tables/limit_rows.h"
 
-static uint64_t weight(struct slice group_key)
-{
-    return hash_bytes(group_key) | 1; /* odd, so that no multiple of it is 0 */
-}
-
 /* The key of a job's group; empty if its lane is unknown. */
 static struct slice group_of(struct verify *v, const struct record *job, struct key *k)
 {
@@ -27,8 +22,7 @@ static int group_of_job(struct verify *v, const struct record *job, struct group
     return key.len ? group_read(v->reader, key, ret) : MUSTER_ENOTFOUND;
 }
 
-/* Reports the problem unless all is `good`. Returns the lookup's error if that is fatal. */
-static int demand(struct verify *v, enum table table, struct slice key, int error, bool good,
+int verify_demand(struct verify *v, enum table table, struct slice key, int error, bool good,
                   const char *problem)
 {
     if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EDAMAGED)
@@ -46,20 +40,20 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
     uint32_t flags = job->head.flags;
     bool ready = job->head.state == JOB_READY;
     uint32_t needed = job->spec.group_key.len ? JOB_GROUPED : 0;
-    uint32_t allowed = !needed ? 0 : ready ? JOB_RESERVED : JOB_BLOCKED;
+    uint32_t allowed = !needed && !(flags & JOB_AWAITS) ? 0 : ready ? JOB_RESERVED : JOB_BLOCKED;
     if ((flags & (JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED) & ~allowed) != needed)
         verify_problem(v, TABLE_JOB, key, "its flags do not fit its group and state");
-    if (!needed)
+    if (!needed || flags & JOB_AWAITS)
         return 0;
-    uint64_t one = weight(group_of(v, job, &k));
+    uint64_t one = verify_weight(group_of(v, job, &k));
     q->balance.active += ready ? one : 0;
     q->balance.blocked += flags & JOB_BLOCKED ? one : 0;
     q->balance.reserved += flags & JOB_RESERVED ? one : 0;
     if (!ready || !job->spec.ordered)
         return 0;
     int error = group_of_job(v, job, &g);
-    return demand(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
-                  "it is ordered and ready, and does not own its group");
+    return verify_demand(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
+                         "it is ordered and ready, and does not own its group");
 }
 
 /* A job that waits only for a time or a worker would be forgotten without a row in TURN. */
@@ -73,17 +67,18 @@ static int check_filing(struct verify *v, struct slice key, struct slice queue,
     int error = line_first(v->reader, g, &first);
     if (g->filed_len == KEY_TURN_BYTES &&
         (error || memcmp(key_turn(&k, &first, g->state.active).data, g->filed, g->filed_len) != 0))
-        return demand(v, TABLE_GROUP, key, error, false, "its turn is not that of its first job");
+        return verify_demand(v, TABLE_GROUP, key, error, false,
+                             "its turn is not that of its first job");
     if (!g->filed_len) {
         error = error ? error : group_limit_of(v->reader, queue, &g->state, &limit);
         if (error ||
             group_judge(&g->state, &limit, first.id, first.ordered, 0).until_ms == UINT64_MAX)
-            return demand(v, TABLE_GROUP, key, error, true, "");
+            return verify_demand(v, TABLE_GROUP, key, error, true, "");
     }
     /* After a change of the limit for each group, one row stands for those not yet filed again. */
     struct slice turn = g->filed_len ? key_filed(&k, g, key) : key_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, turn, &d);
-    return demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
+    return verify_demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
 
 int verify_group(struct verify *v, struct slice key, struct slice value)
@@ -98,9 +93,9 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
         return verify_damaged(v, TABLE_GROUP, key);
     struct queue_tally *q = strmap_get(&v->queues, queue);
     if (q) {
-        q->balance.active -= g.state.active * weight(key);
-        q->balance.blocked -= g.state.blocked * weight(key);
-        q->balance.reserved -= g.state.reserved * weight(key);
+        q->balance.active -= g.state.active * verify_weight(key);
+        q->balance.blocked -= g.state.blocked * verify_weight(key);
+        q->balance.reserved -= g.state.reserved * verify_weight(key);
     }
     int error = check_filing(v, key, queue, &g);
     if (error || !g.state.owner)
@@ -110,7 +105,8 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
         return 0; /* it was cancelled, and its run may still go on */
     error = job_get(v->reader, g.state.owner, &owner);
     bool good = !error && owner.spec.ordered && slice_eq(group_of(v, &owner, &k), key);
-    return demand(v, TABLE_GROUP, key, error, good, "its owner is not one of its ordered jobs");
+    return verify_demand(v, TABLE_GROUP, key, error, good,
+                         "its owner is not one of its ordered jobs");
 }
 
 /* Each row names another blocked job, so none is missing if their numbers are equal. */
@@ -121,17 +117,20 @@ int verify_line(struct verify *v, struct slice key, struct slice value)
     struct line_record r;
     struct record job;
     struct group_record g;
-    if (!frame_open(TABLE_LINE, key, value, &d) || !line_decode(&d, key, &r))
+    bool opens = frame_open(TABLE_LINE, key, value, &d);
+    if (opens && key.len == KEY_LINE_BYTES && key.data[sizeof(uint64_t)] == LINE_OF_BATCH)
+        return verify_waiter_in_line(v, key);
+    if (!opens || !line_decode(&d, key, &r))
         return verify_damaged(v, TABLE_LINE, key);
     struct lane_tally *lane = idmap_get(&v->lanes, r.lane);
     if (lane)
         lane->queue->in_lines++;
     int error = job_get(v->reader, r.id, &job);
     error = error ? error : group_of_job(v, &job, &g);
-    bool good = !error && job.head.flags & JOB_BLOCKED && job.head.lane == r.lane &&
-                job.head.priority == r.priority && job.spec.ordered == r.ordered &&
-                slice_eq(key_line(&k, g.line, &r), key);
-    return demand(v, TABLE_LINE, key, error, good, "no such job is blocked in this line");
+    bool good = !error && (job.head.flags & (JOB_BLOCKED | JOB_AWAITS)) == JOB_BLOCKED &&
+                job.head.lane == r.lane && job.head.priority == r.priority &&
+                job.spec.ordered == r.ordered && slice_eq(key_line(&k, g.line, &r), key);
+    return verify_demand(v, TABLE_LINE, key, error, good, "no such job is blocked in this line");
 }
 
 int verify_turn(struct verify *v, struct slice key, struct slice value)
@@ -141,6 +140,8 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
     struct turn_record r;
     struct group_record g;
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
+    if (good && key_u32_at(key, 0) == 0 && agenda_name(key).len)
+        return verify_batch_on_agenda(v, key);
     if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
         r.group = agenda_group(key);
     else if (!good || !turn_decode(&d, &r))
@@ -149,7 +150,7 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
         return 0; /* it stands for all groups of its queue */
     int error = group_read(v->reader, r.group, &g);
     good = !error && slice_eq(key_filed(&k, &g, r.group), key);
-    return demand(v, TABLE_TURN, key, error, good, "no group has this turn");
+    return verify_demand(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 
 int verify_stopping(struct verify *v, struct slice key, struct slice value)
@@ -157,14 +158,18 @@ int verify_stopping(struct verify *v, struct slice key, struct slice value)
     struct dec d;
     struct stopping_record r;
     struct slice queue, name;
-    if (key.len != 8 || !frame_open(TABLE_STOPPING, key, value, &d) || !stopping_decode(&d, &r) ||
-        !key_group_split(r.group, &queue, &name))
+    if (key.len != 8 || !frame_open(TABLE_STOPPING, key, value, &d) || !stopping_decode(&d, &r))
         return verify_damaged(v, TABLE_STOPPING, key);
-    struct queue_tally *q = strmap_get(&v->queues, queue);
+    struct queue_tally *q =
+        key_group_split(r.group, &queue, &name) ? strmap_get(&v->queues, queue) : NULL;
+    if (r.batch.len) {
+        v->batches.pending += verify_weight(r.batch);
+        v->batches.stopping += verify_weight(r.batch);
+    }
     if (q)
-        q->balance.active += weight(r.group);
+        q->balance.active += verify_weight(r.group);
     int error = row_get(v->reader, TABLE_JOB, key, &d);
-    return demand(v, TABLE_STOPPING, key, error, error != 0, "its job has not ended");
+    return verify_demand(v, TABLE_STOPPING, key, error, error != 0, "its job has not ended");
 }
 
 int verify_limit(struct verify *v, struct slice key, struct slice value)
@@ -181,5 +186,5 @@ int verify_unique_key(struct verify *v, struct slice key, uint64_t id)
     int error = job_get(v->reader, id, &job);
     bool good = error || (job.spec.unique_key.len <= KEY_MAX_BYTES &&
                           slice_eq(key_unique(&k, job.head.lane, job.spec.unique_key), key));
-    return demand(v, TABLE_KEY, key, error, good, "its job does not have this unique key");
+    return verify_demand(v, TABLE_KEY, key, error, good, "its job does not have this unique key");
 }

@@ -78,6 +78,7 @@ int verify_ready(struct verify *v, struct slice key, struct slice value)
             verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
         if (good && r.spec.group_key.len)
             verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
+        error = good ? verify_job_in_batches(v, TABLE_READY, key, &r, NULL) : 0;
     }
     if (!good)
         return verify_damaged(v, TABLE_READY, key);
@@ -144,6 +145,8 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     v->scheduled += h->state == JOB_SCHEDULED;
     v->parked += h->state == JOB_PARKED;
     int error = check_place(v, key, h);
+    if (!error)
+        error = verify_job_in_batches(v, TABLE_JOB, key, &r, lane->queue);
     return error ? error : verify_job_in_group(v, key, &r, lane->queue);
 }
 

@@ -1,15 +1,25 @@
-/* flow.h: groups, for the rest of the store. Functions return 0 or a fatal error, unless noted.
+/* flow.h: groups and batches, for the rest of the store. Functions return 0 or a fatal error,
+ * unless noted.
  *
  * The store decides which jobs of a group become ready. It cannot tell ready jobs from running
  * ones, and need not: if two are ready, at most two run, whatever was prefetched, lost or in doubt.
- * The others are blocked: they wait in the group's line, and take no memory in the core. */
+ * The others are blocked: they wait in the group's line, and take no memory in the core.
+ *
+ * A job that waits for batches is blocked in the same way, and joins its group only when they let
+ * it go. Their counts change in the transaction that changes the member's row, and so cannot drift.
+ */
 #ifndef BROKER_STORE_FLOW_FLOW_H
 #define BROKER_STORE_FLOW_FLOW_H
 
 #include "broker/store/flow/flow_rows.h"
 #include "broker/store/inner.h"
 
-/* ---- gate.c: call these for every change of a job with a group. They may write. ---- */
+/* ---- gate.c: call these for every change of a job that is_gated(). They may write. ---- */
+
+static inline bool is_gated(const struct job_spec *spec)
+{
+    return spec->group_key.len || job_has_batches(spec);
+}
 
 /* A new job, before its row is written. If it is ready, the gate may block it. */
 int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
@@ -17,10 +27,11 @@ int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
 /* The same for the head that an OP_UPDATE puts in place of `old`. */
 int gate_update(struct store *s, const struct lane *lane, const struct op *op,
                 const struct record *old, struct job_head *head) MUSTER_MUSTCHECK;
-/* A job leaves the store. `end` is NULL if it is deleted because of its age or size. */
-int gate_end(struct store *s, const struct lane *lane, const struct record *job,
+/* A job leaves the store. `end` is NULL if it is deleted because of its age or size. Afterwards
+ * the slices of `job` are invalid. */
+int gate_end(struct store *s, const struct lane *lane, struct record *job,
              const struct end_row *end) MUSTER_MUSTCHECK;
-/* As OP_STOPPED says; the job need not have a group. */
+/* As OP_STOPPED says; the job need not have a group or batch. */
 int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 
 /* ---- groups.c: table GROUP ---- */
@@ -29,12 +40,27 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
  * or TURN. */
 int flow_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Discards what is in memory, at the end of a transaction. */
-void groups_forget(struct store *s);
+void flow_forget(struct store *s);
 /* Also returns MUSTER_ENOTFOUND. */
 int group_read(struct store *s, struct slice key, struct group_record *ret) MUSTER_MUSTCHECK;
 /* The limit in force for a group of this queue. */
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
                    struct limit *ret) MUSTER_MUSTCHECK;
+
+/* ---- job_batch_submit.c: the steps of an OP_SUBMIT whose jobs have batches ---- */
+
+struct admission {
+    uint32_t known;  /* so many of the first jobs are duplicates, by their source and position */
+    uint8_t outcome; /* of the others, unless their keys say otherwise */
+};
+/* Changes nothing. *ret starts as all 0. */
+int job_batches_admit(struct store *s, const struct op *op, struct admission *ret) MUSTER_MUSTCHECK;
+/* Before its first new job passes the gate: seals the batches that they wait for. */
+int job_batches_seal(struct store *s, const struct op *op,
+                     const struct lane *lane) MUSTER_MUSTCHECK;
+/* After its jobs, of which `fresh` were new. */
+int job_batches_join(struct store *s, const struct op *op, const struct lane *lane,
+                     const struct admission *a, uint64_t fresh) MUSTER_MUSTCHECK;
 
 /* ---- job_batch_rows.c: reading batches. Call flow_flush() first. These functions also return
  * MUSTER_ENOTFOUND, and their slices are valid until the next write. ---- */

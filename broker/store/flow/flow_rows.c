@@ -73,7 +73,7 @@ void line_encode(struct enc *e, const struct line_record *r)
 
 bool line_decode(struct dec *d, struct slice key, struct line_record *ret)
 {
-    ret->id = key.len == KEY_LINE_BYTES ? key_u64_at(key, 9) : 0;
+    ret->id = key.len == KEY_LINE_BYTES ? line_id(key) : 0;
     ret->due_ms = dec_var(d);
     ret->lane = (uint32_t)dec_upto(d, UINT32_MAX);
     ret->priority = (uint8_t)dec_upto(d, PRIORITY_COUNT - 1);
@@ -104,11 +104,14 @@ bool turn_decode(struct dec *d, struct turn_record *ret)
 void stopping_encode(struct enc *e, const struct stopping_record *r)
 {
     enc_var(e, r->epoch);
+    enc_bytes(e, r->batch);
     enc_raw(e, r->group);
 }
 
 bool stopping_decode(struct dec *d, struct stopping_record *ret)
 {
     ret->epoch = dec_var(d);
-    return group_key_decode(d, &ret->group);
+    ret->batch = dec_raw(d, dec_upto(d, NAME_MAX_BYTES));
+    ret->group = SLICE_EMPTY;
+    return d->at == d->end ? ret->batch.len > 0 : group_key_decode(d, &ret->group);
 }

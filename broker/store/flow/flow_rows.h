@@ -2,7 +2,10 @@
  *
  * A group's *key* is its queue's name, NUL, and its own name. Its *line* holds its blocked jobs.
  * Each group has at most one row in TURN, which says what its first job waits for: a free worker
- * (lane 1 and up), or a time (lane 0, the *agenda*). Without one, it waits for a job of its own. */
+ * (lane 1 and up), or a time (lane 0, the *agenda*). Without one, it waits for a job of its own.
+ *
+ * Batches have lines, too, and a row on the agenda while their line has to be judged again, or
+ * until they are deleted. Their names have no NUL, and the records of these rows are empty. */
 #ifndef BROKER_STORE_FLOW_FLOW_ROWS_H
 #define BROKER_STORE_FLOW_FLOW_ROWS_H
 
@@ -11,10 +14,12 @@
 #include "broker/store/tables/codec.h"
 #include "broker/store/tables/keys.h"
 
-#define KEY_LINE_BYTES   17
-#define KEY_TURN_BYTES   17
-#define KEY_AGENDA_BYTES 12 /* before the group's key */
-#define AGENDA_SWEEP_MS  0  /* the time of the rows that stand for all groups of a queue */
+#define KEY_LINE_BYTES    17
+#define KEY_TURN_BYTES    17
+#define KEY_AGENDA_BYTES  12   /* before the group's key */
+#define AGENDA_SWEEP_MS   0    /* the time of the rows that stand for all groups of a queue */
+#define AGENDA_WAITERS_MS 1    /* and of those of batches whose waiters have to be judged */
+#define LINE_OF_BATCH     0xff /* in place of a priority */
 
 struct group_record {
     struct group_state state;
@@ -40,10 +45,12 @@ struct turn_record {
     struct slice group; /* its key */
 };
 
-/* A cancelled run that may still go on, and counts as an active job of its group. */
+/* A cancelled run that may still go on, and counts as an active job of its group, and as a pending
+ * member of its batch. */
 struct stopping_record {
     uint64_t epoch;     /* it is over once the workers from before this epoch have reported */
-    struct slice group; /* its key */
+    struct slice group; /* its key, or empty */
+    struct slice batch; /* or empty */
 };
 
 /* GROUP */
@@ -63,6 +70,17 @@ static inline struct slice key_line(struct key *k, uint64_t line, const struct l
     key_add_u8(k, job->ordered ? 0 : job->priority);
     key_add_u64(k, job->id);
     return key_slice(k);
+}
+
+/* LINE: a waiter in the line of a batch */
+static inline struct slice key_waiter(struct key *k, uint64_t batch, uint64_t id)
+{
+    return key_line(k, batch, &(struct line_record){.id = id, .priority = LINE_OF_BATCH});
+}
+
+static inline uint64_t line_id(struct slice key)
+{
+    return key_u64_at(key, KEY_LINE_BYTES - sizeof(uint64_t));
 }
 
 /* TURN: in each band, the group with the fewest active jobs comes first. */
@@ -101,6 +119,13 @@ static inline struct slice agenda_group(struct slice key)
     return slice_of(key.data + KEY_AGENDA_BYTES, key.len - KEY_AGENDA_BYTES);
 }
 
+/* The name of the batch; empty if the row is a group's. */
+static inline struct slice agenda_name(struct slice key)
+{
+    struct slice name = agenda_group(key);
+    return memchr(name.data, 0, name.len) ? SLICE_EMPTY : name;
+}
+
 /* Splits a group's key; false if it is not one. */
 bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name);
 /* The key of the group's row in TURN; empty if it has none. */
@@ -116,7 +141,7 @@ bool line_decode(struct dec *d, struct slice key, struct line_record *ret);
 #define TURN_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
 void turn_encode(struct enc *e, const struct turn_record *r);
 bool turn_decode(struct dec *d, struct turn_record *ret);
-#define STOPPING_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
+#define STOPPING_BOUND (2 * VAR_BYTES_MAX + NAME_MAX_BYTES + KEY_BYTES_MAX)
 void stopping_encode(struct enc *e, const struct stopping_record *r);
 bool stopping_decode(struct dec *d, struct stopping_record *ret);
 #define JOB_BATCH_BOUND 256 /* without its slices */

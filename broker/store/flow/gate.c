@@ -1,4 +1,5 @@
-/* gate.c: the gate that every job of a group passes to become ready, and the group's counts. */
+/* gate.c: the gate that a job passes to become ready, first that of its batches and then that of
+ * its group; and the counts of both. */
 #include "broker/store/flow/inner.h"
 
 #define PLACE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
@@ -19,6 +20,11 @@ static struct line_record in_line(const struct job_head *head, bool ordered)
                                 .lane = head->lane,
                                 .priority = head->priority,
                                 .ordered = ordered};
+}
+
+static bool is_in_group(const struct job_head *head)
+{
+    return (head->flags & (JOB_GROUPED | JOB_AWAITS)) == JOB_GROUPED;
 }
 
 /* ---- counts ---- */
@@ -106,22 +112,45 @@ static void charge(const struct store *s, struct group *g, const struct job_head
         state->paid_ns = rate_charge(&limit, state->paid_ns, s->smooth_ms);
 }
 
-int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
-                const struct job_spec *spec)
+/* For a job that is due and in no line. */
+static int go_through(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                      struct job_head *head)
 {
     struct group *g;
-    head->flags |= JOB_GROUPED;
-    if (head->state != JOB_READY)
-        return 0;
-    int error = group_of(s, lane, spec, &g);
+    int error = head->flags & JOB_AWAITS ? waiter_judge(s, spec, head) : 0;
+    if (!error && job_waits_for_batches(head))
+        return waiter_enter(s, spec->after, head->id);
+    if (error || !is_in_group(head))
+        return error;
+    error = group_of(s, lane, spec, &g);
     if (error)
         return error;
     pass(s, g, head, spec->ordered);
     return enter(s, g, head, spec->ordered);
 }
 
-int gate_update(struct store *s, const struct lane *lane, const struct op *op,
-                const struct record *old, struct job_head *head)
+int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
+                const struct job_spec *spec)
+{
+    head->flags |= (spec->group_key.len ? JOB_GROUPED : 0) | (spec->after.len ? JOB_AWAITS : 0);
+    return head->state == JOB_READY ? go_through(s, lane, spec, head) : 0;
+}
+
+int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                struct job_head *head)
+{
+    int error = waiter_judge(s, spec, head);
+    if (error || job_waits_for_batches(head))
+        return error;
+    error = waiter_leave(s, spec->after, head->id);
+    if (error || head->state != JOB_READY)
+        return error;
+    head->due_ms = s->now_ms;
+    return go_through(s, lane, spec, head);
+}
+
+static int update_in_group(struct store *s, const struct lane *lane, const struct op *op,
+                           const struct record *old, struct job_head *head)
 {
     struct group *g;
     bool ordered = old->spec.ordered;
@@ -130,7 +159,6 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
         error = leave(s, g, &old->head, ordered);
     if (error)
         return error;
-    head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
     if (head->state != JOB_READY) {
         head->flags &= ~(uint32_t)PLACE_FLAGS;
     } else if (old->head.state != JOB_READY || op->update.requeue) {
@@ -144,7 +172,28 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
     return enter(s, g, head, ordered);
 }
 
-/* ---- ends. A cancelled run keeps its slot and its group for as long as it may go on. ---- */
+static enum member_state member_state(const struct job_head *head)
+{
+    return head->state == JOB_PARKED ? MEMBER_PARKED : MEMBER_PENDING;
+}
+
+int gate_update(struct store *s, const struct lane *lane, const struct op *op,
+                const struct record *old, struct job_head *head)
+{
+    const struct job_spec *spec = &old->spec;
+    int error = 0;
+    head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
+    if (spec->batch.len)
+        error = job_batch_count(s, spec->batch, member_state(&old->head), member_state(head));
+    if (error || !(head->flags & JOB_AWAITS))
+        return error || !is_in_group(head) ? error : update_in_group(s, lane, op, old, head);
+    error = job_waits_for_batches(head) ? waiter_leave(s, spec->after, head->id) : 0;
+    head->flags &= ~(uint32_t)JOB_BLOCKED;
+    return error || head->state != JOB_READY ? error : go_through(s, lane, spec, head);
+}
+
+/* ---- ends. A cancelled run keeps its slot, its group and its batch for as long as it may go on.
+ * ---- */
 
 static int stopping_put(struct store *s, uint64_t id, const struct stopping_record *r)
 {
@@ -157,32 +206,87 @@ static int stopping_put(struct store *s, uint64_t id, const struct stopping_reco
     return row_put(s, &e, TABLE_STOPPING, key_u64(&k, id), PUT_SET);
 }
 
-int gate_end(struct store *s, const struct lane *lane, const struct record *job,
-             const struct end_row *end)
+static bool may_go_on(const struct end_row *end)
+{
+    return end && end->by_hand && (end->ran || end->doubt);
+}
+
+/* Sets `stopping->group`. */
+static int end_in_group(struct store *s, const struct lane *lane, const struct record *job,
+                        const struct end_row *end, struct stopping_record *stopping)
 {
     struct group *g;
-    int error = group_of(s, lane, &job->spec, &g); /* from here on, its slices may be invalid */
+    int error = group_of(s, lane, &job->spec, &g);
     if (!error)
         error = leave(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
-    if (!end || !end->by_hand || !(end->ran || end->doubt)) {
+    stopping->group = g->key;
+    if (may_go_on(end))
+        g->record.state.active++;
+    else
         disown(g, job->head.id);
-        return 0;
-    }
-    g->record.state.active++;
-    return stopping_put(s, job->head.id,
-                        &(struct stopping_record){.epoch = s->epoch + end->ran, .group = g->key});
+    return 0;
+}
+
+static int end_in_batch(struct store *s, const struct lane *lane, const struct record *job,
+                        const struct end_row *end)
+{
+    bool completed = end && end->state == JOB_COMPLETED;
+    bool not_needed = end && !end->by_hand && job->head.flags & JOB_NOT_NEEDED;
+    enum member_state to = completed || not_needed ? MEMBER_COMPLETED
+                           : may_go_on(end)        ? MEMBER_STOPPING
+                                                   : MEMBER_LOST;
+    int error = job_batch_count(s, job->spec.batch, member_state(&job->head), to);
+    if (error || !completed || !job->spec.keep_result)
+        return error;
+    return job_batch_keep(s, job->spec.batch,
+                          &(struct kept_result){job->head.id, lane->queue_name, end->result});
+}
+
+/* Lets a slice outlast writes; false if it is too long. */
+static bool copy_name(struct slice *name, uint8_t *to, size_t size)
+{
+    if (name->len && name->len <= size)
+        name->data = memcpy(to, name->data, name->len);
+    return name->len <= size;
+}
+
+int gate_end(struct store *s, const struct lane *lane, struct record *job,
+             const struct end_row *end)
+{
+    struct key k;
+    uint8_t batch[NAME_MAX_BYTES], after[AFTER_MAX_BYTES];
+    struct job_spec *spec = &job->spec;
+    if (!copy_name(&spec->batch, batch, sizeof batch) ||
+        !copy_name(&spec->after, after, sizeof after))
+        return store_damaged(s, TABLE_JOB, key_u64(&k, job->head.id));
+    struct stopping_record stopping = {.epoch = s->epoch + (end && end->ran), .batch = spec->batch};
+    int error = is_in_group(&job->head) ? end_in_group(s, lane, job, end, &stopping) : 0;
+    if (!error && job_waits_for_batches(&job->head))
+        error = waiter_leave(s, spec->after, job->head.id);
+    if (!error)
+        error = waiter_gone(s, spec->after);
+    if (!error && spec->batch.len)
+        error = end_in_batch(s, lane, job, end);
+    if (!error && may_go_on(end) && (stopping.group.len || stopping.batch.len))
+        error = stopping_put(s, job->head.id, &stopping);
+    spec->batch = spec->after = SLICE_EMPTY;
+    return error;
 }
 
 static int stopped(struct store *s, struct slice key, const struct stopping_record *r)
 {
-    struct group *g;
-    int error = group_edit(s, r->group, &g);
+    struct group *g = NULL;
+    int error = r->batch.len ? job_batch_count(s, r->batch, MEMBER_STOPPING, MEMBER_LOST) : 0;
+    if (!error && r->group.len)
+        error = group_edit(s, r->group, &g);
     if (error)
         return error;
-    g->record.state.active -= g->record.state.active > 0;
-    disown(g, key_u64_at(key, 0));
+    if (g) {
+        g->record.state.active -= g->record.state.active > 0;
+        disown(g, key_u64_at(key, 0));
+    }
     return row_drop(s, TABLE_STOPPING, key);
 }
 
@@ -200,7 +304,7 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on)
     return goes_on ? stopping_put(s, id, &r) : stopped(s, key_slice(&k), &r);
 }
 
-int gate_settle(struct store *s)
+int gate_settle(struct store *s, uint32_t most, bool *ret_more)
 {
     struct key from = {0}, k;
     struct dec d;
@@ -209,8 +313,10 @@ int gate_settle(struct store *s)
     while ((error = row_first(s, TABLE_STOPPING, key_slice(&from), 0, &k, &d)) == 0) {
         if (k.len != sizeof(uint64_t) || !stopping_decode(&d, &r))
             return store_damaged(s, TABLE_STOPPING, key_slice(&k));
-        error = r.epoch <= s->epoch ? stopped(s, key_slice(&k), &r) : 0;
-        if (error)
+        bool over = r.epoch <= s->epoch;
+        *ret_more = over && most-- == 0;
+        error = over && !*ret_more ? stopped(s, key_slice(&k), &r) : 0;
+        if (error || *ret_more)
             return error;
         key_after(&from, key_slice(&k));
     }

@@ -56,30 +56,6 @@ static int load(struct store *s, struct group *g)
     return error;
 }
 
-int group_edit(struct store *s, struct slice key, struct group **ret)
-{
-    struct flow *flow = &s->flow;
-    *ret = strmap_get(&flow->edited, key);
-    if (*ret)
-        return 0;
-    struct group *g = calloc(1, sizeof(*g) + key.len);
-    if (!g)
-        return store_nomem(s);
-    g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
-    int error = flow->edited.count < EDITED_MAX ? 0 : flow_flush(s);
-    if (!error)
-        error = load(s, g);
-    if (!error && strmap_put(&flow->edited, g->key, g) != 0)
-        error = store_nomem(s);
-    if (error) {
-        free(g);
-        return error;
-    }
-    *(flow->first ? &flow->last->next : &flow->first) = g;
-    *ret = flow->last = g;
-    return 0;
-}
-
 /* A group exists only while something would be lost without it. */
 static int write_group(struct store *s, const struct group *g)
 {
@@ -105,7 +81,7 @@ static void free_first(struct flow *flow)
     free(g);
 }
 
-int flow_flush(struct store *s)
+static int groups_flush(struct store *s)
 {
     int error = 0;
     while (s->flow.first && !error) {
@@ -117,8 +93,39 @@ int flow_flush(struct store *s)
     return error;
 }
 
-void groups_forget(struct store *s)
+int group_edit(struct store *s, struct slice key, struct group **ret)
 {
+    struct flow *flow = &s->flow;
+    *ret = strmap_get(&flow->edited, key);
+    if (*ret)
+        return 0;
+    struct group *g = calloc(1, sizeof(*g) + key.len);
+    if (!g)
+        return store_nomem(s);
+    g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
+    int error = flow->edited.count < EDITED_MAX ? 0 : groups_flush(s);
+    if (!error)
+        error = load(s, g);
+    if (!error && strmap_put(&flow->edited, g->key, g) != 0)
+        error = store_nomem(s);
+    if (error) {
+        free(g);
+        return error;
+    }
+    *(flow->first ? &flow->last->next : &flow->first) = g;
+    *ret = flow->last = g;
+    return 0;
+}
+
+int flow_flush(struct store *s)
+{
+    int error = groups_flush(s);
+    return error ? error : job_batches_flush(s);
+}
+
+void flow_forget(struct store *s)
+{
+    job_batches_forget(s);
     while (s->flow.first)
         free_first(&s->flow);
     idmap_fini(&s->flow.bands);

@@ -33,17 +33,73 @@ void gate_admit(struct group *g, struct job_head *head, bool ordered);
 /* Updates the group's counts and line for the new head of a job. */
 int gate_move(struct store *s, struct group *g, const struct job_head *old,
               const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
-/* Ends the cancelled runs that no worker has reported since the broker started. */
-int gate_settle(struct store *s) MUSTER_MUSTCHECK;
+/* Puts a blocked waiter through the gate again. If it stays blocked by its batches, nothing has
+ * changed. `spec` must outlast writes. */
+int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                struct job_head *head) MUSTER_MUSTCHECK;
+/* Ends up to `most` cancelled runs that no worker has reported since the broker started. */
+int gate_settle(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
 /* Reads the first group that waits for the band. MUSTER_ENOTFOUND: none. */
 int turn_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
                struct turn_record *ret) MUSTER_MUSTCHECK;
+/* `record` is NULL for a group or batch on the agenda. */
+int turn_put(struct store *s, struct slice key, const struct turn_record *record) MUSTER_MUSTCHECK;
 int turn_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
 /* Reads the agenda's first row from `from_ms` on. MUSTER_ENOTFOUND: none. */
 int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
                  struct dec *ret) MUSTER_MUSTCHECK;
 /* Puts those groups of a queue on the agenda whose keys follow `after`. */
 int agenda_put_sweep(struct store *s, struct slice queue, struct slice after) MUSTER_MUSTCHECK;
+
+/* ---- job_batches.c ---- */
+
+/* A batch that this transaction changes. */
+struct batch_edit {
+    struct batch_edit *next;
+    struct slice name;       /* owned */
+    struct job_batch record; /* owns its slices */
+    struct buf after;
+    enum job_batch_state stored_state; /* BATCH_STATE_COUNT: it has no row */
+    bool expires, deleted;
+};
+
+/* The first two are pending. One that is stopping is lost already. */
+enum member_state { MEMBER_PENDING, MEMBER_STOPPING, MEMBER_PARKED, MEMBER_COMPLETED, MEMBER_LOST };
+
+/* Like job_batch_read(), with the changes that are not written yet. */
+int job_batch_find(struct store *s, struct slice name, struct job_batch *ret) MUSTER_MUSTCHECK;
+/* Finds a batch, or creates it from `fresh`; if that is NULL, it has to exist. Writes nothing: the
+ * pointer is valid until job_batches_flush() does. */
+int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
+                   struct batch_edit **ret) MUSTER_MUSTCHECK;
+int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
+void job_batches_forget(struct store *s);
+/* The only place where the counts change after a submit. */
+int job_batch_count(struct store *s, struct slice name, enum member_state from,
+                    enum member_state to) MUSTER_MUSTCHECK;
+/* Keeps a member's result, unless the disk is nearly full. */
+int job_batch_keep(struct store *s, struct slice name,
+                   const struct kept_result *r) MUSTER_MUSTCHECK;
+/* For its `row` on the agenda: deletes results, one per step, and after them the batch. */
+int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left) MUSTER_MUSTCHECK;
+
+static inline void job_batch_seal(const struct store *s, struct job_batch *b)
+{
+    if (!b->sealed_ms)
+        b->sealed_ms = s->now_ms ? s->now_ms : 1;
+}
+
+/* ---- waiters.c. `names` are the waiter's batches, and must outlast writes. ---- */
+
+/* Changes the head of a waiter that is due: it is ready, blocked, or unwanted. */
+int waiter_judge(struct store *s, const struct job_spec *spec,
+                 struct job_head *head) MUSTER_MUSTCHECK;
+int waiter_enter(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+int waiter_leave(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+/* It leaves the store. */
+int waiter_gone(struct store *s, struct slice names) MUSTER_MUSTCHECK;
+/* The first in the batch's line from `sweep_from` on. MUSTER_ENOTFOUND: none. */
+int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id) MUSTER_MUSTCHECK;
 
 #endif

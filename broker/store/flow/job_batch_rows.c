@@ -5,10 +5,12 @@
 /* In the order in which they are written. */
 #define BATCH_FIELDS(FIELD)                                                                        \
     FIELD(number)                                                                                  \
-    FIELD(low) FIELD(created_ms) FIELD(sealed_ms) FIELD(ended_ms) FIELD(members) FIELD(pending)    \
-        FIELD(parked) FIELD(completed) FIELD(lost) FIELD(waiters) FIELD(results)                   \
-            FIELD(results_dropped) FIELD(source) FIELD(position) FIELD(agenda_ms)                  \
-                FIELD(sweep_from)
+    FIELD(low)                                                                                     \
+    FIELD(created_ms)                                                                              \
+    FIELD(sealed_ms)                                                                               \
+    FIELD(ended_ms) FIELD(members) FIELD(pending) FIELD(parked) FIELD(completed) FIELD(lost)       \
+        FIELD(waiters) FIELD(results) FIELD(results_dropped) FIELD(source) FIELD(position)         \
+            FIELD(agenda_ms) FIELD(sweep_from)
 
 void job_batch_encode(struct enc *e, const struct job_batch *r)
 {
@@ -27,7 +29,7 @@ bool job_batch_decode(struct dec *d, struct job_batch *ret)
 #undef FIELD
     ret->cancelled = dec_upto(d, 1) != 0;
     ret->queue = dec_raw(d, dec_upto(d, NAME_MAX_BYTES));
-    ret->after = dec_bytes(d);
+    ret->after = dec_raw(d, dec_upto(d, AFTER_MAX_BYTES));
     return !d->bad && ret->number != 0;
 }
 

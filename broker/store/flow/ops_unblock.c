@@ -1,5 +1,5 @@
-/* ops_unblock.c: makes blocked jobs ready: those whose time on the agenda has come, and then those
- * whose turn it is in the bands that have room. */
+/* ops_unblock.c: makes blocked jobs ready: those whose batches have news, those whose time on the
+ * agenda has come, and then those whose turn it is in the bands that have room. */
 #include "broker/store/flow/inner.h"
 
 #define ARGS_BYTES (4u << 20) /* of one answer; the core reads further args like any backlog */
@@ -32,6 +32,88 @@ static int answer_with(struct unblocking *u, const struct record *job)
     return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
 }
 
+static uint64_t next_seq(const struct unblocking *u)
+{
+    return u->op->unblock.first_seq + (uint64_t)u->op->unblock.count * ID_STEP;
+}
+
+/* ---- batches ---- */
+
+/* Takes a step for each of the waiter's batches. */
+static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t id)
+{
+    struct store *s = u->s;
+    struct key k;
+    struct record job;
+    int error = job_get(s, id, &job);
+    if (error && error != MUSTER_ENOTFOUND)
+        return error;
+    struct lane *lane = error ? NULL : lane_row_find(s, job.head.lane);
+    if (!lane || !job_waits_for_batches(&job.head) || !job.spec.after.len)
+        return store_damaged(s, TABLE_LINE, key_waiter(&k, b->number, id));
+    for (struct slice names = job.spec.after; names.len && u->steps_left; u->steps_left--)
+        (void)batch_names_shift(&names);
+    struct job_head blocked = job.head;
+    error = job_hold(s, &job);
+    if (!error)
+        error = gate_waiter(s, lane, &job.spec, &job.head);
+    if (error || job_waits_for_batches(&job.head))
+        return error;
+    if (job.head.state == JOB_READY)
+        job.head.seq = next_seq(u);
+    error = job.head.flags & JOB_BLOCKED ? 0 : answer_with(u, &job);
+    if (!error)
+        error = job_put(s, &job.head, &job.spec, job.args);
+    if (!error)
+        error = place_leave(s, lane, &blocked);
+    return error ? error : place_enter(s, lane, &job.head, 0);
+}
+
+/* Leaves half of the steps, so that a long line holds up no other batch or group. */
+static int sweep_line(struct unblocking *u, struct slice name)
+{
+    struct batch_edit *e;
+    uint32_t leave = u->steps_left / 2;
+    uint64_t id;
+    int error = job_batch_edit(u->s, name, NULL, &e);
+    if (!error && e->record.agenda_ms != AGENDA_WAITERS_MS)
+        return store_damaged(u->s, TABLE_BATCH, name);
+    while (!error && (error = waiter_first(u->s, &e->record, &id)) == 0) {
+        e->record.sweep_from = id;
+        if (u->steps_left <= leave) {
+            u->op->unblock.more = true;
+            break;
+        }
+        error = judge_again(u, &e->record, id);
+        e->record.sweep_from = id + 1;
+    }
+    if (error == MUSTER_ENOTFOUND)
+        e->record.sweep_from = 0;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+static int sweep_lines(struct unblocking *u)
+{
+    struct key from, k;
+    struct dec d;
+    int error = 0;
+    key_agenda(&from, AGENDA_WAITERS_MS, SLICE_EMPTY);
+    for (uint32_t n = 0; !error; n++) {
+        error = row_first(u->s, TABLE_TURN, key_slice(&from), KEY_AGENDA_BYTES, &k, &d);
+        if (error)
+            break;
+        if (u->steps_left == 0 || n == u->op->unblock.most) {
+            u->op->unblock.more = true;
+            break;
+        }
+        error = sweep_line(u, agenda_group(key_slice(&k)));
+        key_after(&from, key_slice(&k));
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* ---- groups ---- */
+
 static bool stands_for(const struct line_record *row, const struct job_head *head)
 {
     return head->flags & JOB_BLOCKED && head->lane == row->lane && head->priority == row->priority;
@@ -50,7 +132,7 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
         return error;
     struct job_head blocked = job.head;
     gate_admit(g, &job.head, first->ordered);
-    job.head.seq = u->op->unblock.first_seq + (uint64_t)u->op->unblock.count * ID_STEP;
+    job.head.seq = next_seq(u);
     job.head.due_ms = waits_since(g, first);
     error = answer_with(u, &job);
     if (!error)
@@ -98,14 +180,16 @@ static int work_off_agenda(struct unblocking *u)
     struct dec d;
     int error = 0;
     while (!error) {
-        error = agenda_first(u->s, AGENDA_SWEEP_MS + 1, &k, &d);
+        error = agenda_first(u->s, AGENDA_WAITERS_MS + 1, &k, &d);
         if (error || agenda_ms(key_slice(&k)) > u->s->smooth_ms)
             break;
         if (u->steps_left == 0) {
             u->op->unblock.more = true;
             break;
         }
-        error = serve(u, &k, agenda_group(key_slice(&k)), 1);
+        struct slice row = key_slice(&k);
+        error = agenda_name(row).len ? job_batch_expire(u->s, row, &u->steps_left)
+                                     : serve(u, &k, agenda_group(row), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -119,7 +203,8 @@ static int feed_band(struct unblocking *u, const struct hungry_band *band, uint3
     uint32_t got = 0;
     int error = 0;
     for (uint32_t i = 0; i < early; i++)
-        got += op->unblock.records[i].head.lane == band->lane &&
+        got += op->unblock.records[i].head.state == JOB_READY &&
+               op->unblock.records[i].head.lane == band->lane &&
                op->unblock.records[i].head.priority == band->priority;
     while (!error && got < band->want && u->steps_left > 0) {
         uint32_t before = op->unblock.count;
@@ -159,10 +244,13 @@ static int sweep(struct unblocking *u)
 
 static int unblock(struct unblocking *u)
 {
-    const struct op *op = u->op;
-    int error = op->unblock.settle ? gate_settle(u->s) : 0;
+    struct op *op = u->op;
+    int error =
+        op->unblock.settle ? gate_settle(u->s, op->unblock.most, &op->unblock.unsettled) : 0;
     if (!error)
         error = flow_flush(u->s);
+    if (!error)
+        error = sweep_lines(u);
     if (!error)
         error = sweep(u);
     if (!error)
@@ -179,7 +267,7 @@ int op_unblock(struct store *s, struct batch *b, struct op *op)
 {
     struct unblocking u = {.s = s, .op = op, .page = page_new(), .steps_left = op->unblock.most};
     op->unblock.count = op->unblock.with_args = 0;
-    op->unblock.more = false;
+    op->unblock.more = op->unblock.unsettled = false;
     op->unblock.records = batch_alloc(b, op->unblock.most * sizeof(struct record));
     return page_answer(u.page, op, u.page && op->unblock.records ? unblock(&u) : store_nomem(s));
 }

@@ -29,8 +29,7 @@ static int note_band(struct store *s, struct slice key)
     return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
 }
 
-/* `record` is NULL for a group on the agenda. */
-static int turn_put(struct store *s, struct slice key, const struct turn_record *record)
+int turn_put(struct store *s, struct slice key, const struct turn_record *record)
 {
     struct enc e;
     int error = note_band(s, key);
@@ -224,6 +223,6 @@ int turns_boot(struct store *s, struct page *page, struct boot *boot)
         return error;
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
     error = boot->flow.bands ? report(s, &boot->flow) : store_nomem(s);
-    groups_forget(s);
+    flow_forget(s);
     return error;
 }

@@ -79,6 +79,8 @@ static int end_plain(struct store *s, struct ending *x)
             error = keep_spec(s, x, &job.spec);
         if (!error)
             error = keep_args(s, x, job.args);
+        if (!error && job.spec.batch.len)
+            error = gate_end(s, x->lane, &job, r);
         if (error)
             return error;
         x->tell = job.head.flags & JOB_NOTIFY;
@@ -134,7 +136,7 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = keep_args(s, x, job.args);
     if (!error)
         error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &x->lane);
-    if (!error && head.flags & JOB_GROUPED)
+    if (!error && is_gated(&job.spec))
         error = gate_end(s, x->lane, &job, x->row);
     if (error)
         return error;

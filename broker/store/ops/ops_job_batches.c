@@ -22,7 +22,7 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
     struct job_batch batch, chosen = {0};
     struct slice chosen_name = SLICE_EMPTY;
     for (struct slice rest = job->spec.after; rest.len && !chosen.parked;) {
-        struct slice name = names_shift(&rest);
+        struct slice name = batch_names_shift(&rest);
         int error = job_batch_read(s, name, &batch);
         if (error)
             return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
@@ -110,7 +110,7 @@ static int walk(struct store *s, struct op *op, struct page *page)
     struct key from, name;
     struct job_batch batch;
     struct slice prefix = op->batches.name;
-    prefix.len -= prefix.len > 0; /* its star */
+    prefix.len -= prefix.len > 0;        /* its star */
     key_after(&from, op->batches.after); /* ends in NUL, which no name contains */
     if (prefix.len && memcmp(from.bytes, prefix.data, min_u64(from.len, prefix.len)) < 0)
         key_copy(&from, prefix);

@@ -1,11 +1,13 @@
 /* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
- * group or time gets a row by id and an index entry. */
+ * group, time or batches to wait for gets a row by id and an index entry. */
 #include "broker/store/flow/flow.h"
 
 /* The columns of a SUBMIT, checked for consistency, from the next job on. */
 struct columns {
     struct slice arg_lengths, args, key_lengths, keys;
     struct job_keys job_keys;
+    struct admission admission; /* by their batches */
+    uint64_t fresh;             /* jobs stored so far */
 };
 
 static bool column_fits(struct slice lengths, struct slice bytes, uint32_t count)
@@ -159,7 +161,8 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
                             .flags = flags,
                             .priority = op->submit.priority,
                             .state = op->submit.state};
-    if (head.state == JOB_READY && !keyed && !spec->group_key.len && !(head.flags & JOB_SCHEDULE)) {
+    bool may_block = spec->group_key.len || spec->after.len;
+    if (head.state == JOB_READY && !keyed && !may_block && !(head.flags & JOB_SCHEDULE)) {
         lane->queue->record.counters.ready++;
         int error = lane_use_priority(s, lane, head.priority);
         return error ? error : ready_put_inline(s, &head, spec, args);
@@ -170,7 +173,7 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
         head.delay_ms = op->submit.delay_ms;
     }
     lane->rows++;
-    int error = spec->group_key.len ? gate_submit(s, lane, &head, spec) : 0;
+    int error = may_block ? gate_submit(s, lane, &head, spec) : 0;
     if (op->submit.stored_flags)
         op->submit.stored_flags[(id - op->submit.first_id) / ID_STEP] = head.flags;
     if (!error)
@@ -178,29 +181,33 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
     return error ? error : place_enter(s, lane, &head, 0);
 }
 
-/* *ret_new is false if no job was stored: its idempotency key is in use, or it was merged into the
- * holder of its unique key. That job then gets the idempotency key, so every unique job counts as
- * keyed. */
+/* No job is stored if a batch has or refuses it, its idempotency key is in use, or it is merged
+ * into the holder of its unique key. That job then gets the idempotency key, so every unique job
+ * counts as keyed. */
 static int submit_one(struct store *s, struct op *op, struct lane *lane, struct columns *col,
-                      uint32_t index, bool *ret_new)
+                      uint32_t index)
 {
     const struct job_spec spec = job_keys_shift(&col->job_keys, op->submit.spec);
     struct slice args = column_shift(&col->arg_lengths, &col->args);
     struct slice key = column_shift(&col->key_lengths, &col->keys);
     uint64_t holder = 0;
     uint8_t outcome = SUBMIT_NEW;
+    uint8_t admitted = index < col->admission.known ? SUBMIT_DUPLICATE : col->admission.outcome;
     int error = spec.unique_key.len ? unique_holder(s, lane->number, &spec, &holder) : 0;
     uint64_t id = holder ? holder : id_at(op, index);
-    if (!error && key.len) {
+    if (!error && key.len && admitted != SUBMIT_DUPLICATE) {
         const struct claim c = {.queue = lane->queue_name,
                                 .key = key,
                                 .id = id,
                                 .kind = lane->kind,
                                 .args = args,
                                 .settled = op->submit.settled,
-                                .temporary = op->submit.temporary_keys};
+                                .temporary = op->submit.temporary_keys,
+                                .only_asks = admitted != SUBMIT_NEW};
         error = key_claim(s, &c, &outcome, &id);
     }
+    if (outcome == SUBMIT_NEW && admitted != SUBMIT_NEW)
+        outcome = admitted, id = 0;
     if (!error && holder && outcome == SUBMIT_NEW) {
         outcome = SUBMIT_DUPLICATE;
         error = spec.debounce_ms ? unique_debounce(s, op, holder, args) : 0;
@@ -209,38 +216,40 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
         op->submit.outcomes[index] = outcome;
         op->submit.ids[index] = id;
     }
-    *ret_new = outcome == SUBMIT_NEW;
-    if (error || !*ret_new)
+    if (error || outcome != SUBMIT_NEW)
         return error;
-    if (spec.unique_key.len)
+    if (col->fresh++ == 0 && spec.after.len)
+        error = job_batches_seal(s, op, lane);
+    if (!error && spec.unique_key.len)
         error = unique_claim(s, lane->number, spec.unique_key, id);
     return error ? error : put_one(s, op, lane, id, key.len || spec.unique_key.len, &spec, args);
 }
 
+static bool admits_all(const struct columns *col)
+{
+    return !col->admission.known && col->admission.outcome == SUBMIT_NEW;
+}
+
 /* If all jobs are new, outcomes and ids stay NULL. */
 static int submit_rows(struct store *s, struct batch *b, struct op *op, struct lane *lane,
-                       struct columns *col, uint64_t *ret_new)
+                       struct columns *col)
 {
     uint32_t count = op->submit.count;
-    if (col->key_lengths.len || col->job_keys.unique_lengths.len) {
+    if (col->key_lengths.len || col->job_keys.unique_lengths.len || !admits_all(col)) {
         op->submit.outcomes = batch_alloc(b, count);
         op->submit.ids = batch_alloc(b, count * sizeof(uint64_t));
         if (!op->submit.outcomes || !op->submit.ids)
             return store_nomem(s);
     }
-    if (job_keys_any(&col->job_keys)) {
+    if (job_keys_any(&col->job_keys) || op->submit.spec->after.len) {
         op->submit.stored_flags = batch_alloc(b, count * sizeof(uint32_t));
         if (!op->submit.stored_flags)
             return store_nomem(s);
     }
     int error = lane_touch(s, lane);
-    *ret_new = 0;
-    for (uint32_t i = 0; i < count && !error; i++) {
-        bool is_new;
-        error = submit_one(s, op, lane, col, i, &is_new);
-        *ret_new += is_new;
-    }
-    if (*ret_new == count)
+    for (uint32_t i = 0; i < count && !error; i++)
+        error = submit_one(s, op, lane, col, i);
+    if (col->fresh == count)
         op->submit.outcomes = NULL, op->submit.ids = NULL;
     return error;
 }
@@ -276,18 +285,23 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
                           .key_lengths = op->submit.key_lengths,
                           .keys = op->submit.keys,
                           .job_keys = op->submit.job_keys};
+    bool batched = job_has_batches(op->submit.spec);
+    int error = batched ? job_batches_admit(s, op, &col.admission) : 0;
     bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
-                 !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE);
-    uint64_t fresh = op->submit.count;
-    int error = queue_touch(s, lane->queue);
+                 !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
+                 !op->submit.spec->after.len && admits_all(&col);
+    if (!error)
+        error = queue_touch(s, lane->queue);
     if (!error && plain)
         error = lane_use_priority(s, lane, op->submit.priority);
     if (!error)
-        error = plain ? submit_plain(s, op, lane, &col) : submit_rows(s, b, op, lane, &col, &fresh);
-    lane->queue->record.counters.submitted += fresh;
-    if (plain)
-        lane->queue->record.counters.ready += fresh;
-    return error;
+        error = plain ? submit_plain(s, op, lane, &col) : submit_rows(s, b, op, lane, &col);
+    if (plain) {
+        col.fresh = op->submit.count;
+        lane->queue->record.counters.ready += col.fresh;
+    }
+    lane->queue->record.counters.submitted += col.fresh;
+    return error || !batched ? error : job_batches_join(s, op, lane, &col.admission, col.fresh);
 }
 
 /* Refused jobs stay in the inbox. */
@@ -295,7 +309,7 @@ static int take_rows(struct store *s, const struct op *op)
 {
     int error = 0;
     for (uint32_t i = 0; i < op->submit.rows.len / 8 && !error; i++)
-        if (!op->submit.outcomes || op->submit.outcomes[i] != SUBMIT_CONFLICT)
+        if (!op->submit.outcomes || op->submit.outcomes[i] < SUBMIT_CONFLICT)
             error = engine_taken(s->engine, slice_u64_at(op->submit.rows, i));
     return error ? store_failed(s, error) : 0;
 }

@@ -2,22 +2,6 @@
  * index of its new state. */
 #include "broker/store/flow/flow.h"
 
-/* Copies the record's slices to s->gather, because the next write may invalidate them. */
-static int gather_slices(struct store *s, struct record *r)
-{
-    struct slice *slices[1 + JOB_SPEC_SLICES] = {&r->args};
-    const size_t count = sizeof(slices) / sizeof(slices[0]);
-    job_spec_slices(&r->spec, slices + 1);
-    buf_reset(&s->gather);
-    for (size_t i = 0; i < count; i++)
-        if (buf_append(&s->gather, slices[i]->data, slices[i]->len) != 0)
-            return store_nomem(s);
-    size_t at = 0;
-    for (size_t i = 0; i < count; at += slices[i]->len, i++)
-        slices[i]->data = slices[i]->len ? s->gather.data + at : NULL;
-    return 0;
-}
-
 /* Reads the stored job and keeps its slices in s->gather. */
 static int take_present(struct store *s, const struct op *op, struct record *ret, bool *ret_row)
 {
@@ -38,7 +22,7 @@ static int take_present(struct store *s, const struct op *op, struct record *ret
     }
     if (error)
         return error;
-    return gather_slices(s, ret);
+    return job_hold(s, ret);
 }
 
 static int give_back(struct store *s, struct op *op, const struct job_head *head,
@@ -145,7 +129,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (head.state == JOB_RUNNING)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
-    if (!error && present.head.flags & JOB_GROUPED) {
+    if (!error && is_gated(&present.spec)) {
         unique_postpone(&present.head, &head, &present.spec);
         error = gate_update(s, lane, op, &present, &head);
         op->update.stored = head;

@@ -125,7 +125,7 @@ int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint
     }
     *ret_outcome = SUBMIT_NEW;
     *ret_id = c->id;
-    return put(s, key, &own);
+    return c->only_asks ? 0 : put(s, key, &own);
 }
 
 int key_holder(struct store *s, struct slice queue, struct slice key, uint64_t *ret_id)

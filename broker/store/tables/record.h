@@ -21,7 +21,7 @@
 #define STORE_FORMAT_FIRST     2 /* schedules: new files, and older ones once they are opened */
 #define STORE_FORMAT_DEFAULTS  3 /* default job options, and jobs that use them */
 #define STORE_FORMAT_LONG_WORK 4 /* progress, checkpoints; stall, total_timeout, traceparent */
-#define STORE_FORMAT_FLOW      5 /* limits, holds, groups, unique keys */
+#define STORE_FORMAT_FLOW      5 /* limits, holds, groups, unique keys, batches */
 
 /* The first byte of a READY or JOB record. */
 enum row_kind {

@@ -126,6 +126,21 @@ int job_get(struct store *s, uint64_t id, struct record *ret)
     return job_decode(&d, ret) && ret->head.id == id ? 0 : store_damaged(s, TABLE_JOB, key);
 }
 
+int job_hold(struct store *s, struct record *r)
+{
+    struct slice *slices[1 + JOB_SPEC_SLICES] = {&r->args};
+    const size_t count = sizeof(slices) / sizeof(slices[0]);
+    job_spec_slices(&r->spec, slices + 1);
+    buf_reset(&s->gather);
+    for (size_t i = 0; i < count; i++)
+        if (buf_append(&s->gather, slices[i]->data, slices[i]->len) != 0)
+            return store_nomem(s);
+    size_t at = 0;
+    for (size_t i = 0; i < count; at += slices[i]->len, i++)
+        slices[i]->data = slices[i]->len ? s->gather.data + at : NULL;
+    return 0;
+}
+
 /* Stores a complete job; the key depends on the table. */
 static int put_whole(struct store *s, enum table table, struct slice key, enum put_mode mode,
                      const struct job_head *head, const struct job_spec *spec, struct slice args)

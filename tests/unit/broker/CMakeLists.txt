@@ -17,7 +17,7 @@ target_link_libraries(store_fixture PUBLIC store_mem muster_core PkgConfig::CMOC
 muster_unit(
   store_fixture
   store/backup/backup store/backup/verify_flow store/batch store/crash store/engine/engine
-  store/flow/gate store/full store/life
+  store/flow/gate store/flow/job_batches store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
   store/room store/tables/checkpoints store/tables/history store/tables/history_index

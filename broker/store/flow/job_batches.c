@@ -1,0 +1,299 @@
+/* job_batches.c: the counts of batches, and what follows from them. Many jobs of a transaction
+ * share a batch, so batches are changed in memory, and each is filed and written once. */
+#include <stdlib.h>
+
+#include "broker/store/flow/inner.h"
+
+#define KEPT_MS  (24 * 3600000ull) /* after its last member and waiter have gone */
+#define LOOK_MAX 20000             /* batches examined per call */
+
+/* ---- in memory ---- */
+
+static void edit_free(struct batch_edit *e)
+{
+    buf_fini(&e->after);
+    free(e);
+}
+
+/* Keeps it, with copies of the record's slices. */
+static int edit_add(struct store *s, struct slice name, const struct job_batch *b, bool stored,
+                    struct batch_edit **ret)
+{
+    struct batch_edit *e = calloc(1, sizeof(*e) + name.len + b->queue.len);
+    if (!e)
+        return store_nomem(s);
+    struct enc text = {(uint8_t *)(e + 1)};
+    e->record = *b;
+    e->stored_state = stored ? job_batch_state(b) : BATCH_STATE_COUNT;
+    e->name = slice_of(text.at, name.len);
+    enc_raw(&text, name);
+    e->record.queue.data = text.at;
+    enc_raw(&text, b->queue);
+    buf_init(&e->after, AFTER_MAX_BYTES);
+    if (buf_append(&e->after, b->after.data, b->after.len) ||
+        strmap_put(&s->flow.batches, e->name, e)) {
+        edit_free(e);
+        return store_nomem(s);
+    }
+    e->record.after = buf_slice(&e->after);
+    e->next = s->flow.edits;
+    *ret = s->flow.edits = e;
+    return 0;
+}
+
+int job_batch_find(struct store *s, struct slice name, struct job_batch *ret)
+{
+    const struct batch_edit *e = strmap_get(&s->flow.batches, name);
+    if (e)
+        *ret = e->record;
+    return e ? 0 : job_batch_read(s, name, ret);
+}
+
+int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
+                   struct batch_edit **ret)
+{
+    struct job_batch b;
+    *ret = strmap_get(&s->flow.batches, name);
+    if (*ret)
+        return 0;
+    int error = job_batch_read(s, name, &b);
+    if (error == MUSTER_ENOTFOUND)
+        return fresh ? edit_add(s, name, fresh, false, ret) : store_damaged(s, TABLE_BATCH, name);
+    return error ? error : edit_add(s, name, &b, true, ret);
+}
+
+static void free_first(struct flow *flow)
+{
+    struct batch_edit *e = flow->edits;
+    flow->edits = e->next;
+    strmap_remove(&flow->batches, e->name);
+    edit_free(e);
+}
+
+void job_batches_forget(struct store *s)
+{
+    while (s->flow.edits)
+        free_first(&s->flow);
+}
+
+/* ---- writing ---- */
+
+static int file_on_agenda(struct store *s, struct batch_edit *e)
+{
+    struct key k;
+    struct job_batch *b = &e->record;
+    uint64_t was_ms = b->agenda_ms;
+    if (e->deleted || (!b->sweep_from && !job_batch_is_idle(b)))
+        b->agenda_ms = 0;
+    else if (!e->expires)
+        b->agenda_ms = b->sweep_from ? AGENDA_WAITERS_MS : s->smooth_ms + KEPT_MS;
+    if (b->agenda_ms == was_ms)
+        return 0;
+    int error = was_ms ? turn_drop(s, key_agenda(&k, was_ms, e->name)) : 0;
+    return error || !b->agenda_ms ? error
+                                  : turn_put(s, key_agenda(&k, b->agenda_ms, e->name), NULL);
+}
+
+static int put_totals(struct store *s, const struct job_batch_totals *totals)
+{
+    struct key k;
+    struct enc e;
+    uint64_t any = 0;
+    int error = row_begin(s, BATCH_STATE_COUNT * VAR_BYTES_MAX, &e);
+    if (error)
+        return error;
+    for (int state = 0; state < BATCH_STATE_COUNT; state++) {
+        enc_var(&e, totals->in_state[state]);
+        any |= totals->in_state[state];
+    }
+    return any ? row_put(s, &e, TABLE_UNFINISHED, key_u64(&k, 0), PUT_SET)
+               : row_drop(s, TABLE_UNFINISHED, key_u64(&k, 0));
+}
+
+static int put_unfinished(struct store *s, const struct batch_edit *edit)
+{
+    struct key k;
+    struct enc e;
+    int error = row_begin(s, VAR_BYTES_MAX + edit->name.len, &e);
+    if (error)
+        return error;
+    enc_var(&e, edit->record.created_ms);
+    enc_raw(&e, edit->name);
+    return row_put(s, &e, TABLE_UNFINISHED, key_u64(&k, edit->record.number), PUT_SET);
+}
+
+/* Either state is BATCH_STATE_COUNT if the batch has no row. */
+static int change_state(struct store *s, struct batch_edit *e, enum job_batch_state from,
+                        enum job_batch_state to)
+{
+    struct key k;
+    struct job_batch_totals totals;
+    int error = job_batch_totals(s, &totals);
+    if (error)
+        return error;
+    if (from < BATCH_STATE_COUNT)
+        totals.in_state[from]--;
+    if (to < BATCH_STATE_COUNT)
+        totals.in_state[to]++;
+    e->record.ended_ms = to < BATCH_FAILED ? 0 : s->now_ms;
+    if (from < BATCH_FAILED && to >= BATCH_FAILED)
+        error = row_drop(s, TABLE_UNFINISHED, key_u64(&k, e->record.number));
+    else if (from >= BATCH_FAILED && to < BATCH_FAILED)
+        error = put_unfinished(s, e);
+    return error ? error : put_totals(s, &totals);
+}
+
+static int write_batch(struct store *s, struct batch_edit *edit)
+{
+    struct enc e;
+    struct job_batch *b = &edit->record;
+    enum job_batch_state state = edit->deleted ? BATCH_STATE_COUNT : job_batch_state(b);
+    int error = state != edit->stored_state ? change_state(s, edit, edit->stored_state, state) : 0;
+    if (!error)
+        error = file_on_agenda(s, edit);
+    if (error || edit->deleted)
+        return error ? error : row_drop(s, TABLE_BATCH, edit->name);
+    error = row_begin(s, JOB_BATCH_BOUND + b->queue.len + b->after.len, &e);
+    if (error)
+        return error;
+    job_batch_encode(&e, b);
+    return row_put(s, &e, TABLE_BATCH, edit->name, PUT_SET);
+}
+
+int job_batches_flush(struct store *s)
+{
+    int error = 0;
+    for (; s->flow.edits && !error; free_first(&s->flow))
+        error = write_batch(s, s->flow.edits);
+    return error;
+}
+
+/* ---- counts ---- */
+
+/* The bits of those conditions that the batch no longer keeps waiting. */
+static unsigned decided(const struct job_batch *b)
+{
+    unsigned bits = 0;
+    for (enum run_if run_if = 0; b->waiters && run_if <= RUN_IF_FAILED; run_if++)
+        bits |= (unsigned)(job_batch_judge(b, run_if) != WAITER_WAITS) << run_if;
+    return bits;
+}
+
+/* Each change counts, not only their sum: a waiter may have been blocked between two. */
+static void sweep_if_decided(struct job_batch *b, unsigned before)
+{
+    if (decided(b) & ~before)
+        b->sweep_from = 1;
+}
+
+int job_batch_count(struct store *s, struct slice name, enum member_state from,
+                    enum member_state to)
+{
+    struct batch_edit *e;
+    int error = from != to ? job_batch_edit(s, name, NULL, &e) : 0;
+    if (error || from == to)
+        return error;
+    struct job_batch *b = &e->record;
+    unsigned before = decided(b);
+    b->pending += (uint64_t)((to <= MEMBER_STOPPING) - (from <= MEMBER_STOPPING));
+    b->parked += (uint64_t)((to == MEMBER_PARKED) - (from == MEMBER_PARKED));
+    b->completed += to == MEMBER_COMPLETED;
+    b->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
+    sweep_if_decided(b, before);
+    return 0;
+}
+
+/* ---- cancelling ---- */
+
+static int cancel(struct store *s, struct slice name, const struct access *access)
+{
+    struct job_batch found;
+    struct batch_edit *e;
+    int error = job_batch_find(s, name, &found);
+    if (error || found.cancelled || job_batch_state(&found) == BATCH_COMPLETED ||
+        !access_covers(access, found.queue))
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    error = job_batch_edit(s, name, NULL, &e);
+    if (error)
+        return error;
+    e->record.cancelled = true;
+    job_batch_seal(s, &e->record);
+    sweep_if_decided(&e->record, decided(&found));
+    return 0;
+}
+
+/* A pattern looks only at batches that have not ended. */
+int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct key from, k;
+    struct dec d;
+    uint64_t last = op->batch_cancel.after;
+    op->batch_cancel.last = 0;
+    if (job_batch_is_exact(op->batch_cancel.name))
+        return cancel(s, op->batch_cancel.name, op->access);
+    int error = job_batches_flush(s);
+    for (int n = 0; n < LOOK_MAX && s->flow.batches.count < BATCH_CANCEL_MAX && !error; n++) {
+        key_after(&from, key_u64(&k, last));
+        error = row_first(s, TABLE_UNFINISHED, key_slice(&from), 0, &k, &d);
+        if (error)
+            return error == MUSTER_ENOTFOUND ? 0 : error;
+        (void)dec_var(&d);
+        struct slice name = dec_rest(&d);
+        if (k.len != sizeof last || !name.len)
+            return store_damaged(s, TABLE_UNFINISHED, key_slice(&k));
+        last = key_u64_at(key_slice(&k), 0);
+        error = job_batch_selects(op->batch_cancel.name, name) ? cancel(s, name, op->access) : 0;
+    }
+    op->batch_cancel.last = last;
+    return error;
+}
+
+/* ---- results, and the end of a batch ---- */
+
+int job_batch_keep(struct store *s, struct slice name, const struct kept_result *r)
+{
+    struct key k;
+    struct enc e;
+    struct batch_edit *edit;
+    int error = job_batch_edit(s, name, NULL, &edit);
+    if (error)
+        return error;
+    ++*(s->refuse ? &edit->record.results_dropped : &edit->record.results);
+    if (s->refuse)
+        return 0;
+    error = row_begin(s, VAR_BYTES_MAX + r->queue.len + r->result.len, &e);
+    if (error)
+        return error;
+    enc_bytes(&e, r->queue);
+    enc_raw(&e, r->result);
+    return row_put(s, &e, TABLE_RESULT, key_pair(&k, edit->record.number, r->id), PUT_SET);
+}
+
+/* Deleted results count as dropped, so that nobody takes the rest for all of them. */
+int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
+{
+    struct key k;
+    struct batch_edit *e;
+    struct kept_result r = {0};
+    int error = job_batch_edit(s, agenda_name(row), NULL, &e);
+    if (error)
+        return error;
+    struct job_batch *b = &e->record;
+    if (b->agenda_ms != agenda_ms(row) || !job_batch_is_idle(b))
+        return store_damaged(s, TABLE_TURN, row);
+    for (--*steps_left; !error; --*steps_left) {
+        error = job_batch_result(s, b, r.id, &r);
+        if (!error)
+            error = row_drop(s, TABLE_RESULT, key_pair(&k, b->number, r.id));
+        if (error)
+            break;
+        b->results--;
+        b->results_dropped++;
+        if (*steps_left == 0)
+            break;
+    }
+    e->expires = true;
+    e->deleted = error == MUSTER_ENOTFOUND;
+    return error && !e->deleted ? error : job_batches_flush(s);
+}

@@ -1,0 +1,86 @@
+/* waiters.c: jobs that wait for batches. A waiter has no counter: it is judged by reading all of
+ * its batches, and while it is blocked, it is in the line of each. */
+#include "broker/store/flow/inner.h"
+
+/* A batch is kept as long as a waiter names it. */
+static int next_batch(struct store *s, struct slice *names, struct job_batch *ret)
+{
+    struct slice name = batch_names_shift(names);
+    int error = job_batch_find(s, name, ret);
+    return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
+}
+
+int waiter_judge(struct store *s, const struct job_spec *spec, struct job_head *head)
+{
+    struct job_batch b;
+    enum waiter_verdict all = WAITER_MAY_GO;
+    for (struct slice names = spec->after; names.len;) {
+        int error = next_batch(s, &names, &b);
+        if (error)
+            return error;
+        enum waiter_verdict one = job_batch_judge(&b, spec->run_if);
+        all = one > all ? one : all;
+    }
+    head->flags &= ~(uint32_t)JOB_BLOCKED;
+    head->state = JOB_SCHEDULED;
+    if (all == WAITER_WAITS) {
+        head->flags |= JOB_BLOCKED;
+    } else if (all == WAITER_BATCH_FAILED || all == WAITER_NOT_NEEDED) {
+        job_make_unwanted(head, all == WAITER_NOT_NEEDED ? JOB_NOT_NEEDED : JOB_BATCH_FAILED);
+    } else {
+        head->flags &= ~(uint32_t)JOB_AWAITS;
+        head->state = JOB_READY;
+    }
+    return 0;
+}
+
+/* A completed batch will never have news. */
+int waiter_enter(struct store *s, struct slice names, uint64_t id)
+{
+    struct key k;
+    struct job_batch b;
+    int error = 0;
+    while (names.len && !error) {
+        error = next_batch(s, &names, &b);
+        if (!error && !job_batch_is_complete(&b))
+            error = row_put_empty(s, TABLE_LINE, key_waiter(&k, b.number, id));
+    }
+    return error;
+}
+
+int waiter_leave(struct store *s, struct slice names, uint64_t id)
+{
+    struct key k;
+    struct job_batch b;
+    int error = 0;
+    while (names.len && !error) {
+        error = next_batch(s, &names, &b);
+        if (!error)
+            error = row_drop(s, TABLE_LINE, key_waiter(&k, b.number, id));
+    }
+    return error;
+}
+
+int waiter_gone(struct store *s, struct slice names)
+{
+    struct batch_edit *e;
+    int error = 0;
+    while (names.len && !error) {
+        error = job_batch_edit(s, batch_names_shift(&names), NULL, &e);
+        if (!error && --e->record.waiters == 0)
+            e->record.sweep_from = 0;
+    }
+    return error;
+}
+
+int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id)
+{
+    struct key from, k;
+    struct dec d;
+    key_waiter(&from, b->number, b->sweep_from);
+    int error = row_first(s, TABLE_LINE, key_slice(&from), from.len - sizeof(uint64_t), &k, &d);
+    if (error)
+        return error;
+    *ret_id = k.len == KEY_LINE_BYTES ? line_id(key_slice(&k)) : 0;
+    return *ret_id ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
+}

@@ -1,0 +1,395 @@
+/* test_job_batches.c: batches of jobs and their waiters in the store, on each engine. */
+#include "tests/unit/broker/store/fixture.h"
+
+#include <stdio.h>
+
+#include "broker/store/flow/flow.h"
+#include "broker/store/room.h"
+
+#define DAY_MS  86400000ull
+#define STORED  (JOB_BLOCKED | JOB_AWAITS | JOB_UNWANTED)
+#define WAITS   (JOB_BLOCKED | JOB_AWAITS)
+#define GOES    0
+#define FAILS   (JOB_AWAITS | JOB_BATCH_FAILED)
+#define NO_NEED (JOB_AWAITS | JOB_NOT_NEEDED)
+
+static struct op *submit(struct fixture *fx, const char *batch, const char *after, uint32_t count)
+{
+    if (!fx->store->lanes.count && !fx->b->op_count)
+        fx_lane(fx, 1, "q", "k");
+    struct op *op = fx_submit(fx, 1, count, "a");
+    op->submit.spec->batch = batch_copy(fx->b, slice_str(batch));
+    op->submit.spec->after = batch_copy(fx->b, slice_str(after));
+    op->submit.terms.expect = 1;
+    return op;
+}
+
+static uint64_t members(struct fixture *fx, const char *batch, uint32_t count)
+{
+    return submit(fx, batch, "", count)->submit.first_id;
+}
+
+static uint64_t waiter(struct fixture *fx, const char *batch, const char *after, enum run_if run_if)
+{
+    struct op *op = submit(fx, batch, after, 1);
+    op->submit.spec->run_if = run_if;
+    return op->submit.first_id;
+}
+
+static void become(struct fixture *fx, uint64_t id, uint8_t state)
+{
+    struct job_head head = fx_failed_head(fx, id, state);
+    fx_update(fx, &head);
+}
+
+/* Commits, and verifies. The file does not grow by more than was reckoned. */
+static void commit(struct fixture *fx)
+{
+    struct room before = {0}, after = {0};
+    assert_int_equal(engine_room(fx->engine, 0, &before), 0);
+    uint64_t need = room_needed(fx->store, &fx->b, 1);
+    fx_commit(fx);
+    assert_int_equal(engine_room(fx->engine, 0, &after), 0);
+    assert_true(after.used <= before.used + need);
+    fx_verify(fx);
+}
+
+static struct op *unblock(struct fixture *fx, uint32_t most, bool settle)
+{
+    struct op *op = fx_op(fx, OP_UNBLOCK);
+    op->unblock.first_seq = fx_draw(fx, most);
+    op->unblock.most = most;
+    op->unblock.settle = settle;
+    commit(fx);
+    return op;
+}
+
+/* Commits; the outcome of the job at this index of the last SUBMIT. */
+static uint8_t outcome(struct fixture *fx, uint32_t index)
+{
+    commit(fx);
+    const struct op *op = &fx->b->ops[fx->b->op_count - 1];
+    return op->submit.outcomes ? op->submit.outcomes[index] : SUBMIT_NEW;
+}
+
+/* Only its numbers are valid; all 0 if there is none. */
+static struct job_batch batch_of(struct fixture *fx, const char *name)
+{
+    struct job_batch b;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    int error = job_batch_read(fx->store, slice_str(name), &b);
+    engine_abort(fx->engine);
+    return error ? (struct job_batch){0} : b;
+}
+
+static enum job_batch_state state_of(struct fixture *fx, const char *name)
+{
+    struct job_batch b = batch_of(fx, name);
+    return job_batch_state(&b);
+}
+
+static uint32_t flags_of(struct fixture *fx, uint64_t id)
+{
+    struct record job;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(job_get(fx->store, id, &job), 0);
+    engine_abort(fx->engine);
+    return job.head.flags & STORED;
+}
+
+static void test_members_stay_plain_and_a_day_later_no_row_is_left(void **state)
+{
+    struct fixture *fx = *state;
+    members(fx, "", 1);
+    commit(fx);
+    assert_int_equal(fx->store->format, STORE_FORMAT_FIRST);
+    struct op *op = submit(fx, "b", "", 5);
+    uint64_t first = op->submit.first_id;
+    op->submit.spec->keep_result = 1;
+    commit(fx);
+    assert_int_equal(fx->store->format, STORE_FORMAT_FLOW);
+    assert_int_equal(fx_rows(fx, TABLE_JOB), 0);
+    uint64_t last = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    for (uint64_t i = 0; i < 8; i++) /* each result is repeated */
+        fx_end(fx, first + i % 4 * ID_STEP, 1, JOB_COMPLETED)->result = slice_str("\x07");
+    assert_int_equal(unblock(fx, 8, false)->unblock.count, 0);
+    fx_reopen(fx);
+    fx_end(fx, first + 4 * ID_STEP, 1, JOB_COMPLETED);
+    assert_int_equal(unblock(fx, 8, false)->unblock.records[0].head.id, last);
+    fx->wall_ms += 2 * DAY_MS;
+    fx_end(fx, last, 1, JOB_COMPLETED);
+    unblock(fx, 8, false);
+    assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms + DAY_MS);
+    assert_int_equal(batch_of(fx, "b").results, 5);
+    fx->wall_ms += DAY_MS;
+    assert_true(unblock(fx, 3, false)->unblock.more);
+    assert_int_equal(batch_of(fx, "b").results_dropped, 3);
+    assert_false(unblock(fx, 3, false)->unblock.more);
+    for (enum table table = TABLE_GROUP; table <= TABLE_RESULT; table++)
+        assert_int_equal(fx_rows(fx, table), 0);
+}
+
+/* One waiter was there before the batch changed, and one comes afterwards. */
+static void test_each_condition_for_each_fate_of_a_member(void **state)
+{
+    static const struct {
+        uint8_t fate, other; /* of its two members; JOB_READY: none yet */
+        uint32_t flags[3];   /* by enum run_if */
+    } cases[] = {
+        {JOB_COMPLETED, JOB_READY, {WAITS, WAITS, WAITS}},
+        {JOB_COMPLETED, JOB_SCHEDULED, {WAITS, WAITS, WAITS}},
+        {JOB_COMPLETED, JOB_COMPLETED, {GOES, GOES, NO_NEED}},
+        {JOB_PARKED, JOB_READY, {WAITS, WAITS, GOES}},
+        {JOB_PARKED, JOB_COMPLETED, {WAITS, GOES, GOES}},
+        {JOB_EXPIRED, JOB_READY, {FAILS, WAITS, GOES}},
+        {JOB_CANCELLED, JOB_PARKED, {FAILS, GOES, GOES}},
+    };
+    struct fixture *fx = *state;
+    for (size_t i = 0; i < 3 * sizeof cases / sizeof *cases; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "b%zu", i);
+        uint64_t id = members(fx, name, 2), early = waiter(fx, "", name, i % 3);
+        for (int n = 0; n < 2; n++, id += ID_STEP) {
+            uint8_t fate = n ? cases[i / 3].other : cases[i / 3].fate;
+            if (fate == JOB_PARKED || fate == JOB_SCHEDULED)
+                become(fx, id, fate);
+            else if (fate != JOB_READY)
+                fx_end(fx, id, 1, fate);
+        }
+        uint64_t late = waiter(fx, "", name, i % 3);
+        unblock(fx, 8, false);
+        assert_int_equal(flags_of(fx, early), cases[i / 3].flags[i % 3]);
+        assert_int_equal(flags_of(fx, late), cases[i / 3].flags[i % 3]);
+    }
+}
+
+static void test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = members(fx, "b", 1), report = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    become(fx, id, JOB_PARKED);
+    unblock(fx, 8, false);
+    become(fx, id, JOB_READY);
+    uint64_t cleanup = waiter(fx, "", "b", RUN_IF_ENDED);
+    become(fx, id, JOB_PARKED);
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, cleanup), GOES);
+    fx_end(fx, id, 1, JOB_COMPLETED); /* a late result */
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, report), GOES);
+}
+
+static void test_a_waiter_that_is_not_needed_counts_as_completed(void **state)
+{
+    struct fixture *fx = *state;
+    fx_end(fx, members(fx, "a", 1), 1, JOB_COMPLETED);
+    fx_end(fx, waiter(fx, "b", "a", RUN_IF_FAILED), 1, JOB_CANCELLED);
+    uint64_t last = waiter(fx, "", "a,b", RUN_IF_COMPLETED);
+    commit(fx);
+    assert_int_equal(flags_of(fx, last), GOES);
+}
+
+static void test_a_cancelled_run_is_pending_until_it_has_stopped(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t first = members(fx, "b", 4), cleanup = waiter(fx, "", "b", RUN_IF_ENDED);
+    for (uint64_t i = 0; i < 4; i++) {
+        struct end_row *row = fx_end(fx, first + i * ID_STEP, 1, JOB_CANCELLED);
+        row->by_hand = true;
+        *(i ? &row->doubt : &row->ran) = true;
+    }
+    assert_true(unblock(fx, 2, true)->unblock.unsettled);
+    assert_false(unblock(fx, 2, true)->unblock.unsettled);
+    assert_int_equal(batch_of(fx, "b").lost, 4);
+    assert_int_equal(flags_of(fx, cleanup), WAITS);
+    fx_op(fx, OP_STOPPED)->stopped.id = first;
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, cleanup), GOES);
+}
+
+static void test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group(void **state)
+{
+    static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0};
+    struct fixture *fx = *state;
+    uint64_t id = members(fx, "b", 1);
+    struct op *op = submit(fx, "", "b", 2);
+    uint64_t first = op->submit.first_id;
+    op->submit.state = JOB_SCHEDULED;
+    op->submit.job_keys = (struct job_keys){slice_of(ones, 8), slice_str("gg"), {0}, {0}};
+    become(fx, first, JOB_READY);
+    become(fx, first + ID_STEP, JOB_READY);
+    commit(fx);
+    assert_int_equal(fx_rows(fx, TABLE_GROUP), 0);
+    fx_end(fx, id, 1, JOB_COMPLETED);
+    assert_int_equal(unblock(fx, 8, false)->unblock.count, 1);
+    assert_int_equal(flags_of(fx, first + ID_STEP), JOB_BLOCKED);
+}
+
+static void test_a_long_line_goes_in_slices_and_holds_up_no_other(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t a = members(fx, "a", 1), b = members(fx, "b", 1);
+    submit(fx, "", "a", 1500);
+    uint64_t other = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    commit(fx);
+    fx_end(fx, a, 1, JOB_COMPLETED);
+    fx_end(fx, b, 1, JOB_COMPLETED);
+    uint32_t gone = unblock(fx, 1000, false)->unblock.count;
+    assert_int_equal(flags_of(fx, other), GOES);
+    fx_reopen(fx);
+    engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    gone += unblock(fx, 1000, false)->unblock.count;
+    gone += unblock(fx, 1000, false)->unblock.count;
+    assert_int_equal(gone, 1501);
+    assert_int_equal(fx_rows(fx, TABLE_LINE), 0);
+}
+
+static void test_refusals_change_nothing_and_duplicates_stay_duplicates(void **state)
+{
+    static const struct slice pattern = {(const uint8_t *)"other", 5};
+    static const struct access elsewhere = {.patterns = &pattern, .count = 1};
+    struct fixture *fx = *state;
+    struct op *op = submit(fx, "b", "", 1);
+    fx_keys(fx, op, (const char *[]){"old"});
+    fx_end(fx, op->submit.first_id, 1, JOB_COMPLETED);
+    submit(fx, "", "b,typo", 1);
+    assert_int_equal(outcome(fx, 0), SUBMIT_TOO_FEW_MEMBERS);
+    submit(fx, "", "b", 1)->access = &elsewhere;
+    assert_int_equal(outcome(fx, 0), SUBMIT_DENIED);
+    assert_int_equal(state_of(fx, "b"), BATCH_OPEN);
+    submit(fx, "", "b,empty", 1)->submit.terms.expect = 0;
+    assert_int_equal(outcome(fx, 0), SUBMIT_NEW);
+    assert_int_equal(state_of(fx, "empty"), BATCH_COMPLETED);
+    op = submit(fx, "b", "", 2);
+    fx_keys(fx, op, (const char *[]){"old", "new"});
+    assert_int_equal(outcome(fx, 0), SUBMIT_DUPLICATE);
+    assert_int_equal(op->submit.outcomes[1], SUBMIT_BATCH_ENDED);
+    assert_int_equal(op->submit.ids[1], 0);
+    assert_int_equal(fx_rows(fx, TABLE_KEY), 1);
+    assert_int_equal(batch_of(fx, "b").members, 1);
+}
+
+static void test_a_sealed_batch_waits_only_for_younger_ones(void **state)
+{
+    struct fixture *fx = *state;
+    fx_end(fx, members(fx, "done", 1), 1, JOB_COMPLETED);
+    members(fx, "a", 1);
+    waiter(fx, "b", "a", RUN_IF_COMPLETED);
+    waiter(fx, "c", "b", RUN_IF_COMPLETED);
+    waiter(fx, "a", "c", RUN_IF_COMPLETED);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CYCLE);
+    waiter(fx, "nested", "done", RUN_IF_COMPLETED);
+    waiter(fx, "a", "nested,done", RUN_IF_COMPLETED);
+    assert_int_equal(outcome(fx, 0), SUBMIT_NEW);
+    waiter(fx, "nested", "a", RUN_IF_COMPLETED);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CYCLE);
+}
+
+static void import(struct fixture *fx, const char *batch, struct batch_terms terms, uint32_t count)
+{
+    submit(fx, batch, *batch ? "" : "b", count)->submit.terms = terms;
+}
+
+static void test_an_import_adds_what_is_missing_and_nothing_twice(void **state)
+{
+    struct fixture *fx = *state;
+    import(fx, "b", (struct batch_terms){.source = 7, .position = 1}, 1);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    import(fx, "b", (struct batch_terms){.source = 7}, 2);
+    import(fx, "b", (struct batch_terms){.source = 8}, 1);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    import(fx, "b", (struct batch_terms){.source = 7, .position = 3, .seal = true}, 1);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    assert_int_equal(state_of(fx, "b"), BATCH_OPEN);
+    for (int again = 0; again < 2; again++) {
+        import(fx, "b", (struct batch_terms){.source = 7, .seal = true}, 3);
+        assert_int_equal(outcome(fx, 2), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
+        assert_int_equal(state_of(fx, "b"), BATCH_RUNNING);
+        import(fx, "", (struct batch_terms){.source = 7, .position = 3}, 1);
+        assert_int_equal(outcome(fx, 0), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
+    }
+    assert_int_equal(fx_counters(fx, "q").submitted, 4);
+}
+
+static uint64_t cancel(struct fixture *fx, const char *name, uint64_t after)
+{
+    struct op *op = fx_op(fx, OP_BATCH_CANCEL);
+    op->batch_cancel.name = slice_str(name);
+    op->batch_cancel.after = after;
+    commit(fx);
+    return op->batch_cancel.last;
+}
+
+static void test_batches_are_cancelled_in_slices_unless_they_have_completed(void **state)
+{
+    struct fixture *fx = *state;
+    char name[16];
+    fx_end(fx, members(fx, "x/done", 1), 1, JOB_COMPLETED);
+    members(fx, "y", 1);
+    for (int i = 0; i <= BATCH_CANCEL_MAX; i++) {
+        snprintf(name, sizeof name, "x/%d", i);
+        members(fx, name, 1);
+    }
+    uint64_t id = waiter(fx, "", "x/0,x/done", RUN_IF_COMPLETED);
+    uint64_t last = cancel(fx, "x/*", 0);
+    assert_false(batch_of(fx, name).cancelled);
+    assert_int_equal(cancel(fx, "x/*", last), 0);
+    cancel(fx, "x/done", 0);
+    assert_int_equal(state_of(fx, "x/done"), BATCH_COMPLETED);
+    assert_int_equal(state_of(fx, "y"), BATCH_OPEN);
+    members(fx, name, 1);
+    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_ENDED);
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, id), FAILS);
+}
+
+static void test_results_are_counted_instead_of_kept_on_a_full_disk(void **state)
+{
+    struct fixture *fx = *state;
+    struct op *op = submit(fx, "b", "", 1);
+    uint64_t id = op->submit.first_id;
+    op->submit.spec->keep_result = 1;
+    commit(fx);
+    fx_end(fx, id, 1, JOB_COMPLETED);
+    engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    commit(fx);
+    assert_int_equal(batch_of(fx, "b").completed, 1);
+    assert_int_equal(batch_of(fx, "b").results_dropped, 1);
+}
+
+static void test_a_parked_member_that_is_deleted_by_age_is_lost(void **state)
+{
+    struct fixture *fx = *state;
+    become(fx, members(fx, "b", 1), JOB_PARKED);
+    uint64_t id = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    commit(fx);
+    for (int i = 0; i < 2; i++) { /* ages count an hour after a jump of the clock */
+        fx->wall_ms += i ? DAY_MS / 2 : fx->options.parked_age_ms;
+        members(fx, "", 1);
+        commit(fx);
+    }
+    assert_in_range(fx->b->flow->agenda_ms, 0, fx->wall_ms);
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, id), FAILS);
+}
+
+int main(void)
+{
+#define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
+    const struct CMUnitTest tests[] = {
+        BOTH(test_members_stay_plain_and_a_day_later_no_row_is_left),
+        ON(memory, test_each_condition_for_each_fate_of_a_member),
+        ON(memory, test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state),
+        ON(memory, test_a_waiter_that_is_not_needed_counts_as_completed),
+        ON(lmdb, test_a_cancelled_run_is_pending_until_it_has_stopped),
+        ON(lmdb, test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group),
+        ON(lmdb, test_a_long_line_goes_in_slices_and_holds_up_no_other),
+        ON(memory, test_refusals_change_nothing_and_duplicates_stay_duplicates),
+        ON(memory, test_a_sealed_batch_waits_only_for_younger_ones),
+        ON(memory, test_an_import_adds_what_is_missing_and_nothing_twice),
+        ON(lmdb, test_batches_are_cancelled_in_slices_unless_they_have_completed),
+        ON(memory, test_results_are_counted_instead_of_kept_on_a_full_disk),
+        ON(memory, test_a_parked_member_that_is_deleted_by_age_is_lost),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
