@@ -146,6 +146,10 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
     copy_name(job.queue, name);
     name.data = (const uint8_t *)muster_run_group(x->run, &name.len);
     snprintf(job.group, sizeof job.group, "%.*s", SLICE_FMT(name));
+    name.data = (const uint8_t *)muster_run_batch(x->run, &name.len);
+    copy_name(job.batch, name);
+    name.data = (const uint8_t *)muster_run_after(x->run, &name.len);
+    snprintf(job.after, sizeof job.after, "%.*s", SLICE_FMT(name));
     name.data = (const uint8_t *)muster_run_schedule(x->run, &name.len);
     copy_name(job.schedule, name);
     run_nominal_time(x->run, job.nominal_time);

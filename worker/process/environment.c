@@ -26,6 +26,8 @@ static const struct {
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),
     ROW("MUSTER_GROUP", group),
+    ROW("MUSTER_BATCH", batch),
+    ROW("MUSTER_AFTER", after),
     ROW("MUSTER_ATTEMPT", attempt),
     ROW("MUSTER_RUN_TIMEOUT_MS", run_timeout_ms),
     ROW("MUSTER_TOKEN", token),

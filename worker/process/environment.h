@@ -9,6 +9,7 @@
 
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
+#include "proto/model/batch_names.h"
 
 #define PROC_PATH_BYTES    40  /* /proc/PID/fd/N */
 #define SOCKET_NAME_BYTES  108 /* as in struct sockaddr_un */
@@ -23,6 +24,8 @@ struct job_env {
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];
     char group[KEY_MAX_BYTES + 1];
+    char batch[NAME_MAX_BYTES + 1];
+    char after[AFTER_MAX_BYTES + 1];
     char attempt[12];
     char run_timeout_ms[12];
     char token[32];
@@ -53,7 +56,7 @@ struct environment {
     char **variables; /* the inherited ones, with room for those of a command */
     size_t inherited;
     char *token; /* the inherited MUSTER_TOKEN, with which an application submits jobs; or NULL */
-    char told[sizeof(struct job_env) + 340]; /* including the names */
+    char told[sizeof(struct job_env) + 370]; /* including the names */
 };
 
 /* Copies this process's environment. Returns 0 or MUSTER_ENOMEM. */

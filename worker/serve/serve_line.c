@@ -9,6 +9,7 @@
 #include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json.h"
+#include "proto/model/batch_names.h"
 #include "proto/wire/wire.h"
 #include "worker/lib/handler/job.h"
 #include "worker/lib/handler/run.h"
@@ -49,6 +50,21 @@ static int put_schedule(const muster_run_t *run, struct buf *out)
         return 0;
     return buf_printf(out, ",\"schedule\":\"%.*s\",\"nominal_time\":\"%s\"", (int)len, name,
                       run_nominal_time(run, time));
+}
+
+static int put_batches(const muster_run_t *run, struct buf *out)
+{
+    struct slice names;
+
+    names.data = (const uint8_t *)muster_run_batch(run, &names.len);
+    if (names.len)
+        (void)buf_printf(out, ",\"batch\":\"%.*s\"", SLICE_FMT(names));
+    names.data = (const uint8_t *)muster_run_after(run, &names.len);
+    for (const char *before = ",\"after\":["; names.len; before = ",") {
+        struct slice name = batch_names_shift(&names);
+        (void)buf_printf(out, "%s\"%.*s\"%s", before, SLICE_FMT(name), names.len ? "" : "]");
+    }
+    return out->error;
 }
 
 static int put_traceparent(const muster_run_t *run, struct buf *out)
@@ -95,6 +111,8 @@ int serve_line_job(muster_run_t *run, struct buf *out)
         err = put_text("meta", slice_of(meta, meta_len), out);
     if (!err)
         err = put_text("group_key", slice_of(group, group_len), out);
+    if (!err)
+        err = put_batches(run, out);
     if (!err)
         err = put_schedule(run, out);
     if (!err)

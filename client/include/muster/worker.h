@@ -135,6 +135,10 @@ MUSTER_API const void *muster_run_meta(const muster_run_t *run, size_t *ret_byte
 MUSTER_API const char *muster_run_traceparent(const muster_run_t *run, size_t *ret_bytes);
 /* The key of the job's group, UTF-8 without a NUL at its end, or NULL and 0 bytes. */
 MUSTER_API const char *muster_run_group(const muster_run_t *run, size_t *ret_bytes);
+/* The name of the job's batch, without a NUL at its end, or NULL and 0 bytes. */
+MUSTER_API const char *muster_run_batch(const muster_run_t *run, size_t *ret_bytes);
+/* The same for the batches that it has waited for, with commas between. */
+MUSTER_API const char *muster_run_after(const muster_run_t *run, size_t *ret_bytes);
 /* The maximum size of the result, in bytes. */
 MUSTER_API size_t muster_run_result_max(const muster_run_t *run);
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/model/batch_names.h"
 #include "proto/model/traceparent.h"
 #include "proto/wire/wire.h"
 #include "worker/lib/handler/report.h"
@@ -125,6 +126,21 @@ struct slice job_group(const struct job *job)
     return own_part(job, job->batch->group_lengths, job->batch->group_keys);
 }
 
+struct slice job_member_of(const struct job *job)
+{
+    struct slice name = own_part(job, job->batch->batch_lengths, job->batch->batches);
+    return name_valid(name) ? name : SLICE_EMPTY;
+}
+
+struct slice job_after(const struct job *job)
+{
+    struct slice names = own_part(job, job->batch->after_lengths, job->batch->afters);
+    for (struct slice rest = names; rest.len;)
+        if (!name_valid(batch_names_shift(&rest)))
+            return SLICE_EMPTY;
+    return names;
+}
+
 struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
 {
     uint32_t count = (uint32_t)m->count;
@@ -141,6 +157,10 @@ struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
     b->traceparents = m->traceparents;
     b->group_lengths = m->group_lengths;
     b->group_keys = m->group_keys;
+    b->batch_lengths = m->batch_lengths;
+    b->batches = m->batches;
+    b->after_lengths = m->after_lengths;
+    b->afters = m->afters;
     if (!lanes_fill(b, m) || !jobs_fill(b, m) || !schedules_fill(b, m)) {
         job_batch_free(b);
         return NULL;

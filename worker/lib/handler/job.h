@@ -99,6 +99,8 @@ struct job_batch {
     struct slice checkpoint_lengths, checkpoints;
     struct slice traceparent_lengths, traceparents; /* likewise */
     struct slice group_lengths, group_keys;         /* likewise */
+    struct slice batch_lengths, batches;            /* likewise */
+    struct slice after_lengths, afters;             /* likewise */
     void *owner;                                    /* the link by which it arrived */
     uint32_t result_max;                            /* maximum size of a result */
     void *frame;                                    /* contains args and names */
@@ -128,6 +130,9 @@ struct slice job_checkpoint(const struct job *job);
 struct slice job_traceparent(const struct job *job);
 /* The key of its group, or empty. */
 struct slice job_group(const struct job *job);
+/* Its options `batch` and `after`; empty unless they are valid names. */
+struct slice job_member_of(const struct job *job);
+struct slice job_after(const struct job *job);
 
 /* Tries to move the job out of STAGE_WAITING; returns true for the one caller that succeeds. */
 static inline bool job_claim(struct job *job, enum job_stage stage)

@@ -166,6 +166,18 @@ const char *muster_run_traceparent(const muster_run_t *run, size_t *ret_bytes)
     return give(job ? job_traceparent(job) : SLICE_EMPTY, ret_bytes);
 }
 
+const char *muster_run_batch(const muster_run_t *run, size_t *ret_bytes)
+{
+    const struct job *job = own_job(run);
+    return give(job ? job_member_of(job) : SLICE_EMPTY, ret_bytes);
+}
+
+const char *muster_run_after(const muster_run_t *run, size_t *ret_bytes)
+{
+    const struct job *job = own_job(run);
+    return give(job ? job_after(job) : SLICE_EMPTY, ret_bytes);
+}
+
 const char *muster_run_group(const muster_run_t *run, size_t *ret_bytes)
 {
     const struct job *job = own_job(run);

@@ -93,6 +93,8 @@ static void check_stale(muster_run_t *run, int wanted)
     expect(muster_run_args(run, &bytes) == NULL, true);
     expect(muster_run_meta(run, &bytes) == NULL, true);
     expect(muster_run_schedule(run, &bytes) == NULL && bytes == 0, true);
+    expect(muster_run_batch(run, &bytes) == NULL && bytes == 0, true);
+    expect(muster_run_after(run, &bytes) == NULL && bytes == 0, true);
     expect(muster_run_group(run, &bytes) == NULL && bytes == 0, true);
     expect(muster_run_traceparent(run, &bytes) == NULL && bytes == 0, true);
     expect((int64_t)muster_run_nominal_time_ms(run), 0);
