@@ -28,6 +28,8 @@ static const struct option_row rows[] = {
      0,                                                                                            \
      0},
 #include "proto/model/job_options.def"
+    ROW("then", OPTION_NAME, "KIND",
+        "with --file and --batch, run this job when all have completed", then),
     ROW("key-by", OPTION_TEXT, "RULE",
         "with --file, derive each line's key from its place or content (place)", key_by),
     ROW("wait", OPTION_FLAG, NULL,
@@ -68,6 +70,10 @@ static int check_file_values(const struct cli *cli, const struct submit_values *
         return cli_usage(cli, "submit", "--key-by is place or content, not \"%s\"", v->key_by);
     if (v->key_by && !v->asked[JOB_OPTION_idempotency_key])
         return cli_usage(cli, "submit", "--key-by needs --idempotency-key");
+    if (v->then && (!v->file || !v->asked[JOB_OPTION_batch]))
+        return cli_usage(
+            cli, "submit",
+            "--then needs --file and --batch; other jobs wait for a batch with --after");
     if (!v->file && (v->key_by || v->ids))
         return cli_usage(cli, "submit", "--%s needs --file", v->ids ? "ids" : "key-by");
     return 0;

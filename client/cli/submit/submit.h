@@ -8,7 +8,7 @@
 struct submit_values {
     const char *asked[JOB_OPTIONS]; /* the job's options as text */
     bool flagged[JOB_OPTIONS];      /* and those that take no value */
-    const char *file, *key_by;
+    const char *file, *key_by, *then;
     bool wait, ids;
 };
 
@@ -23,5 +23,10 @@ bool submit_by_content(const struct submit_values *v);
 int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count);
 /* submit --file. */
 int submit_file(struct cli *cli, const struct submit_values *v, const char *kind);
+/* Submits the job of --then, which waits for the batch. Returns 0 or the exit status. */
+int submit_then(const struct cli *cli, const struct submit_values *v, uint64_t members,
+                uint64_t *ret_id);
+/* After MUSTER_EBATCH_ENDED, says when that was. Does nothing if `name` is NULL. */
+void submit_tell_batch_end(const struct cli *cli, const char *name);
 
 #endif

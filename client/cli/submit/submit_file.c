@@ -49,7 +49,10 @@ struct bulk {
     uint64_t left_from;   /* the first line that was not sent; 0: all were */
     uint64_t answered_ms; /* when the last answer arrived, or nothing was outstanding */
     const char *away;     /* a broker that jobs wait for, as reported */
-    bool for_lowest;      /* because of their groups or unique keys */
+    bool for_lowest;      /* because of their groups, unique keys or batches */
+    bool batch_ended;     /* a line was refused for that */
+    uint64_t members;     /* with --then: lines of the batch that it waits for */
+    uint64_t then_id;     /* 0: there is no such job */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -78,6 +81,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
     struct bulk *b = &bulk;
     lock(b);
     b->answered++;
+    b->batch_ended = b->batch_ended || ack->error == MUSTER_EBATCH_ENDED;
     if (ack->error == MUSTER_ECLOSED)
         add_unknown(b, job->line); /* we stopped before the answer */
     else if (ack->error == MUSTER_ECONFLICT && job->keyed && !b->keys.by_content)
@@ -222,6 +226,8 @@ static int take_line(struct bulk *b, struct slice text)
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
     if (keyed)
         *own = (struct job_value){key, strlen(key)};
+    b->members += b->values->then && slice_is(job_option_text(&job->options, JOB_OPTION_batch),
+                                              b->values->asked[JOB_OPTION_batch]);
     return take_job(b, keyed);
 }
 
@@ -289,6 +295,18 @@ static int finish(struct bulk *b)
     return 0;
 }
 
+/* When all lines are answered. No job waits for a batch that lacks some, so it stays open. */
+static int end_batch(struct bulk *b)
+{
+    const struct submit_values *v = b->values;
+    progress_clear(&b->progress);
+    if (b->batch_ended)
+        submit_tell_batch_end(b->cli, v->asked[JOB_OPTION_batch]);
+    if (v->then && b->refusals.count)
+        cli_remark(b->cli, "%s (--then) was not submitted, because lines were refused", v->then);
+    return v->then && !b->refusals.count ? submit_then(b->cli, v, b->members, &b->then_id) : 0;
+}
+
 /* With --ids, standard output contains nothing else. */
 static void tell_sum(struct bulk *b)
 {
@@ -301,6 +319,10 @@ static void tell_sum(struct bulk *b)
             b->submitted, b->duplicates, b->refusals.count);
     if (b->results.wait)
         file_results_print_ends(&b->results, out);
+    char id[MUSTER_ID_TEXT_BYTES];
+    muster_id_format(b->then_id, id);
+    if (b->then_id)
+        fprintf(out, b->cli->json ? ",\"then\":\"%s\"" : "; then job %s", id);
     fputs(b->cli->json ? "}\n" : "\n", out);
 }
 
@@ -433,6 +455,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     int whole = check_begin(b, kind);
     int status = whole ? whole : read_all(b);
     status = status ? status : finish(b);
+    status = status || interrupt_caught() ? status : end_batch(b);
     prepare_interrupt(b);
     if (interrupt_caught())
         (void)muster_client_flush(cli->client, LAST_ANSWERS_MS, NULL);

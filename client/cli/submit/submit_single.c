@@ -151,10 +151,12 @@ static int send_single(struct single *s, struct new_job *job)
         return duplicate_key_tell_conflict(cli, s->ack.id, s->text);
     if (s->ack.error) {
         status = (int)cli_exit_of(s->ack.error);
-        return cli_error_code(cli, status == EXIT_USAGE ? EXIT_REFUSED : status,
-                              err_code(s->ack.error), "%s", s->text);
+        status = cli_error_code(cli, status == EXIT_USAGE ? EXIT_REFUSED : status,
+                                err_code(s->ack.error), "%s", s->text);
     }
-    return 0;
+    if (s->ack.error == MUSTER_EBATCH_ENDED && !cli->json)
+        submit_tell_batch_end(cli, job->options.values[JOB_OPTION_batch].text);
+    return status;
 }
 
 /* Reports the result of the submit: prints the ID, for scripts. */
