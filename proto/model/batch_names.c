@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define SHOWN_BYTES 140 /* of a name or a list, in a sentence */
-#define SHOWN(text) (int)((text).len < SHOWN_BYTES ? (text).len : SHOWN_BYTES), (text).data
+#define SHOWN(text)                                                                                \
+    (int)((text).len < BATCH_SHOWN_BYTES ? (text).len : BATCH_SHOWN_BYTES), (text).data
 
 struct slice batch_names_shift(struct slice *names)
 {

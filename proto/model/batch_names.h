@@ -6,10 +6,11 @@
 #include "proto/base/text/text.h"
 #include "proto/model/job_state.h"
 
-#define AFTER_NAMES_MAX 32
-#define AFTER_MAX_BYTES (AFTER_NAMES_MAX * (NAME_MAX_BYTES + 1) - 1) /* with commas between */
-#define AFTER_TOO_MANY  "more than 32 batches; put their jobs into one batch"
-#define BATCH_WHY_SIZE  400
+#define AFTER_NAMES_MAX   32
+#define AFTER_MAX_BYTES   (AFTER_NAMES_MAX * (NAME_MAX_BYTES + 1) - 1) /* with commas between */
+#define AFTER_TOO_MANY    "more than 32 batches; put their jobs into one batch"
+#define BATCH_SHOWN_BYTES 140 /* of a name or a list, in a sentence */
+#define BATCH_WHY_SIZE    400
 
 /* Takes the first name off a list with commas between. */
 struct slice batch_names_shift(struct slice *names);

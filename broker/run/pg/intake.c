@@ -4,7 +4,8 @@
  *
  * A row that has to follow another one goes with it, or is passed over until that one has left the
  * inbox. Their SUBMITs share a commit, so the store takes or refuses those of one queue alike. All
- * other refusals come at once, and then the SUBMITs that follow are withheld. */
+ * other refusals come at once, and then the SUBMITs that follow are withheld. A row that waits for
+ * batches is passed over until their earlier members have left the inbox, or were refused. */
 #include "broker/run/pg/intake.h"
 
 #include <pthread.h>
@@ -17,6 +18,7 @@
 #include "broker/run/pg/intake_submit.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/text.h"
+#include "proto/model/batch_names.h"
 
 #define BUSY_MS   10    /* between two reads while jobs arrive */
 #define NOTICE_MS 500   /* after this time without a job, muster.submit() has to wake the thread */
@@ -32,9 +34,11 @@
 
 struct submit {
     struct blob *frame;
-    char kind[NAME_MAX_BYTES + 1]; /* for the log */
-    uint32_t first, count;         /* of x->ids and x->outcomes */
-    bool follows, withheld;        /* it has a row with `before`; so it was not handed over */
+    char kind[NAME_MAX_BYTES + 1];                                /* for the log */
+    char batch[NAME_MAX_BYTES + 1], after[BATCH_SHOWN_BYTES + 1]; /* for refusals */
+    uint64_t expect;
+    uint32_t first, count;  /* of x->ids and x->outcomes */
+    bool follows, withheld; /* it has a row with `before`; so it was not handed over */
     int error;
     uint32_t retry_ms; /* 0: it can never be taken */
     char why[WHY_BYTES];
@@ -60,7 +64,7 @@ struct intake {
     /* only used by the thread */
     struct inbox *inbox;
     struct draft draft;
-    uint64_t awaited[INBOX_ROWS]; /* `before` of each row that this read has passed over */
+    uint64_t awaited[INBOX_ROWS]; /* for each row that this read has passed over, which one */
     uint32_t awaited_count;
     bool follows;             /* as for a SUBMIT, of the draft */
     bool alone;               /* one job per SUBMIT, to find out which one is refused */
@@ -164,6 +168,9 @@ static int end_submit(struct intake *x)
     x->follows = false;
     s->first = (uint32_t)(x->ids.len / 8) - s->count;
     snprintf(s->kind, sizeof s->kind, "%.*s", SLICE_FMT(buf_slice(&x->draft.kind)));
+    snprintf(s->batch, sizeof s->batch, "%.*s", SLICE_FMT(x->draft.asked.batch));
+    snprintf(s->after, sizeof s->after, "%.*s", SLICE_FMT(x->draft.asked.after));
+    s->expect = x->draft.asked.expect;
     s->frame = draft_end(&x->draft);
     x->count += s->frame != NULL;
     return s->frame ? 0 : MUSTER_ENOMEM;
@@ -184,8 +191,8 @@ static int take_row(void *user, const struct inbox_row *row)
     x->found = true;
     if (row->fault)
         return refuse_row(x, row->id, row->kind, row->fault);
-    if (row->before && (x->alone || !is_taken(x, row->before))) {
-        x->awaited[x->awaited_count++] = row->before;
+    if (row->member || (row->before && (x->alone || !is_taken(x, row->before)))) {
+        x->awaited[x->awaited_count++] = row->member ? row->member : row->before;
         return 0;
     }
     int error = x->alone ? end_submit(x) : 0;
@@ -245,9 +252,14 @@ static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
         *ret_alone = true;
     else if (s->error)
         error = refuse(x, s, s->first, s->why);
-    for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++)
+    for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++) {
+        char why[BATCH_WHY_SIZE];
         if (x->outcomes[i] == SUBMIT_CONFLICT)
             error = refuse(x, s, i, "another job of this queue has the same idempotency key");
+        else if (batch_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after), s->expect,
+                               why))
+            error = refuse(x, s, i, why);
+    }
     return error;
 }
 
@@ -258,7 +270,7 @@ static bool awaited_is_stored(struct intake *x)
     for (const struct submit *s = x->submits; s < x->submits + x->count; s++) {
         for (uint32_t i = s->first; i < s->first + s->count && !s->error; i++) {
             uint64_t id = slice_u64_at(buf_slice(&x->ids), i);
-            if (x->outcomes[i] != SUBMIT_CONFLICT &&
+            if (x->outcomes[i] <= SUBMIT_DUPLICATE &&
                 bsearch(&id, x->awaited, x->awaited_count, sizeof id, order_u64))
                 return true;
         }

@@ -17,7 +17,7 @@
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
 #define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */
 #define XID_BYTES      24
-#define REASON_BYTES   256
+#define REASON_BYTES   400
 #define NOTHING_SEEN   "1:1:" /* a snapshot from before all transactions */
 
 /* Of the row `r`. With OFFSET, it stays one lookup for each row, whatever the statistics say. */
@@ -157,7 +157,8 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
                                           PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7),
                                       .group_key = text_at(rows, n, 8),
                                       .unique_key = text_at(rows, n, 9),
-                                      .before = number_at(rows, n, 10)};
+                                      .before = number_at(rows, n, 10),
+                                      .member = number_at(rows, n, 11)};
         error = take(user, &row);
     }
     i->before = i->at;
@@ -180,11 +181,12 @@ int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
             &i->db, &rows, (const char *)i->done.data,
             "SELECT id, tx, kind, args, key,"
             " coalesce((keyed - 'group_key' - 'unique_key')::text, options), age_ms, fault,"
-            " keyed ->> 'group_key', keyed ->> 'unique_key', muster.row_before(%u, id, keyed)"
-            " FROM (SELECT *, CASE WHEN strpos(options, '_key\"') > 0 THEN options::jsonb END"
+            " keyed ->> 'group_key', keyed ->> 'unique_key', muster.row_before(%u, id, keyed),"
+            " muster.member_before(%u, id, keyed ->> 'after') FROM (SELECT *, CASE WHEN"
+            " strpos(options, '_key\"') + strpos(options, '\"after\"') > 0 THEN options::jsonb END"
             " AS keyed FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u) OFFSET 0) r",
-            i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS, ROWS_BYTES,
-            i->args_max);
+            i->shard, i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS,
+            ROWS_BYTES, i->args_max);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);

@@ -25,7 +25,7 @@ class Groups(FromSql):
                 ("group_key => 'é'", ["--group=é"]),
                 ("group_key => 'g', ordered => true, skip_parked => true",
                  ["--group=g", "--ordered", "--skip-parked"]),
-                ("unique_key => 'u', unique_until => 'ended', ordered => false",
+                ("unique_key => 'u', unique_until => 'ended', skip_parked => false",
                  ["--unique=u", "--unique-until=ended"]),
                 ("unique_key => 'd', debounce => '1 h', debounce_max => '2 h'",
                  ["--unique=d", "--debounce=1h", "--debounce-max=2h"])):
