@@ -97,6 +97,27 @@ class Checks:
         self.assertEqual([client.ask("get", id=job["id"])["state"] for job in jobs],
                          ["completed", "parked", "completed"])
 
+    def check_batches(self, client, prefix):
+        def refusal(**options):
+            return client.ask("submit", kind="echo", args=0, options=options)["thrown"]["code"]
+        for kind, state, ends in cases.BATCHES:
+            name = f"{prefix}/{kind}"
+            client.submit("fail", {"times": 1}, batch=name, keep_result=True, **cases.SOON)
+            client.submit(kind, {}, batch=name)
+            self.assertFits(client.ask("batch", name=name), {"state": "open", "members": 2})
+            self.assertEqual(refusal(after=name, expect=3), "too_few_members")
+            for run_if, code in ends.items():
+                with self.subTest(kind, run_if=run_if):
+                    own = f"{name}/{run_if}"
+                    job = client.submit("describe", {}, after=[name], run_if=run_if, batch=own)
+                    self.assertFits(client.ask("wait", id=job),
+                                    {"state": "cancelled", "error": {"code": code}} if code
+                                    else {"result": {"after": [name], "batch": own}})
+            self.assertFits(client.ask("batch", name=name),
+                            {"state": state, "pending": 0, "results": [2]})
+            self.assertEqual(refusal(batch=name), "batch_ended")
+        self.assertFits(client.ask("batch", name="none"), {"thrown": {"code": "not_found"}})
+
 
 class Scripted(Case, Checks):
     broker_first = False
@@ -168,6 +189,7 @@ class Scripted(Case, Checks):
                 self.check_calls(client, "key")
                 self.check_merges(client, "key")
                 self.check_order(client, "group")
+                self.check_batches(client, "batch")
 
 
 class Real(WebCase, Checks):
@@ -215,6 +237,7 @@ class Real(WebCase, Checks):
             self.check_calls(own, f"key-{own.program.pid}")
             self.check_merges(own, f"key-{own.program.pid}")
             self.check_order(own, f"group-{own.program.pid}")
+            self.check_batches(own, f"batch-{own.program.pid}")
             self.check_options(own)
             self.check_at_once(own, 500)
             job = self.begun(own, "hold")
@@ -231,6 +254,7 @@ class Real(WebCase, Checks):
 
         def over_http(**options):
             return self.ask("POST", "/v1/jobs", {"kind": "idle", "args": 1, **options}).json()["id"]
+        client.ask("submit_many", kind="idle", args=[1] * 7, options={"batch": "full"})
         for key, _, kind, *_ in wire.JOB_OPTIONS:
             options = {key: cases.OPTION_VALUES[kind], **cases.BESIDE.get(key, {})}
             with self.subTest(**options):

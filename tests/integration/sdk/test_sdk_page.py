@@ -22,7 +22,7 @@ OURS = {
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
-                         for name in ("jobs", "walk", "handlers", "hooks")),
+                         for name in ("jobs", "walk", "handlers", "hooks", "batch")),
     "reader.ts": """import { waitFor } from "muster-jobs";
 import "./hooks.js";
 import { startExport } from "./actions.js";
@@ -34,6 +34,7 @@ const { result, attempts } = await waitFor((await startExport(2030)).id);
 console.log(pages.toFixed(), result, attempts[0]?.log?.slice(0, 15));
 const commonJs = (await import("node:module")).createRequire(import.meta.url)("muster-jobs");
 console.log(await (await commonJs.job("pages.walk").submit({ pages: 1 })).result());
+if (await (await import("./batch.js")).countAll("a/b", Array(101).fill("a b")) !== 202) throw 1;
 await import("./jobs.test.js");
 
 export async function wrong() {
@@ -63,6 +64,8 @@ const [sent] = await job<bigint[]>("big").submitMany([[2n ** 63n + 1n]], {
 });
 const grouped = await job<number>("step", { groupKey: (n) => n % 2, ordered: true }).submitMany(
   [7, 8, 9], { sql: (text, values) => tx.query(text, values), idempotencyKey: "s" });
+await job("waiter").submit(undefined, { sql: (text, values) => tx.query(text, values),
+  after: ["null", "b"], expect: 0, runIf: "ended" });
 console.log(sent?.idempotencyKey, grouped[2]?.idempotencyKey);
 await tx.end();
 """,
@@ -115,7 +118,8 @@ class Page(Case):
                         PGDATABASE="postgres")
         self.assertEqual(out, "k/1 s/3\n")
         self.cluster.start_broker(store=postgres.address)
-        wait_for(lambda: len(self.json("list")) == 5, "the committed jobs")
+        wait_for(lambda: len(self.json("list")) == 6, "the committed jobs")
+        self.assertEqual(self.json("list", "--kind=waiter")[0]["after"], ["null", "b"])
         greeting, = self.json("list", "--kind=greet")
         self.assertEqual(self.show(greeting["id"])["args"], {"name": "COMMIT"})
         big = self.json("show", "--idempotency-key=k/1")

@@ -2,8 +2,9 @@
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
 import { Call, foreignFailure, type Request, type Wait } from "./http.js";
-import { hasEnded, type JobInfo } from "./info.js";
+import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { decode } from "./json.js";
+import { checkName } from "./options.js";
 import { state } from "./state.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 
@@ -13,6 +14,14 @@ export interface Backend {
   /** May return before the job or the wait has ended. */
   get(id: string, wait?: Wait): Promise<JobInfo>;
   cancel(id: string): Promise<JobInfo>;
+  batch(name: string): Promise<BatchInfo>;
+  results(name: string, after: string | undefined): Promise<ResultPage>;
+}
+
+export interface ResultPage {
+  results: BatchResult[];
+  /** Continues the list as `after`. */
+  next: string | null;
 }
 
 export interface WaitOptions {
@@ -30,23 +39,37 @@ function camelCase(object: object): object {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
 
-function readJob(text: string): JobInfo | undefined {
+/** Converts an answer. If that is not muster's, it throws or returns false. */
+type Reader<Value> = (json: Value) => Value | false;
+
+const readJob: Reader<JobInfo> = (job) => {
+  const progress = job.progress && camelCase(job.progress);
+  return { ...camelCase(job), progress, attempts: job.attempts.map(camelCase) } as JobInfo;
+};
+const readBatch: Reader<BatchInfo> = (batch) =>
+  "members" in batch && (camelCase(batch) as BatchInfo);
+const readResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
+
+function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {
   try {
-    const job = decode(text) as JobInfo;
-    const progress = job.progress && camelCase(job.progress);
-    return { ...camelCase(job), progress, attempts: job.attempts.map(camelCase) } as JobInfo;
+    return read(decode(text) as Value);
   } catch {
-    return undefined;
+    return false;
   }
 }
 
-async function requestJob(method: Request["method"], path: string, wait?: Wait): Promise<JobInfo> {
+async function request<Value>(
+  read: Reader<Value>,
+  method: Request["method"],
+  path: string,
+  wait?: Wait,
+): Promise<Value> {
   const call = new Call(wait);
   // A retry does not wait again: the call would run out of time although muster is back.
   for (let query = wait?.ms ? `?wait=${wait.ms}ms` : ""; ; query = "") {
     const reply = await call.send(method, path + query);
-    const job = typeof reply === "string" && readJob(reply);
-    if (job) return job;
+    const value = typeof reply === "string" && tryToRead(read, reply);
+    if (value) return value;
     const failure = typeof reply === "string" ? foreignFailure(call.url, 200) : reply;
     if (!failure.temporary || !(await call.retry())) throw failure.error;
   }
@@ -58,10 +81,18 @@ function pathOf(id: string): string {
   throw invalid(`${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`);
 }
 
+function batchPathOf(name: string): string {
+  checkName(name, "the batch");
+  return `/v1/batches/${encodeURIComponent(name)}`;
+}
+
 const overHttp: Backend = {
   submit: submitOverHttp,
-  get: (id, wait) => requestJob("GET", pathOf(id), wait),
-  cancel: (id) => requestJob("POST", `${pathOf(id)}/cancel`),
+  get: (id, wait) => request(readJob, "GET", pathOf(id), wait),
+  cancel: (id) => request(readJob, "POST", `${pathOf(id)}/cancel`),
+  batch: (name) => request(readBatch, "GET", batchPathOf(name)),
+  results: (name, after) =>
+    request(readResults, "GET", `${batchPathOf(name)}/results${after ? `?after=${after}` : ""}`),
 };
 
 export function backend(): Backend {
@@ -96,17 +127,36 @@ export async function cancel(id: string): Promise<JobInfo> {
   return backend().cancel(id);
 }
 
+/** Throws with the code `not_found`. */
+export async function getBatch(name: string): Promise<BatchInfo> {
+  return backend().batch(name);
+}
+
+/** The results of the completed members that have `keepResult`, by ID, read a page at a time. */
+export async function* batchResults<Result = unknown>(
+  name: string,
+): AsyncGenerator<BatchResult<Result>, void> {
+  let page: ResultPage | undefined;
+  do {
+    page = await backend().results(name, page?.next ?? undefined);
+    yield* page.results as BatchResult<Result>[];
+  } while (page.next);
+}
+
 /** A job that muster has stored. */
 export class Submitted<Result = unknown> {
   readonly id: string;
   /** Lets a browser follow this one job. */
   readonly watchToken: string;
+  /** Lets a browser follow the counts of its batch, if it has one. */
+  readonly batchWatchToken: string | undefined;
   /** The idempotency key was known, and this is the job that has it. */
   readonly duplicate: boolean;
 
   constructor(stored: Stored) {
     this.id = stored.id;
     this.watchToken = stored.watchToken;
+    this.batchWatchToken = stored.batchWatchToken;
     this.duplicate = stored.duplicate;
   }
 

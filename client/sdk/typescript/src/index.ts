@@ -1,5 +1,13 @@
 // Defining and submitting jobs. It imports nothing of Node's, so it runs wherever fetch does.
-export { cancel, getJob, type Submitted, type WaitOptions, waitFor } from "./client.js";
+export {
+  batchResults,
+  cancel,
+  getBatch,
+  getJob,
+  type Submitted,
+  type WaitOptions,
+  waitFor,
+} from "./client.js";
 export type { Duration } from "./duration.js";
 export {
   Discard,
@@ -12,7 +20,7 @@ export {
   SubmitManyError,
 } from "./errors.js";
 export type { Hooks, Submission } from "./hooks.js";
-export type { Attempt, JobInfo, JobState, Progress } from "./info.js";
+export type { Attempt, BatchInfo, BatchResult, JobInfo, JobState, Progress } from "./info.js";
 export {
   type AnyJob,
   type Handler,

@@ -26,6 +26,9 @@ export interface JobInfo<Result = unknown> {
   queue: string;
   groupKey: string | null;
   uniqueKey: string | null;
+  batch: string | null;
+  /** The batches that it waits, or has waited for. */
+  after: string[] | null;
   state: JobState;
   /** Null after the job has ended, unless the broker has `retain-args`. */
   args: unknown;
@@ -38,6 +41,25 @@ export interface JobInfo<Result = unknown> {
   createdAt: string;
   startedAt: string | null;
   finishedAt: string | null;
+}
+
+export interface BatchInfo {
+  name: string;
+  /** "open" until a job waits for the batch; "parked" while only parked members are left. */
+  state: "open" | "running" | "parked" | "failed" | "completed";
+  members: number;
+  /** Members that wait or run. */
+  pending: number;
+  parked: number;
+  completed: number;
+  /** Members that were cancelled, expired or deleted. */
+  lost: number;
+}
+
+export interface BatchResult<Result = unknown> {
+  id: string;
+  queue: string;
+  result: Result;
 }
 
 /** A parked job counts as ended: nothing happens to it until somebody retries it. */

@@ -23,6 +23,9 @@ export interface Run {
   readonly kind: string;
   readonly queue: string;
   readonly groupKey: string | undefined;
+  readonly batch: string | undefined;
+  /** The batches that the job has waited for; empty if there are none. */
+  readonly after: readonly string[];
   /** Failures so far + 1. */
   readonly attempt: number;
   /** ID.RUN, where RUN grows with each run: for systems that must refuse outdated runs. */

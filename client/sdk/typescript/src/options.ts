@@ -50,6 +50,16 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   idempotencyKey?: string | undefined;
   /** W3C trace context for the handler. */
   traceparent?: string | undefined;
+  /** Make it a member of this batch, which begins with its first member. */
+  batch?: string | undefined;
+  /** Wait for up to 32 batches, which are sealed by that: await their members' submits first. */
+  after?: string | readonly string[] | undefined;
+  /** With `after`: when all members have "completed" (the default) or "ended", or one "failed". */
+  runIf?: "completed" | "ended" | "failed" | undefined;
+  /** With `after`: refuse the job unless each batch has had so many members. Default: 1. */
+  expect?: number | undefined;
+  /** With `batch`: keep the result for as long as the batch, for `batchResults()`. */
+  keepResult?: boolean | undefined;
 }
 
 /** The name on the wire, and the type in SQL. */
@@ -74,14 +84,25 @@ export const OPTIONS = {
   uniqueUntil: ["unique_until", "text"],
   debounce: ["debounce", "interval"],
   debounceMax: ["debounce_max", "interval"],
+  batch: ["batch", "text"],
+  after: ["after", "text[]"],
+  runIf: ["run_if", "text"],
+  expect: ["expect", "int8"],
+  keepResult: ["keep_result", "boolean"],
 } as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
 
 /** The options that may be functions of the args. */
 export const KEYS = ["groupKey", "uniqueKey"] as const;
 
+type TypeOf<Name extends keyof SubmitOptions> = (typeof OPTIONS)[Name][1];
+
 /** Only the options that are set. */
 export type CheckedOptions = {
-  [Name in keyof SubmitOptions]?: Name extends "ordered" | "skipParked" ? boolean : string | number;
+  [Name in keyof SubmitOptions]?: TypeOf<Name> extends "boolean"
+    ? boolean
+    : Name extends "after"
+      ? string[]
+      : string | number;
 };
 
 export function checkName(name: unknown, what: string): void {
@@ -109,10 +130,15 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): u
     if (typeof value === "boolean") return value;
     throw invalid(`${what} must be true or false`);
   }
-  if (name === "queue") checkName(value, what);
+  if (name === "after") {
+    const names: unknown[] = [value].flat();
+    for (const one of names) checkName(one, what);
+    return names;
+  }
+  if (name === "queue" || name === "batch") checkName(value, what);
   if (name === "idempotencyKey" && value === "") throw invalid(`${what} is empty`);
   if (type === "interval") parseDuration(value, what);
-  if (type === "int4") {
+  if (type === "int4" || type === "int8") {
     if (Number.isSafeInteger(value)) return value as number;
     throw invalid(`${what} must be a whole number`);
   }

@@ -16,6 +16,8 @@ export interface JobLine {
   token: string;
   args: unknown;
   group_key?: string | undefined;
+  batch?: string | undefined;
+  after?: string[] | undefined;
   meta?: string | undefined;
   traceparent?: string | undefined;
   schedule?: string;
@@ -83,6 +85,8 @@ export class JobRun implements Run {
   readonly kind: string;
   readonly queue: string;
   readonly groupKey: string | undefined;
+  readonly batch: string | undefined;
+  readonly after: readonly string[];
   readonly attempt: number;
   readonly token: string;
   readonly meta: string | undefined;
@@ -109,6 +113,8 @@ export class JobRun implements Run {
     this.kind = line.kind;
     this.queue = line.queue;
     this.groupKey = line.group_key;
+    this.batch = line.batch;
+    this.after = line.after ?? [];
     this.attempt = line.attempt;
     this.token = line.token;
     this.meta = line.meta;

@@ -45,7 +45,8 @@ export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInS
   for (const [name, value] of Object.entries(jobs.options)) {
     if (jobs.keys && name === "idempotencyKey") continue;
     const [parameter, type] = OPTIONS[name as keyof CheckedOptions];
-    values.push(type === "interval" ? `${parseDuration(value, name) / 1000} s` : String(value));
+    if (type === "interval") values.push(`${parseDuration(value, name) / 1000} s`);
+    else values.push(type === "text[]" ? `{${JSON.stringify(value).slice(1, -1)}}` : String(value));
     text += `, ${parameter} => $${values.length}::text::${type}`;
   }
   text += ") AS key";

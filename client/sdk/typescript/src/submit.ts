@@ -20,6 +20,7 @@ export interface NewJobs {
 export interface Stored {
   id: string;
   watchToken: string;
+  batchWatchToken: string | undefined;
   duplicate: boolean;
 }
 
@@ -51,8 +52,9 @@ function readAnswers(text: string, count: number, url: string): (Stored | Failur
   try {
     const lines = text.trimEnd().split("\n");
     const answers = lines.map((line): Stored | Failure => {
-      const { id, watch_token: watchToken, duplicate, error } = JSON.parse(line);
-      if (typeof id === "string") return { id, watchToken, duplicate };
+      const { id, watch_token, batch_watch_token, duplicate, error } = JSON.parse(line);
+      if (typeof id === "string")
+        return { id, watchToken: watch_token, batchWatchToken: batch_watch_token, duplicate };
       return failureOf(error.code, error.message);
     });
     // muster ends its answer early only with an error that holds for the rest.

@@ -1,9 +1,10 @@
 // A fake for unit tests: jobs stay in memory, and run when the test says so.
 import { isDeepStrictEqual } from "node:util";
-import type { Backend } from "./client.js";
+import type { Backend, ResultPage } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
+import { FakeBatch, judge } from "./fake-batch.js";
 import type { Wait } from "./http.js";
-import { type Attempt, hasEnded, type JobInfo, type JobState } from "./info.js";
+import { type Attempt, type BatchInfo, hasEnded, type JobInfo, type JobState } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { decode, encode } from "./json.js";
 import type { CheckedOptions } from "./options.js";
@@ -24,7 +25,7 @@ export interface FakeJobs extends Disposable {
   /**
    * Gives each waiting job one attempt, whatever its delay, and also the jobs that these submit.
    * Returns the jobs that ran. Those that failed or snoozed wait for the next call, and so do
-   * the ordered jobs behind them.
+   * the jobs that wait for them, in an ordered group or with `after`.
    */
   run(): Promise<FakeJob[]>;
   /** Sends submits to muster again. `using` does this by itself. */
@@ -53,9 +54,13 @@ const OUTCOMES: Record<Answer[0], [Attempt["outcome"], JobState]> = {
 };
 
 function newJob(id: string, kind: string, args: string, options: CheckedOptions): FakeJob {
-  const { uniqueKey = null, groupKey = uniqueKey } = options as Record<string, string | null>;
+  const {
+    uniqueKey = null,
+    groupKey = uniqueKey,
+    batch = null,
+  } = options as Record<string, string>;
   return {
-    ...{ groupKey, uniqueKey },
+    ...{ groupKey, uniqueKey, batch, after: options.after?.length ? options.after : null },
     ...{ id, kind, options, queue: String(options.queue ?? "default"), args: decode(args) },
     state: options.delay || options.at || options.debounce ? "scheduled" : "ready",
     ...{ result: null, error: null, progress: null, checkpoint: null, failures: 0, attempts: [] },
@@ -107,6 +112,9 @@ class Fake implements Backend {
   readonly #byKey = new Map<string, { job: FakeJob; args: unknown }>();
   readonly #byUniqueKey = new Map<string, Entry>();
   readonly #lines = new Map<string, Entry[]>();
+  readonly #batches = new Map<string, FakeBatch<FakeJob>>();
+  /** Those that wait for batches. */
+  readonly #waiters = new Set<Entry>();
   readonly #handlers: Map<string, AnyJob>;
 
   constructor(handlers: readonly AnyJob[]) {
@@ -125,10 +133,30 @@ class Fake implements Backend {
         const message = "the idempotency key was used with another kind or other args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
+      const refusal = !known && this.#refusal(own);
+      if (refusal) return new SubmitError(refusal, false, key ?? id);
       const job = known?.job ?? this.#add({ job: own, definition, args });
       if (key !== undefined) this.#byKey.set(place, { job, args: own.args });
-      return { id: job.id, watchToken: `fake-${job.id}`, duplicate: job !== own };
+      const batchWatchToken = own.batch ? `fake-${own.batch}` : undefined;
+      return { id: job.id, watchToken: `fake-${job.id}`, batchWatchToken, duplicate: job !== own };
     });
+  }
+
+  #refusal({ batch, after, options }: FakeJob): MusterError | undefined {
+    const own = this.#batches.get(batch ?? "");
+    if (own?.sealed) this.settle();
+    if (own?.hasEnded)
+      return new MusterError("batch_ended", `batch ${batch} has ended, and takes no more members`);
+    const least = Number(options.expect ?? 1);
+    const short = after?.find((name) => (this.#batches.get(name)?.members.length ?? 0) < least);
+    if (!short) return undefined;
+    return new MusterError("too_few_members", `batch ${short} has had fewer members than ${least}`);
+  }
+
+  #batchOf(name: string): FakeBatch<FakeJob> {
+    const batch = this.#batches.get(name) ?? new FakeBatch(name);
+    this.#batches.set(name, batch);
+    return batch;
   }
 
   /** Returns the entry's job, or the one that it was merged into. */
@@ -144,31 +172,104 @@ class Fake implements Backend {
       }
       this.#byUniqueKey.set(place, entry);
     }
-    if (job.options.ordered || isOwnGroup(job)) {
-      const place = `${job.queue} ${job.groupKey}`;
-      entry.line = this.#lines.get(place) ?? [];
-      this.#lines.set(place, entry.line);
-      entry.line.push(entry);
+    if (job.batch) this.#batchOf(job.batch).members.push(job);
+    for (const name of job.after ?? []) this.#batchOf(name).sealed = true;
+    if (job.after) {
+      job.state = "scheduled";
+      this.#waiters.add(entry);
+    } else {
+      this.#joinLine(entry);
     }
     this.entries.set(job.id, entry);
     return job;
   }
 
+  #joinLine(entry: Entry): void {
+    const { job } = entry;
+    if (!job.options.ordered && !isOwnGroup(job)) return;
+    const place = `${job.queue} ${job.groupKey}`;
+    entry.line = this.#lines.get(place) ?? [];
+    this.#lines.set(place, entry.line);
+    entry.line.push(entry);
+  }
+
+  /** Lets the waiters go, or cancels them, as their batches say. Call it before looking at one. */
+  settle(): void {
+    for (let before = -1; before !== this.#waiters.size; ) {
+      before = this.#waiters.size;
+      for (const entry of this.#waiters) {
+        const { job } = entry;
+        const batches = (job.after ?? []).map((name) => this.#batchOf(name).info);
+        const code = judge(job.options.runIf, batches);
+        if (code === "wait") continue;
+        this.#waiters.delete(entry);
+        job.state = code === "go" ? "ready" : "cancelled";
+        if (code === "go") this.#joinLine(entry);
+        else [job.error, job.finishedAt] = [{ code, message: null }, new Date().toISOString()];
+      }
+    }
+  }
+
+  canRun(entry: Entry): boolean {
+    return !hasEnded(entry.job.state) && !this.#waiters.has(entry) && firstOf(entry) === entry;
+  }
+
+  /** A job that can run now and brings this one nearer to its end, if there is one. */
+  #nextFor(entry: Entry, seen = new Set<Entry>()): Entry | undefined {
+    if (hasEnded(entry.job.state) || seen.has(entry)) return undefined;
+    if (this.canRun(entry)) return entry;
+    seen.add(entry);
+    if (!this.#waiters.has(entry)) return this.#nextFor(firstOf(entry), seen);
+    for (const name of entry.job.after ?? [])
+      for (const { id } of this.#batchOf(name).members) {
+        const next = this.#nextFor(this.#find(id), seen);
+        if (next) return next;
+      }
+    return undefined;
+  }
+
   /** Waiting for a job runs it and those ahead of it, since nobody else would. */
   async get(id: string, wait?: Wait): Promise<JobInfo> {
     const entry = this.#find(id);
+    const limit = this.entries.size + RUNS_MAX;
+    this.settle();
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
-      if (runs === RUNS_MAX) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
-      const first = firstOf(entry);
-      if (first.job.state === "parked")
-        throw new Error(`job ${id} waits behind job ${first.job.id} of its group, which is parked`);
-      await this.attempt(first);
+      if (runs === limit) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
+      const next = this.#nextFor(entry);
+      if (!next && this.#waiters.has(entry))
+        throw new Error(`job ${id} waits for ${entry.job.after}, which a parked job holds up`);
+      if (!next)
+        throw new Error(
+          `job ${id} waits behind job ${firstOf(entry).job.id} of its group, which is parked`,
+        );
+      await this.attempt(next);
+      this.settle();
     }
     return { ...entry.job };
   }
 
+  async batch(name: string): Promise<BatchInfo> {
+    this.settle();
+    return this.#findBatch(name).info;
+  }
+
+  async results(name: string): Promise<ResultPage> {
+    const kept = this.#findBatch(name).members.filter(
+      (job) => job.options.keepResult && job.state === "completed",
+    );
+    return { results: kept.map(({ id, queue, result }) => ({ id, queue, result })), next: null };
+  }
+
+  #findBatch(name: string): FakeBatch<FakeJob> {
+    const batch = this.#batches.get(name);
+    if (!batch) throw new MusterError("not_found", `there is no batch ${name}`);
+    return batch;
+  }
+
   async cancel(id: string): Promise<JobInfo> {
-    const { job, running } = this.#find(id);
+    const entry = this.#find(id);
+    const { job, running } = entry;
+    this.#waiters.delete(entry);
     if (running) {
       running.cancelled = true;
       running.run.stop("cancel");
@@ -205,7 +306,8 @@ class Fake implements Backend {
       ...{ id: job.id, kind: job.kind, queue: job.queue, token: `${job.id}.${number}` },
       ...{ attempt: job.failures + 1, args: decode(entry.args) },
       ...(job.options as { meta?: string; traceparent?: string }),
-      group_key: job.groupKey ?? undefined,
+      ...{ group_key: job.groupKey ?? undefined, batch: job.batch ?? undefined },
+      after: job.after ?? undefined,
       checkpoint: decode(encode(job.checkpoint, "checkpoint")) ?? undefined,
     };
     const run = new JobRun(line, {
@@ -231,7 +333,10 @@ class Fake implements Backend {
 export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
   const fake = new Fake(handlers);
   const previous = state.fake;
-  const all = () => Array.from(fake.entries.values(), ({ job }) => job);
+  const all = () => {
+    fake.settle();
+    return Array.from(fake.entries.values(), ({ job }) => job);
+  };
   const restore = () => {
     if (state.fake === fake) state.fake = previous;
   };
@@ -242,14 +347,19 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
     },
     of: ({ kind }) => all().flatMap((job) => (job.kind === kind ? [job.args] : [])),
     async run() {
-      const ran: FakeJob[] = [];
+      const ran = new Set<FakeJob>();
       const limit = fake.entries.size + RUNS_MAX;
-      for (const entry of fake.entries.values()) {
-        if (hasEnded(entry.job.state) || firstOf(entry) !== entry) continue;
-        if (ran.push(entry.job) > limit) throw new Error("the jobs submit more jobs without end");
-        await fake.attempt(entry);
+      for (let before = -1; before !== ran.size; ) {
+        before = ran.size;
+        fake.settle();
+        for (const entry of fake.entries.values()) {
+          if (ran.has(entry.job) || !fake.canRun(entry)) continue;
+          if (ran.add(entry.job).size > limit)
+            throw new Error("the jobs submit more jobs without end");
+          await fake.attempt(entry);
+        }
       }
-      return ran;
+      return [...ran];
     },
     restore,
     [Symbol.dispose]: restore,

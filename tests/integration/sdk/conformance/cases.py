@@ -34,7 +34,8 @@ A, A2, B = "6h09ty3a00000.1", "6h09ty3a00000.2", "6h09ty3a00080.1"
 GATE = {"file": "gate"}
 HELD = {"done": 0, "total": 1}
 ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT,
-         "schedule": "daily", "group_key": "é 1", "checkpoint": {"page": 7}}
+         "schedule": "daily", "group_key": "é 1", "checkpoint": {"page": 7},
+         "batch": "a/1", "after": ["b", "c"]}
 
 CHANNEL = {
     "values": [run(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
@@ -146,7 +147,7 @@ OUTCOMES = [
     ("describe", {}, {"meta": "é", "traceparent": TRACEPARENT},
      {"result": {"kind": "describe", "queue": "default", "attempt": 1, "meta": "é",
                  "traceparent": TRACEPARENT, "schedule": None, "checkpoint": None,
-                 "group_key": None}}),
+                 "group_key": None, "batch": None, "after": None}}),
     ("describe", {}, {"group_key": "é 1"}, {"result": {"group_key": "é 1"}}),
     ("describe", {}, {"unique_key": "doc:1"}, {"result": {"group_key": "doc:1"}}),
     ("throttled", {"delay": "1ms"}, {"max_attempts": 1, "group_key": "api"},
@@ -173,6 +174,13 @@ OUTCOMES = [
 MERGES = [({"delay": "1h"}, 1), ({"delay": "1h", "unique_until": "ended"}, 1),
           ({"debounce": "1h"}, 2)]
 
+# ---- batches, with the real programs and with the fake ----
+# The kind of the last member, the batch's state, and how the waiters of each `run_if` end.
+
+BATCHES = [("echo", "completed", {"completed": None, "ended": None, "failed": "not_needed"}),
+           ("discard", "failed", {"completed": "batch_failed", "ended": None, "failed": None}),
+           ("park", "parked", {"ended": None, "failed": None})]
+
 # ---- what only a worker can do ----
 # The same, but each runs beside another job, which must complete without a failure.
 
@@ -190,8 +198,11 @@ SUPERVISED = [
 # A value for each KIND of job_options.def.
 OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-01-31T09:00:00Z",
                  "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
-                 "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended"}
+                 "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended", "RUN_IF": "ended",
+                 "BATCH": "options", "BATCHES": ["full"]}
 # What some options need beside them.
 BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "ordered": True},
           "unique_until": {"unique_key": "until"}, "debounce": {"unique_key": "debounce"},
-          "debounce_max": {"unique_key": "max", "debounce": "1m"}}
+          "debounce_max": {"unique_key": "max", "debounce": "1m"},
+          "run_if": {"after": "full"}, "expect": {"after": "full"},
+          "keep_result": {"batch": "kept"}}

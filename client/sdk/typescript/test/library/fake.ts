@@ -4,6 +4,7 @@ import { test } from "node:test";
 import * as api from "@opentelemetry/api";
 import { z } from "zod";
 import {
+  batchResults,
   configure,
   Discard,
   Hold,
@@ -110,6 +111,45 @@ test("an ordered job waits while the one before it is retried or parked", async 
   await assert.rejects(async () => next?.result(), /waits behind job 0+1 of its group, which is/);
   await bad?.cancel();
   assert.deepEqual(await ran(), ["next"]);
+});
+
+test("a waiter runs after all members, also those that are added later", async () => {
+  using jobs = fakeJobs();
+  const part = job<number, number>("part").handle(async (n, { batch }) => {
+    if (n === 1) await part.submit(3, { batch, keepResult: true });
+    return n;
+  });
+  const sum = job("sum").handle(async (_, { after }) => {
+    let total = 0;
+    for (const name of after)
+      for await (const { result } of batchResults<number>(name)) total += result;
+    return total;
+  });
+  await part.submitMany([1, 2], { batch: "a", keepResult: true });
+  await sum.submit(undefined, { after: "a", batch: "b" });
+  await sum.submit(undefined, { after: ["b"] });
+  assert.deepEqual(
+    (await jobs.run()).map(({ result }) => result),
+    [1, 2, 3, 6, 0],
+  );
+  await assert.rejects(
+    sum.submit(undefined, { after: ["a,b"] }),
+    /after "a,b" is not a valid name/,
+  );
+});
+
+test("waiting for a job behind a parked member throws, and a lost one cancels the chain", async () => {
+  using jobs = fakeJobs();
+  const step = job("step", { maxAttempts: 1, run: () => assert.fail() });
+  const first = await step.submit(undefined, { batch: "a" });
+  await step.submit(undefined, { batch: "b", after: "a" });
+  const last = await step.submit(undefined, { after: "b" });
+  await assert.rejects(last.result(), /waits for b, which a parked job holds up/);
+  await first.cancel();
+  assert.deepEqual(
+    jobs.all.slice(1).map(({ error }) => error?.code),
+    ["batch_failed", "batch_failed"],
+  );
 });
 
 test("hooks nest, and may change options", async (t) => {

@@ -3,9 +3,11 @@ import { existsSync, writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  batchResults,
   cancel,
   configure,
   Discard,
+  getBatch,
   getJob,
   Hold,
   job,
@@ -27,9 +29,10 @@ const met = [];
 const handlers = {
   echo: (args) => args,
   describe(_args, run) {
-    const names = "id kind queue attempt meta traceparent schedule checkpoint".split(" ");
+    const names = "id kind queue batch attempt meta traceparent schedule checkpoint".split(" ");
     const known = names.map((name) => [name, run[name] ?? null]);
-    return { ...Object.fromEntries(known), group_key: run.groupKey ?? null };
+    const after = run.after.length ? run.after : null;
+    return { ...Object.fromEntries(known), after, group_key: run.groupKey ?? null };
   },
   log({ text }, { log }) {
     log(text);
@@ -106,6 +109,11 @@ const commands = {
   get: ({ id }) => getJob(id),
   wait: ({ id }) => waitFor(id),
   cancel: ({ id }) => cancel(id),
+  async batch({ name }) {
+    const results = [];
+    for await (const { result } of batchResults(name)) results.push(result);
+    return { ...(await getBatch(name)), results };
+  },
 };
 
 async function obey(line) {
