@@ -59,7 +59,10 @@ class Full(Shared):
         self.cluster.start_broker(lease="60s")
         client = self.cluster.client()
         client.submit("work", [b"\xc0"] * 500)
-        wait_for(lambda: self.reserve() >= RESERVE, "the reserve")
+        # A VACUUM ends the filling. If the disk is full before, the reserve is given back.
+        vacuums = "SELECT pg_stat_get_vacuum_count('muster.reserve'::regclass)"
+        wait_for(lambda: int(self.postgres.sql(vacuums, self.database)), "the reserve")
+        self.assertGreaterEqual(self.reserve(), RESERVE)
         taken = hog(self.disk)
         self.assertEqual(client.submit("work", [b"\xc0"] * 500).symbol, "BUSY")
         worker = self.cluster.raw_worker(credit=2000)
