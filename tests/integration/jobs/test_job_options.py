@@ -21,7 +21,7 @@ SAMPLES = {
     "META": ("a note", lambda member: {member: b"a note"}),
     "TRACE": (wire.TRACEPARENT, lambda member: {member: wire.TRACEPARENT}),
 }
-# Options of groups and unique jobs, most of which need another one: class Flow
+# Options of groups, unique jobs and batches, most of which need another one: class Flow
 FLOW = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
         "debounce_max", "batch", "after", "run_if", "expect", "keep_result")
 OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
@@ -125,9 +125,9 @@ class JobOptions(Case):
 
 
 class Flow(WebCase):
-    """The options of groups and unique jobs, by flags, in a file, over HTTP and in C."""
+    """The options of groups, unique jobs and batches, by flags, in a file, over HTTP and in C."""
 
-    kinds = {"other": "true"}
+    kinds = {"other": 'echo "$MUSTER_BATCH+$MUSTER_AFTER"'}
     FLAGS = {key: f"--{flag}" for key, flag, *_ in wire.JOB_OPTIONS}
 
     # ---- the ways: the job's ID, or the error ----
@@ -175,7 +175,20 @@ class Flow(WebCase):
                 ({**unique, "debounce_max": "4s"}, "at least as long as {debounce}"),
                 ({"unique_until": "done"}, '{unique_until}: must be started or ended, not "done"'),
                 ({"group_key": "é" * 150}, "{group_key}: longer than 256 bytes"),
-                ({"unique_key": ""}, "{unique_key}: must not be empty")):
+                ({"unique_key": ""}, "{unique_key}: must not be empty"),
+                ({"run_if": "completed"}, "{run_if} needs {after}"),
+                ({"expect": "0"}, "{expect} needs {after}"),
+                ({"keep_result": True}, "{keep_result} needs {batch}"),
+                ({"unique_key": "a", "batch": "b"}, "{unique_key} cannot be combined with {batch}"),
+                ({"unique_key": "a", "after": "b"}, "{unique_key} cannot be combined with {after}"),
+                ({"batch": "b", "after": "a,b"}, "{after} cannot have the name in {batch}"),
+                ({"after": "a", "run_if": "done"}, "must be completed, ended or failed"),
+                ({"batch": "a*"}, '{batch}: "a*" is not a name'),
+                ({"after": "a,"}, "{after}: a name must not be empty"),
+                ({"after": "a,b,a"}, "{after}: a is there twice"),
+                ({"after": ",".join(map(str, range(33)))}, "{after}: more than 32 batches"),
+                ({"after": "6h097rrsr0000"}, "is a job's ID, but jobs wait for batches"),
+                ({"after": "a"}, "batch a has no members")):
             for way in self.by_flags, self.by_post, self.by_name:
                 names = self.FLAGS if way == self.by_flags else {key: key for key in self.FLAGS}
                 with self.subTest(words, way=way.__name__):
@@ -184,6 +197,11 @@ class Flow(WebCase):
                                ({"group": "g"}, 'did you mean "group_key"'),
                                ({"unique_key": True}, "unique_key: not a string"),
                                ({"ordered": "yes"}, "ordered: must be false or true"),
+                               ({"unique_key": "a", "ordered": False}, "if the job is not ordered"),
+                               ({"after": ["a", 1]}, "after: not an array of strings"),
+                               ({"after": ["a,b"]}, '"a,b" is not a name'),
+                               ({"after": ["a" * 128] * 40}, "more than 32 batches"),
+                               ({"after": [], "expect": 2}, "expect needs after"),
                                ({"ordered": True}, "ordered needs group_key")):
             for way in self.by_line, self.by_post, self.by_bulk:
                 with self.subTest(words, way=way.__name__):
@@ -203,6 +221,46 @@ class Flow(WebCase):
                     self.assertEqual(way(options), job)
         job = self.submit("k", "--unique=b")
         self.assertEqual(self.muster("submit", "k", "--unique=b").err, f"{job} duplicate: ready\n")
+
+    def test_each_way_has_batches(self):
+        for way in self.ways():
+            name = way.__name__
+            after = [f"{n}".ljust(128, "x") for n in range(31)] + [name]  # as long as it gets
+            with self.subTest(name):
+                member = self.show(way({"batch": name, "keep_result": True}))
+                self.assertEqual((member["batch"], member["keep_result"]), (name, True))
+                waiter = self.show(way({"after": ",".join(after), "run_if": "ended",
+                                        "expect": "0"}))
+                self.assertEqual((waiter["after"], waiter["run_if"]), (after, "ended"))
+                self.assertIn("fewer than the 2 members", way({"after": name, "expect": "2"}))
+                self.assertIn(f"batch {after[0]} has ended", way({"batch": after[0]}))
+        ended = self.json("batch", "show", after[0])["ended_at"]
+        self.assertIn(f"ended at {ended}", self.by_flags({"batch": after[0]}))
+
+    def test_no_line_overtakes_its_members(self):
+        """Each waiter expects all earlier lines, which their kinds part into many messages."""
+        for name in "file", "bulk":
+            lines = "".join(json.dumps({"kind": f"k{n % 3}", "batch": name}) + "\n" + (
+                json.dumps({"kind": "k", "after": [name], "expect": n + 1}) + "\n") * (n % 5 == 4)
+                for n in range(200))
+            if name == "file":
+                self.assertIn("240 submitted", self.muster("submit", "--file=-", stdin=lines).out)
+            else:
+                self.assertEqual(self.ask("POST", "/v1/jobs/bulk", lines).body.count('"id"'), 240)
+
+    def test_then(self):
+        words = "submit", "other", "--file=-", "--batch=b", "--then=other", "--idempotency-key=b"
+        lines = '{}\n{"batch": "elsewhere"}\n{"after": "elsewhere"}\n'
+        self.assertIn("(--then) was not submitted",
+                      self.muster(*words, stdin=lines + "wrong\n", status=1).err)
+        self.assertEqual(self.json("batch", "show", "b")["state"], "open")
+        first, again = (json.loads(self.muster(*words, "--json", stdin=lines + "{}\n").out)
+                        for _ in range(2))
+        self.assertEqual((first["submitted"], again["submitted"], again["then"]),
+                         (1, 0, first["then"]))
+        self.assertEqual(self.wait_state(first["then"], "completed")["result"], "+b")
+        self.assertEqual(self.json("show", "--idempotency-key=b/3")["result"], "b+elsewhere")
+        self.assertIn("--then needs", self.muster("submit", "k", "--then=k", status=2).err)
 
     def test_ordered_lines_get_their_ids_in_order(self):
         """Although their kinds and priorities part them into many messages."""

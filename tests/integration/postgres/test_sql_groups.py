@@ -1,4 +1,4 @@
-"""Groups and unique jobs from SQL: their options, their order, and their shard."""
+"""Groups, unique jobs and batches from SQL: their options, their order, and their shard."""
 import json
 
 from test_sql_jobs import FromSql
@@ -73,20 +73,46 @@ class Groups(FromSql):
         self.wait_empty(timeout=30)
         self.assertEqual(self.args_by_id(), [0, 0, 1])
 
+    def test_a_graph_in_one_transaction(self):
+        """No waiter overtakes a member, whichever transaction began first."""
+        early = self.session()
+        early.sql("BEGIN; SELECT pg_current_xact_id()")
+        self.sql("SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
+                 " generate_series(1, 1100) i), batch => 'a', keep_result => true)")
+        early.sql("SELECT muster.submit('k', batch => 'b', after => '{a}', expect => 1100);"
+                  "SELECT muster.submit('k', batch => 'c', after => '{}');"
+                  "SELECT muster.submit('k', after => '{b, c}', run_if => 'failed',"
+                  " idempotency_key => 'last');"
+                  "SELECT muster.submit('k', after => '{empty}', expect => 0);"
+                  "SELECT muster.submit('k', batch => 'empty', after => '{c}');"
+                  f"SELECT muster.submit('k', '\"{'x' * 2000}\"', batch => 'd');"
+                  "SELECT muster.submit('k', batch => 'd');"
+                  "SELECT muster.submit('k', after => '{d}', expect => 2); COMMIT")
+        self.cluster.start_broker(max_payload=1024, sql_views=10)
+        self.wait_empty(timeout=30)
+        self.assertRegex(self.sql("SELECT refused FROM muster.inbox ORDER BY id"),
+                         r"^batch empty has ended.*\n.*limit is 1024.*\n"
+                         r"batch d has had fewer than the 2 members.*$")
+        last = self.by_key("last")
+        self.assertEqual((last["after"], last["run_if"]), (["b", "c"], "failed"))
+        wait_for(lambda: self.sql("SELECT batch FROM muster.jobs WHERE 'a' = ANY (after)") == "b",
+                 "the view")
+
     def test_they_wait_for_the_lowest_shard(self):
         calls = ("SELECT muster.submit('k', group_key => i::text), muster.submit('k',"
-                 " unique_key => i::text), muster.submit('k') FROM generate_series(1, 20) i")
+                 " unique_key => i::text), muster.submit('k', batch => i::text), muster.submit('k',"
+                 " after => ARRAY[i::text]), muster.submit('k') FROM generate_series(1, 10) i")
         self.sql(calls)  # before any broker
         self.sql("INSERT INTO muster.intake VALUES (1, true)")
         self.cluster.start_broker(shard=2)
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "40", "the plain jobs")
         self.sql(calls)
         self.assertEqual(self.sql("SELECT shard, count(*) FROM muster.inbox"
-                                  " WHERE options ?| '{group_key, unique_key}' GROUP BY 1"), "1|80")
+                                  " WHERE options - 'temporary_keys' <> '{}' GROUP BY 1"), "1|80")
         self.sql("DELETE FROM muster.intake WHERE shard = 1;"
                  "UPDATE muster.inbox SET shard = NULL WHERE shard = 1")
         self.wait_empty()
-        self.assertEqual(len(self.cluster.client().all_jobs()), 100)
+        self.assertEqual(len(self.cluster.client().all_jobs()), 90)  # ten were merged
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ from lib.programs import wait_for
 from lib.released import FIRST, SECOND, released
 
 OPTIONS = (["--group=g"], ["--group=g", "--ordered"], ["--unique=u"],
-           ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"])
+           ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"],
+           ["--batch=b"], ["--after=b", "--expect=0"])
 LIMITS = (["--queue=q", "--concurrency=1"], ["--kind=k", "--rate=5/s"], ["--kind=k", "--hold=1h"],
           ["--queue=q", "--each-group", "--concurrency=1"],
           ["--queue=q", "--group=g", "--rate=5/s"])
@@ -78,10 +79,10 @@ class First(Case):
         client = cluster.client()
         samples = {"COL32": [0], "BIN": b"x", "NUM": 1}
         frames = [client.submit_message("k", [{}], **{name: samples[kind]})
-                  for name, (key, kind) in wire.TABLE["SUBMIT"][1].items() if 23 <= key <= 32]
+                  for name, (key, kind) in wire.TABLE["SUBMIT"][1].items() if 23 <= key <= 40]
         frames += [wire.encode("LIST", 1, group_key="g"),
                    wire.encode("CANCEL", 2, all=1, group_key="g")]
-        self.assertEqual(len(frames), 12)
+        self.assertEqual(len(frames), 20)
         for frame in frames:
             client.send_raw(frame)
             answer = client.expect("ERROR", "BUSY", "SUBMIT_ACK", "REPLY")

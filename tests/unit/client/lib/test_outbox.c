@@ -461,6 +461,33 @@ static void test_ordered_jobs_keep_their_order(void **state)
     assert_int_equal(box.bytes, 0);
 }
 
+static void add_with(const char *kind, enum job_option option, const char *text)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    assert_int_equal(job_option_set(&job.options, option, text, why), 0);
+    assert_int_equal(outbox_add(&box, &job), 0);
+}
+
+/* Not even by joining the message of an earlier waiter. */
+static void test_a_waiter_overtakes_no_job(void **state)
+{
+    char seen[100] = "";
+    struct msg m;
+    (void)state;
+    add_with("m", JOB_OPTION_batch, "a");
+    add_with("w", JOB_OPTION_after, "a");
+    add_with("w", JOB_OPTION_after, "a");
+    add_with("m", JOB_OPTION_batch, "a");
+    add_with("w", JOB_OPTION_after, "a");
+    for (struct outbox_batch *b; (b = take()); outbox_give_back(b)) {
+        outbox_message(b, 0, &m);
+        (void)snprintf(seen + strlen(seen), 20, "%u%s%s ", b->count, b->template.kind,
+                       m.submit.in_order ? "!" : "");
+    }
+    assert_string_equal(seen, "1m 2w! 1m 1w! ");
+}
+
 static void test_temporary_keys_have_their_own_batch(void **state)
 {
     (void)state;
@@ -489,6 +516,7 @@ int main(void)
         TEST(test_zero_is_said_where_it_is_not_the_default),
         TEST(test_own_value_is_said),
         TEST(test_each_option_parts_batches),
+        TEST(test_a_waiter_overtakes_no_job),
         TEST(test_ordered_jobs_keep_their_order),
         TEST(test_temporary_keys_have_their_own_batch),
     };

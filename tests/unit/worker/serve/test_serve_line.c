@@ -324,6 +324,17 @@ static void what_few_jobs_have_is_told(void **state)
     batch->traceparent_lengths = slice_of("\4\0\0\0", 4);
     assert_int_equal(serve_line_job(run_of(run), &out), 0);
     assert_true(ends_with(&out, "\"nominal_time\":\"2023-11-14T22:13:20Z\",\"reports\":1}\n"));
+    batch->batch_lengths = batch->after_lengths = slice_of("\3\0\0\0", 4);
+    for (int valid = 0; valid < 2; valid++) {
+        buf_reset(&out);
+        batch->batches = slice_str(valid ? "a/1" : "a\"1");
+        batch->afters = slice_str(valid ? "b,c" : "b,\"");
+        assert_int_equal(serve_line_job(run_of(run), &out), 0);
+        assert_int_equal(buf_append(&out, "", 1), 0);
+        assert_non_null(
+            strstr((char *)out.data,
+                   valid ? "},\"batch\":\"a/1\",\"after\":[\"b\",\"c\"],\"sch" : "},\"sch"));
+    }
     run_leave();
     job_batch_free(batch);
     buf_fini(&out);

@@ -62,11 +62,15 @@ test("the options are those of job_options.def", () => {
   const rows = readFileSync(table, "utf8").matchAll(/^JOB_OPTION\((\w+), "[\w-]+", (\w+)/gm);
   const types: Record<string, string> = {
     NUMBER: "int4",
+    BATCHES: "text[]",
     DURATION: "interval",
     FLAG: "boolean",
     TIME: "timestamptz",
   };
-  const expected = Array.from(rows, ([, key, kind]) => [key, types[kind as string] ?? "text"]);
+  const expected = Array.from(rows, ([, key, kind]) => [
+    key,
+    key === "expect" ? "int8" : (types[kind as string] ?? "text"),
+  ]);
   assert.deepEqual(Object.values(OPTIONS), expected);
 });
 
