@@ -103,7 +103,7 @@ bool param_name(struct request *r, const char *name, const char **ret)
 bool param_batch(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
-    return !*ret || access_pattern_valid(slice_str(*ret)) ||
+    return !*ret || (**ret && access_pattern_valid(slice_str(*ret))) ||
            refuse(r, name, *ret, NAME_RULE ", and may end with *");
 }
 
