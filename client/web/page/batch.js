@@ -26,8 +26,9 @@ function title({ name, state, cancelled, parked, pending, created_at, ended_at }
 
 /** @param {{member: Member}} $ */
 function Holder({ member }) {
-    const job = /** @type {Job | null} */ (useGet(path("jobs", member.id), {}, 5000).data);
-    const state = job?.state === member.state ? stateOf(job) : member.state;
+    const { data } = useGet(path("jobs", member.id), {}, 5000);
+    const job = /** @type {Job | null} */ (data?.state === member.state ? data : null);
+    const state = job ? stateOf(job) : member.state;
     const why = !job ? "" : job.state === "running" ? howFar(job.progress) || `on ${job.worker}`
         : job.error && ["parked", "retry"].includes(state) ? job.error.message || job.error.code
         : job.waits ? waitsFor(job) : "";

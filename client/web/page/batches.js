@@ -1,9 +1,9 @@
 // Batches by name, each with its bar and the time that it still needs.
 
-import { Figure, Filter, Head, html, Took, Waiting } from "./parts.js";
+import { Figure, Filter, Head, html, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { useGet } from "./store.js";
-import { count, counted, now, when } from "./text.js";
+import { count, counted, now, parts, when } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
@@ -55,7 +55,8 @@ function Row({ batch }) {
         <td class="fill"><${Bar} batch=${batch} /></td>
         <td class="n">${count(batch.completed)} of ${count(batch.members)}</td>
         <${Figure} class="mid" of=${batch.parked} />
-        ${left === null ? html`<td class="n"></td>` : html`<${Took} ms=${left} />`}
+        <td class="n">${left && html`${parts(left)[0]} <small>${parts(left)[1]}</small><span
+            class="narrow">left</span>`}</td>
         <td class="wide"><a href=${link("queue", { name: batch.queue })}>${batch.queue}</a></td>
         <td class="n mid">${when(batch.created_at, true)}</td></tr>`;
 }

@@ -10,6 +10,8 @@ import { count } from "./text.js";
 const MOST = 40;  // steps
 const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
 
+/** @typedef {{x: number, y: number, from: Place[]}} Place */
+
 /** "order-17/" of "order-17/pay" @param {string} name */
 const folder = name => name.slice(0, name.lastIndexOf("/") + 1);
 
@@ -45,41 +47,48 @@ function arrange(steps) {
         }
         return columns.get(name) ?? 0;
     };
-    const rows = /** @type {string[][]} */ ([]);
-    const place = (/** @type {string} */ name, column = columnOf(name)) => {
-        const names = rows[column] ??= [];
-        if (!names.includes(name)) names.push(name);
-        return { x: column * COLUMN, y: names.indexOf(name) * ROW };
+    const places = /** @type {Map<string, Place>} */ (new Map());
+    /** @param {string} name @returns {Place} */
+    const place = (name, column = columnOf(name)) => {
+        const key = `${name} ${column}`, from = column > columnOf(name) ? [name]
+            : (after.get(name) ?? []).filter(one => after.has(one) && columnOf(one) < column);
+        const found = places.get(key) ??
+            { x: column * COLUMN, y: 0, from: from.map(one => place(one, column - 1)) };
+        places.set(key, found);
+        return found;
     };
-    const boxes = [...steps]
-        .sort((a, b) => columnOf(a.name) - columnOf(b.name) || (a.name < b.name ? -1 : 1))
-        .map(step => ({ step, ...place(step.name) }));
-    const lines = steps.flatMap(({ name, after }) => after
-        .filter(from => columnOf(from) >= 0 && columnOf(from) < columnOf(name))
-        .map(from => [...Array.from({ length: columnOf(name) - columnOf(from) },
-            (_, i) => place(from, columnOf(from) + i)), place(name)]));
-    return { boxes, lines, width: (rows.length - 1) * COLUMN + WIDTH,
-        height: (Math.max(...rows.flatMap(names => names.length)) - 1) * ROW + HEIGHT };
+    const boxes = [...steps].sort((a, b) => a.name < b.name ? -1 : 1)
+        .map(step => ({ step, at: place(step.name) }));
+    // Few lines cross if each place is about as high as those that lead to it.
+    const level = (/** @type {Place} */ { from }) =>
+        from.reduce((sum, one) => sum + one.y / from.length, 0);
+    const all = [...places.values()], last = Math.max(...all.map(one => one.x));
+    for (let x = 0; x <= last; x += COLUMN)
+        all.filter(one => one.x === x).sort((a, b) => level(a) - level(b))
+            .forEach((one, row) => one.y = row * ROW);
+    return { boxes, all, width: last + WIDTH, height: Math.max(...all.map(one => one.y)) + HEIGHT };
 }
 
-/** Through these places, with an arrow at the last. @param {{x: number, y: number}[]} places */
-const curve = places => `${places.map(({ x, y }, i) => {
-    const bend = x - (COLUMN - WIDTH) / 2, to = y + HEIGHT / 2;
-    return i ? `H${x - COLUMN + WIDTH}C${bend} ${places[i - 1].y + HEIGHT / 2} ${bend - 6} ${to} ${
-        x - 6} ${to}h5` : `M${x + WIDTH} ${to}`;
-}).join("")}m-5 -4l5 4l-5 4`;
+/** It ends in an arrow at a step, and runs on through other places.
+ * @param {Place} from @param {Place} to @param {boolean} arrow */
+function line(from, to, arrow) {
+    const begin = from.y + HEIGHT / 2, end = to.y + HEIGHT / 2, bend = to.x - (COLUMN - WIDTH) / 2;
+    return html`<path d="M${from.x + WIDTH} ${begin}C${bend} ${begin} ${bend - 6} ${end} ${
+        to.x - 6} ${end}${arrow ? "h5m-5 -4l5 4l-5 4" : `H${to.x + WIDTH}`}" />`;
+}
 
 /** @param {{name: string}} $ */
 export function Steps({ name }) {
     const { data } = useRead(`steps ${name}`, () => read(name));
     if (!data || data.steps.length < 2) return null;
-    const { boxes, lines, width, height } = arrange(data.steps);
+    const { boxes, all, width, height } = arrange(data.steps);
     const short = (/** @type {string} */ one) =>
         folder(one) === folder(name) && one.slice(folder(name).length) || one;
     return html`<div class="head"><h2>Steps</h2>${!data.all && html`<small>not all</small>`}</div>
         <div class="scroll"><svg class="graph" role="group" aria-label="Steps" width=${width}
-            height=${height}>${lines.map(places => html`<path d=${curve(places)} />`)}
-        ${boxes.map(({ step, x, y }) => html`<foreignObject key=${step.name} x=${x} y=${y}
+            height=${height}>${all.map(to => to.from.map(from =>
+                line(from, to, boxes.some(box => box.at === to))))}
+        ${boxes.map(({ step, at }) => html`<foreignObject key=${step.name} x=${at.x} y=${at.y}
                 width=${WIDTH} height=${HEIGHT}>
             <a href=${link("batch", { name: step.name })} aria-current=${step.name === name}
                 title=${step.name + (step.after.length ? `, after ${step.after.join(", ")}` : "")}>
