@@ -20,9 +20,13 @@ def rights():
 
 
 def watch_token(token, job, until=None):
-    """Signs as signed_token.c does. Anyone who knows a token's hash can do this."""
+    """Signs as signed_token.c does. Anyone who knows a token's hash can do this. `job` is an
+    ID, or the name of a batch."""
     digest = hashlib.sha256(token.encode()).digest()
     made = hashlib.blake2b(b"muster web signs with this\0", key=digest, digest_size=36).digest()
+    if isinstance(job, str):
+        keyed = hashlib.blake2b(job.encode(), key=made[:32], digest_size=16).digest()
+        job = int.from_bytes(keyed[:8], "little") | 1
     until = until or int(time.time()) + 60
     said = made[32:] + until.to_bytes(4, "little") + job.to_bytes(8, "little")
     seal = hashlib.blake2b(b"w" + said, key=made[:32], digest_size=32).digest()

@@ -2,6 +2,6 @@ muster_integration(web_token)
 if(NOT MUSTER_WEB)
   return()
 endif()
-muster_integration(web_access web_api web_browser web_cron web_details web_errors web_events
-                   web_find web_history web_http web_jobs web_limits web_lost web_metrics web_page
-                   web_people web_pictures web_recurring web_views)
+muster_integration(web_access web_api web_batches web_browser web_cron web_details web_errors
+                   web_events web_find web_history web_http web_jobs web_limits web_lost web_metrics
+                   web_page web_people web_pictures web_recurring web_views)

@@ -27,7 +27,8 @@ class Roles(TokenCase):
         """(address, headers) of somebody"""
         if who in ROLES:
             return path, self.by(who)
-        return (f"{path}?token={watch_token(self.tokens['submit'], 1)}" if who == "watch"
+        subject = "some" if path.startswith("/v1/batches/") else 1
+        return (f"{path}?token={watch_token(self.tokens['submit'], subject)}" if who == "watch"
                 else path), {}
 
     def test_each_route_for_everybody(self):

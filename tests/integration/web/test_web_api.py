@@ -139,6 +139,15 @@ class Api(WebCase):
         self.assertEqual(self.call("cancel_all", 200, query="?queue=default"),
                          {"cancelled": 0, "running": 0})
 
+        self.call("submit", 201, body={"kind": "good", "batch": "a/b", "keep_result": True})
+        self.call("bulk", 200, body='{"kind":"good","batch":"a/b"}', query="?watch_tokens=true")
+        self.call("submit", 201, body={"kind": "none", "batch": "a/c", "after": ["a/b"]})
+        self.call("batch", 200, NAME="a%2Fb", query="?wait=30s")
+        self.assertTrue(self.call("batch", 200, NAME="a%2Fc")["held_by"])
+        self.assertTrue(self.call("batch_results", 200, NAME="a%2Fb")["results"])
+        self.assertTrue(self.call("batches", 200)["batches"])
+        self.assertTrue(self.call("jobs", 200, query="?batch=a/c")["jobs"])
+
         self.call("queues", 200)
         self.call("history", 200)
         self.call("history", 200, query="?queue=default&span=3d&points=60")

@@ -135,6 +135,10 @@ class Examples(PageCase):
         self.assertEqual((limit["rate"], page["groups"][0]["concurrency"], removed["rate"]),
                          ("30/1m", 2, None))
 
+    def test_batches(self):
+        *_, batch, page = map(json.loads, self.shell("batches").splitlines())
+        self.assertEqual((batch["state"], len(page["results"])), ("completed", 2))
+
     def test_page(self):
         if not shutil.which("node"):
             self.skipTest("there is no node")

@@ -1,0 +1,43 @@
+// From the list of batches through the graph to the job that holds one up: node batches.js URL
+import assert from "node:assert/strict";
+import { browse, faults } from "./browser.js";
+
+await browse(`${process.argv[2]}/batches`, async page => {
+    const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
+    const follow = (name, within = page) => within.getByRole("link", { name }).first().click();
+    const steps = page.getByRole("group", { name: "Steps" });
+
+    await heading("1 batch has parked jobs");
+    await follow("order/pay");
+    await heading("order/pay completed");
+    await follow(/^pack/, steps);
+    await heading("order/pack is held up by 1 parked job");
+    await steps.waitFor();
+    assert.deepEqual(await steps.locator("foreignObject").evaluateAll(boxes => boxes
+        .sort((a, b) => a.x.baseVal.value - b.x.baseVal.value)
+        .map(box => box.querySelector("b").textContent)), ["pay", "pack", "ship"]);
+    assert.equal(await steps.locator("path[d$='l-5 4']").count(), 3, "arrows");
+    assert.deepEqual(await faults(page), []);
+
+    await follow("bad", page.getByRole("table", { name: "Who holds it up" }));
+    await heading("bad failed");
+    await follow("order/pack");
+    await follow(/^ship/, steps);
+    await heading("order/ship is open");
+    await follow("good");
+    await page.getByRole("link", { name: "View order/pack" }).waitFor();
+    await follow("order/ship");
+    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByRole("button", { name: "Cancel order/ship" }).click();
+    await heading("order/ship was cancelled");
+    await follow("1 job");
+    await heading("1 job of batch order/ship");
+
+    // Of a million, 1,000 are left, and ten go with each answer.
+    let pending = 1000;
+    await page.route("**/v1/batches/big", route => route.fulfill({ json: {
+        name: "big", queue: "default", state: "running", members: 1e6, pending: pending -= 10,
+        completed: 1e6 - pending, parked: 0, lost: 0, after: [], created_at: new Date() } }));
+    await page.goto(`${process.argv[2]}/batch?name=big`);
+    await heading(/^big is running, about [\d.]+ (s|min) left/);
+});
