@@ -1,5 +1,5 @@
 // Follows one job or batch from a web page, by its watch token.
-import { hasEnded, type JobState, type Progress } from "./info.js";
+import { type BatchInfo, hasEnded, type JobState, type Progress } from "./info.js";
 import { decode } from "./json.js";
 
 export interface JobRef {
@@ -98,15 +98,7 @@ export interface BatchRef {
 }
 
 /** All fields are undefined until the first answer. */
-export interface BatchView {
-  /** "open" until a job waits for the batch; "parked" while only parked members are left. */
-  state?: "open" | "running" | "parked" | "failed" | "completed" | undefined;
-  members?: number | undefined;
-  pending?: number | undefined;
-  parked?: number | undefined;
-  completed?: number | undefined;
-  /** Members that were cancelled, expired or deleted. */
-  lost?: number | undefined;
+export interface BatchView extends Partial<BatchInfo> {
   /** Set when the batch has failed or is no longer available. */
   error?: Error | undefined;
 }
