@@ -9,6 +9,7 @@ import {
   type JobOptions,
   keysOf,
   mergeOptions,
+  OF_SUBMIT,
   type SubmitOptions,
 } from "./options.js";
 import { encodeChecked, type Schema } from "./schema.js";
@@ -81,7 +82,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     const options = rest as JobOptions;
     checkName(kind, "the kind");
     const checked = checkOptions(kind, options);
-    for (const name of ["at", "idempotencyKey", "traceparent"])
+    for (const name of OF_SUBMIT)
       if (name in checked) throw invalid(`${kind}: ${name} is an option of a submit, not of job()`);
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
       throw invalid(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);

@@ -91,6 +91,11 @@ export const OPTIONS = {
   keepResult: ["keep_result", "boolean"],
 } as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
 
+/** The options that a definition cannot have. */
+export const OF_SUBMIT = "at idempotencyKey traceparent batch after runIf expect keepResult".split(
+  " ",
+);
+
 /** The options that may be functions of the args. */
 export const KEYS = ["groupKey", "uniqueKey"] as const;
 

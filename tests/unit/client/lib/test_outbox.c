@@ -482,7 +482,7 @@ static void test_a_waiter_overtakes_no_job(void **state)
     add_with("w", JOB_OPTION_after, "a");
     for (struct outbox_batch *b; (b = take()); outbox_give_back(b)) {
         outbox_message(b, 0, &m);
-        (void)snprintf(seen + strlen(seen), 20, "%u%s%s ", b->count, b->template.kind,
+        (void)snprintf(seen + strlen(seen), 20, "%u%c%s ", b->count, *b->template.kind,
                        m.submit.in_order ? "!" : "");
     }
     assert_string_equal(seen, "1m 2w! 1m 1w! ");

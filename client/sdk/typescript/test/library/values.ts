@@ -81,6 +81,7 @@ test("wrong definitions are refused", () => {
     ["a", { runTimeout: "1.5s" }, /a: runTimeout is "1.5s"; use whole numbers with units/],
     ["a", { delay: 5000 }, /a: delay is 5000/],
     ["a", { idempotencyKey: "k" }, /a: idempotencyKey is an option of a submit/],
+    ["a", { batch: "b" }, /a: batch is an option of a submit/],
     ["a", { delay: "" }, /a: delay is ""/],
     ["a", { maxAttempts: "3" }, /a: maxAttempts must be a whole number/],
     ["a", { attempts: 3 }, /unknown option "attempts"; the options are .*maxAttempts/],
