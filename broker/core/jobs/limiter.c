@@ -165,6 +165,14 @@ static void set(struct core *core, struct limiter *l, const struct limit_row *to
         limiter_drop(core, l);
 }
 
+static size_t count_all(const struct limiters *all)
+{
+    size_t count = 0;
+    for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
+        count += all->by_name[scope].count;
+    return count;
+}
+
 enum ignore_reason limiter_change(struct core *core, const struct limit_change *change)
 {
     struct limiter *l = limiter_find(core, change->to.scope, change->to.name);
@@ -175,6 +183,9 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
     if (!limit_apply(change, &to.limit, &to.hold))
         return WHY_BURST_ALONE;
     if (!had_limit && limit_any(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
+        return WHY_LIMITS_FULL;
+    /* The holds of handlers are never refused: there are only as many as lanes. */
+    if (!l && to.hold.until_ms && !to.hold.by && count_all(&core->limiters) >= LIMITS_MAX)
         return WHY_LIMITS_FULL;
     if (!l && (limit_any(&to.limit) || to.hold.until_ms))
         l = limiter_new(core, to.scope, to.name);

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -315,6 +316,23 @@ static void test_a_hold_lasts_at_most_a_day_and_can_be_lifted(void **state)
     assert_int_equal(crowd.given, 2);
 }
 
+static void test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_not(void **state)
+{
+    (void)state;
+    for (int i = 0; i <= LIMITS_MAX; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "n%d", i);
+        struct limit_row to = {(uint8_t)scope, slice_str(name), .hold.until_ms = HOLD_MAX_MS};
+        step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_HOLD, to}});
+    }
+    crowd_submit(&crowd, "a", 9, 8, 0);
+    crowd_hello(&crowd, 1, 1);
+    hold(1000, asked_scope(), 0);
+    ask(EV_LIMITS);
+    assert_int_equal(told_count, LIMITS_MAX + 1);
+    assert_int_equal(crowd.given, 1);
+}
+
 static void test_a_stale_result_holds_nothing(void **state)
 {
     (void)state;
@@ -398,6 +416,7 @@ int main(void)
         BOTH(test_after_a_restart_a_rate_has_nothing_saved_up),
         BOTH(test_a_hold_outlasts_a_restart_and_costs_nothing),
         BOTH(test_a_hold_lasts_at_most_a_day_and_can_be_lifted),
+        BOTH(test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_not),
         BOTH(test_a_stale_result_holds_nothing),
         BOTH(test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers),
         cmocka_unit_test_prestate_setup_teardown(
