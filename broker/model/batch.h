@@ -279,7 +279,7 @@ struct op {
             uint8_t cause;                 /* enum update_cause */
             uint64_t expires_ms;           /* as in its spec, unless a person removed it */
             bool from_start;               /* delete its checkpoint */
-            bool want;                     /* return the record with args, if it is ready */
+            bool want;                     /* return the record with args, unless it is blocked */
             bool starts;                   /* it is handed out when this is stored */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             uint8_t batches;               /* as in end_row */

@@ -8,8 +8,10 @@ static int group_of(struct store *s, const struct lane *lane, const struct job_s
                     struct group **ret)
 {
     struct key k;
-    if (spec->group_key.len > KEY_MAX_BYTES)
-        return store_misuse(s, "the name of a group is too long", spec->group_key.len);
+    if (spec->group_key.len > KEY_MAX_BYTES) {
+        (void)store_misuse(s, "the name of a group is too long", spec->group_key.len);
+        return MUSTER_EINVAL;
+    }
     return group_edit(s, key_group(&k, lane->queue_name, spec->group_key), ret);
 }
 

@@ -139,7 +139,7 @@ int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct 
 int turns_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_ms)
 {
     struct key from, k;
-    struct turn_record turn;
+    struct turn_record turn = {0};
     const struct line_record band = {.lane = lane, .priority = priority};
     uint64_t active = 0;
     int error = flow_flush(s);

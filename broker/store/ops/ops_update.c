@@ -149,5 +149,5 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (error)
         return error;
     count_cause(lane->queue, op, &present.head, &head);
-    return op->update.want && head.state == JOB_READY ? give_back(s, op, &head, &present) : 0;
+    return op->update.want && !(head.flags & JOB_BLOCKED) ? give_back(s, op, &head, &present) : 0;
 }

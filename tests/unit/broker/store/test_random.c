@@ -155,8 +155,7 @@ static void apply_update(struct model *m, const struct op *op)
 {
     struct mjob *j = find(m, op->update.head.id);
     assert_int_equal(op->result, j->there ? 0 : MUSTER_ENOTFOUND);
-    bool ready = op->update.head.state == JOB_READY || op->update.head.state == JOB_RUNNING;
-    assert_int_equal(op->memory != NULL, j->there && op->update.want && ready);
+    assert_int_equal(op->memory != NULL, j->there && op->update.want);
     if (op->memory)
         assert_int_equal(op->update.record->args.data[0], 'x');
     if (!j->there)
