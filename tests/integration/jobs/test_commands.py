@@ -16,14 +16,15 @@ WORK = {"work": 'exec sh "$HANDLERS/work.sh"', "gate": 'exec sh "$HANDLERS/gate.
 JOB = ["id", "kind", "queue", "state", "priority", "args", "progress", "checkpoint", "created_at",
        "run_at", "started_at", "finished_at", "schedule", "nominal_time",
        *(key for key, *_, place in wire.JOB_OPTIONS if place in wire.KEPT), "expires_at", "set_by",
-       "unwatched", "failures", "losses", "result", "error", "waits", "stopping", "worker",
-       "attempts"]
+       "group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
+       "debounce_max", "batch", "keep_result", "after", "run_if", "unwatched", "failures", "losses",
+       "result", "error", "blocked", "waits", "stopping", "worker", "attempts"]
 ATTEMPT = ["attempt", "worker", "started_at", "ended_at", "outcome", "code", "message",
            "exit_status", "signal", "log", "progress"]
-QUEUE = ["queue", "paused", "ready", "running", "scheduled", "parked", "completed", "failed",
-         "lost", "cancelled", "expired", "oldest_ready_s", "submitted_per_s", "completed_per_s",
-         "failed_per_s", "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m", "wait_ms",
-         "run_ms", "total_ms"]
+QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "parked", "completed",
+         "failed", "lost", "cancelled", "expired", "oldest_ready_s", "oldest_waiting_s", "holds",
+         "submitted_per_s", "completed_per_s", "failed_per_s", "submitted_per_s_1m",
+         "completed_per_s_1m", "failed_per_s_1m", "wait_ms", "run_ms", "total_ms"]
 WORKER = ["name", "session", "state", "host", "pid", "queues", "kinds", "slots", "running",
           "drained", "jobs", "progress", "failing"]
 ID = re.compile(r"^[0-9a-hjkmnp-tv-z]{13}$")

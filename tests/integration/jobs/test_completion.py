@@ -150,7 +150,7 @@ class WithBroker(Completion):
     def test_names_of_the_broker(self):
         self.cluster.start_worker(kinds={"mail": "exit 65", "paint": "true"}, queues=["post:fast"])
         first = self.submit("mail", "--queue", "post:fast")
-        self.submit("mail", "--queue", "post")
+        self.submit("mail", "--queue", "post", "--batch", "order/pay")
         self.wait_state(first, "parked")
         self.check({
             "muster pause po": "post post:fast",
@@ -158,6 +158,8 @@ class WithBroker(Completion):
             "muster pause post ": "",
             "muster list --queue=p": "post post:fast",
             "muster submit m": "mail",
+            "muster batch show o": "order/pay",
+            "muster wait --batch ": "order/pay",
             "muster submit --kind": "",
             "muster list --kind p": "paint",
             "muster workers drain w": "worker",

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Limits, groups and unique jobs beside the released programs, which know none of them."""
+"""Limits, groups, unique jobs and batches beside the released programs, which know none of them."""
 import os
 import subprocess
 
@@ -16,7 +16,7 @@ LIMITS = (["--queue=q", "--concurrency=1"], ["--kind=k", "--rate=5/s"], ["--kind
           ["--queue=q", "--each-group", "--concurrency=1"],
           ["--queue=q", "--group=g", "--rate=5/s"])
 QUESTIONS = (["limit", "list"], ["groups", "default"], ["list", "--group=g"],
-             ["cancel", "--all", "--group=g"])
+             ["cancel", "--all", "--group=g"], ["batch", "list"], ["cancel", "--batch=b*"])
 
 
 class Mixed(Cluster):
@@ -63,6 +63,17 @@ class First(Case):
         self.assertEqual(waiter.wait(), 0)
         self.assertEqual([line[:2] for line in cluster.handled()],
                          [[what, job] for job in jobs for what in ("start", "end")])
+
+    def test_a_waiter_is_scheduled(self):
+        self.cluster.start_broker()
+        member, waiter = self.submit("work", "--batch=b"), self.submit("work", "--after=b")
+        self.cluster.old = ("muster", "worker")
+        self.assertEqual([job["id"] for job in self.json("list", "--state=scheduled")], [waiter])
+        self.assertIn("it waits for batch b: 0 of 1 completed", self.muster("show", waiter).out)
+        self.cluster.start_worker(kinds={"work": 'exec sh "$HANDLERS/work.sh"'})
+        self.muster("wait", waiter)
+        self.assertEqual([line[:2] for line in self.cluster.handled()],
+                         [[what, job] for job in (member, waiter) for what in ("start", "end")])
 
     def test_its_broker_ignores_nothing(self):
         cluster = self.cluster
