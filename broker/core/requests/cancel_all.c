@@ -116,14 +116,21 @@ static void ask_store(struct core *core, const struct event *e, struct cancellin
     core_add_read_cost(core, op->match.limit + core->lane_count);
 }
 
+/* With further filters, the rest of a batch is to go on. */
+static bool means_whole_batches(const struct event *e)
+{
+    return e->cancel_all.batch.len && e->cancel_all.state < 0 && !e->cancel_all.queue.len &&
+           !e->cancel_all.kind.len && !e->cancel_all.group.len;
+}
+
 void core_on_cancel_all(struct core *core, const struct event *e)
 {
     if (!request_greeted(core, e))
         return;
     struct cancelling x = {.route = e->route, .request = e->request, .state = e->cancel_all.state};
     x.upto = e->cancel_all.upto ? e->cancel_all.upto : highest_id(core);
-    bool batches = e->cancel_all.batch.len && (!e->cancel_all.upto || e->cancel_all.from.batches);
-    if (x.state == JOB_RUNNING && !batches) {
+    bool batches = means_whole_batches(e) && (!e->cancel_all.upto || e->cancel_all.from.batches);
+    if (x.state == JOB_RUNNING) {
         cancel_running(core, e, &x);
         return;
     }

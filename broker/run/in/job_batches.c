@@ -112,7 +112,8 @@ int take_batches(struct request *r)
         return refuse(r, MUSTER_EINVAL,
                       "state: a batch is open, running, parked, failed or completed");
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
-    bool searches = m->state.len || !access_is_whole(&r->sender->access);
+    bool searches =
+        job_batch_is_exact(m->name) || m->state.len || !access_is_whole(&r->sender->access);
     struct op *read =
         answered_from_store(r, answer_batches, OP_BATCHES, searches ? SEARCH_COST : limit);
     read->batches.name = m->name;

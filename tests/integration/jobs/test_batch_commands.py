@@ -74,6 +74,8 @@ class Commands(Case):
         self.submit("k", "--batch=order-17/pay")
         self.submit("k", "--batch=order-17/ship", "--after=order-17/pay")
         self.assertEqual(self.counts("order-17/ship", "state", "after"), ["open", ["order-17/pay"]])
+        self.muster("cancel", "--batch=order-17/pay", "--kind=none")
+        self.assertEqual(self.counts("order-17/pay", "pending", "cancelled"), [1, False])
         self.muster("cancel", "--batch=order-17/*")
         self.assertIn("was cancelled", self.muster("wait", "--batch=order-17/ship", status=1).err)
         self.assertEqual([job["id"] for job in self.json("list", "--state=ready")], [other])
@@ -85,6 +87,13 @@ class Commands(Case):
                               (3, "batch results typo"), (2, "list --batch=a*b"), (2, "wait"),
                               (2, "cancel --batch="), (2, "batch list --state=done")):
             self.muster(*words.split(), status=status)
+
+    def test_no_part_of_the_results(self):
+        self.submit("other", "--batch=b", "--keep-result")
+        self.cluster.restart_broker(disk_reserve="1000000GiB", restart_grace="1ms")
+        self.start_worker("worker")
+        self.assertEqual(self.json("wait", "--batch=b")["results_dropped"], 1)
+        self.assertIn("not kept all results", self.muster("batch", "results", "b", status=5).err)
 
 
 class Questions(KeyCase):

@@ -150,7 +150,7 @@ class Commands(Case):
 class Shards(Case):
     settings = {"shard": 2}
 
-    def test_queues_at_each_broker_and_groups_at_the_lowest(self):
+    def test_queues_at_each_broker_and_groups_and_batches_at_the_lowest(self):
         high = self.cluster.endpoints["frontend"]
         low = self.cluster.start("musterd1", self.cluster.broker_command(
             data=self.cluster.folder / "data1", shard=1, **ANYWHERE)).wait_ready(READY)[1]
@@ -164,6 +164,9 @@ class Shards(Case):
         self.assertEqual(len(self.json("--broker", low, "limit", "list")), 2)
         self.assertEqual(self.json("groups", "q"), [])
         self.assertEqual([one["rate"] for one in self.json(*both, "groups", "q")], ["1/1s"])
+        member = self.submit(*both, "k", "--batch=b")
+        self.assertEqual([job["id"] for job in self.json(*both, "list", "--batch=b")], [member])
+        self.assertEqual(self.json(*both, "cancel", "--batch=b")["cancelled"], 1)
 
 
 class File(UpCase):
