@@ -101,6 +101,7 @@ void client_submit(struct world *w, struct client_peer *c)
         s->spec.meta = slice_str("trace");
     fill_jobs(w, c, s);
     flow_choose_options(w, s);
+    batch_choose_options(w, s);
 }
 
 struct submission *client_submission(struct client_peer *c, uint64_t number)
@@ -149,7 +150,8 @@ static void submit_acked(struct world *w, struct client_peer *c, const struct me
     if (!s)
         return; /* acknowledged twice: it had been sent twice */
     for (uint32_t i = 0; i < m->count; i++)
-        w->ids[w->id_count++ % IDS_KEPT] = m->items[i].id;
+        if (m->items[i].id)
+            w->ids[w->id_count++ % IDS_KEPT] = m->items[i].id;
     *s = c->submits[--c->submit_count];
     update_confirmed(c);
 }
@@ -273,7 +275,7 @@ void client_act(struct world *w, struct client_peer *c)
     const struct worker *k = &w->workers[m->hello % WORKERS];
     if (type == EV_CANCEL && w->mix && k->held_count > 0) /* few of those IDs are running */
         m->items[0].id = k->held[m->number % k->held_count].id;
-    if (type == EV_CANCEL && chance(w, 8))
+    if (type == EV_CANCEL && chance(w, mixes(w, MIX_BATCHES) ? 25 : 8))
         m->type = EV_CANCEL_ALL;
     c->pending++;
     send(c, m);

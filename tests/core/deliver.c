@@ -125,19 +125,24 @@ static struct event submit(struct world *w, const struct message *m)
     for (uint32_t i = 0; i < s->count; i++)
         jobs[i] =
             (struct job_text){padded(w, s->args[i], i), s->keys[i], s->groups[i], s->uniques[i]};
-    return event_submit(m->route, &(struct submit_text){.number = s->number,
-                                                        .confirmed = m->epoch,
-                                                        .queue = queue_names[s->queue],
-                                                        .kind = kind_names[s->kind],
-                                                        .priority = s->priority,
-                                                        .delay_ms = s->delay_ms,
-                                                        .at_ms = s->at_ms,
-                                                        .expires_in_ms = s->expires_in_ms,
-                                                        .notify = s->notify,
-                                                        .in_order = s->spec.ordered,
-                                                        .spec = s->spec,
-                                                        .jobs = jobs,
-                                                        .count = s->count});
+    struct job_spec spec = s->spec;
+    spec.batch = slice_str(s->batch);
+    spec.after = slice_str(s->after);
+    return event_submit(m->route, &(struct submit_text){
+                                      .number = s->number,
+                                      .confirmed = m->epoch,
+                                      .queue = queue_names[s->queue],
+                                      .kind = kind_names[s->kind],
+                                      .priority = s->priority,
+                                      .delay_ms = s->delay_ms,
+                                      .at_ms = s->at_ms,
+                                      .expires_in_ms = s->expires_in_ms,
+                                      .notify = s->notify,
+                                      .in_order = spec.ordered || spec.after.len || s->terms.source,
+                                      .spec = spec,
+                                      .terms = s->terms,
+                                      .jobs = jobs,
+                                      .count = s->count});
 }
 
 static struct event client_hello(struct world *w, const struct message *m)
@@ -158,11 +163,13 @@ static struct event cancel_all(struct world *w, const struct message *m)
 {
     const struct client_peer *c = sending_client(w, m);
     struct event e = {.type = EV_CANCEL_ALL, .route = m->route};
-    e.cancel_all.state = (int)(m->hello % 4) - 1;
-    e.cancel_all.queue = slice_str(queue_names[m->number]);
-    if (m->flag)
+    e.cancel_all.batch = batch_choose_filter(w);
+    bool more_filters = !e.cancel_all.batch.len;
+    e.cancel_all.state = more_filters ? (int)(m->hello % 4) - 1 : -1;
+    e.cancel_all.queue = slice_str(more_filters ? queue_names[m->number] : NULL);
+    if (more_filters && m->flag)
         e.cancel_all.kind = slice_str(kind_names[m->hello % NAMES]);
-    else if (mixes(w, MIX_GROUPS | MIX_ORDERED) && m->count > 1)
+    else if (more_filters && mixes(w, MIX_GROUPS | MIX_ORDERED) && m->count > 1)
         e.cancel_all.group = slice_str(group_names[m->hello % NAMES]);
     if (c && c->cancel_more) {
         e.cancel_all.from = c->cancel_at;
@@ -182,6 +189,7 @@ static struct event request(struct world *w, const struct message *m)
         e.parked.all = true;
         e.parked.action = (uint8_t)run;
         e.parked.queue = slice_str(queue_names[m->hello % NAMES]);
+        e.parked.batch = batch_choose_filter(w);
         return e;
     }
     if (m->type == EV_PARKED)

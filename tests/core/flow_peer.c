@@ -149,7 +149,7 @@ void flow_rest(struct world *w, struct client_peer *c)
     lift_pauses(w, c);
     LIST_FOREACH (it, &w->model.alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        if (!j->owns || j->state != JOB_PARKED)
+        if (!model_holds_up(j) || j->state != JOB_PARKED)
             continue;
         struct message *m = message_new(EV_PARKED, c->route, 1);
         m->key = c->key;

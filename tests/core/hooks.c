@@ -1,6 +1,7 @@
 /* hooks.c: what the core says and the store commits goes to the peers, and to the model. */
 #include "broker/core/state.h"
 #include "tests/core/check.h"
+#include "tests/core/model_batches.h"
 #include "tests/core/model_flow.h"
 #include "tests/core/peers.h"
 
@@ -85,6 +86,13 @@ static bool ack_lost(struct world *w, const struct action *a)
     return lost;
 }
 
+/* The checkpoint's run has ended in a batch that is not committed yet. */
+static bool is_replaced(const struct world *w, const struct action *a)
+{
+    const struct job *job = job_find(w->h.core, slice_u64_at(a->checkpoint.ids, 0));
+    return job && job->head.run > slice_u32_at(a->checkpoint.runs, 0);
+}
+
 static void on_action(void *ctx, const struct action *a)
 {
     struct world *w = ctx;
@@ -98,8 +106,8 @@ static void on_action(void *ctx, const struct action *a)
         model_abandoned(w, a);
     if (a->type == ACT_SUBMIT_ACK && c)
         model_submit_acked(&w->model, c->session, a);
-    if (a->type == ACT_CHECKPOINT_ACK && worker_on(w, a->route))
-        model_checkpoint_acked(&w->model, a, worker_on(w, a->route)->key);
+    if (a->type == ACT_CHECKPOINT_ACK && k && !is_replaced(w, a))
+        model_checkpoint_acked(&w->model, a, k->key);
     if (a->type == ACT_JOBS || ack_lost(w, a))
         return;
     if (s)
@@ -159,8 +167,10 @@ static void on_committed(void *ctx, struct batch *b)
     w->model.now_ms = w->h.now_ms;
     w->model.batch_opened_ms = w->opened_ms[b->number % HARNESS_BATCHES];
     model_committed(&w->model, b);
-    if (w->mix && b == w->committing)
-        model_flow_recount(&w->model, store_engine(w->h.store));
+    if (!w->mix || b != w->committing)
+        return;
+    model_batches_recount(&w->model, store_engine(w->h.store));
+    model_flow_recount(&w->model, store_engine(w->h.store));
 }
 
 static void on_stepped(void *ctx, const struct event *e)

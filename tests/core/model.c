@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "tests/core/model_batches.h"
 #include "tests/core/model_flow.h"
 #include "tests/core/model_schedules.h"
 
@@ -33,6 +34,7 @@ void model_init(struct model *m)
     idmap_init(&m->jobs);
     strmap_init(&m->submits);
     list_init(&m->alive);
+    list_init(&m->stopping);
     known_limits_init(&m->limits);
     model_schedules_init(m);
 }
@@ -105,6 +107,7 @@ void model_crashed(struct model *m)
         j->sealed_run = j->run;
     }
     known_limits_crash(&m->limits, m->now_ms);
+    model_batches_crashed(m);
 }
 
 /* ---- what is committed ---- */
@@ -130,6 +133,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     memcpy(j->notify, op->submit.spec->notify, SESSION_ID_BYTES);
     if (idmap_put(&m->jobs, id, j) != 0)
         model_broken("out of memory");
+    model_batches_add(j, op->submit.spec);
     model_flow_add(m, j, op, at);
     m->submitted++;
     return j;
@@ -161,6 +165,7 @@ static void commit_submit(struct model *m, const struct op *op)
         size_t len = slice_u32_at(op->submit.arg_lengths, i);
         s->outcomes[i] = op->submit.outcomes ? op->submit.outcomes[i] : SUBMIT_NEW;
         s->ids[i] = op->submit.ids ? op->submit.ids[i] : s->first_id + 256 * (uint64_t)i;
+        model_batches_submit(m, op, i, s->outcomes[i], s->ids[i]);
         if (s->outcomes[i] == SUBMIT_NEW)
             add_job(m, op, i, slice_of(args, len));
         else
@@ -236,6 +241,7 @@ static void commit_end(struct model *m, const struct end_row *row)
         model_broken("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                      j->granted_run, j->reported_run);
     model_flow_end(j, row);
+    model_batches_end(m, j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
     m->ended++;
@@ -247,6 +253,7 @@ void model_committed(struct model *m, const struct batch *b)
     m->batch_wall_ms = b->wall_ms;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
+        model_batches_before(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
             commit_run(m, op);
         else if (op->type == OP_SUBMIT)
@@ -263,6 +270,8 @@ void model_committed(struct model *m, const struct batch *b)
             model_commit_lane(m, op);
         else if (op->type == OP_UNBLOCK)
             model_flow_unblock(m, op);
+        else if (op->type == OP_BATCH_CANCEL)
+            model_batches_cancel(m, op->batch_cancel.name);
         for (uint32_t r = 0; op->type == OP_CHECKPOINT && r < op->checkpoint.count; r++)
             commit_checkpoint(m, &op->checkpoint.rows[r]);
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++)
@@ -428,7 +437,7 @@ uint64_t model_alive(const struct model *m)
     uint64_t alive = 0;
     size_t at = 0;
     for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));)
-        alive += !j->ended && (j->state != JOB_PARKED || j->owns);
+        alive += !j->ended && (j->state != JOB_PARKED || model_holds_up(j));
     return alive;
 }
 
@@ -438,8 +447,8 @@ void model_at_rest(const struct model *m)
     for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
         if (!j->ended && j->state != JOB_PARKED)
             model_broken("job %s is stuck: %s, run %u, lane %u, flags %u", j->args,
-                         j->blocked ? "blocked" : job_state_name(j->state), j->run, j->lane,
-                         j->flags);
+                         j->blocked || j->in_line ? "blocked" : job_state_name(j->state), j->run,
+                         j->lane, j->flags);
         if (j->wants_done && j->told != 1)
             model_broken("the end of job %s was told %u times", j->args, j->told);
     }

@@ -11,6 +11,7 @@
 #include "tests/core/model_limits.h"
 
 #define MODEL_LANES 64
+#define JOB_BATCHES 64
 #define NO_NAME     (-1)
 
 struct known_job {
@@ -57,6 +58,26 @@ struct known_job {
         uint8_t scope;
         uint64_t asked_ms, ms;
     } hold;
+    /* batches of jobs: model_batches.c */
+    int batch;      /* or NO_NAME */
+    uint64_t after; /* a set of batches */
+    uint8_t run_if;
+    bool keep_result;
+    bool awaits, in_line,
+        unwanted;               /* it has not gone; it is due, and blocked; or to be cancelled */
+    bool might_go;              /* its condition has held in this transaction */
+    bool seen_running;          /* it is stopping at a worker that has reported since the start */
+    uint64_t went_at, ended_at; /* the model's `moment` */
+};
+
+struct known_batch {
+    uint64_t age; /* 1 for the one that began first; 0: it has not */
+    bool sealed, cancelled;
+    uint64_t members, completed, lost, results, source, position;
+    uint64_t ever_awaited; /* by its members: a set of batches */
+    struct {               /* counted anew from the jobs */
+        uint64_t pending, parked, waiters, awaited;
+    } alive;
 };
 
 struct known_submit {
@@ -92,6 +113,11 @@ struct model {
         *holders[NAMES][NAMES][NAMES]; /* the last job of a queue, kind and unique key */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
+    /* model_batches.c */
+    struct known_batch batches[JOB_BATCHES];
+    uint64_t batches_begun, moment;
+    bool batches_may_go;  /* set by the driver: their day is about to pass */
+    struct list stopping; /* members that were cancelled, and may still run */
 };
 
 /* Says what is broken, and where (the driver's seed and step), and aborts. */
@@ -127,7 +153,12 @@ void model_published(struct model *m, const struct action *a);
 void model_viewed(struct model *m, const struct job_view *view);
 /* The client session is gone: nobody is owed anything by its jobs. */
 void model_client_gone(struct model *m, const uint8_t *session);
-/* Jobs that are neither ended nor parked, or hold up their group. */
+/* Whether its group or a batch cannot end while the job is parked. */
+static inline bool model_holds_up(const struct known_job *j)
+{
+    return j->owns || j->batch != NO_NAME || j->after;
+}
+/* Jobs that are neither ended nor parked, or hold something up. */
 uint64_t model_alive(const struct model *m);
 /* At rest: everything has come to its end, and everybody was told. */
 void model_at_rest(const struct model *m);

@@ -5,8 +5,9 @@
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow_rows.h"
 #include "proto/base/compare.h"
+#include "tests/core/model_batches.h"
 
-/* Each may work off the agenda of one group. More of them in a row are polling. */
+/* Each may work off the agenda of one group or batch. More of them in a row are polling. */
 #define FRUITLESS_MOST (2 * NAMES * GROUP_NAMES)
 
 static unsigned long long ull(uint64_t value)
@@ -62,7 +63,8 @@ static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t 
         j->owns &= !j->skip_parked;
     }
     j->state = state;
-    j->blocked = flags & JOB_BLOCKED;
+    model_batches_enter(m, j, state, flags);
+    j->blocked = flags & JOB_BLOCKED && !j->awaits;
     if (j->blocked && (state != JOB_SCHEDULED || j->group == NO_NAME))
         model_broken("job %s is blocked, and %s", j->args, job_state_name(state));
 }
@@ -116,7 +118,7 @@ void model_flow_add(struct model *m, struct known_job *j, const struct op *op, u
     if (j->unique != NO_NAME)
         take_key(m, j);
     j->state = JOB_SCHEDULED;
-    enter(m, j, flags & JOB_BLOCKED ? JOB_SCHEDULED : op->submit.state, flags);
+    enter(m, j, flags & (JOB_BLOCKED | JOB_AWAITS) ? JOB_SCHEDULED : op->submit.state, flags);
 }
 
 void model_flow_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
@@ -157,7 +159,7 @@ static void take_hold(struct model *m, const struct known_job *j)
 
 static void judge_still(const struct known_job *j, const struct job_head *h)
 {
-    if (j->blocked && (h->run != j->run || h->attempts != j->attempts))
+    if ((j->blocked || j->in_line) && (h->run != j->run || h->attempts != j->attempts))
         model_broken("blocked job %s gains a run or an attempt", j->args);
 }
 
@@ -197,7 +199,7 @@ void model_flow_unblock(struct model *m, const struct op *op)
     for (uint32_t i = 0; i < op->unblock.count; i++) {
         const struct job_head *h = &op->unblock.records[i].head;
         struct known_job *j = model_job(m, h->id);
-        if (!j || j->ended || !j->blocked)
+        if (!j || j->ended || !(j->blocked || j->in_line))
             model_broken("job %llu is unblocked, and was not blocked", ull(h->id));
         judge_still(j, h);
         j->seq = h->seq;
@@ -222,7 +224,7 @@ void model_flow_committed(struct model *m, const struct batch *b)
         fruitless &= op->type == OP_MARK || (op->type == OP_UNBLOCK && op->unblock.count == 0);
     }
     m->fruitless = fruitless ? m->fruitless + 1 : 0;
-    if (m->fruitless > FRUITLESS_MOST)
+    if (m->fruitless > FRUITLESS_MOST + m->batches_begun)
         model_broken("%u commits in a row only look for jobs to unblock", m->fruitless);
     known_limits_commit(&m->limits, b->number, m->now_ms);
 }
@@ -268,7 +270,8 @@ static uint32_t read_rows(const struct model *m, struct engine *e, enum table ta
         bool good = frame_open(table, c.key, c.value, &d);
         if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)))
             counts_of(all, c.key)->stored = group.state;
-        if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)))
+        if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)) &&
+            stopping.group.len)
             count_stopping(counts_of(all, stopping.group), model_job(m, key_u64_at(c.key, 0)));
         if (!good)
             model_broken("a row of table %s is damaged", table_name(table));
@@ -320,6 +323,8 @@ void model_flow_at_rest(const struct model *m, struct engine *e)
         limited += limit_any(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
         uint32_t rows = read_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
+        if (tables[i] == TABLE_TURN) /* when each batch is to be deleted */
+            expected = (uint32_t)m->batches_begun;
         if (rows != expected)
             model_broken("table %s is left with %u rows, not %u", table_name(tables[i]), rows,
                          expected);

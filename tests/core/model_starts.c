@@ -1,6 +1,7 @@
 /* model_starts.c: judges each start by what the workers really have, and each pause by what could
  * start. Only leases and free slots are read from the core. */
 #include "broker/core/state.h"
+#include "tests/core/model_batches.h"
 #include "tests/core/model_flow.h"
 #include "tests/core/peers.h"
 
@@ -80,6 +81,9 @@ static void count_beside(struct known_job *other, void *ctx)
     if (model_together(other, b->job) && (other->ordered || b->job->ordered))
         model_broken("job %s starts beside %s of its group%s, and one is ordered", b->job->args,
                      other->args, other->ended ? ", which is stopping" : "");
+    if (other->ended_at && other->ended_at < b->job->went_at && b->job->run_if == RUN_IF_ENDED &&
+        set_has(b->job->after, other->batch))
+        model_broken("job %s starts beside %s, for whose end it waits", b->job->args, other->args);
 }
 
 static void judge_start(struct world *w, const struct job *job)
@@ -232,11 +236,11 @@ void model_idle(struct world *w)
     struct openings o = {0};
     struct line lines[NAMES][GROUP_NAMES] = {0}, no_group = {0};
     known_limits_settle(&w->model.limits, w->h.now_ms);
-    if (core_wants_turn(core) || w->h.now_ms >= core_next_deadline(core) ||
-        core->out >= core->options.out_max)
+    if (core_wants_turn(core) || w->h.now_ms >= core_next_deadline(core))
         return;
+    model_batches_idle(&w->model);
     find_free_slots(w, &o);
-    if (!o.any)
+    if (!o.any || core->out >= core->options.out_max)
         return;
     apply_limits(w, &o);
     LIST_FOREACH (it, &w->model.alive) {

@@ -12,6 +12,7 @@
 #define HELD_MOST    64
 #define SUBMITS_MOST 8 /* unacknowledged ones of a client */
 #define JOBS_MOST    6 /* of one SUBMIT */
+#define AFTER_MOST   3 /* batches that a job waits for */
 #define IDS_KEPT     256
 
 struct item { /* a job in a message */
@@ -72,6 +73,8 @@ struct submission {
     uint32_t count;
     char args[JOBS_MOST][32], keys[JOBS_MOST][32];
     const char *groups[JOBS_MOST], *uniques[JOBS_MOST]; /* NULL: none */
+    char batch[4], after[4 * AFTER_MOST];
+    struct batch_terms terms;
 };
 
 struct client_peer {
@@ -145,7 +148,8 @@ enum mix {
     MIX_GROUPS = 16,
     MIX_ORDERED = 32,
     MIX_UNIQUE = 64,
-    MIX_ALL = 127
+    MIX_BATCHES = 128,
+    MIX_ALL = 255
 };
 
 struct world {
@@ -167,6 +171,7 @@ struct world {
     uint64_t ids[IDS_KEPT]; /* some acknowledged jobs, for requests */
     uint32_t id_count;
     unsigned mix;
+    int newest_batch, import_batch;
     bool steady;                         /* nobody sets the wall clock */
     uint64_t opened_ms[HARNESS_BATCHES]; /* of the batches on their way, by number */
     const struct batch *committing;      /* the last batch of the transaction */
@@ -228,8 +233,13 @@ bool schedules_rest(const struct world *w);
 void flow_choose_options(struct world *w, struct submission *s);
 /* The request reaches the core at once. */
 void flow_change_limit(struct world *w, struct client_peer *c);
-/* Calm: lifts concurrencies of 0, and retries or deletes parked jobs that hold up their group. */
+/* Calm: lifts concurrencies of 0, and retries or deletes parked jobs that hold something up. */
 void flow_rest(struct world *w, struct client_peer *c);
+
+/* batch_peer.c */
+void batch_choose_options(struct world *w, struct submission *s);
+/* For a request about many jobs; empty: none. Valid until the next call. */
+struct slice batch_choose_filter(struct world *w);
 
 /* model_starts.c */
 /* After each step: notes the runs whose lease is over, or holds again. */

@@ -8,12 +8,15 @@
 #include <stdlib.h>
 
 #include "tests/core/check.h"
+#include "tests/core/model_batches.h"
 #include "tests/core/model_flow.h"
 #include "tests/core/peers.h"
 
 #define STEPS_DEFAULT 2500
 #define REST_ROUNDS   4000
 #define ALL_TIMES_MS  15000 /* longer than any lease, rate or hold */
+#define BATCH_KEPT_MS                                                                              \
+    (26 * 3600000ull) /* a day, and the hour after a start in which nothing ages */
 
 static bool verbose;
 
@@ -218,7 +221,7 @@ static void step(struct world *w)
         do_time(w);
     else if (dice < (w->mix ? 910 : 840))
         do_worker(w);
-    else if (dice < 930)
+    else if (dice < (mixes(w, MIX_BATCHES) ? 915 : 930))
         scheduler_act(w, &w->schedulers[rng_below(&w->rng, SCHEDULERS)]);
     else
         do_client(w);
@@ -318,6 +321,11 @@ static void come_to_rest(struct world *w)
     harness_advance(&w->h, ALL_TIMES_MS, true);
     model_flow_at_rest(&w->model, store_engine(w->h.store));
     model_flow_verify(store_engine(w->h.store));
+    if (!w->model.batches_begun)
+        return;
+    w->model.batches_may_go = true;
+    harness_advance(&w->h, BATCH_KEPT_MS, true);
+    model_batches_gone(store_engine(w->h.store));
 }
 
 /* ---- a seed ---- */

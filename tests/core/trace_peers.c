@@ -291,6 +291,18 @@ static uint32_t cut_jobs(struct trace *t, char *text, char *keys, struct job_tex
     return made;
 }
 
+static void batch_options(const struct trace *t, const struct command *c, struct submit_text *s)
+{
+    s->spec.batch = slice_str(command_option(c, "batch"));
+    s->spec.after = slice_str(command_option(c, "after"));
+    s->spec.run_if = command_has(c, "if_ended")    ? RUN_IF_ENDED
+                     : command_has(c, "if_failed") ? RUN_IF_FAILED
+                                                   : RUN_IF_COMPLETED;
+    s->spec.keep_result = command_has(c, "keep_result");
+    s->terms.expect = command_number(t, c, "expect", 1);
+    s->in_order = s->spec.after.len > 0;
+}
+
 static void submit(struct trace *t, const struct command *c)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
@@ -315,6 +327,7 @@ static void submit(struct trace *t, const struct command *c)
     s.spec.total_timeout_ms = command_time(t, c, "total", 0);
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
         trace_wrong(t, "%s is no backoff", backoff);
+    batch_options(t, c, &s);
     if (s.number > p->number)
         p->number = s.number;
     keep(t, text, sizeof text, command_word(t, c, 1));
@@ -462,6 +475,14 @@ static void ask(struct trace *t, const struct command *c)
         }
 }
 
+static void kept(struct trace *t, const struct command *c)
+{
+    struct op read = {.type = OP_BATCH_RESULTS};
+    read.batch_results.name = slice_str(command_word(t, c, 1));
+    read.batch_results.limit = 100;
+    harness_ask(&t->h, who(t, c)->route, 0, &read);
+}
+
 static void done_ack(struct trace *t, const struct command *c)
 {
     const struct peer *p = who(t, c);
@@ -505,6 +526,7 @@ bool trace_peer_command(struct trace *t, const struct command *c)
         {"workers", ask},
         {"stats", ask},
         {"snapshot", ask},
+        {"kept", kept},
         {"done_ack", done_ack},
         {"log", read_log},
         {"shows", shows},

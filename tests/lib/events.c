@@ -85,6 +85,7 @@ struct event event_submit(route_t route, const struct submit_text *t)
     e.submit.notify = t->notify;
     e.submit.in_order = t->in_order;
     e.submit.asked.spec = t->spec;
+    e.submit.terms = t->terms;
     e.submit.asked.said = job_request_unusual(&e.submit.asked);
     e.submit.count = t->count;
     for (uint32_t i = 0; i < t->count; i++)

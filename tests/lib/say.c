@@ -250,6 +250,20 @@ static void reply_workers(struct buf *out, const struct namer *n, const struct a
     }
 }
 
+/* Traces have no other ASK than these two. */
+static void answer(struct buf *out, const struct namer *n, const struct action *a)
+{
+    const struct op *read = a->answer.read;
+    if (read->type == OP_LEDGER) {
+        say_ledger(out, n, a);
+        return;
+    }
+    for (uint32_t i = 0; i < read->batch_results.count; i++) {
+        job(out, n, read->batch_results.rows[i].id, 0);
+        text(out, "result", read->batch_results.rows[i].result);
+    }
+}
+
 static void publish(struct buf *out, const struct namer *n, const struct action *a)
 {
     buf_printf(out, " %s", topic_name(a->event.topic));
@@ -302,7 +316,7 @@ void say_action(struct buf *out, const struct namer *n, const struct action *a)
         [ACT_REPLY_SCHEDULES] = {"SCHEDULES", say_schedules},
         [ACT_REPLY_ACTS] = {"ACTS", say_acts},
         [ACT_REPLY_FIRE] = {"FIRE", say_fire},
-        [ACT_ANSWER] = {"LEDGER", say_ledger}, /* traces have no other ASK */
+        [ACT_ANSWER] = {"ANSWER", answer},
         [ACT_REPLY_DEFAULTS] = {"DEFAULTS", reply_defaults},
         [ACT_PUBLISH] = {"PUBLISH", publish},
         [ACT_FATAL] = {"FATAL", failure},

@@ -1,0 +1,387 @@
+/* model_batches.c: whom batches accept, when their waiters go, and their counts. */
+#include "tests/core/model_batches.h"
+
+#include "broker/store/flow/flow_rows.h"
+#include "broker/store/tables/record.h"
+
+static unsigned long long ull(uint64_t value)
+{
+    return value;
+}
+
+static int first(uint64_t set)
+{
+    return __builtin_ctzll(set);
+}
+
+static int number_of(struct slice name)
+{
+    return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : NO_NAME;
+}
+
+static uint64_t set_of(struct slice names)
+{
+    uint64_t set = 0;
+    while (names.len)
+        set |= 1ull << number_of(batch_names_shift(&names));
+    return set;
+}
+
+/* ---- the rules ---- */
+
+static bool is_spoilt(const struct known_batch *b)
+{
+    return b->lost || b->cancelled;
+}
+
+static bool is_still(const struct known_batch *b)
+{
+    return b->sealed && !b->alive.pending;
+}
+
+static bool is_completed(const struct known_batch *b)
+{
+    return is_still(b) && !b->cancelled && b->completed == b->members;
+}
+
+static bool has_ended(const struct known_batch *b)
+{
+    return is_completed(b) || (is_still(b) && is_spoilt(b));
+}
+
+enum fate { WAITS, GOES, IS_CANCELLED };
+
+static enum fate fate_of(const struct model *m, const struct known_job *j)
+{
+    bool completed = true, still = true, spoilt = false, parked = false;
+    for (uint64_t rest = j->after; rest; rest &= rest - 1) {
+        const struct known_batch *b = &m->batches[first(rest)];
+        completed &= is_completed(b);
+        still &= is_still(b);
+        spoilt |= is_spoilt(b);
+        parked |= b->alive.parked > 0;
+    }
+    if (j->run_if == RUN_IF_ENDED)
+        return still ? GOES : WAITS;
+    if (j->run_if == RUN_IF_FAILED)
+        return spoilt || parked ? GOES : completed ? IS_CANCELLED : WAITS;
+    return completed ? GOES : spoilt ? IS_CANCELLED : WAITS;
+}
+
+static void count_alive(struct model *m)
+{
+    for (int n = 0; n < JOB_BATCHES; n++)
+        memset(&m->batches[n].alive, 0, sizeof m->batches[n].alive);
+    LIST_FOREACH (it, &m->stopping) {
+        m->batches[CONTAINER_OF(it, struct known_job, link)->batch].alive.pending++;
+    }
+    LIST_FOREACH (it, &m->alive) {
+        const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
+        for (uint64_t rest = j->after; rest; rest &= rest - 1)
+            m->batches[first(rest)].alive.waiters++;
+        if (j->batch == NO_NAME)
+            continue;
+        m->batches[j->batch].alive.pending += j->state != JOB_PARKED;
+        m->batches[j->batch].alive.parked += j->state == JOB_PARKED;
+        m->batches[j->batch].alive.awaited |= j->awaits ? j->after : 0;
+    }
+}
+
+/* These batches, and all that their members wait for, however far: now, or at any time. */
+static uint64_t reach(const struct model *m, uint64_t set, bool now)
+{
+    for (uint64_t before = 0; before != set;) {
+        before = set;
+        for (uint64_t rest = before; rest; rest &= rest - 1)
+            set |=
+                now ? m->batches[first(rest)].alive.awaited : m->batches[first(rest)].ever_awaited;
+    }
+    return set;
+}
+
+/* ---- submits ---- */
+
+static bool waits_for_older(const struct model *m, int own, uint64_t after)
+{
+    bool older = set_has(after, own);
+    for (uint64_t rest = m->batches[own].sealed ? after : 0; rest; rest &= rest - 1) {
+        uint64_t all =
+            is_completed(&m->batches[first(rest)]) ? 0 : reach(m, 1ull << first(rest), false);
+        for (; all; all &= all - 1)
+            older |=
+                m->batches[first(all)].age && m->batches[first(all)].age <= m->batches[own].age;
+    }
+    return older;
+}
+
+/* The batch that records its source. */
+static int counts_for(const struct job_spec *spec)
+{
+    return first(set_of(spec->batch.len ? spec->batch : spec->after));
+}
+
+/* A bit for each outcome that the job may have, unless it is a duplicate by its key. */
+static unsigned outcomes_allowed(const struct model *m, const struct op *op, uint32_t at)
+{
+    const struct job_spec *spec = op->submit.spec;
+    uint64_t after = set_of(spec->after), source = op->submit.terms.source;
+    int own = number_of(spec->batch);
+    unsigned must = 0, may = 0;
+    if (source) {
+        const struct known_batch *b = &m->batches[counts_for(spec)];
+        uint64_t position = op->submit.terms.position + at;
+        if ((b->age && b->source != source) || position > b->position)
+            must = 1u << SUBMIT_BATCH_CONFLICT;
+        else if (position < b->position)
+            return 1u << SUBMIT_DUPLICATE;
+    }
+    for (uint64_t rest = after; rest; rest &= rest - 1)
+        if (m->batches[first(rest)].members < op->submit.terms.expect)
+            must |= 1u << SUBMIT_TOO_FEW_MEMBERS;
+    if (own != NO_NAME && (m->batches[own].cancelled || is_still(&m->batches[own])))
+        must |= 1u << SUBMIT_BATCH_ENDED;
+    if (own != NO_NAME && set_has(reach(m, after, true), own))
+        must |= 1u << SUBMIT_BATCH_CYCLE;
+    if (own != NO_NAME && waits_for_older(m, own, after))
+        may = 1u << SUBMIT_BATCH_CYCLE;
+    return may | (must ? must : 1u << SUBMIT_NEW);
+}
+
+static struct known_batch *begin(struct model *m, int n)
+{
+    if (!m->batches[n].age)
+        m->batches[n].age = ++m->batches_begun;
+    return &m->batches[n];
+}
+
+static void accept(struct model *m, const struct op *op, bool last)
+{
+    const struct job_spec *spec = op->submit.spec;
+    uint64_t after = set_of(spec->after);
+    if (spec->batch.len) {
+        struct known_batch *own = begin(m, number_of(spec->batch));
+        own->members++;
+        own->ever_awaited |= after;
+        own->sealed |= last && op->submit.terms.seal;
+    }
+    for (uint64_t rest = after; rest; rest &= rest - 1)
+        begin(m, first(rest))->sealed = true;
+    if (op->submit.terms.source) {
+        m->batches[counts_for(spec)].source = op->submit.terms.source;
+        m->batches[counts_for(spec)].position++;
+    }
+}
+
+void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
+                          uint64_t id)
+{
+    const struct job_spec *spec = op->submit.spec;
+    if (!spec->batch.len && !spec->after.len && outcome <= SUBMIT_CONFLICT)
+        return;
+    if (id && (outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT))
+        return;
+    count_alive(m);
+    unsigned allowed = outcomes_allowed(m, op, at);
+    if (!(allowed >> outcome & 1) || (id != 0) != (outcome == SUBMIT_NEW))
+        model_broken("job %u of SUBMIT %llu, in \"%.*s\" after \"%.*s\", has outcome %u and ID "
+                     "%llu; allowed are the bits %#x",
+                     at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
+                     outcome, ull(id), allowed);
+    if (outcome == SUBMIT_NEW)
+        accept(m, op, at + 1 == op->submit.count);
+}
+
+void model_batches_add(struct known_job *j, const struct job_spec *spec)
+{
+    j->batch = number_of(spec->batch);
+    j->after = set_of(spec->after);
+    j->awaits = j->after != 0;
+    j->run_if = (uint8_t)spec->run_if;
+    j->keep_result = spec->keep_result;
+}
+
+/* ---- changes ---- */
+
+/* A job that goes on to wait for its group is seen only after the transaction. */
+static void note_who_may_go(struct model *m, bool anew)
+{
+    count_alive(m);
+    LIST_FOREACH (it, &m->alive) {
+        struct known_job *j = CONTAINER_OF(it, struct known_job, link);
+        j->might_go = j->awaits && ((j->might_go && !anew) || fate_of(m, j) == GOES);
+    }
+}
+
+void model_batches_enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
+{
+    if (flags & JOB_AWAITS && (!j->awaits || state != JOB_SCHEDULED))
+        model_broken("job %s waits for its batches %s", j->args,
+                     j->awaits ? "and is not scheduled" : "a second time");
+    if (!j->awaits)
+        return;
+    count_alive(m);
+    j->unwanted = flags & JOB_UNWANTED;
+    j->in_line = flags & JOB_AWAITS && flags & JOB_BLOCKED;
+    if (j->unwanted && fate_of(m, j) != IS_CANCELLED)
+        model_broken("job %s is to be cancelled, and its batches give no reason", j->args);
+    if (j->unwanted || flags & JOB_AWAITS)
+        return;
+    if (fate_of(m, j) != GOES && !(j->group != NO_NAME && j->might_go))
+        model_broken("job %s goes, and its condition does not hold", j->args);
+    j->awaits = false;
+    j->went_at = ++m->moment;
+}
+
+void model_batches_end(struct model *m, struct known_job *j, const struct end_row *row)
+{
+    bool not_needed = slice_is(row->code, "not_needed");
+    bool by_batch = not_needed || slice_is(row->code, "batch_failed");
+    if (by_batch && (!j->awaits || fate_of(m, j) != IS_CANCELLED ||
+                     not_needed != (j->run_if == RUN_IF_FAILED) || row->state != JOB_CANCELLED))
+        model_broken("job %s ends with %.*s, and its batches give no reason", j->args,
+                     SLICE_FMT(row->code));
+    if (j->batch == NO_NAME)
+        return;
+    struct known_batch *b = &m->batches[j->batch];
+    bool completed = row->state == JOB_COMPLETED;
+    b->completed += completed || not_needed;
+    b->lost += !completed && !not_needed;
+    b->results += completed && j->keep_result;
+    j->ended_at = ++m->moment;
+    j->seen_running = row->ran;
+    if (row->by_hand && (row->ran || row->doubt))
+        list_push_back(&m->stopping, &j->link);
+    count_alive(m);
+}
+
+void model_batches_cancel(struct model *m, struct slice pattern)
+{
+    bool prefix = pattern.data[pattern.len - 1] == '*';
+    for (int n = 0; n < JOB_BATCHES; n++) {
+        struct known_batch *b = &m->batches[n];
+        bool named = prefix ? n / 10 == pattern.data[1] - '0' : n == number_of(pattern);
+        if (named && b->age && !(prefix ? has_ended(b) : is_completed(b)))
+            b->cancelled = b->sealed = true;
+    }
+}
+
+void model_batches_before(struct model *m, const struct op *op)
+{
+    LIST_FOREACH_SAFE (it, &m->stopping) {
+        struct known_job *j = CONTAINER_OF(it, struct known_job, link);
+        bool reported = op->type == OP_STOPPED && op->stopped.id == j->id;
+        j->seen_running |= reported;
+        if (reported ? !op->stopped.goes_on
+                     : op->type == OP_UNBLOCK && op->unblock.settle && !j->seen_running)
+            list_remove(it);
+    }
+    if (m->batches_begun)
+        note_who_may_go(m, false);
+}
+
+void model_batches_crashed(struct model *m)
+{
+    LIST_FOREACH (it, &m->stopping) {
+        CONTAINER_OF(it, struct known_job, link)->seen_running = false;
+    }
+}
+
+void model_batches_idle(const struct model *m)
+{
+    LIST_FOREACH (it, &m->alive) {
+        const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
+        if (j->awaits && (j->unwanted || (j->in_line && fate_of(m, j) != WAITS)))
+            model_broken("the store is idle, and job %s could %s", j->args,
+                         fate_of(m, j) == GOES ? "go" : "be cancelled");
+    }
+}
+
+/* ---- the store's rows ---- */
+
+static void read_waiter(struct model *m, struct engine *e, struct known_job *j)
+{
+    struct key k;
+    struct slice value;
+    struct dec d;
+    struct record r;
+    if (engine_get(e, TABLE_JOB, key_u64(&k, j->id), &value) != 0 ||
+        !frame_open(TABLE_JOB, key_slice(&k), value, &d) || !job_decode(&d, &r))
+        model_broken("waiter %s has no row", j->args);
+    if (r.head.state != j->state)
+        model_broken("waiter %s is %s, and the core was not told", j->args,
+                     job_state_name(r.head.state));
+    model_batches_enter(m, j, r.head.state, r.head.flags);
+    j->blocked = r.head.flags & JOB_BLOCKED && !j->awaits;
+}
+
+static void compare(int n, const struct known_batch *b, const struct job_batch *row)
+{
+    const struct {
+        const char *name;
+        uint64_t stored, counted;
+    } counts[] = {{"row", row->number != 0, b->age != 0},
+                  {"sealed", row->sealed_ms != 0, b->sealed},
+                  {"cancelled", row->cancelled, b->cancelled},
+                  {"ended", row->ended_ms != 0, has_ended(b)},
+                  {"members", row->members, b->members},
+                  {"pending", row->pending, b->alive.pending},
+                  {"parked", row->parked, b->alive.parked},
+                  {"completed", row->completed, b->completed},
+                  {"lost", row->lost, b->lost},
+                  {"waiters", row->waiters, b->alive.waiters},
+                  {"results", row->results, b->results},
+                  {"source", row->source, b->source},
+                  {"position", row->position, b->position}};
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
+        if (counts[i].stored != counts[i].counted)
+            model_broken("batch b%02d is stored with %s %llu, and a recount gives %llu", n,
+                         counts[i].name, ull(counts[i].stored), ull(counts[i].counted));
+}
+
+/* Returns the number of rows. Those of BATCH go to `rows`. */
+static uint64_t read_rows(struct engine *e, enum table table, struct job_batch *rows)
+{
+    struct cursor c;
+    struct dec d;
+    uint64_t count = 0;
+    if (cursor_open(&c, e, table) != 0)
+        model_broken("out of memory");
+    for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c), count++)
+        if (rows && (!frame_open(table, c.key, c.value, &d) ||
+                     !job_batch_decode(&d, &rows[number_of(c.key)])))
+            model_broken("the row of batch %.*s is damaged", SLICE_FMT(c.key));
+    cursor_close(&c);
+    return count;
+}
+
+void model_batches_recount(struct model *m, struct engine *e)
+{
+    struct job_batch rows[JOB_BATCHES] = {0};
+    uint64_t results = 0;
+    if (!m->batches_begun || m->batches_may_go)
+        return;
+    note_who_may_go(m, false);
+    LIST_FOREACH (it, &m->alive) {
+        struct known_job *j = CONTAINER_OF(it, struct known_job, link);
+        if (j->awaits)
+            read_waiter(m, e, j);
+    }
+    note_who_may_go(m, true);
+    (void)read_rows(e, TABLE_BATCH, rows);
+    for (int n = 0; n < JOB_BATCHES; n++) {
+        compare(n, &m->batches[n], &rows[n]);
+        results += m->batches[n].results;
+    }
+    if (read_rows(e, TABLE_RESULT, NULL) != results)
+        model_broken("the store does not have the %llu results that were kept", ull(results));
+}
+
+void model_batches_gone(struct engine *e)
+{
+    static const enum table tables[] = {TABLE_BATCH, TABLE_RESULT, TABLE_LINE, TABLE_TURN};
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+        if (read_rows(e, tables[i], NULL) > 0)
+            model_broken("table %s has rows a day after the last job", table_name(tables[i]));
+    if (read_rows(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
+        model_broken("a batch is unfinished a day after the last job");
+}

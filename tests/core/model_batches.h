@@ -1,0 +1,37 @@
+/* model_batches.h: batches of jobs, as they were committed. The rules are written down a second
+ * time here, so that nothing of model/job_batch.h judges itself. */
+#ifndef TESTS_CORE_MODEL_BATCHES_H
+#define TESTS_CORE_MODEL_BATCHES_H
+
+#include "tests/core/model.h"
+
+struct engine;
+
+/* Batch n is called bNN, and a set of them has bit n. */
+static inline bool set_has(uint64_t set, int batch)
+{
+    return set >> batch & 1;
+}
+
+/* Judges the outcome for job `at` of an OP_SUBMIT. Call it before the job is added. */
+void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
+                          uint64_t id);
+void model_batches_add(struct known_job *j, const struct job_spec *spec);
+/* The store has given the job this state and these flags. */
+void model_batches_enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags);
+/* Call it after `j` has left the list of those alive. */
+void model_batches_end(struct model *m, struct known_job *j, const struct end_row *row);
+/* Call it before each operation. */
+void model_batches_before(struct model *m, const struct op *op);
+/* `pattern`: a name, or its first two bytes and a star. */
+void model_batches_cancel(struct model *m, struct slice pattern);
+void model_batches_crashed(struct model *m);
+
+/* After a transaction: reads what has become of the waiters, and compares the counts. */
+void model_batches_recount(struct model *m, struct engine *e);
+/* The store is idle, and the core has nothing to do. */
+void model_batches_idle(const struct model *m);
+/* A day after the last job has ended. */
+void model_batches_gone(struct engine *e);
+
+#endif
