@@ -1,22 +1,18 @@
 """Broker and workers are killed while limits bind. What the handlers recorded shows that no limit
-was exceeded and no order broken, and that every job ran. MUSTER_KILLS sets the number of kills."""
+was exceeded and no order broken, and that every job ran."""
 import collections
 import dataclasses
 import itertools
 import json
 import math
-import os
-import random
-import subprocess
 
 from lib.cluster import Case
+from lib.kills import KILLS, UNFINISHED, Kills
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 
-KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 BACKLOG = 8  # jobs of each queue that have not completed, at a kill
 BURST = 2
-UNFINISHED = ("ready", "running", "scheduled", "blocked", "parked")
 TICK_S = 0.01  # of the handlers' clock
 
 
@@ -81,14 +77,7 @@ def most_beyond_rate(runs, rate):
     return most
 
 
-class LimitKills:
-    """For a Case."""
-
-    settings = {"lease": "2s", "restart-grace": "2s"}
-
-    def replace_broker(self):
-        self.cluster.restart_broker()
-
+class LimitKills(Kills):
     def start_worker(self):
         kinds = dict.fromkeys(LOADS, 'exec sh "$HANDLERS/timed.sh"')
         return self.cluster.start_worker(kinds=kinds, queues=LOADS, slots=8,
@@ -120,16 +109,13 @@ class LimitKills:
 
     def kill_all_the_time(self):
         workers = [self.start_worker() for _ in range(2)]
-        self.client = self.cluster.client()
         for victim in itertools.islice(itertools.cycle([0, None, 1, None]), KILLS):
             self.fill_up()
             lines = len(self.cluster.handled()) + self.chance.randrange(1, 20)
             wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
                      or self.all_completed(), "handlers go on", 60)
             if victim is None:
-                self.client.close()
-                self.replace_broker()
-                self.client = self.cluster.client()
+                self.kill_broker()
             else:
                 workers[victim].kill()
                 workers[victim] = self.start_worker()
@@ -148,21 +134,9 @@ class LimitKills:
             started = [run.number for run in runs if not run.lost]
             self.assertEqual(started, sorted(started))
 
-    def verify(self, name):
-        """By way of a backup, which both stores can write."""
-        backup = self.cluster.folder / name
-        self.muster("backup", backup)
-        checked = subprocess.run([bin_folder() / "musterd", "--verify", f"--data={backup}"],
-                                 capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
-
     def test_kills(self):
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        self.chance, self.numbers = random.Random(seed), itertools.count(1)
+        self.numbers = itertools.count(1)
         self.submitted = collections.defaultdict(list)
-        if not self.cluster.broker:
-            self.cluster.start_broker()
         for load in LOADS.values():
             rate = [f"--rate={load.rate}/s", f"--burst={BURST}"] if load.rate else []
             if load.scope:

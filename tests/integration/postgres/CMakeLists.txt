@@ -2,7 +2,7 @@ if(NOT PQ_FOUND)
   return()
 endif()
 muster_integration(key_args_sql pair pair_health postgres postgres_away postgres_connections
-                   postgres_disk postgres_limit_kills postgres_moves postgres_page sql_groups
+                   postgres_disk postgres_kills postgres_moves postgres_page sql_groups
                    sql_inbox sql_jobs sql_schema sql_views)
 if(MUSTER_WEB)
   muster_integration(postgres_web)

@@ -1,4 +1,5 @@
-"""The kills of broker/test_limit_kills.py, where a standby takes over from each killed broker."""
+"""The kill tests of limits and batches, where a standby takes over from each killed broker."""
+from broker.test_batch_kills import BatchKills
 from broker.test_limit_kills import LimitKills
 from test_postgres import Shared
 
@@ -6,12 +7,20 @@ from lib.cluster import READY
 from lib.main import main
 
 
-class OnPostgres(LimitKills, Shared):
+class ByStandby:
     def replace_broker(self):
         standby = self.stand_by(f"standby{self.cluster.started}")
         self.cluster.broker.kill()
         standby.wait_ready(READY)
         self.cluster.broker = standby
+
+
+class Limits(ByStandby, LimitKills, Shared):
+    pass
+
+
+class Batches(ByStandby, BatchKills, Shared):
+    pass
 
 
 if __name__ == "__main__":
