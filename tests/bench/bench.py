@@ -40,7 +40,7 @@ def options():
     group.add_argument("--language", choices=["node"],
                        help="compare muster's TypeScript library with BullMQ")
     group.add_argument("--flow", action="store_const", const="flow",
-                       help="measure limits and groups")
+                       help="measure limits, groups and batches")
     parser.add_argument("--older", type=pathlib.Path, metavar="DIR",
                         help="with --flow: the programs of another build, to compare plain jobs")
     parser.add_argument("--json", action="store_true", help="print JSON")

@@ -1,5 +1,5 @@
-"""./run bench --flow: what limits and groups cost, and how exact they are. Each workload gives its
-figure and a remark."""
+"""./run bench --flow: what limits, groups and batches cost, and how exact they are. Each workload
+gives its figure and a remark."""
 import contextlib
 import json
 import os
@@ -14,12 +14,14 @@ import servers
 RUN_S = 1800
 KIND = "bench.noop"
 SLOTS = 4
+BATCH = "0" * 16  # the first value that flow_load gives an option
 
 
 class Broker:
     """A private broker, with its clients and workers."""
 
-    def __init__(self, bench, folder, payload):
+    def __init__(self, bench, programs, folder, payload):
+        self.programs = programs  # of the broker
         self.bench, self.folder, self.payload = bench, folder, payload
         self.stack = contextlib.ExitStack()
 
@@ -27,7 +29,7 @@ class Broker:
         """Ends all that runs, and gives the seconds until the broker is ready."""
         self.stack.close()
         begun = time.monotonic()
-        self.env = self.stack.enter_context(commands.broker(self.bench.programs, self.folder))
+        self.env = self.stack.enter_context(commands.broker(self.programs, self.folder))
         return time.monotonic() - begun
 
     def muster(self, *words):
@@ -37,9 +39,12 @@ class Broker:
     def limit(self, *words):
         self.muster("limit", "set", "--queue=default", *words)
 
+    def load_command(self, *words):
+        return [str(self.bench.load_programs / "flow_load"), self.env["MUSTER_BROKER"],
+                *map(str, words)]
+
     def load(self, *words):
-        servers.call([str(self.bench.load_programs / "flow_load"), self.env["MUSTER_BROKER"],
-                      *map(str, words)], RUN_S)
+        servers.call(self.load_command(*words), RUN_S)
 
     def submit(self, jobs, *options):
         self.load("submit", jobs, self.payload, *options)
@@ -51,6 +56,23 @@ class Broker:
                                     self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
             self.stack.callback(servers.stop, worker)
         wait(lambda: len(self.muster("workers")) == count, "a worker does not join")
+
+    def start_gated_worker(self, kind):
+        """Each run waits for a file named after its ID. Gives a function that waits for so many
+        starts, and gives the ID and the group of each."""
+        log = self.folder / "started"
+        log.touch()
+        handler = ('echo "$MUSTER_JOB_ID $MUSTER_GROUP" >>"$FOLDER/started"; until '
+                   '[ -e "$FOLDER/$MUSTER_JOB_ID" ] || [ -e "$FOLDER/all" ]; do sleep 0.01; done')
+        self.stack.enter_context(commands.started(
+            [self.bench.programs / "muster-worker", f"--slots={SLOTS}", f"--exec={kind}={handler}"],
+            self.folder, {**self.env, "FOLDER": str(self.folder)}))
+        self.stack.callback((self.folder / "all").touch)
+
+        def started(count):
+            wait(lambda: log.read_text().count("\n") >= count, "a free slot is not used")
+            return [line.split() for line in log.read_text().splitlines()]
+        return started
 
     def commits(self):
         """LMDB's number of the last transaction, which is in one of the first two pages."""
@@ -83,7 +105,7 @@ def throughput(broker, jobs, limit=(), key="", keys=0, option="", backlog=False)
     broker.submit(jobs, *filter(None, [key and f"{key}={keys or jobs}", option]))
     if backlog:
         broker.start_worker()
-    broker.load("await", jobs)
+    broker.load("completed", jobs)
     took = time.monotonic() - begun
     return jobs / took, f"{(broker.commits() - commits) / jobs:.3g} commits a job"
 
@@ -109,20 +131,8 @@ def waiting(broker, jobs, groups):
 
 def newcomer(broker, jobs):
     """Which free slot one job gets, beside the backlog of another group."""
-    log = broker.folder / "started"
-    log.touch()
-    handler = ('echo "$MUSTER_JOB_ID $MUSTER_GROUP" >>"$FOLDER/started"; '
-               'until [ -e "$FOLDER/$MUSTER_JOB_ID" ] || [ -e "$FOLDER/all" ]; do sleep 0.01; done')
-
-    def started(count):
-        wait(lambda: log.read_text().count("\n") >= count, "a free slot is not used")
-        return [line.split() for line in log.read_text().splitlines()]
-
     broker.submit(max(jobs, 100), "group_key=1")
-    broker.stack.enter_context(commands.started(
-        [broker.bench.programs / "muster-worker", f"--slots={SLOTS}", f"--exec={KIND}={handler}"],
-        broker.folder, {**broker.env, "FOLDER": str(broker.folder)}))
-    broker.stack.callback((broker.folder / "all").touch)
+    started = broker.start_gated_worker(KIND)
     started(SLOTS)
     broker.muster("submit", KIND, "--group=newcomer")
     for slot in range(1, 50):
@@ -141,15 +151,64 @@ def rate(broker, jobs, per_s):
     broker.start_worker(8)  # nothing is prefetched, so each start needs a free slot
     begun = time.monotonic()
     broker.limit(f"--concurrency={min(jobs, 1_000_000)}")
-    broker.load("await", jobs)
+    broker.load("completed", jobs)
     used = 100 * (jobs - burst) / per_s / (time.monotonic() - begun)
     if used > 100:
         raise servers.Failed(f"{used:.1f} % of the rate were used")
     return used, f"{used:.1f} %, besides a burst of {burst}"
 
 
-def measure(bench, run, folder, payload):
-    broker = Broker(bench, folder, payload)
+def disk(broker, jobs):
+    """The size of the store with plain jobs that wait."""
+    broker.submit(jobs)
+    used = (broker.folder / "data" / "data.mdb").stat().st_blocks * 512
+    return used / 2**20, f"{used / jobs:.1f} bytes a job"
+
+
+def callback(broker, jobs):
+    """The most commits between the end of a last member's handler and the start of its callback."""
+    started, counts = broker.start_gated_worker(KIND), []
+    for number in range(jobs):
+        member = broker.muster("submit", KIND, f"--batch=b{number}")["id"]
+        waiter = broker.muster("submit", KIND, f"--after=b{number}")["id"]
+        started(2 * number + 1)
+        commits = broker.commits()
+        (broker.folder / member).touch()
+        started(2 * number + 2)
+        counts.append(broker.commits() - commits)
+        (broker.folder / waiter).touch()
+    return max(counts), f"{min(counts)} to {max(counts)} commits"
+
+
+def waiters(broker, jobs):
+    """How fast the waiters of one batch become ready. No commit is longer than the longest gap."""
+    started = broker.start_gated_worker("member")
+    member = broker.muster("submit", "member", f"--batch={BATCH}")["id"]
+    broker.submit(jobs, "after=1")
+    started(1)
+    before = most = broker.megabytes()
+    counter = servers.start(broker.load_command("ready", jobs), None)
+    broker.stack.callback(servers.stop, counter)
+    commits = broker.commits()
+    (broker.folder / member).touch()
+    wait(lambda: broker.commits() > commits, "the member does not end")
+    begun = changed = time.monotonic()
+    gap = 0
+    while counter.poll() is None and time.monotonic() < begun + RUN_S:
+        time.sleep(0.001)
+        now, seen = time.monotonic(), broker.commits()
+        if seen > commits:
+            gap, changed, commits = max(gap, now - changed), now, seen
+            most = max(most, broker.megabytes())
+    took = time.monotonic() - begun
+    if counter.poll() != 0:
+        raise servers.Failed("the waiters do not all become ready")
+    return jobs / took, (f"all ready after {took:.1f} s; at most {gap * 1000:.0f} ms between "
+                         f"commits; {before:.0f} MB before, at most {most:.0f} MB meanwhile")
+
+
+def measure(bench, programs, run, folder, payload):
+    broker = Broker(bench, programs, folder, payload)
     with broker.stack:
         broker.start()
         figure, bench.remarks[run.name] = run.flow(broker, bench.jobs(run))

@@ -10,7 +10,8 @@ import subprocess
 import runs
 
 # of a result, by its unit
-KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes", "%": "percent", "slot": "slot"}
+KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes", "%": "percent", "slot": "slot",
+        "commits": "commits"}
 
 
 def output(*command):

@@ -16,7 +16,7 @@ MUSTER = "muster"
 ENCRYPTED = "muster-curve"
 LIMIT = "limit-500"  # the bare limit with frames as muster's: about 500 jobs
 REDIS_ALWAYS = "redis-always"
-OLDER = "plain-older"
+OLDER = "-older"  # the end of the names of runs with the programs of --older
 PROCESSES = ("exec-", "xargs-")
 
 
@@ -126,8 +126,8 @@ def flow_run(name, jobs, what, workload, beside="", unit="jobs/s", **more):
 
 
 FLOW_RUNS = (
-    Run("plain", 2_000_000, "synced", "muster bench", bench=(), beside=OLDER),
-    Run(OLDER, 2_000_000, "synced", "the same with the programs of --older", bench=()),
+    Run("plain", 2_000_000, "synced", "muster bench", bench=(), beside="plain" + OLDER),
+    Run("plain" + OLDER, 2_000_000, "synced", "the same with the programs of --older", bench=()),
     flow_run("limit-none", 2_000_000, "no limit", flow.throughput),
     flow_run("limit-loose", 2_000_000, "a concurrency that does not bind", flow.throughput,
              "limit-none", limit=["--concurrency=1000000"]),
@@ -147,6 +147,17 @@ FLOW_RUNS = (
              unit="slot"),
     flow_run("rate-10/s", 100, "a queue's rate", flow.rate, unit="%", per_s=10),
     flow_run("rate-1000/s", 10_000, "a queue's rate", flow.rate, unit="%", per_s=1000),
+    flow_run("batch-none", 1_000_000, "jobs in no batch", flow.throughput),
+    flow_run("batch-members", 1_000_000, "members of one batch", flow.throughput, "batch-none",
+             key="batch", keys=1),
+    flow_run("batch-results", 1_000_000, "members that keep their results", flow.throughput,
+             "batch-none", key="batch", keys=1, option="keep_result=true"),
+    flow_run("batch-callback", 20, "from the last result to the callback", flow.callback,
+             unit="commits"),
+    flow_run("batch-waiters", 1_000_000, "waiters of one batch become ready", flow.waiters),
+    flow_run("disk", 1_000_000, "plain jobs that wait", flow.disk, "disk" + OLDER, unit="MB"),
+    flow_run("disk" + OLDER, 1_000_000, "the same with the broker of --older", flow.disk,
+             unit="MB"),
 )
 # by --store, --language or --flow
 GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS, "flow": FLOW_RUNS}
@@ -185,7 +196,7 @@ class Bench:
             if run.on_node:
                 return on_node.measure(self, run, folder, PAYLOAD)
             if run.flow:
-                return flow.measure(self, run, folder, PAYLOAD)
+                return flow.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:
                 return on_postgres.measure(self, run, folder)
             if run.bench is not None:
@@ -213,10 +224,14 @@ class Bench:
             raise servers.Failed(f"the load program answered {text.strip()}")
         return result["jobs"] / result["seconds"]
 
-    def muster(self, run, folder, env=None):
-        programs = self.older if run.name == OLDER else self.programs
+    def programs_of(self, run):
+        programs = self.older if run.name.endswith(OLDER) else self.programs
         if not programs:
             raise packages.Unavailable("--older names no programs")
+        return programs
+
+    def muster(self, run, folder, env=None):
+        programs = self.programs_of(run)
         command = [str(programs / "muster"), "bench", "--json", "--jobs", str(self.jobs(run)),
                    "--payload", str(PAYLOAD), "--data", str(folder), *(run.bench or ())]
         return float(json.loads(servers.call(command, RUN_S, env))["jobs_per_s"])

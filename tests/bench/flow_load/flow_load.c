@@ -1,9 +1,10 @@
 /* flow_load.c: the client of flow.py, for a broker that is already running.
  *
  *   flow_load FRONTEND submit JOBS PAYLOAD [KEY=COUNT] [OPTION=VALUE]
- *       The option KEY (group_key, idempotency_key) gets COUNT different values in turn.
- *   flow_load FRONTEND await JOBS
- *       Waits until this many have completed; more are an error. */
+ *       The option KEY (group_key, batch, ...) gets COUNT different values in turn; the first is
+ *       16 zeros.
+ *   flow_load FRONTEND completed|ready JOBS
+ *       Waits until this many of the first queue are in that state; more are an error. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +52,7 @@ static void submit(muster_client_t *client, uint64_t jobs, char **words, int cou
         must(muster_job_set(job, words[2], value_of(words[2]), NULL, 0), words[2]);
     for (uint64_t i = 0; i < jobs; i++) {
         char key[24];
-        if (keys) { /* scattered, as the names of users are */
+        if (keys > 1 || i < keys) { /* scattered, as the names of users are */
             snprintf(key, sizeof key, "%016" PRIx64, i % keys * UINT64_C(0x9E3779B97F4A7C15));
             must(muster_job_set(job, words[1], key, NULL, 0), words[1]);
         }
@@ -62,17 +63,17 @@ static void submit(muster_client_t *client, uint64_t jobs, char **words, int cou
     free(args);
 }
 
-static void await(muster_client_t *client, uint64_t jobs)
+static void await(muster_client_t *client, const char *state, uint64_t jobs)
 {
-    for (uint64_t completed = 0; completed != jobs;) {
+    for (uint64_t count = 0; count != jobs;) {
         muster_reply_t *reply;
         struct slice queue;
         (void)nanosleep(&(struct timespec){0, LOOK_NS}, NULL);
         must(muster_queues(client, BENCH_PATIENCE_MS, &reply), "queues");
         struct field_list queues = field_list_of(reply);
-        completed = field_list_next(&queues, &queue) ? field_number(queue, "completed") : 0;
+        count = field_list_next(&queues, &queue) ? field_number(queue, state) : 0;
         muster_reply_destroy(&reply);
-        must(completed > jobs ? MUSTER_EDAMAGED : 0, "more jobs completed than were submitted");
+        must(count > jobs ? MUSTER_EDAMAGED : 0, "there are more jobs than were submitted");
     }
 }
 
@@ -88,7 +89,7 @@ int main(int argc, char **argv)
     if (submits)
         submit(client, strtoull(argv[3], NULL, 10), argv + 4, argc - 4);
     else
-        await(client, strtoull(argv[3], NULL, 10));
+        await(client, argv[2], strtoull(argv[3], NULL, 10));
     muster_client_destroy(&client);
     return 0;
 }
