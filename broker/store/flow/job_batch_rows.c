@@ -8,9 +8,19 @@
     FIELD(low)                                                                                     \
     FIELD(created_ms)                                                                              \
     FIELD(sealed_ms)                                                                               \
-    FIELD(ended_ms) FIELD(members) FIELD(pending) FIELD(parked) FIELD(completed) FIELD(lost)       \
-        FIELD(waiters) FIELD(results) FIELD(results_dropped) FIELD(source) FIELD(position)         \
-            FIELD(agenda_ms) FIELD(sweep_from)
+    FIELD(ended_ms)                                                                                \
+    FIELD(members)                                                                                 \
+    FIELD(pending)                                                                                 \
+    FIELD(parked)                                                                                  \
+    FIELD(completed)                                                                               \
+    FIELD(lost)                                                                                    \
+    FIELD(waiters)                                                                                 \
+    FIELD(results)                                                                                 \
+    FIELD(results_dropped)                                                                         \
+    FIELD(source)                                                                                  \
+    FIELD(position)                                                                                \
+    FIELD(agenda_ms)                                                                               \
+    FIELD(sweep_from)
 
 void job_batch_encode(struct enc *e, const struct job_batch *r)
 {
