@@ -5,7 +5,7 @@
  * A row that has to follow another one goes with it, or is passed over until that one has left the
  * inbox. Their SUBMITs share a commit, so the store takes or refuses those of one queue alike. All
  * other refusals come at once, and then the SUBMITs that follow are withheld. A row that waits for
- * batches is passed over until their earlier members have left the inbox, or were refused. */
+ * batches follows all of their earlier members. */
 #include "broker/run/pg/intake.h"
 
 #include <pthread.h>
@@ -184,6 +184,20 @@ static bool is_taken(const struct intake *x, uint64_t id)
     return false;
 }
 
+/* Returns the row because of which this one is passed over; 0 if it can go with those taken. */
+static uint64_t awaited_by(const struct intake *x, const struct inbox_row *row)
+{
+    char *end;
+    for (const char *at = row->before; *at; at = end) {
+        uint64_t id = strtoull(at, &end, 10);
+        if (!id)
+            return strtoull(row->before, NULL, 10);
+        if (x->alone || !is_taken(x, id))
+            return id;
+    }
+    return 0;
+}
+
 static int take_row(void *user, const struct inbox_row *row)
 {
     char why[WHY_BYTES] = "";
@@ -191,8 +205,9 @@ static int take_row(void *user, const struct inbox_row *row)
     x->found = true;
     if (row->fault)
         return refuse_row(x, row->id, row->kind, row->fault);
-    if (row->member || (row->before && (x->alone || !is_taken(x, row->before)))) {
-        x->awaited[x->awaited_count++] = row->member ? row->member : row->before;
+    uint64_t awaited = awaited_by(x, row);
+    if (awaited) {
+        x->awaited[x->awaited_count++] = awaited;
         return 0;
     }
     int error = x->alone ? end_submit(x) : 0;
@@ -205,7 +220,7 @@ static int take_row(void *user, const struct inbox_row *row)
     }
     if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
         return refuse_row(x, row->id, row->kind, why);
-    x->follows = x->follows || row->before;
+    x->follows = x->follows || *row->before;
     return error ? error : buf_u64(&x->ids, row->id);
 }
 

@@ -157,8 +157,7 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
                                           PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7),
                                       .group_key = text_at(rows, n, 8),
                                       .unique_key = text_at(rows, n, 9),
-                                      .before = number_at(rows, n, 10),
-                                      .member = number_at(rows, n, 11)};
+                                      .before = PQgetvalue(rows, n, 10)};
         error = take(user, &row);
     }
     i->before = i->at;
@@ -181,8 +180,10 @@ int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
             &i->db, &rows, (const char *)i->done.data,
             "SELECT id, tx, kind, args, key,"
             " coalesce((keyed - 'group_key' - 'unique_key')::text, options), age_ms, fault,"
-            " keyed ->> 'group_key', keyed ->> 'unique_key', muster.row_before(%u, id, keyed),"
-            " muster.member_before(%u, id, keyed ->> 'after') FROM (SELECT *, CASE WHEN"
+            " keyed ->> 'group_key', keyed ->> 'unique_key', concat_ws(' ',"
+            " muster.members_before(%u, id, keyed ->> 'after',"
+            " coalesce(keyed ->> 'queue', 'default')),"
+            " muster.row_before(%u, id, keyed)) FROM (SELECT *, CASE WHEN"
             " strpos(options, '_key\"') + strpos(options, '\"after\"') > 0 THEN options::jsonb END"
             " AS keyed FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u) OFFSET 0) r",
             i->shard, i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS,

@@ -14,8 +14,9 @@ struct inbox_row {
     uint64_t id;
     struct slice kind, args, key, options; /* args and options: JSON */
     struct slice group_key, unique_key;    /* these two are not in `options` */
-    uint64_t before;    /* a row that has to become a job before this one; 0: none */
-    uint64_t member;    /* a row of its batches that has to leave the inbox first; 0: none */
+    /* IDs of the rows that have to become jobs before this one, with spaces between. After a 0, the
+     * first one has to leave the inbox before it. */
+    const char *before;
     uint64_t waited_ms; /* since muster.submit() was called */
     const char *fault;  /* why it was not read, which leaves the texts empty; NULL: it was */
 };

@@ -88,7 +88,10 @@ class Groups(FromSql):
                   f"SELECT muster.submit('k', '\"{'x' * 2000}\"', batch => 'd');"
                   "SELECT muster.submit('k', batch => 'd');"
                   "SELECT muster.submit('k', after => '{d}', expect => 2); COMMIT")
-        self.cluster.start_broker(max_payload=1024, sql_views=10)
+        self.sql("SELECT muster.submit('k', batch => i::text, after => ARRAY[(i - 1)::text],"
+                 " expect => sign(i - 1)::int, queue => 'q' || i / 40)"
+                 " FROM generate_series(1, 100) i")
+        self.cluster.start_broker(max_payload=1024, sql_views=1000)
         self.wait_empty(timeout=30)
         self.assertRegex(self.sql("SELECT refused FROM muster.inbox ORDER BY id"),
                          r"^batch empty has ended.*\n.*limit is 1024.*\n"

@@ -63,6 +63,7 @@ int inbox_begin(struct inbox *i)
 int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
 {
     const struct inbox_row only = {.id = 7,
+                                   .before = "",
                                    .kind = slice_str("mail"),
                                    .args = slice_str("{\"to\": \"ada\"}"),
                                    .key = slice_str("k"),
