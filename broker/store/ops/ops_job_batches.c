@@ -135,12 +135,14 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
     struct page *page = page_new();
-    size_t bytes = op->batches.limit * sizeof *op->batches.views;
+    op->batches.views =
+        page ? page_alloc(page, op->batches.limit * sizeof *op->batches.views) : NULL;
+    if (!op->batches.views)
+        return page_answer(page, op, store_nomem(s));
     op->result = 0;
-    op->batches.views = page ? page_alloc(page, bytes) : NULL;
     op->batches.count = op->batches.holder_count = 0;
     op->batches.last = SLICE_EMPTY;
-    int error = op->batches.views ? flow_flush(s) : store_nomem(s);
+    int error = flow_flush(s);
     if (!error)
         error = job_batch_is_exact(op->batches.name) ? find_one(s, op, page) : walk(s, op, page);
     return page_answer(page, op, error);
@@ -183,12 +185,14 @@ int op_batch_results(struct store *s, struct batch *b, struct op *op)
     (void)b;
     struct job_batch batch = {0};
     struct page *page = page_new();
-    size_t bytes = op->batch_results.limit * sizeof *op->batch_results.rows;
+    op->batch_results.rows =
+        page ? page_alloc(page, op->batch_results.limit * sizeof *op->batch_results.rows) : NULL;
+    if (!op->batch_results.rows)
+        return page_answer(page, op, store_nomem(s));
     op->result = 0;
-    op->batch_results.rows = page ? page_alloc(page, bytes) : NULL;
     op->batch_results.count = 0;
     op->batch_results.last = 0;
-    int error = op->batch_results.rows ? flow_flush(s) : store_nomem(s);
+    int error = flow_flush(s);
     error = error ? error : read_named(s, op, op->batch_results.name, &batch);
     if (!error && !op->result && batch.results_dropped)
         op->result = MUSTER_EDISK_RESERVE;

@@ -88,12 +88,15 @@ class Commands(Case):
                               (2, "cancel --batch="), (2, "batch list --state=done")):
             self.muster(*words.split(), status=status)
 
-    def test_no_part_of_the_results(self):
+    def test_a_part_is_not_taken_for_the_whole(self):
         self.submit("other", "--batch=b", "--keep-result")
+        [job] = self.cluster.client().submit("other", batch="half", source=1, in_order=1)
         self.cluster.restart_broker(disk_reserve="1000000GiB", restart_grace="1ms")
         self.start_worker("worker")
         self.assertEqual(self.json("wait", "--batch=b")["results_dropped"], 1)
         self.assertIn("not kept all results", self.muster("batch", "results", "b", status=5).err)
+        self.muster("wait", wire.id_text(job))
+        self.muster_soon("the batch has not ended", "wait", "--batch=half")
 
 
 class Questions(KeyCase):
