@@ -88,7 +88,7 @@ class First(Case):
                 self.assertRegex(answer.err, "too old|newer")
         # Without the library's check, the broker itself refuses each field.
         client = cluster.client()
-        samples = {"COL32": [0], "BIN": b"x", "NUM": 1}
+        samples = {"COL32": [0], "BIN": b"x", "NUM": 1, "STR": "b"}
         frames = [client.submit_message("k", [{}], **{name: samples[kind]})
                   for name, (key, kind) in wire.TABLE["SUBMIT"][1].items() if 23 <= key <= 40]
         frames += [wire.encode("LIST", 1, group_key="g"),
