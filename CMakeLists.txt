@@ -56,6 +56,7 @@ if(MUSTER_STORE_PG)
 endif()
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
+pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 # Its pkg-config file repeats flags of its dependencies, and CMake changes their order in the second run.
 set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_COMPILE_OPTIONS ""
                                                 INTERFACE_INCLUDE_DIRECTORIES "${ZMQ_INCLUDEDIR}")

@@ -17,6 +17,7 @@ LIBRARIES = {
     "sodium.h": r"client/web/auth/(signed_token|tokens)\.c",
     "lmdb.h": r"broker/store/lmdb/store_lmdb[a-z_]*\.[ch]",
     "yaml.h": r"proto/settings/yaml/yaml_tree\.c",
+    "zlib.h": r"client/input/decoder\.c",
     "microhttpd.h": r"client/web/http/http\.c",
     "czmq.h": r"client/web/loop\.c",
     "zmq.h": r"proto/conn/.*|broker/(net|run)/.*|broker/main\.c|"

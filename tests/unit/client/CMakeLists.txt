@@ -12,6 +12,7 @@ muster_unit(
   muster_cli
   cli/options cli/pages cli/schedule/entry_options cli/term/job_progress feed/monitor_core
   input/ndjson schedules/backfill)
+muster_unit(muster_rows input/rows)
 muster_unit(muster_web_auth web/auth/access web/auth/signed_token web/auth/tokens)
 if(MUSTER_WEB)
   muster_unit(

@@ -1,0 +1,108 @@
+/* csv.c: a quote is special only at the beginning of a field. */
+#include "client/input/csv.h"
+
+static bool is_line_end(uint8_t c)
+{
+    return c == '\n' || c == '\r';
+}
+
+struct slice csv_line(struct slice text, size_t *ret_bytes)
+{
+    size_t len = 0;
+    while (!is_line_end(text.data[len]))
+        len++;
+    bool both = len + 1 < text.len && text.data[len] == '\r' && text.data[len + 1] == '\n';
+    *ret_bytes = len + (len < text.len) + both;
+    return slice_of(text.data, len);
+}
+
+uint64_t csv_line_ends(struct slice text)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < text.len; i++)
+        if (is_line_end(text.data[i]))
+            count += text.data[i] == '\r' || i == 0 || text.data[i - 1] != '\r';
+    return count;
+}
+
+/* Each of these returns where the field ends. */
+
+static const uint8_t *take_plain(const uint8_t *begin, uint8_t delimiter, struct csv_field *ret)
+{
+    const uint8_t *at = begin;
+    while (*at != delimiter && (*at > '\r' || !is_line_end(*at)))
+        at++;
+    *ret = (struct csv_field){slice_of(begin, (size_t)(at - begin)), false};
+    return at;
+}
+
+static const uint8_t *take_quoted(const uint8_t *begin, const uint8_t *end, uint8_t delimiter,
+                                  struct csv_record *r, struct csv_field *ret)
+{
+    const uint8_t *at = begin + 1;
+    *ret = (struct csv_field){0};
+    r->quote_line = r->lines - 1;
+    while ((at = memchr(at, '"', (size_t)(end - at))) && at[1] == '"') {
+        ret->escaped = true;
+        at += 2;
+    }
+    if (!at) {
+        r->fault = CSV_OPEN_QUOTE;
+        return end;
+    }
+    ret->text = slice_of(begin + 1, (size_t)(at - begin) - 1);
+    uint64_t inner = csv_line_ends(ret->text);
+    r->lines += inner;
+    at++;
+    while (*at == ' ' && delimiter != ' ')
+        at++;
+    if (*at == delimiter || is_line_end(*at))
+        return at;
+    if (delimiter == '\t' && !inner) /* most programs write TSV without any quoting */
+        return take_plain(begin, delimiter, ret);
+    r->fault = CSV_AFTER_QUOTE;
+    return at;
+}
+
+static bool is_all_blank(struct slice text)
+{
+    while (text.len && (*text.data == ' ' || *text.data == '\t'))
+        slice_skip(&text, 1);
+    return !text.len;
+}
+
+void csv_split(struct slice text, char delimiter, struct csv_record *ret)
+{
+    const uint8_t *at = text.data, *end = at + text.len;
+    ret->count = ret->used = 0;
+    ret->lines = 1;
+    ret->fault = CSV_GOOD;
+    for (;; at++) {
+        struct csv_field field;
+        at = *at == '"' ? take_quoted(at, end, (uint8_t)delimiter, ret, &field)
+                        : take_plain(at, (uint8_t)delimiter, &field);
+        if (ret->count < CSV_FIELDS_MAX)
+            ret->fields[ret->count] = field;
+        ret->count++;
+        if (field.text.len || ret->fault)
+            ret->used = ret->count;
+        if (ret->fault || *at != (uint8_t)delimiter)
+            break;
+    }
+    size_t taken = (size_t)(at - text.data), bytes;
+    ret->text = slice_of(text.data, taken + csv_line(slice_of(at, text.len - taken), &bytes).len);
+    ret->bytes = taken + bytes;
+    if (is_all_blank(ret->text))
+        ret->used = 0;
+}
+
+struct slice csv_value(const struct csv_field *field, struct buf *scratch)
+{
+    if (!field->escaped)
+        return field->text;
+    buf_reset(scratch);
+    uint8_t *to = buf_reserve(scratch, field->text.len);
+    for (size_t i = 0; to && i < field->text.len; i += field->text.data[i] == '"' ? 2 : 1)
+        to[scratch->len++] = field->text.data[i];
+    return buf_slice(scratch);
+}

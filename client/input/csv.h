@@ -1,0 +1,42 @@
+/* csv.h: splits CSV into records and fields (RFC 4180, with any delimiter and any line end). Pure.
+ */
+#ifndef CLIENT_INPUT_CSV_H
+#define CLIENT_INPUT_CSV_H
+
+#include "proto/base/buf.h"
+
+#define CSV_FIELDS_MAX 4096
+
+enum csv_fault {
+    CSV_GOOD,
+    CSV_OPEN_QUOTE, /* the text ends within quotes */
+    CSV_AFTER_QUOTE /* text follows a closing quote; the record ends with that line */
+};
+
+struct csv_field {
+    struct slice text; /* without the quotes around it */
+    bool escaped;      /* its quotes are doubled */
+};
+
+struct csv_record {
+    struct slice text; /* without its line end */
+    size_t bytes;      /* with it */
+    size_t count;      /* of fields; those beyond CSV_FIELDS_MAX are not kept */
+    size_t used;       /* the same without empty ones at the end; 0: an empty row */
+    uint64_t lines;
+    enum csv_fault fault;
+    uint64_t quote_line; /* with a fault: the record's lines before the opening quote */
+    struct csv_field fields[CSV_FIELDS_MAX];
+};
+
+/* Reads the first record, which borrows from the text. A newline must follow the text in memory.
+ * If the record takes all of the text, more text might have belonged to it. */
+void csv_split(struct slice text, char delimiter, struct csv_record *ret);
+/* Returns a field's value, which may be in `scratch`. */
+struct slice csv_value(const struct csv_field *field, struct buf *scratch);
+/* Returns the first line without its end, and its length with it. The same newline must follow. */
+struct slice csv_line(struct slice text, size_t *ret_bytes);
+/* Counts the line ends in a text. */
+uint64_t csv_line_ends(struct slice text);
+
+#endif

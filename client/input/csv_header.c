@@ -1,0 +1,265 @@
+/* csv_header.c: finds the delimiter, the header and the names of the columns from the first
+ * records. It says what it finds, and stops where two readings are equally good. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "client/input/rows.h"
+#include "proto/base/map.h"
+#include "proto/base/text/utf8.h"
+#include "proto/base/text/words.h"
+#include "proto/wire/wire.h"
+
+#define SAMPLE_RECORDS 100
+#define TITLES_MAX     20
+#define COLUMN_BYTES   1024 /* of a name */
+
+static const struct {
+    char delimiter;
+    const char *name;
+} delimiters[] = {{',', "commas"}, {';', "semicolons"}, {'\t', "tabs"}, {'|', "bars"}};
+enum { DELIMITERS = sizeof delimiters / sizeof delimiters[0] };
+
+/* The first records that are not empty, as one delimiter splits them. */
+struct sample {
+    struct shape {
+        uint64_t line;
+        size_t at, count, used;
+        bool spaced; /* an empty row follows */
+    } records[SAMPLE_RECORDS];
+    size_t count;
+    size_t split;        /* records with several fields */
+    size_t width, alike; /* their most frequent number of fields, and how many have it */
+    size_t used;         /* the most that one of those uses */
+    uint64_t json_line;  /* the first that looks like JSON, or 0 */
+};
+
+__attribute__((format(printf, 2, 3))) static void say(const struct rows *r, const char *format, ...)
+{
+    char text[300];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    r->options.say(r->options.user, text);
+}
+
+static void find_width(struct sample *s)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        size_t width = s->records[i].count, alike = 0, used = 0;
+        for (const struct shape *other = s->records; other < s->records + s->count; other++) {
+            alike += other->count == width;
+            used = other->count == width && other->used > used ? other->used : used;
+        }
+        if (width > 1 && alike > s->alike) {
+            s->width = width;
+            s->alike = alike;
+            s->used = used;
+        }
+    }
+}
+
+static void take_sample(struct rows *r, char delimiter, struct sample *s)
+{
+    struct csv_record *c = &r->record;
+    struct slice all = decoder_ahead(&r->in), left = all;
+    *s = (struct sample){0};
+    for (uint64_t line = r->line; left.len && s->count < SAMPLE_RECORDS; line += c->lines) {
+        csv_split(left, delimiter, c);
+        if (c->bytes == left.len && !r->in.end && s->count)
+            break;
+        bool json = slice_is(c->text, "[") || slice_is(c->text, "{") ||
+                    (c->text.len > 2 && memcmp(c->text.data, "{\"", 2) == 0);
+        if (json && !s->json_line && s->count < TITLES_MAX)
+            s->json_line = line;
+        if (c->used)
+            s->records[s->count++] = (struct shape){line, all.len - left.len, c->count, c->used, 0};
+        else if (s->count)
+            s->records[s->count - 1].spaced = true;
+        s->split += c->used && c->count > 1;
+        slice_skip(&left, c->bytes);
+    }
+    find_width(s);
+}
+
+/* ---- the delimiter ---- */
+
+/* Excel's first line: sep=; */
+static void take_sep_line(struct rows *r)
+{
+    size_t bytes;
+    struct slice line = csv_line(decoder_ahead(&r->in), &bytes);
+    size_t quote = line.len && *line.data == '"';
+    if (line.len != strlen("sep=;") + 2 * quote ||
+        strncasecmp((const char *)line.data + quote, "sep=", strlen("sep=")) != 0)
+        return;
+    if (!r->options.delimiter)
+        r->options.delimiter = (char)line.data[quote + strlen("sep=")];
+    r->in.at += bytes;
+    r->line++;
+}
+
+/* The best one leaves the fewest records whole, and then the fewest with an odd width. */
+static int find_delimiter(struct rows *r)
+{
+    struct sample s;
+    size_t best = 0, rival = 0, most = 0;
+    for (size_t i = 0; i < DELIMITERS; i++) {
+        take_sample(r, delimiters[i].delimiter, &s);
+        bool fits = s.records[0].count > 1 || (s.split > 1 && 2 * s.split >= s.count);
+        size_t whole = s.count - s.split, odd = s.count - s.alike;
+        size_t score = fits ? SIZE_MAX - whole * SAMPLE_RECORDS - odd : 0;
+        rival = score >= most && score ? i : rival;
+        best = score > most ? i : best;
+        most = score > most ? score : most;
+    }
+    r->options.delimiter = delimiters[best].delimiter;
+    take_sample(r, r->options.delimiter, &s);
+    if (s.json_line && !r->options.columns)
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "line %" PRIu64 " is JSON, but line %" PRIu64 " is not; add --skip "
+                            "%" PRIu64 ", or --delimiter if the file is CSV",
+                            s.json_line, s.records[0].line, s.json_line - 1);
+    if (rival != best)
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "line %" PRIu64 ": both %s and %s could separate the columns; say "
+                            "which with --delimiter",
+                            s.records[0].line, delimiters[best].name, delimiters[rival].name);
+    return 0;
+}
+
+static void say_columns(const struct rows *r)
+{
+    char other[] = {'"', r->options.delimiter, '"', '\0'};
+    const char *name = other;
+    for (size_t i = 0; i < DELIMITERS; i++)
+        name = delimiters[i].delimiter == r->options.delimiter ? delimiters[i].name : name;
+    if (r->columns == 1)
+        say(r, "1 column");
+    else
+        say(r, "%zu columns, separated by %s", r->columns, name);
+}
+
+/* ---- the header ---- */
+
+/* A title is narrower than the table, and has one cell or an empty row below it. */
+static int skip_titles(struct rows *r, const struct sample *s)
+{
+    const struct shape *first = s->records, *at = first;
+    for (; at + 1 < first + s->count && at->used < s->used; at++) {
+        if (at->used > 1 && (!at->spaced || at->count == s->width))
+            break;
+        bool like_header = at->count == 2 && s->width == 2 && !at->spaced;
+        if (like_header || at - first == TITLES_MAX)
+            return decoder_fail(&r->in, MUSTER_EPROTO,
+                                "line %" PRIu64 " could be a title or the header; say how many "
+                                "lines precede the header with --skip",
+                                at->line);
+    }
+    if (at == first || s->split < 2 || 2 * s->split < s->count)
+        return 0;
+    say(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64, first->line,
+        at->line);
+    r->in.at += at->at;
+    r->line = at->line;
+    return 0;
+}
+
+/* A number, a date or a mail address. */
+static bool is_data(struct slice text)
+{
+    size_t digits = 0, signs = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        digits += text.data[i] >= '0' && text.data[i] <= '9';
+        signs += strchr("+-.,:/ ", text.data[i]) != NULL;
+    }
+    const uint8_t *at = text.len ? memchr(text.data + 1, '@', text.len - 1) : NULL;
+    return (digits && digits + signs == text.len) ||
+           (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
+}
+
+struct taken {
+    struct idmap by_hash;             /* of each name so far: its entry below */
+    unsigned numbers[CSV_FIELDS_MAX]; /* the last that was added to a column's name */
+};
+
+static uint64_t key_of(const char *name)
+{
+    return hash_bytes(slice_str(name)) | 1;
+}
+
+static int add_column(struct rows *r, struct taken *taken, struct slice written)
+{
+    char name[COLUMN_BYTES + 32];
+    if (written.len > COLUMN_BYTES || r->columns == CSV_FIELDS_MAX || !utf8_is_text(written))
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "the header may have %d columns, with names of %d bytes of UTF-8",
+                            CSV_FIELDS_MAX, COLUMN_BYTES);
+    int len = written.len ? snprintf(name, sizeof name, "%.*s", SLICE_FMT(written))
+                          : snprintf(name, sizeof name, "column_%zu", r->columns + 1);
+    unsigned *last = idmap_get(&taken->by_hash, key_of(name));
+    while (last && idmap_get(&taken->by_hash, key_of(name)))
+        (void)snprintf(name + len, sizeof name - (size_t)len, "_%u", ++*last);
+    if (last || !written.len)
+        say(r, "column %zu has %s, and is called %s", r->columns + 1,
+            written.len ? "the name of an earlier one" : "no name", name);
+    wire_cstr(&r->names, name);
+    unsigned *own = &taken->numbers[r->columns];
+    *own = 1;
+    r->name_ends[r->columns++] = r->names.len;
+    if (idmap_put(&taken->by_hash, key_of(name), own) || r->names.error)
+        return decoder_fail(&r->in, MUSTER_ENOMEM, "out of memory");
+    return 0;
+}
+
+/* Empty names at the end are columns only as far as rows have values there. */
+static int read_names(struct rows *r, struct taken *taken, const struct sample *s)
+{
+    const struct csv_record *c = &r->record;
+    struct row header;
+    char why[DECODER_WHY_BYTES];
+    int error = rows_record(r, &header);
+    if (error == MUSTER_EINVAL) {
+        memcpy(why, r->in.why, sizeof why);
+        return decoder_fail(&r->in, MUSTER_EPROTO, "line %" PRIu64 ": %s", header.line, why);
+    }
+    for (size_t i = 0; !error && i < c->count && (i < c->used || i < s->used); i++) {
+        struct slice name = SLICE_EMPTY;
+        if (i < CSV_FIELDS_MAX)
+            name = blanks_trim(csv_value(&c->fields[i], &r->scratch));
+        if (!r->options.skips && is_data(name))
+            return decoder_fail(&r->in, MUSTER_EPROTO,
+                                "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "
+                                "a column; give the names with --columns, or add --skip %" PRIu64
+                                " if this is the header",
+                                header.line, SLICE_FMT(name), header.line - 1);
+        error = add_column(r, taken, name);
+    }
+    return error;
+}
+
+int rows_header(struct rows *r)
+{
+    struct sample s;
+    struct taken taken;
+    struct slice name;
+    const char *list = r->options.columns;
+    take_sep_line(r);
+    int error = r->options.delimiter ? 0 : find_delimiter(r);
+    if (error)
+        return error;
+    take_sample(r, r->options.delimiter, &s);
+    idmap_init(&taken.by_hash);
+    if (!list && !r->options.skips)
+        error = skip_titles(r, &s);
+    if (!list && !error)
+        error = read_names(r, &taken, &s);
+    while (!error && item_take(&list, &name))
+        error = add_column(r, &taken, name);
+    idmap_fini(&taken.by_hash);
+    if (!error)
+        say_columns(r);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}

@@ -1,0 +1,206 @@
+/* decoder.c: zlib unpacks, and passes other files through; iconv converts. */
+#include "client/input/decoder.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <strings.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "proto/base/text/encoding_detect.h"
+
+#define READ_BYTES  ((size_t)131072)
+#define UTF8_GROWTH 4  /* bytes of UTF-8 for a byte of any encoding */
+#define SHOWN_BYTES 80 /* of a line in a message */
+
+#define BYTES(text)                                                                                \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+
+/* Longer ones first. */
+static const struct {
+    struct slice bytes;
+    const char *encoding, *workbook;
+} marks[] = {
+    {BYTES("\xd0\xcf\x11\xe0"), NULL, "an Excel workbook (.xls)"},
+    {BYTES("PK\x03\x04"), NULL, "a workbook (.xlsx, .ods) or another zip archive"},
+    {BYTES("\xff\xfe\0\0"), "UTF-32LE", NULL},
+    {BYTES("\0\0\xfe\xff"), "UTF-32BE", NULL},
+    {BYTES("\xef\xbb\xbf"), "UTF-8", NULL},
+    {BYTES("\xff\xfe"), "UTF-16LE", NULL},
+    {BYTES("\xfe\xff"), "UTF-16BE", NULL},
+};
+
+int decoder_fail(struct decoder *d, int error, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(d->why, sizeof d->why, format, args);
+    va_end(args);
+    return error;
+}
+
+static bool open_converter(const char *encoding, iconv_t *ret)
+{
+    *ret = iconv_open("UTF-8", encoding);
+    return (intptr_t)*ret != -1;
+}
+
+static void drop(struct buf *b, size_t bytes)
+{
+    memmove(b->data, b->data + bytes, b->len - bytes);
+    b->len -= bytes;
+}
+
+/* The steps grow with a long row, since that is scanned again after each. */
+static int read_into(struct decoder *d, struct buf *out)
+{
+    size_t wanted = READ_BYTES + d->text.len;
+    uint8_t *to = buf_reserve(out, wanted);
+    if (!to)
+        return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
+    int code, got = gzread(d->file, to, (unsigned)wanted);
+    (void)gzerror(d->file, &code);
+    if (got < 0 || code != Z_OK)
+        return decoder_fail(d, MUSTER_EIO, "%s",
+                            code == Z_ERRNO ? strerror(errno) : "its gzip data is cut or damaged");
+    out->len += (size_t)got;
+    d->end = (size_t)got < wanted;
+    return 0;
+}
+
+/* Converts what is complete, and puts the newline behind the text. */
+static int convert(struct decoder *d)
+{
+    size_t left = d->raw.len, room = left * UTF8_GROWTH;
+    char *from = (char *)d->raw.data, *to = (char *)buf_reserve(&d->text, room + 1);
+    if (!to)
+        return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
+    while (left && iconv(d->converter, &from, &left, &to, &room) == (size_t)-1) {
+        if (errno == EINVAL && !d->end)
+            break;
+        if (errno == E2BIG || !room)
+            return decoder_fail(d, MUSTER_EIO, "%s cannot be converted", d->encoding);
+        size_t skipped = left < d->unit ? left : d->unit;
+        from += skipped;
+        left -= skipped;
+        *to++ = '\xff';
+        room--;
+    }
+    *to = '\n';
+    d->text.len = (size_t)(to - (char *)d->text.data);
+    drop(&d->raw, d->raw.len - left);
+    return 0;
+}
+
+int decoder_more(struct decoder *d)
+{
+    drop(&d->text, d->at);
+    d->at = 0;
+    int error = read_into(d, d->encoding ? &d->raw : &d->text);
+    return error ? error : convert(d);
+}
+
+/* Removes the byte-order mark from `raw`, and sets the encoding by it. */
+static int read_mark(struct decoder *d, const char **encoding)
+{
+    struct slice begin = buf_slice(&d->raw);
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+        struct slice mark = marks[i].bytes;
+        if (begin.len < mark.len || memcmp(begin.data, mark.data, mark.len) != 0)
+            continue;
+        if (marks[i].workbook)
+            return decoder_fail(d, MUSTER_EIO, "it is %s; save the sheet as CSV",
+                                marks[i].workbook);
+        *encoding = marks[i].encoding;
+        drop(&d->raw, mark.len);
+        return 0;
+    }
+    const char *other = *encoding ? NULL : encoding_begin(&begin);
+    if (other && strncmp(other, "UTF-16", strlen("UTF-16")) == 0)
+        return decoder_fail(d, MUSTER_EIO,
+                            "line 1 looks like UTF-16 without a byte-order mark; if it is, add "
+                            "--encoding UTF-16%s",
+                            *begin.data ? "LE" : "BE");
+    return other ? decoder_fail(d, MUSTER_EIO, "it is %s", other) : 0;
+}
+
+int decoder_open(struct decoder *d, int fd, const char *encoding)
+{
+    *d = (struct decoder){.file = gzdopen(dup(fd), "rb")};
+    buf_init(&d->raw, INT32_MAX);
+    buf_init(&d->text, INT32_MAX);
+    if (!d->file)
+        return decoder_fail(d, MUSTER_EIO, "%s", strerror(errno));
+    int error = read_into(d, &d->raw);
+    error = error ? error : read_mark(d, &encoding);
+    if (error)
+        return error;
+    if (!encoding || strcasecmp(encoding, "UTF-8") == 0) {
+        (void)buf_append(&d->text, d->raw.data, d->raw.len);
+        d->raw.len = 0;
+    } else if (open_converter(encoding, &d->converter)) {
+        d->encoding = encoding;
+        d->unit = strstr(encoding, "-16") ? 2 : strstr(encoding, "-32") ? 4 : 1;
+    } else {
+        return decoder_fail(d, MUSTER_EIO, "unknown encoding \"%s\"; iconv -l lists the known ones",
+                            encoding);
+    }
+    return convert(d);
+}
+
+void decoder_close(struct decoder *d)
+{
+    if (d->file)
+        (void)gzclose(d->file);
+    if (d->encoding)
+        (void)iconv_close(d->converter);
+    buf_fini(&d->raw);
+    buf_fini(&d->text);
+}
+
+/* ---- bytes that are not UTF-8 ---- */
+
+/* Western letters stand between ASCII ones, Cyrillic ones fill whole words with bytes from 0xc0 on,
+ * and Japanese ones begin below 0xa0. This is only ever shown, never used. */
+static const char *likely_encoding(struct slice text)
+{
+    size_t run = 0, longest = 0;
+    uint8_t least = 0xff;
+    for (size_t i = 0; i < text.len; i++) {
+        run = text.data[i] >= 0x80 ? run + 1 : 0;
+        longest = run > longest ? run : longest;
+        least = run && text.data[i] < least ? text.data[i] : least;
+    }
+    return longest < 4     ? "WINDOWS-1252"
+           : least >= 0xc0 ? "WINDOWS-1251"
+           : least >= 0xa0 ? "GB18030"
+                           : "CP932";
+}
+
+int decoder_refuse(struct decoder *d, struct slice line)
+{
+    char part[SHOWN_BYTES], shown[SHOWN_BYTES * UTF8_GROWTH + 1] = "", *from = part, *to = shown;
+    if (memchr(line.data, 0, line.len))
+        return decoder_fail(d, MUSTER_EINVAL, "a NUL byte, which text does not have");
+    if (d->encoding)
+        return decoder_fail(d, MUSTER_EINVAL, "bytes that are not %s; check --encoding",
+                            d->encoding);
+    size_t first = 0, room = sizeof shown - 1;
+    while (first < line.len && line.data[first] < 0x80)
+        first++;
+    slice_skip(&line, first > SHOWN_BYTES / 2 ? first - SHOWN_BYTES / 2 : 0);
+    size_t left = line.len < sizeof part ? line.len : sizeof part;
+    memcpy(part, line.data, left);
+    const char *likely = likely_encoding(line);
+    iconv_t converter;
+    if (open_converter(likely, &converter)) {
+        (void)iconv(converter, &from, &left, &to, &room); /* as far as it goes */
+        (void)iconv_close(converter);
+    }
+    return decoder_fail(d, MUSTER_EINVAL,
+                        "not UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s",
+                        likely, shown, likely);
+}

@@ -1,0 +1,270 @@
+/* rows.c: finds where each row ends, and converts it. If that is not within the text at hand, it
+ * reads more and begins the row again. */
+#include "client/input/rows.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/text/utf8.h"
+#include "proto/base/text/words.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+/* Whether something of this length may go on in what is not read yet. */
+static bool is_cut(const struct rows *r, size_t bytes)
+{
+    return !r->in.end && bytes >= decoder_ahead(&r->in).len;
+}
+
+static bool is_too_long(const struct rows *r)
+{
+    return decoder_ahead(&r->in).len > r->options.max_bytes * JSON_GROWTH;
+}
+
+static int read_on(struct rows *r)
+{
+    if (!is_too_long(r))
+        return decoder_more(&r->in);
+    return decoder_fail(&r->in, MUSTER_ETOOBIG,
+                        "line %" PRIu64 ": the row does not end within %zu bytes", r->line,
+                        r->options.max_bytes * JSON_GROWTH);
+}
+
+static void advance(struct rows *r, size_t bytes, uint64_t lines)
+{
+    r->in.at += bytes;
+    r->line += lines;
+}
+
+/* Reads the next line, and moves behind it. */
+static int take_line(struct rows *r, struct row *ret)
+{
+    for (;;) {
+        size_t bytes;
+        *ret = (struct row){.line = r->line, .text = csv_line(decoder_ahead(&r->in), &bytes)};
+        if (!is_cut(r, bytes)) {
+            advance(r, bytes, 1);
+            return bytes ? 0 : MUSTER_ENOTFOUND;
+        }
+        int error = read_on(r);
+        if (error)
+            return error;
+    }
+}
+
+/* ---- CSV ---- */
+
+/* If a quote goes wrong across lines, nobody can say where the next row begins. */
+static int refuse_quote(struct rows *r, uint64_t line)
+{
+    const struct csv_record *c = &r->record;
+    if (c->fault == CSV_AFTER_QUOTE && c->quote_line + 1 == c->lines)
+        return decoder_fail(&r->in, MUSTER_EINVAL,
+                            "text follows the closing quote of field %zu; within quotes, a quote "
+                            "is written twice",
+                            c->count);
+    return decoder_fail(&r->in, MUSTER_EPROTO,
+                        "line %" PRIu64 ": the quote that opens field %zu is not closed",
+                        line + c->quote_line, c->count);
+}
+
+int rows_record(struct rows *r, struct row *ret)
+{
+    struct csv_record *c = &r->record;
+    for (;;) {
+        csv_split(decoder_ahead(&r->in), r->options.delimiter, c);
+        *ret = (struct row){.line = r->line, .text = c->text};
+        if (is_cut(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_too_long(r))) {
+            int error = read_on(r);
+            if (error)
+                return error;
+            continue;
+        }
+        advance(r, c->bytes, c->lines);
+        if (c->fault)
+            return refuse_quote(r, ret->line);
+        if (c->used)
+            return utf8_is_text(c->text) ? 0 : decoder_refuse(&r->in, c->text);
+        if (!c->bytes)
+            return MUSTER_ENOTFOUND;
+    }
+}
+
+static int next_csv(struct rows *r, struct row *ret)
+{
+    const struct csv_record *c = &r->record;
+    int error = rows_record(r, ret);
+    if (error)
+        return error;
+    if (c->count < r->columns || c->used > r->columns)
+        return decoder_fail(&r->in, MUSTER_EINVAL, "%zu field%s instead of %zu%s", c->count,
+                            c->count == 1 ? "" : "s", r->columns,
+                            r->last_line ? ""
+                                         : " (if the header is wrong: --skip, --columns or "
+                                           "--delimiter)");
+    wire_map(&r->value, (uint32_t)r->columns);
+    for (size_t i = 0, at = 0; i < r->columns; at = r->name_ends[i++]) {
+        wire_raw(&r->value, slice_of(r->names.data + at, r->name_ends[i] - at));
+        wire_str(&r->value, csv_value(&c->fields[i], &r->scratch));
+    }
+    ret->value = buf_slice(&r->value);
+    return 0;
+}
+
+/* ---- JSON ---- */
+
+static int pack_json(struct rows *r, struct slice text, struct row *ret)
+{
+    static const uint8_t levels[] = {0x91, 0x91}; /* as deep as in a slice */
+    char why[300];
+    if (!utf8_is_text(text))
+        return decoder_refuse(&r->in, text);
+    (void)buf_append(&r->value, levels, sizeof levels);
+    if (json_to_msgpack((const char *)text.data, text.len, &r->value, why, sizeof why)) {
+        const char *column = strstr(why, ", column "),
+                   *reason = column ? strchr(column, ':') : NULL;
+        return decoder_fail(&r->in, MUSTER_EINVAL, "not JSON: %s%s", reason ? reason + 2 : why,
+                            r->last_line ? "" : " (if the file is CSV: --delimiter)");
+    }
+    if (wire_value_check(buf_slice(&r->value)))
+        return decoder_fail(&r->in, MUSTER_EINVAL, "arrays and objects are nested too deeply");
+    ret->value = slice_of(r->value.data + sizeof levels, r->value.len - sizeof levels);
+    return 0;
+}
+
+static int next_ndjson(struct rows *r, struct row *ret)
+{
+    struct slice text = SLICE_EMPTY;
+    while (!text.len) {
+        int error = take_line(r, ret);
+        if (error)
+            return error;
+        text = blanks_trim(ret->text);
+    }
+    text.len -= text.data[text.len - 1] == ','; /* lines that were copied out of an array */
+    return pack_json(r, text, ret);
+}
+
+/* Moves to the next byte that is none of these. MUSTER_ENOTFOUND at the end. */
+static int pass(struct rows *r, const char *passed)
+{
+    for (;;) {
+        struct slice ahead = decoder_ahead(&r->in);
+        size_t len = 0;
+        while (len < ahead.len && ahead.data[len] && strchr(passed, ahead.data[len]))
+            len++;
+        if (!is_cut(r, len)) {
+            advance(r, len, csv_line_ends(slice_of(ahead.data, len)));
+            return len < ahead.len ? 0 : MUSTER_ENOTFOUND;
+        }
+        int error = read_on(r);
+        if (error)
+            return error;
+    }
+}
+
+/* Returns the length of the first value by its brackets alone; all of the text if it is open. */
+static size_t value_bytes(struct slice text)
+{
+    size_t depth = 0;
+    bool quoted = false;
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        if (c == '"' || quoted) {
+            quoted ^= c == '"';
+            i += c == '\\';
+        } else if (c == '{' || c == '[') {
+            depth++;
+        } else if (!depth && i && (c == ',' || c == ']')) {
+            return i;
+        } else if (depth && (c == '}' || c == ']') && !--depth) {
+            return i + 1;
+        }
+    }
+    return text.len;
+}
+
+static int next_value(struct rows *r, struct row *ret)
+{
+    int error = pass(r, ", \t\r\n");
+    if (!error && r->format == ROWS_ARRAY && !r->closed && *decoder_ahead(&r->in).data == ']') {
+        r->closed = true;
+        advance(r, 1, 0);
+        error = pass(r, " \t\r\n");
+        if (!error)
+            return decoder_fail(&r->in, MUSTER_EPROTO,
+                                "line %" PRIu64 ": text follows the JSON array (if the file is "
+                                "CSV: --delimiter)",
+                                r->line);
+    }
+    if (error == MUSTER_ENOTFOUND && r->format == ROWS_ARRAY && !r->closed)
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "line %" PRIu64 ": the file ends within the JSON array", r->line);
+    size_t bytes = 0;
+    while (!error && is_cut(r, bytes = value_bytes(decoder_ahead(&r->in))))
+        error = read_on(r);
+    if (error)
+        return error;
+    ret->line = r->line > r->last_line ? r->line : r->last_line + 1;
+    ret->text = slice_of(decoder_ahead(&r->in).data, bytes);
+    advance(r, bytes, csv_line_ends(ret->text));
+    return pack_json(r, ret->text, ret);
+}
+
+/* ---- any format ---- */
+
+static enum rows_format format_of(const struct rows *r)
+{
+    size_t bytes;
+    struct slice text = blanks_trim(decoder_ahead(&r->in));
+    if (r->options.delimiter || r->options.columns || !text.len)
+        return ROWS_CSV;
+    if (*text.data == '{')
+        return blanks_trim(csv_line(text, &bytes)).len == 1 ? ROWS_OBJECTS : ROWS_NDJSON;
+    return *text.data == '[' ? ROWS_ARRAY : ROWS_CSV;
+}
+
+int rows_open(struct rows *r, int fd, const struct rows_options *options)
+{
+    struct row skipped;
+    *r = (struct rows){.options = *options, .line = 1};
+    buf_init(&r->value, SIZE_MAX);
+    buf_init(&r->scratch, SIZE_MAX);
+    buf_init(&r->names, SIZE_MAX);
+    int error = decoder_open(&r->in, fd, options->encoding);
+    while (!error && r->line <= options->skip)
+        error = take_line(r, &skipped);
+    if (!error && options->skip && !r->in.end)
+        error = decoder_more(&r->in);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    r->format = format_of(r);
+    if (r->format == ROWS_ARRAY && !pass(r, " \t\r\n"))
+        advance(r, 1, 0);
+    return r->format == ROWS_CSV ? rows_header(r) : 0;
+}
+
+void rows_close(struct rows *r)
+{
+    decoder_close(&r->in);
+    buf_fini(&r->value);
+    buf_fini(&r->scratch);
+    buf_fini(&r->names);
+}
+
+int rows_next(struct rows *r, struct row *ret)
+{
+    buf_reset(&r->value);
+    int error = r->format == ROWS_CSV      ? next_csv(r, ret)
+                : r->format == ROWS_NDJSON ? next_ndjson(r, ret)
+                                           : next_value(r, ret);
+    if (!error || error == MUSTER_EINVAL)
+        r->last_line = ret->line;
+    if (r->value.error || r->scratch.error)
+        return decoder_fail(&r->in, MUSTER_ENOMEM, "out of memory");
+    if (!error && ret->value.len > r->options.max_bytes)
+        return decoder_fail(&r->in, MUSTER_EINVAL,
+                            "%zu bytes are too many for a job (the broker's max-payload)",
+                            ret->value.len);
+    return error;
+}

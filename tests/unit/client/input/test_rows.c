@@ -1,0 +1,380 @@
+/* The reader of muster import: random tables in random forms, damaged files, and its messages. */
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "client/input/rows.h"
+#include "proto/base/rng.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+#define COUNT(list) (sizeof(list) / sizeof(list)[0])
+#define PICK(list)  (list)[rng_below(&rng, COUNT(list))]
+#define SEEDS       300
+#define ROW_BYTES   4096
+#define READ_BYTES  131072 /* as in decoder.c */
+
+static struct rng rng;
+static struct rows reader;
+static struct buf file, wanted, got, said;
+static uint64_t line; /* of the end of `file` */
+
+static int setup(void **state)
+{
+    (void)state;
+    struct buf *all[] = {&file, &wanted, &got, &said};
+    for (size_t i = 0; i < COUNT(all); i++)
+        buf_init(all[i], SIZE_MAX);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    struct buf *all[] = {&file, &wanted, &got, &said};
+    for (size_t i = 0; i < COUNT(all); i++)
+        buf_fini(all[i]);
+    return 0;
+}
+
+static void say(void *user, const char *text)
+{
+    buf_printf(user, "%s\n", text);
+}
+
+static const char *text_of(struct buf *b)
+{
+    *buf_reserve(b, 1) = '\0';
+    return (const char *)b->data;
+}
+
+/* Writes "LINE JSON" for each row to `got`, "LINE? WHY" for a bad one, and "! WHY" if it stops. */
+static void read_all(struct slice bytes, struct rows_options options)
+{
+    struct row row;
+    int fd = memfd_create("rows", 0);
+    assert_int_equal(pwrite(fd, bytes.data ? bytes.data : (const void *)"", bytes.len, 0),
+                     bytes.len);
+    buf_reset(&got);
+    buf_reset(&said);
+    options.max_bytes = ROW_BYTES;
+    options.say = say;
+    options.user = &said;
+    int error = rows_open(&reader, fd, &options);
+    for (size_t count = 0; !error; count++) {
+        assert_true(count <= bytes.len);
+        error = rows_next(&reader, &row);
+        if (error == MUSTER_EINVAL) {
+            error = buf_printf(&got, "%" PRIu64 "? %s\n", row.line, reader.in.why);
+        } else if (!error) {
+            buf_printf(&got, "%" PRIu64 " ", row.line);
+            assert_int_equal(msgpack_to_json(row.value, &got), 0);
+            buf_printf(&got, "\n");
+        }
+    }
+    if (error != MUSTER_ENOTFOUND)
+        buf_printf(&got, "! %s\n", reader.in.why);
+    assert_true(reader.in.text.cap <= 4 * 8 * READ_BYTES);
+    rows_close(&reader);
+    close(fd);
+}
+
+/* ---- random files ---- */
+
+enum { CSV, NDJSON, ARRAY };
+
+struct form {
+    unsigned format, columns;
+    char delimiter;
+    const char *line_end;
+    bool quote_all, trailing;
+};
+
+static bool one_in(uint64_t n)
+{
+    return rng_below(&rng, n) == 0;
+}
+
+static void end_line(const struct form *f)
+{
+    buf_printf(&file, "%s", f->line_end);
+    line++;
+}
+
+/* Returns how many line ends it has. A row's first value is never empty. */
+static unsigned random_value(char text[64], bool first)
+{
+    static const char *const parts[] = {"a",
+                                        "007",
+                                        " ",
+                                        "\"",
+                                        ",",
+                                        ";",
+                                        "\t",
+                                        "|",
+                                        "\xc3\xb6",
+                                        "\xe8\xa1\xa8",
+                                        "\\",
+                                        "]",
+                                        "{",
+                                        "\r\n",
+                                        "x\n",
+                                        "\rx",
+                                        "\xf0\x9f\x99\x82"};
+    unsigned ends = 0;
+    int len = snprintf(text, 64, "%s", first ? "r" : "");
+    for (uint64_t left = rng_below(&rng, 5); left; left--) {
+        const char *part = PICK(parts);
+        ends += strpbrk(part, "\r\n") != NULL;
+        len += snprintf(text + len, 64 - (size_t)len, "%s", part);
+    }
+    return ends;
+}
+
+static void put_field(const struct form *f, const char *text, unsigned column)
+{
+    bool quoted = f->quote_all || strpbrk(text, "\"\r\n") || strchr(text, f->delimiter);
+    if (column)
+        buf_append(&file, &f->delimiter, 1);
+    buf_append(&file, "\"", quoted);
+    for (; *text; text++)
+        buf_append(&file, *text == '"' ? "\"\"" : text, *text == '"' ? 2 : 1);
+    buf_append(&file, "\"", quoted);
+    if (column + 1 == f->columns && f->trailing)
+        buf_append(&file, &f->delimiter, 1);
+}
+
+static void put_row(const struct form *f)
+{
+    char name[16], text[64];
+    struct buf value;
+    buf_init(&value, ROW_BYTES);
+    buf_printf(&wanted, "%" PRIu64 " ", line);
+    wire_map(&value, f->columns);
+    for (unsigned i = 0; i < f->columns; i++) {
+        unsigned ends = random_value(text, i == 0);
+        (void)snprintf(name, sizeof name, "c%u", i);
+        wire_cstr(&value, name);
+        wire_cstr(&value, text);
+        if (f->format == CSV) {
+            put_field(f, text, i);
+            line += ends;
+        }
+    }
+    assert_int_equal(msgpack_to_json(buf_slice(&value), &wanted), 0);
+    buf_printf(&wanted, "\n");
+    if (f->format != CSV)
+        assert_int_equal(msgpack_to_json(buf_slice(&value), &file), 0);
+    buf_fini(&value);
+}
+
+static void put_header(const struct form *f, bool titled)
+{
+    char name[16];
+    if (one_in(5)) {
+        buf_printf(&file, "sep=%c", f->delimiter);
+        end_line(f);
+    }
+    if (titled) {
+        buf_printf(&file, "All users");
+        end_line(f);
+    }
+    for (unsigned i = 0; i < f->columns; i++) {
+        (void)snprintf(name, sizeof name, "c%u", i);
+        put_field(f, name, i);
+    }
+}
+
+static void make_file(uint64_t rows)
+{
+    static const char *const line_ends[] = {"\n", "\r\n", "\r"};
+    struct form f = {one_in(2)   ? CSV
+                     : one_in(2) ? NDJSON
+                                 : ARRAY,
+                     2 + (unsigned)rng_below(&rng, 5),
+                     ",;\t|"[rng_below(&rng, 4)],
+                     PICK(line_ends),
+                     one_in(3),
+                     one_in(4)};
+    buf_reset(&file);
+    buf_reset(&wanted);
+    line = 1;
+    if (f.format == CSV)
+        put_header(&f, rows > 20 && one_in(2));
+    buf_append(&file, "[", f.format == ARRAY);
+    for (uint64_t i = 0; i < rows; i++) {
+        buf_append(&file, ",", f.format == ARRAY && i);
+        do
+            end_line(&f);
+        while (one_in(8));
+        put_row(&f);
+    }
+    buf_append(&file, "]", f.format == ARRAY);
+    if (one_in(2))
+        end_line(&f);
+}
+
+static void add_mark(const char *encoding)
+{
+    size_t left = file.len, room = 4 * left + 4, mark_left = 3;
+    char mark[] = "\xef\xbb\xbf", *from = mark, *out = malloc(room), *to = out;
+    iconv_t converter = iconv_open(encoding, "UTF-8");
+    assert_int_equal(iconv(converter, &from, &mark_left, &to, &room), 0);
+    from = (char *)file.data;
+    assert_int_equal(iconv(converter, &from, &left, &to, &room), 0);
+    iconv_close(converter);
+    buf_reset(&file);
+    buf_append(&file, out, (size_t)(to - out));
+    free(out);
+}
+
+/* Some files are longer than what is read at once. */
+static void test_any_form_gives_the_same_rows(void **state)
+{
+    (void)state;
+    static const char *const encodings[] = {"UTF-8", "UTF-16LE", "UTF-16BE"};
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        rng.state = seed;
+        make_file(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
+        if (one_in(2))
+            add_mark(PICK(encodings));
+        read_all(buf_slice(&file), (struct rows_options){0});
+        if (strcmp(text_of(&got), text_of(&wanted)) != 0)
+            fail_msg("seed %" PRIu64 ":\n%.300s\ninstead of\n%.300s", seed, got.data, wanted.data);
+    }
+}
+
+/* read_all() checks that it ends, and that rows are values. */
+static void test_damaged_files(void **state)
+{
+    (void)state;
+    static const uint8_t bytes[] = {'"', '\r', '\n', ',', 0, 0xff, '[', ']', '{', '}', '\\'};
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        rng.state = seed;
+        make_file(1 + rng_below(&rng, 8));
+        if (one_in(4))
+            add_mark("UTF-16LE");
+        for (uint64_t left = rng_below(&rng, 6); left; left--)
+            file.data[rng_below(&rng, file.len)] = PICK(bytes);
+        read_all(slice_of(file.data, one_in(2) ? file.len : rng_below(&rng, file.len)),
+                 (struct rows_options){0});
+    }
+}
+
+static void test_each_byte_at_the_end_of_a_read(void **state)
+{
+    (void)state;
+    static const char row[] = "\"x\"\"\r\ny\",\"\"\r\n\xc3\xb6,z\r\n";
+    for (int shift = 0; shift < (int)sizeof row; shift++) {
+        buf_reset(&file);
+        buf_printf(&file, "a,b\r\n");
+        while (file.len + 2000 < READ_BYTES)
+            buf_printf(&file, "%1000s\n", "");
+        buf_printf(&file, "%*s\n", (int)(READ_BYTES - file.len) - shift - 1, "");
+        uint64_t first = 1 + csv_line_ends(buf_slice(&file));
+        buf_printf(&file, "%s", row);
+        read_all(buf_slice(&file), (struct rows_options){0});
+        buf_reset(&wanted);
+        buf_printf(&wanted,
+                   "%" PRIu64 " {\"a\":\"x\\\"\\r\\ny\",\"b\":\"\"}\n"
+                   "%" PRIu64 " {\"a\":\"\xc3\xb6\",\"b\":\"z\"}\n",
+                   first, first + 2);
+        assert_string_equal(text_of(&got), text_of(&wanted));
+    }
+}
+
+/* ---- cases ---- */
+
+static const struct {
+    const char *file, *got, *said; /* parts of those */
+    struct rows_options options;
+} cases[] = {
+    {"a;b\n 1,5 ;5\" disk\n;\n",
+     "2 {\"a\":\" 1,5 \",\"b\":\"5\\\" disk\"}\n",
+     "2 columns, separated by semicolons",
+     {0}},
+    {"a\tb\n\"Al\" Y\t2", "2 {\"a\":\"\\\"Al\\\" Y\",\"b\":\"2\"}\n", "tabs", {0}},
+    {"a,a,,a,\n1,2,3,4,",
+     "{\"a\":\"1\",\"a_2\":\"2\",\"column_3\":\"3\",\"a_3\":\"4\"}",
+     "column 3 has no name, and is called column_3",
+     {0}},
+    {"a,b,\n1,2,3", "\"column_3\":\"3\"", "", {0}},
+    {"Users, May\n\na,b,c\n1,2,3", "4 {\"a\":\"1\"", "title in line 1; the header is line 3", {0}},
+    {"Users,,\na,b,c\n1,2,3", "3 {\"a\":\"1\"", "title", {0}},
+    {"name\nann\nbob;x\ncy", "3 {\"name\":\"bob;x\"}", "1 column", {0}},
+    {"a,\nx,y\nz,w", "! line 1 could be a title or the header", "", {0}},
+    {"a,\nx,y", "2 {\"a\":\"x\",\"column_2\":\"y\"}", "", {.skips = true}},
+    {"a,b;c\nx,y;z", "! line 1: both commas and semicolons", "", {0}},
+    {"a,b;c\nx,y;z", "2 {\"a,b\":\"x,y\",\"c\":\"z\"}", "", {.delimiter = ';'}},
+    {"ann,a@b.org\nbob,b@b.org", "! line 1: \"a@b.org\" looks like data", "", {0}},
+    {"ann,7", "1 {\"name\":\"ann\",\"n\":\"7\"}", "", {.columns = "name, n"}},
+    {"a,b\n1,2\n3\n4,5,6\n7,8", "3? 1 field instead of 2\n4? 3 fields instead of 2\n5 {", "", {0}},
+    {"a,b\n\"x\"y,2\n3,4", "2? text follows the closing quote of field 1", "", {0}},
+    {"a,b\n\"1\n\",\"2\n3,4\n", "! line 3: the quote that opens field 2 is not closed", "", {0}},
+    {"a,b\n1,\"2\n3,\"x\"\n", "! line 2: the quote that opens field 2 is not closed", "", {0}},
+    {"a,b\nJ\xf6rg,1", "2? not UTF-8; in WINDOWS-1252 it reads \"J\xc3\xb6rg,1\"", "", {0}},
+    {"a,b\n\xc8\xe2\xe0\xed,1", "add --encoding WINDOWS-1251", "", {0}},
+    {"a,b\nJ\xf6rg,1\n\x81,2",
+     "J\xc3\xb6rg\",\"b\":\"1\"}\n3? bytes that are not CP1252",
+     "",
+     {.encoding = "CP1252"}},
+    {"a,b", "! unknown encoding \"x1\"", "", {.encoding = "x1"}},
+    {"PK\x03\x04", "! it is a workbook", "", {0}},
+    {"\xd0\xcf\x11\xe0", "! it is an Excel workbook", "", {0}},
+    {"\x1f\x8b\x08", "! its gzip data is cut or damaged", "", {0}},
+    {"[1, {\"a\":[2]}, x, \"]\"]",
+     "1 1\n2 {\"a\":[2]}\n3? not JSON: invalid token near 'x'\n4 \"]\"\n",
+     "",
+     {0}},
+    {"[{},\n{}", "2 {}\n! line 2: the file ends within the JSON array", "", {0}},
+    {"[1]\n[2]", "! line 2: text follows the JSON array", "", {0}},
+    {"{\n\"a\":1\n}\n{\n}", "1 {\"a\":1}\n4 {}\n", "", {0}},
+    {"{},\n{\"a\":\n{}", "2? not JSON: unexpected token near end of file\n3 {}\n", "", {0}},
+    {"// users\n{\"a\":1}", "! line 2 is JSON, but line 1 is not; add --skip 1", "", {0}},
+    {"// users\n{\"a\":1}", "2 {\"a\":1}", "", {.skips = true, .skip = 1}},
+};
+
+static void test_cases(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        read_all(slice_str(cases[i].file), cases[i].options);
+        if (!strstr(text_of(&got), cases[i].got) || !strstr(text_of(&said), cases[i].said))
+            fail_msg("%s\ngives\n%s%s", cases[i].file, text_of(&got), text_of(&said));
+    }
+}
+
+/* read_all() checks the memory. */
+static void test_what_never_ends(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {{"a,b\n1,\"", "! line 2: the quote that opens field 2"},
+                                          {"a,b\n1,", "! line 2: the row does not end within"},
+                                          {"[\n{", "! line 2: the row does not end within"},
+                                          {"{}\n{", "! line 2: the row does not end within"}};
+    const size_t bytes = 64 * READ_BYTES;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        buf_reset(&file);
+        buf_printf(&file, "%s", rows[i][0]);
+        memset(buf_reserve(&file, bytes), 'x', bytes);
+        read_all(slice_of(file.data, bytes), (struct rows_options){0});
+        assert_non_null(strstr(text_of(&got), rows[i][1]));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_any_form_gives_the_same_rows),
+        cmocka_unit_test(test_damaged_files),
+        cmocka_unit_test(test_each_byte_at_the_end_of_a_read),
+        cmocka_unit_test(test_cases),
+        cmocka_unit_test(test_what_never_ends),
+    };
+    return cmocka_run_group_tests_name("rows", tests, setup, teardown);
+}
