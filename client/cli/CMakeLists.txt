@@ -2,8 +2,8 @@
 add_library(muster_cli STATIC cli.c commands.c interrupt.c options.c program_exec.c relative_time.c)
 target_link_libraries(
   muster_cli
-  PUBLIC muster_feed muster_input muster_scheduler muster_web_auth muster_worker)
-foreach(folder term submit jobs schedule cluster bench up)
+  PUBLIC muster_feed muster_input muster_rows muster_scheduler muster_web_auth muster_worker)
+foreach(folder term submit jobs import schedule cluster bench up)
   add_subdirectory(${folder})
 endforeach()
 

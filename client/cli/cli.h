@@ -36,8 +36,8 @@ struct cli {
     bool terminal; /* stdout is one */
     bool colour;
     muster_client_t *client; /* opened by cli_open() */
-    char **typed;            /* the command line; the name of the command ends before typed_after */
-    int typed_count, typed_after;
+    char **typed;            /* the command line */
+    int typed_count;
 };
 
 /* A command in the table of commands.def. */

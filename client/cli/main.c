@@ -69,7 +69,6 @@ static int parse_command(struct cli *cli, struct line *l, int *at, int argc, cha
                          two ? argv[*at + 1] : "", nearest_hint(near, hint));
     }
     *at += used;
-    cli->typed_after = *at;
     l->values = calloc(1, l->command->body->values_size + 1);
     return l->values ? 0 : cli_error(cli, MUSTER_ENOMEM, "out of memory");
 }

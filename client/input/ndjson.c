@@ -244,8 +244,9 @@ static int add_example(struct parser *p, int error)
     struct slice first = SLICE_EMPTY;
     if (plain_row_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
         (void)snprintf(p->why, p->why_size,
-                       "unknown key \"%.*s\"; put the job's data under args: %s",
-                       first.len < 64 ? (int)first.len : 64, (const char *)first.data, example);
+                       "unknown key \"%.*s\"; %sput the job's data under args: %s",
+                       first.len < 64 ? (int)first.len : 64, (const char *)first.data,
+                       p->line->alone ? "" : "use muster import, or ", example);
     return error;
 }
 

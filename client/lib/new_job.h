@@ -6,10 +6,19 @@
 #include "client/lib/job_option.h"
 #include "muster/client.h"
 
+/* As source, position and seal in SUBMIT. The jobs of a source must be submitted in the order of
+ * their positions, without gaps. */
+struct job_source {
+    uint64_t hash; /* 0: it has none */
+    uint64_t position;
+    bool seal;
+};
+
 struct new_job {
     const char *kind;
     struct slice args; /* one msgpack value; without data, an empty map */
     struct job_options options;
+    struct job_source source;
     bool temporary_key; /* as temporary_keys in SUBMIT */
     bool nonblocking;   /* return MUSTER_EFULL instead of waiting for room */
     bool awaited;       /* a thread waits for its acknowledgement */

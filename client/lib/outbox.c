@@ -53,7 +53,8 @@ void outbox_fini(struct outbox *o)
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
-           strcmp(t->kind, job->kind) == 0 && job_options_equal(&t->options, &job->options);
+           t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
+           job_options_equal(&t->options, &job->options);
 }
 
 /* Checks what the jobs of a batch have in common, once per batch. */
@@ -66,7 +67,8 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     memcpy(t->kind, job->kind, strlen(job->kind) + 1);
     t->notify = job->on_end != NULL;
     t->temporary_keys = job->temporary_key;
-    t->in_order = job_options_in_order(&job->options);
+    t->source = job->source;
+    t->in_order = job->source.hash || job_options_in_order(&job->options);
     return 0;
 }
 
@@ -314,6 +316,7 @@ int outbox_add(struct outbox *o, const struct new_job *job)
     b->bytes += more;
     o->bytes += more;
     o->last = b;
+    b->template.source.seal = job->source.seal;
     if (b->count >= o->batch_max)
         close_batch(o, b);
     return 0;
@@ -442,6 +445,9 @@ void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg
     m->notify = t->notify;
     m->temporary_keys = t->temporary_keys;
     m->in_order = t->in_order;
+    m->source = t->source.hash;
+    m->position = t->source.position;
+    m->seal = t->source.seal;
     job_options_encode(&t->options, m);
     put_column(&b->columns[OUTBOX_ARGS], &m->arg_lengths, &m->args);
     put_column(&b->columns[OUTBOX_KEYS], &m->key_lengths, &m->keys);

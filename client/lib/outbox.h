@@ -24,6 +24,7 @@
 /* What all jobs of a batch have in common. */
 struct outbox_template {
     struct job_options options;
+    struct job_source source; /* with the position of the first job, and the seal of the last */
     bool notify, temporary_keys, in_order;
     char kind[NAME_MAX_BYTES + 1];
     char texts[JOB_OPTIONS_TEXT_BYTES]; /* of the options */

@@ -127,6 +127,7 @@ _muster_value()
     case $2 in
     FILE | KEY) _muster_files '' -f ;;
     DIR) _muster_files '' -d ;;
+    ENCODING) _muster_offer < <(iconv -l 2>/dev/null | sed 's|//$||') ;;
     TZ | ZONE) _muster_offer < <(_muster_zones) ;;
     ENDPOINT)
         compopt -o nospace 2>/dev/null

@@ -17,16 +17,7 @@
     }
 
 static const struct option_row rows[] = {
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    {flag,                                                                                         \
-     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG ? OPTION_FLAG : OPTION_TEXT,                       \
-     argument,                                                                                     \
-     about,                                                                                        \
-     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG                                                    \
-         ? offsetof(struct submit_values, flagged[JOB_OPTION_##key])                               \
-         : offsetof(struct submit_values, asked[JOB_OPTION_##key]),                                \
-     0,                                                                                            \
-     0},
+#define JOB_OPTION SUBMIT_OPTION_ROW
 #include "proto/model/job_options.def"
     ROW("then", OPTION_NAME, "KIND",
         "with --file and --batch, run this job when all have completed", then),
@@ -88,12 +79,12 @@ static size_t key_room(const struct submit_values *v)
            (submit_by_content(v) ? IDEMPOTENCY_KEY_CONTENT_BYTES : IDEMPOTENCY_KEY_PLACE_BYTES);
 }
 
-static int refuse_option(const struct cli *cli, enum job_option option, const char *text,
-                         const char *why)
+static int refuse_option(const struct cli *cli, const char *command, enum job_option option,
+                         const char *text, const char *why)
 {
     char word[SHELL_WORD_BYTES];
     bool words = option == JOB_OPTION_at && !strstr(why, "write it"); /* "tomorrow", or 13:00 */
-    return cli_usage(cli, "submit", "--%s: %s%s%s%s", rows[option].name, why,
+    return cli_usage(cli, command, "--%s: %s%s%s%s", rows[option].name, why,
                      words ? "; try --at \"$(date -Is -d " : "",
                      words ? shell_word(text, word) : "", words ? ")\"" : "");
 }
@@ -111,13 +102,23 @@ static void warn(const struct cli *cli, const struct submit_values *v,
                       "limit, use --run-timeout");
 }
 
-static int check_values(const struct cli *cli, const struct submit_values *v)
+int submit_check_options(const struct cli *cli, const char *command, const struct submit_values *v)
 {
     struct job_options options = job_options_unsaid;
     char why[JOB_OPTION_WHY_SIZE];
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
         if (text_of(v, i) && job_option_set(&options, i, text_of(v, i), why))
-            return refuse_option(cli, i, text_of(v, i), why);
+            return refuse_option(cli, command, i, text_of(v, i), why);
+    return 0;
+}
+
+static int check_values(const struct cli *cli, const struct submit_values *v)
+{
+    char why[JOB_OPTIONS_CONFLICT_SIZE];
+    int status = submit_check_options(cli, "submit", v);
+    if (status)
+        return status;
+    struct job_options options = submit_job(v, NULL).options;
     if (!v->file && job_options_agree(&options, true, why)) /* a line may add what is missing */
         return cli_usage(cli, "submit", "%s", why);
     const char *key = v->asked[JOB_OPTION_idempotency_key];
@@ -143,7 +144,7 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
     if ((count > 1 && status != EXIT_USAGE) || !is_file_of_jobs(last))
         return;
     (void)snprintf(option, sizeof option, "--file %s", shell_word(last, word));
-    rerun_hint(cli, last, option, NULL, again);
+    rerun_hint(cli, last, option, again);
     cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
 }
 

@@ -23,7 +23,7 @@ static void add_word(struct buf *line, const char *word)
     buf_printf(line, " %s", text);
 }
 
-void rerun_hint(const struct cli *cli, const char *old, const char *instead, const char *first,
+void rerun_hint(const struct cli *cli, const char *old, const char *instead,
                 char out[RERUN_HINT_BYTES])
 {
     struct buf line;
@@ -35,12 +35,9 @@ void rerun_hint(const struct cli *cli, const char *old, const char *instead, con
             buf_printf(&line, " %.*s%s", (int)(place - word), word, instead);
         else
             add_word(&line, word);
-        if (first && i + 1 == cli->typed_after)
-            buf_printf(&line, " %s", first);
     }
     if (line.error)
-        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s%s%s, with your other options",
-                       first ? first : "", first ? " " : "",
+        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s, with your other options",
                        strcmp(instead, "-") == 0 ? "--file -" : instead);
     else
         (void)snprintf(out, RERUN_HINT_BYTES, "%.*s", (int)line.len, (const char *)line.data);

@@ -7,9 +7,8 @@
 #define RERUN_HINT_BYTES 2000
 
 /* Writes "muster ..." as it was typed, with `instead` for `old`, which points into the command
- * line; `instead` is text for a shell. `first` (may be NULL) follows the name of the command. If it
- * is too long, `out` says the same in words. */
-void rerun_hint(const struct cli *cli, const char *old, const char *instead, const char *first,
+ * line; `instead` is text for a shell. If it is too long, `out` says the same in words. */
+void rerun_hint(const struct cli *cli, const char *old, const char *instead,
                 char out[RERUN_HINT_BYTES]);
 
 #endif

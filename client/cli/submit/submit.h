@@ -1,4 +1,4 @@
-/* submit.h: shared by the two forms of `submit`. */
+/* submit.h: shared by the two forms of `submit`, and by `import`. */
 #ifndef CLIENT_CLI_SUBMIT_SUBMIT_H
 #define CLIENT_CLI_SUBMIT_SUBMIT_H
 
@@ -12,6 +12,20 @@ struct submit_values {
     bool wait, ids;
 };
 
+/* JOB_OPTION() as a struct option_row, for values that begin with struct submit_values. */
+#define SUBMIT_OPTION_ROW(key, flag, KIND, member, place, unsaid, least, most, argument, about)    \
+    {flag,                                                                                         \
+     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG ? OPTION_FLAG : OPTION_TEXT,                       \
+     argument,                                                                                     \
+     about,                                                                                        \
+     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG                                                    \
+         ? offsetof(struct submit_values, flagged[JOB_OPTION_##key])                               \
+         : offsetof(struct submit_values, asked[JOB_OPTION_##key]),                                \
+     0,                                                                                            \
+     0},
+
+/* Checks each of the job's options by itself. Returns 0 or the exit status. */
+int submit_check_options(const struct cli *cli, const char *command, const struct submit_values *v);
 /* Returns a job with these options, which have been checked and are borrowed. */
 struct new_job submit_job(const struct submit_values *v, const char *kind);
 /* Whether the keys of a file's lines are derived from their content. */

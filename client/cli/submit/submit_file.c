@@ -234,20 +234,19 @@ static int take_line(struct bulk *b, struct slice text)
 /* Refuses a file as a whole if it cannot have one job per line. Returns 0 or the exit status. */
 static int check_begin(struct bulk *b, const char *kind)
 {
-    char why[FORMAT_HINT_BYTES], again[RERUN_HINT_BYTES] = "";
-    bool no_kind, other = false;
+    char word[SHELL_WORD_BYTES];
+    const char *file = b->values->file, *name = strcmp(file, "-") == 0 ? "standard input" : file;
     struct slice begin;
     int error = lines_ahead(&b->lines, &begin);
     if (error == MUSTER_EINVAL)
-        (void)snprintf(why, sizeof why, "is %s", b->lines.other);
-    else if (error || !(other = format_hint(begin, b->values->file, &no_kind, why)))
-        return 0; /* reading on will report the error */
-    if (other)
-        rerun_hint(b->cli, b->values->file, "-", kind || !no_kind ? NULL : "KIND", again);
-    bool input = strcmp(b->values->file, "-") == 0;
-    return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL), "%s %s%s%s",
-                          input ? "standard input" : b->values->file, why, other ? " | " : "",
-                          again);
+        return cli_error_code(b->cli, EXIT_JOBS, err_code(error), "%s is %s", name, b->lines.other);
+    const char *what = error ? NULL : format_hint(begin); /* reading on will report the error */
+    if (!what)
+        return 0;
+    return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
+                          "%s %s, but --file needs one job per line; for rows of data, add your "
+                          "options to: muster import %s --kind %s --each",
+                          name, what, shell_word(file, word), kind ? kind : "KIND");
 }
 
 /* Reads until the end or Ctrl-C, which looks like the end of a stream. */
@@ -364,7 +363,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
 {
     char word[SHELL_WORD_BYTES], again[RERUN_HINT_BYTES];
     bool input = strcmp(b->values->file, "-") == 0;
-    rerun_hint(b->cli, b->values->file, "-", NULL, again);
+    rerun_hint(b->cli, b->values->file, "-", again);
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else

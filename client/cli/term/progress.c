@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/term/table.h"
 
 #define BAR_WIDTH  30
 #define REDRAW_MS  100
 #define LINE_BYTES 512
+#define LEFT_BYTES 48
 #define CLEAR_LINE "\r\033[K"
 
 void progress_begin(struct progress *p, bool wanted, uint64_t total, uint64_t now_ms)
@@ -40,10 +42,25 @@ void progress_line(struct progress *p, const char *text, uint64_t now_ms)
     (void)fflush(stderr);
 }
 
+/* The first second says too little about the speed. */
+static void put_left(double seconds, double part, char text[LEFT_BYTES])
+{
+    char duration[32];
+    *text = '\0';
+    if (seconds < 1 || part <= 0 || part >= 1)
+        return;
+    double left = seconds * (1 - part) / part + 0.5;
+    if (left < 59)
+        (void)snprintf(duration, sizeof duration, "%.0fs", left);
+    else
+        table_duration(duration, sizeof duration, left * 1000);
+    (void)snprintf(text, LEFT_BYTES, ", about %s left", duration);
+}
+
 void progress_show(struct progress *p, uint64_t done, uint64_t count, const char *what,
                    uint64_t now_ms)
 {
-    char text[160], bar[BAR_WIDTH + 1];
+    char text[160], bar[BAR_WIDTH + 1], left[LEFT_BYTES];
     if (!p->shown || now_ms - p->drawn_ms < REDRAW_MS)
         return;
     double seconds = (double)(now_ms - p->begun_ms) / 1000;
@@ -56,8 +73,9 @@ void progress_show(struct progress *p, uint64_t done, uint64_t count, const char
         memset(bar, '.', BAR_WIDTH);
         memset(bar, '#', full);
         bar[BAR_WIDTH] = '\0';
-        (void)snprintf(text, sizeof text, "[%s] %3.0f %%  %" PRIu64 " %s, %.0f/s", bar, part * 100,
-                       count, what, rate);
+        put_left(seconds, part, left);
+        (void)snprintf(text, sizeof text, "[%s] %3.0f %%  %" PRIu64 " %s%s, %.0f/s", bar,
+                       part * 100, count, what, left, rate);
     }
     progress_line(p, text, now_ms);
 }

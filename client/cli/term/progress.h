@@ -13,7 +13,8 @@ struct progress {
 };
 
 void progress_begin(struct progress *p, bool wanted, uint64_t total, uint64_t now_ms);
-/* Draws it, at most ten times per second: done of total, and a count with its rate. */
+/* Draws it, at most ten times per second: done of total, the time left, and a count with its
+ * rate. */
 void progress_show(struct progress *p, uint64_t done, uint64_t count, const char *what,
                    uint64_t now_ms);
 /* Draws any text, cut to the width of the terminal. */

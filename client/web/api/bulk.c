@@ -23,6 +23,7 @@
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/text/encoding_detect.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
@@ -358,10 +359,23 @@ static void finish(struct bulk *b)
     http_stream(b->request, "application/x-ndjson", fill);
 }
 
+/* Refuses a body as a whole if it cannot have one job per line. */
+static bool refuse_format(struct request *r, struct slice begin)
+{
+    const char *other = encoding_begin(&begin), *what = other ? NULL : format_hint(begin);
+    if (other)
+        problem(r, MUSTER_EINVAL, "the body is %s", other);
+    else if (what)
+        problem(r, MUSTER_EINVAL,
+                "the body %s, but this call needs one job per line; for rows of data, use: muster "
+                "import FILE --kind KIND --each",
+                what);
+    return other || what;
+}
+
 static size_t on_body(struct request *r, struct slice part)
 {
     struct bulk *b = r->state;
-    char why[FORMAT_HINT_BYTES];
     b->complete = part.len == 0;
     if (waits_for_room(b))
         return 0;
@@ -370,10 +384,8 @@ static size_t on_body(struct request *r, struct slice part)
         finish(b);
         return 0;
     }
-    if (!b->number && !b->line.len && !b->long_line && format_hint_of_body(part, why)) {
-        problem(r, MUSTER_EINVAL, "%s", why);
+    if (!b->number && !b->line.len && !b->long_line && refuse_format(r, part))
         return part.len;
-    }
     return take_lines(b, part);
 }
 

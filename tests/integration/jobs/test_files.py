@@ -61,15 +61,15 @@ class Encodings(Files):
 
 class Forms(Files):
     def test_arrays(self):
-        """Refused once, with the command that makes lines of it."""
+        """Refused once, with the command that reads it."""
         for indent in (None, 2):
             path = self.write(json.dumps(ROWS * 500, indent=indent))
             told = self.muster("submit", "--file", path, status=1)
             self.assertEqual((told.err.count("\n"), told.out), (1, ""))
-            self.assertIn(f"jq -c '.[]' {path} | {self.typed('submit --file -')}\n", told.err)
+            self.assertIn(f": muster import {path} --kind KIND --each\n", told.err)
         path = path.rename(path.with_name("Ann's rows.json"))
         told = self.muster("submit", "--file", path, status=1)
-        self.assertIn(str(path), shlex.split(told.err.partition("convert it with: ")[2]))
+        self.assertIn(str(path), shlex.split(told.err.partition("options to: ")[2]))
         told = self.muster("--json", "submit", "--file", path, status=1)
         self.assertEqual(told.json(), {"submitted": 0, "duplicates": 0, "refused": 0})
         self.assertEqual(told.error()["code"], "invalid")
@@ -86,21 +86,9 @@ class Forms(Files):
                 before = len(self.args())
                 told = self.muster("submit", "--file", self.write(text, "my rows"), status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
-                self.paste(told.err.partition("convert it with: ")[2].replace("KIND", "work"))
+                hint = told.err.partition("options to: muster ")[2].replace("KIND", "work")
+                self.paste(self.typed(hint.strip() + " --again"))
                 self.assertEqual(self.args()[before:], rows)
-
-    def test_the_same_options(self):
-        """What is told to type has all that was typed, so the jobs get into the same queue."""
-        self.write("to,name\nann,A\n", "a.csv")
-        for words in (["work", "--queue", "mail", "--file", "a.csv", "--run-timeout=7s"],
-                      ["--file=a.csv", "--queue=mail", "--run-timeout", "7s"]):
-            told = self.muster("submit", *words, status=1)
-            self.paste(told.err.partition("convert it with: ")[2].replace("KIND", "work"))
-            job = self.show(self.json("list", "--newest", "--limit", "1")[0]["id"])
-            self.assertEqual((job["kind"], job["queue"], job["run_timeout"], job["args"]),
-                             ("work", "mail", "7s", {"to": "ann", "name": "A"}))
-        told = self.muster("submit", "--file", "a.csv", *["--queue", "mail"] * 200, status=1)
-        self.assertIn(" | muster submit KIND --file -, with your other options\n", told.err)
 
     def test_a_file_for_a_kind(self):
         """It is a kind all the same; handlers have the names of kinds, too."""
@@ -124,7 +112,8 @@ class Forms(Files):
         path = self.write(lines([{"to": n} for n in range(11000)]))
         told = self.muster("submit", "work", "--file", path, status=1)
         self.assertEqual(told.out, "0 submitted, 0 duplicates, 11000 refused\n")
-        self.assertIn('line 1: unknown key "to"; put the job\'s data under args: '
+        self.assertIn('line 1: unknown key "to"; use muster import, or put the job\'s data '
+                      'under args: '
                       '{"args":{"to":0}}\n', told.err)
         self.assertTrue(told.err.endswith("muster: 10980 more lines were refused\n"), told.err)
         told = self.muster("--json", "submit", "work", "--file", path, status=1)

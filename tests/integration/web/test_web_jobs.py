@@ -160,13 +160,11 @@ class Bulk(WebCase):
         self.assertEqual(self.bulk(""), [])
 
     def test_other_forms(self):
-        """What is no job a line is refused as a whole, with what makes lines of it."""
+        """What is no job a line is refused as a whole, with the command that reads it."""
         rows = "to,name\n" + "ann,Ann\n" * 30_000
         for text, *words in (
-                ('[{"kind":"none"},\n{"kind":"none"}]', "is a JSON array", "jq -c '.[]'"),
-                ('[{"to":"ann"}]', """jq -c '.[] | {"kind":"KIND",args: .}'"""),
-                ('{\n  "kind": "none"\n}\n', "span several lines", "jq -c ."),
-                (rows, "is CSV", 'json.dumps({"kind":"KIND","args":r})')):
+                ('[{"kind":"none"},\n{"kind":"none"}]', "is a JSON array", "muster import"),
+                ('{\n  "kind": "none"\n}\n', "span several lines"), (rows, "is CSV")):
             with self.subTest(text=text[:40]):
                 self.refused(self.ask("POST", "/v1/jobs/bulk", text), 400, "invalid", *words)
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])

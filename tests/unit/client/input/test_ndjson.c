@@ -177,13 +177,15 @@ static void test_plain_rows(void **state)
         const char *text, *why;
     } rows[] = {
         {"{\"id\":1,\"to\":\"ann\"}",
-         "unknown key \"id\"; put the job's data under args: {\"args\":{\"id\":1,\"to\":\"ann\"}}"},
+         "unknown key \"id\"; use muster import, or put the job's data under args: "
+         "{\"args\":{\"id\":1,\"to\":\"ann\"}}"},
         {"{\"kind\":\"k\",\"queue\":\"q\",\"priority\":\"high\",\"to\":19.99}",
-         "unknown key \"to\"; put the job's data under args: "
+         "unknown key \"to\"; use muster import, or put the job's data under args: "
          "{\"kind\":\"k\",\"queue\":\"q\",\"args\":{\"priority\":\"high\",\"to\":19.99}}"},
         {"{\"args\":{},\"id\":1}", "unknown key \"id\""},
-        {"{\"name\":\"Ann\"}", "unknown key \"name\"; put the job's data under args: "
-                               "{\"args\":{\"name\":\"Ann\"}}"},
+        {"{\"name\":\"Ann\"}",
+         "unknown key \"name\"; use muster import, or put the job's data under args: "
+         "{\"args\":{\"name\":\"Ann\"}}"},
         {"{\"dealy\":\"1s\"}", "unknown key \"dealy\"; did you mean \"delay\"?"},
         {"{\"priority\":10}", "priority: \"10\" is not a number from 0 to 9"},
     };
@@ -200,43 +202,25 @@ static void test_plain_rows(void **state)
 static void test_files_that_are_no_lines(void **state)
 {
     (void)state;
-    static const struct {
-        const char *begin, *file;
-        bool no_kind;
-        const char *why; /* its end; NULL: lines */
-    } rows[] = {
-        {"[{\"kind\":\"a\"}]", "a.json", false, "jq -c '.[]' a.json"},
-        {"\n [\r\n  {", "-", false, "convert it with: jq -c '.[]'"},
-        {"[]\n", "my jobs", false, "jq -c '.[]' 'my jobs'"},
-        {"{\r\n  \"kind\"", "a", false, "jq -c . a"},
-        {"[{\"to\":\"ann\"}]", "a", true, "jq -c '.[] | {args: .}' a"},
-        {"[{\"args\":{}}]", "a", true, "jq -c '.[]' a"},
-        {"{\n  \"to\": 1\n}\n", "a", true, "jq -c '{args: .}' a"},
-        {"{\"kind\":\"a\"},\r\n\n{\"kind\":\"b\"}", "a", false, "sed 's/,[[:space:]]*$//' a"},
-        {"{\"kind\":\"a\"},\n{\"kind\":\"b\"}\n{\"kind\":\"c\"}", "a", false, NULL},
-        {"{\"args\":{\"a\":1},\n\"kind\":\"b\"}", "a", false, NULL},
-        {"to,name\nann,\"A, B\"\n", "a", true, "],sep=\"\\n\")' < a"},
-        {"to;name, first\nann;A\n", "-", true, "delimiter=\";\")],sep=\"\\n\")'"},
-        {"to\tname\nann\tA\n", "a", true, "delimiter=\"\\t\")],sep=\"\\n\")' < a"},
-        {"jobs, of today\n{\"kind\":\"a\"}\n", "a", false, NULL},
-        {"name\nann\n\nbob\n", "a", true,
-         "is plain text, but --file needs one job per line; "
-         "convert it with: jq -Rc '{args: .}' a"},
-        {"a,b", "a", false, NULL},
-        {"ann\n{\"kind\":\"a\"}\n", "a", false, NULL},
-        {"[1]\n{}", "a", false, NULL},
-        {"{\"kind\":", "a", false, NULL},
-        {"", "a", false, NULL},
+    static const char *const rows[][2] = {
+        {"[{\"kind\":\"a\"}]", "is a JSON array"},
+        {"\n [\r\n  {", "is a JSON array"},
+        {"[]\n", "is a JSON array"},
+        {"{\r\n  \"kind\"", "has JSON objects that span several lines"},
+        {"{\"kind\":\"a\"},\r\n\n{\"kind\":\"b\"}", "has a comma after each object"},
+        {"{\"kind\":\"a\"},\n{\"kind\":\"b\"}\n{\"kind\":\"c\"}", ""},
+        {"{\"args\":{\"a\":1},\n\"kind\":\"b\"}", ""},
+        {"\"to\",name\nann,\"A, B\"\n", "is CSV or plain text"},
+        {"name\nann\n\nbob\n", "is CSV or plain text"},
+        {"jobs, of today\n{\"kind\":\"a\"}\n", ""},
+        {"a,b", ""},
+        {"[1]\n{}", ""},
+        {"{\"kind\":", ""},
+        {"", ""},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[FORMAT_HINT_BYTES] = "";
-        const char *end = rows[i].why ? rows[i].why : "";
-        bool no_kind, found = format_hint(slice_str(rows[i].begin), rows[i].file, &no_kind, text);
-        assert_int_equal(found, rows[i].why != NULL);
-        if (found)
-            assert_int_equal(no_kind, rows[i].no_kind);
-        if (strlen(text) < strlen(end) || strcmp(text + strlen(text) - strlen(end), end) != 0)
-            fail_msg("%s: %s", rows[i].begin, text);
+        const char *what = format_hint(slice_str(rows[i][0]));
+        assert_string_equal(what ? what : "", rows[i][1]);
     }
 }
 

@@ -1,0 +1,217 @@
+/* cmd_import.c: import: its options, the order of its steps, and the summary. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/import/import.h"
+#include "client/cli/jobs/batch_wait.h"
+
+#define NAME_PART_BYTES 48 /* of kind and file in the name of a batch */
+
+#define ROW(name, kind, argument, help, field, ...)                                                \
+    {                                                                                              \
+        name, kind, argument, help, offsetof(struct import_values, field), __VA_ARGS__             \
+    }
+
+static const struct option_row rows[] = {
+    ROW("kind", OPTION_NAME, "KIND", "the kind of the jobs", kind, 0, 0),
+    ROW("rows", OPTION_COUNT, "N", "rows in a job, at most (1000)", rows, 1, UINT32_MAX),
+    ROW("each", OPTION_FLAG, NULL, "a job for each row, with that row as its args", each, 0, 0),
+    ROW("then", OPTION_NAME, "KIND", "a job that runs when all have completed", submit.then, 0, 0),
+    ROW("wait", OPTION_FLAG, NULL, "wait for the jobs, and collect the rows that they reject",
+        submit.wait, 0, 0),
+    ROW("again", OPTION_FLAG, NULL, "repeat an import under a new name", again, 0, 0),
+    ROW("dry-run", OPTION_FLAG, NULL, "print the jobs instead; needs no broker", dry_run, 0, 0),
+    ROW("max-rejected", OPTION_COUNT, "N", "set up to N bad rows aside instead of stopping (0)",
+        max_rejected, 0, UINT64_MAX),
+    ROW("rejected", OPTION_TEXT, "FILE", "where they go (the input's name with .rejected.csv)",
+        rejected, 0, 0),
+    ROW("delimiter", OPTION_TEXT, "CHARACTER", "what separates the columns; tab for a tab",
+        delimiter, 0, 0),
+    ROW("encoding", OPTION_TEXT, "ENCODING", "such as WINDOWS-1252 (UTF-8)", encoding, 0, 0),
+    ROW("skip", OPTION_COUNT, "N", "how many lines precede the header", skip, 0, UINT32_MAX),
+    ROW("columns", OPTION_TEXT, "COLUMN,...", "the names, for a file without a header", columns, 0,
+        0),
+#define JOB_OPTION SUBMIT_OPTION_ROW
+#include "proto/model/job_options.def"
+    {0},
+};
+
+/* Returns 0 if it is none. */
+static char delimiter_of(const char *text)
+{
+    if (strcasecmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
+        return '\t';
+    bool good = strlen(text) == 1 && (uint8_t)*text < 0x80 && !strchr("\"\r\n", *text);
+    return good ? *text : '\0';
+}
+
+static int check_values(struct import *im)
+{
+    const struct import_values *v = im->values;
+    char why[JOB_OPTIONS_CONFLICT_SIZE];
+    const char *wrong = !v->kind                       ? "import needs --kind KIND"
+                        : v->each && v->rows.given     ? "--each cannot be combined with --rows"
+                        : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
+                        : v->delimiter && !delimiter_of(v->delimiter)
+                            ? "--delimiter is one ASCII character other than a quote, or tab"
+                        : v->submit.asked[JOB_OPTION_idempotency_key]
+                            ? "import needs no --idempotency-key: its batch knows which jobs it has"
+                            : NULL;
+    if (wrong)
+        return cli_usage(im->cli, "import", "%s", wrong);
+    struct submit_values member = v->submit;
+    if (!member.asked[JOB_OPTION_batch])
+        member.asked[JOB_OPTION_batch] = "unnamed";
+    int status = submit_check_options(im->cli, "import", &member);
+    if (status)
+        return status;
+    im->job = submit_job(&member, v->kind);
+    im->reading =
+        (struct rows_options){.encoding = v->encoding,
+                              .columns = v->columns,
+                              .delimiter = v->delimiter ? delimiter_of(v->delimiter) : '\0',
+                              .skips = v->skip.given,
+                              .skip = v->skip.value};
+    return job_options_agree(&im->job.options, true, why) ? cli_usage(im->cli, "import", "%s", why)
+                                                          : 0;
+}
+
+static void name_batch(struct import *im, const char *path)
+{
+    char file[NAME_PART_BYTES + 1];
+    const char *slash = strrchr(path, '/'), *asked = im->values->submit.asked[JOB_OPTION_batch];
+    (void)snprintf(file, sizeof file, "%s", slash ? slash + 1 : path);
+    for (char *at = file; *at; at++)
+        if (!name_valid(slice_of((char[]){'a', *at}, 2)))
+            *at = '_';
+    if (asked)
+        (void)snprintf(im->batch, sizeof im->batch, "%s", asked);
+    else
+        (void)snprintf(im->batch, sizeof im->batch, "%.*s/%s/%012" PRIx64, NAME_PART_BYTES,
+                       im->job.kind, file, im->content >> 16);
+}
+
+/* Slices are cut to the broker's limit. */
+static int ask_limit(struct import *im)
+{
+    struct muster_broker_info broker;
+    int status = cli_open(im->cli);
+    if (status)
+        return status;
+    int error = muster_client_ready(im->cli->client, cli_timeout_ms(im->cli), &broker);
+    if (error)
+        return cli_reply_error(im->cli, error, NULL, "");
+    im->max_payload = broker.max_payload;
+    return 0;
+}
+
+static const char *plural(uint64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* With --dry-run, standard output has only the jobs. */
+static void tell_sum(const struct import *im)
+{
+    FILE *out = im->values->dry_run ? stderr : stdout;
+    if (im->cli->json) {
+        cli_print_tree(out,
+                       json_pack("{sIsIsIsIss?}", "rows", (json_int_t)im->rows, "jobs",
+                                 (json_int_t)im->jobs, "duplicates", (json_int_t)im->duplicates,
+                                 "rejected", (json_int_t)im->rejected, "batch",
+                                 im->jobs ? im->batch : NULL));
+        return;
+    }
+    fprintf(out, "%" PRIu64 " row%s in %" PRIu64 " job%s", im->rows, plural(im->rows), im->jobs,
+            plural(im->jobs));
+    if (im->duplicates)
+        fprintf(out, ", of which %" PRIu64 " had been submitted before", im->duplicates);
+    fprintf(out, "%s%s\n", im->jobs ? "; batch " : "", im->jobs ? im->batch : "");
+}
+
+static int submit_jobs(struct import *im)
+{
+    int status = im->values->dry_run ? import_print(im) : import_send(im);
+    if (!status && im->duplicates == im->jobs)
+        cli_remark(im->cli, "all of %s was imported before; --again repeats it", im->name);
+    return status;
+}
+
+static int import(struct import *im, int fd, const char *path)
+{
+    int status = im->values->dry_run ? 0 : ask_limit(im);
+    status = status ? status : import_read(im, fd);
+    if (status)
+        return status;
+    name_batch(im, path);
+    if (!im->jobs)
+        cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
+    else if ((status = submit_jobs(im)))
+        return status;
+    if (im->jobs && im->values->submit.wait) {
+        status = batch_wait(im->cli, im->batch);
+        int collected = status == EXIT_DONE || status == EXIT_JOBS ? import_reject_results(im) : 0;
+        status = status ? status : collected;
+    }
+    tell_sum(im);
+    return status;
+}
+
+static bool is_same_file(int fd, const char *path)
+{
+    struct stat a, b;
+    return !fstat(fd, &a) && !stat(path, &b) && a.st_dev == b.st_dev && a.st_ino == b.st_ino &&
+           S_ISREG(a.st_mode);
+}
+
+static int run_import(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)count;
+    const struct import_values *v = values;
+    bool input = strcmp(args[0], "-") == 0;
+    const char *path = input ? "stdin" : args[0];
+    struct import im = {.cli = cli,
+                        .values = v,
+                        .name = input ? "standard input" : path,
+                        .max_payload = MAX_PAYLOAD_DEFAULT};
+    int status = check_values(&im);
+    if (status)
+        return status;
+    int fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return cli_usage(cli, "import", "cannot read %s: %s", im.name, strerror(errno));
+    (void)snprintf(im.rejected_path, sizeof im.rejected_path, "%s%s",
+                   v->rejected ? v->rejected : path, v->rejected ? "" : ".rejected.csv");
+    status = is_same_file(fd, im.rejected_path)
+                 ? cli_usage(cli, "import", "--rejected would overwrite the input")
+                 : import(&im, fd, path);
+    (void)close(fd);
+    spool_close(&im.args);
+    spool_close(&im.texts);
+    int closed = import_rejected_end(&im);
+    if (im.rejected && !closed)
+        cli_remark(cli, "%" PRIu64 " rejected row%s: see %s", im.rejected, plural(im.rejected),
+                   im.rejected_path);
+    return status ? status : closed;
+}
+
+const struct cli_command cmd_import = {
+    .rows = rows,
+    .values_size = sizeof(struct import_values),
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_import,
+    .surplus = "import takes one FILE, and the kind as --kind KIND",
+    .details =
+        "FILE is CSV, TSV, NDJSON or a JSON array, also gzipped; - is standard input. A job has a\n"
+        "slice of the rows as its args, {\"rows\": [...], \"line\": N}, and all jobs are one "
+        "batch.\n"
+        "The whole file is checked first. The same command again adds what is missing, and "
+        "nothing\n"
+        "twice, for as long as the batch is kept.",
+};

@@ -1,0 +1,58 @@
+/* import.h: the steps of `muster import`. The input is read once, into a spool of jobs; so nothing
+ * is submitted before all is checked, and what is submitted is what was checked. Each step returns
+ * 0, or the exit status after printing the error. */
+#ifndef CLIENT_CLI_IMPORT_IMPORT_H
+#define CLIENT_CLI_IMPORT_IMPORT_H
+
+#include <limits.h>
+
+#include "client/cli/import/spool.h"
+#include "client/cli/submit/submit.h"
+#include "client/cli/term/progress.h"
+#include "client/input/rows.h"
+
+struct import_values {
+    struct submit_values submit; /* first, since the rows of its options have their offsets */
+    const char *kind, *delimiter, *encoding, *columns, *rejected;
+    struct option_number rows, skip, max_rejected;
+    bool each, again, dry_run;
+};
+
+struct import {
+    struct cli *cli;
+    const struct import_values *values;
+    const char *name; /* of the input, for messages */
+    uint32_t max_payload;
+    struct rows_options reading;
+    struct progress progress;
+    struct new_job job; /* what all jobs have in common */
+    char batch[NAME_MAX_BYTES + 1];
+
+    struct spool args;  /* of each job */
+    struct spool texts; /* with --wait: each row's line and text, by the line that handlers see */
+    uint64_t rows, jobs, duplicates, rejected;
+    uint64_t content; /* hash of the rows */
+    uint64_t source;  /* of those, the kind, the queue and the slicing */
+
+    char rejected_path[PATH_MAX];
+    FILE *rejected_file; /* from the first rejected row on */
+};
+
+/* slices.c: checks the input, fills the spools, and sets the counts and hashes. */
+int import_read(struct import *im, int fd);
+/* Reports errno of a spool. */
+int import_spool_error(const struct import *im);
+
+/* sending.c: submits what the batch lacks. With --again, it may change the batch's name. */
+int import_send(struct import *im);
+/* Prints the jobs instead. */
+int import_print(struct import *im);
+
+/* rejected.c: adds a row to the file of rejected ones; line 0 is unknown. */
+int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text);
+/* Adds those that the handlers' results name. */
+int import_reject_results(struct import *im);
+/* Closes that file. */
+int import_rejected_end(struct import *im);
+
+#endif

@@ -1,0 +1,122 @@
+/* rejected.c: the file of rejected rows: CSV with the columns line, error and row. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "client/cli/import/import.h"
+#include "client/lib/reply_fields.h"
+
+#define RESULTS_PER_PAGE 1000
+
+static int refuse_file(struct import *im)
+{
+    progress_clear(&im->progress);
+    return cli_error(im->cli, MUSTER_EIO, "cannot write %s: %s; --rejected names another file",
+                     im->rejected_path, strerror(errno));
+}
+
+/* Spreadsheets take a cell for a formula by its first character, but not after an apostrophe. */
+static void put_cell(FILE *out, char delimiter, struct slice text)
+{
+    size_t first = 0;
+    while (first < text.len && text.data[first] <= ' ')
+        first++;
+    bool formula = first < text.len && strchr("=+-@", text.data[first]);
+    fprintf(out, "%c\"%s", delimiter, formula ? "'" : "");
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '"')
+            fputc('"', out);
+        fputc(text.data[i], out);
+    }
+    fputc('"', out);
+}
+
+/* It has a byte-order mark, and semicolons if the input has, for the spreadsheet that made that. */
+int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text)
+{
+    char delimiter = im->reading.delimiter == ';' ? ';' : ',';
+    if (!im->rejected_file) {
+        im->rejected_file = fopen(im->rejected_path, "we");
+        if (!im->rejected_file)
+            return refuse_file(im);
+        fprintf(im->rejected_file, "\xef\xbb\xbfline%cerror%crow\n", delimiter, delimiter);
+    }
+    if (line)
+        fprintf(im->rejected_file, "%" PRIu64, line);
+    put_cell(im->rejected_file, delimiter, reason);
+    put_cell(im->rejected_file, delimiter, text);
+    im->rejected++;
+    return fputc('\n', im->rejected_file) == EOF ? refuse_file(im) : 0;
+}
+
+int import_rejected_end(struct import *im)
+{
+    return im->rejected_file && fclose(im->rejected_file) ? refuse_file(im) : 0;
+}
+
+/* ---- what handlers reject ---- */
+
+struct rejection {
+    uint64_t line;
+    struct slice error;
+};
+
+static int by_line(const void *a, const void *b)
+{
+    const struct rejection *x = a, *y = b;
+    return (x->line > y->line) - (x->line < y->line);
+}
+
+/* `at` is the key of the text that was read last. Lines rise, unless a handler miscounts. */
+static int reject_one(struct import *im, const struct rejection *one, uint64_t *at)
+{
+    if (im->texts.file && (!*at || one->line < *at)) {
+        if (!spool_rewind(&im->texts))
+            return import_spool_error(im);
+        *at = 0;
+    }
+    while (im->texts.file && *at < one->line && spool_get(&im->texts, at))
+        ;
+    struct slice text = buf_slice(&im->texts.bytes);
+    if (!one->line || *at != one->line || !text.len)
+        return import_reject(im, one->line, one->error, SLICE_EMPTY);
+    uint64_t line = slice_u64_at(text, 0);
+    slice_skip(&text, sizeof line);
+    return import_reject(im, line, one->error, text);
+}
+
+static int reject_result(struct import *im, struct slice result, uint64_t *at)
+{
+    struct field_list list = field_entries_of(field_value(result, "rejected"));
+    struct rejection *all = calloc((size_t)list.count + 1, sizeof *all);
+    struct slice entry;
+    size_t count = 0;
+    if (!all)
+        return cli_error(im->cli, MUSTER_ENOMEM, "out of memory");
+    while (field_list_next(&list, &entry))
+        all[count++] = (struct rejection){field_number(entry, "line"), field_text(entry, "error")};
+    qsort(all, count, sizeof *all, by_line);
+    int status = 0;
+    for (size_t i = 0; i < count && !status; i++)
+        status = reject_one(im, &all[i], at);
+    free(all);
+    return status;
+}
+
+int import_reject_results(struct import *im)
+{
+    uint64_t after = 0, at = 0;
+    int status = 0;
+    for (bool more = true; more && !status;) {
+        muster_reply_t *reply;
+        struct slice entry;
+        int error = muster_batch_results(im->cli->client, im->batch, after, RESULTS_PER_PAGE,
+                                         cli_timeout_ms(im->cli), &reply);
+        status = error ? cli_reply_error(im->cli, error, reply, "") : 0;
+        for (struct field_list list = field_list_of(reply);
+             !status && field_list_next(&list, &entry);)
+            status = reject_result(im, field_value(entry, "result"), &at);
+        more = muster_reply_more(reply, &after);
+        muster_reply_destroy(&reply);
+    }
+    return status;
+}

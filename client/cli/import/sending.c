@@ -1,0 +1,238 @@
+/* sending.c: submits the spooled jobs. Each has its position in the source, and the batch counts
+ * them, so the broker takes none twice, whoever else imports the same at the same time. */
+#include <inttypes.h>
+#include <stdatomic.h>
+
+#include "client/cli/import/import.h"
+#include "client/cli/interrupt.h"
+#include "client/lib/client.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/os/clock.h"
+#include "proto/wire/map_writer.h"
+
+#define LOOK_AGAIN_MS 100
+#define JOBS_PER_LOOK 64
+
+/* Written on the client's thread. It outlives the callbacks, which end with the client in main. */
+static struct {
+    _Atomic uint64_t answered, duplicates;
+    _Atomic int error; /* the first; set after its text */
+    char text[512];
+} acks;
+
+struct sender {
+    struct import *im;
+    uint64_t had;                   /* jobs that the batch had before */
+    uint64_t answered, answered_ms; /* when that count last changed */
+};
+
+/* ---- which batch ---- */
+
+struct known {
+    bool exists, same, closed;
+    uint64_t position;
+};
+
+static int look_up(const struct import *im, struct known *ret)
+{
+    char source[17];
+    muster_reply_t *reply;
+    const struct muster_batch_filter filter = {.name = im->batch};
+    int error = muster_batches(im->cli->client, &filter, cli_timeout_ms(im->cli), &reply);
+    int status =
+        error && error != MUSTER_ENOTFOUND ? cli_reply_error(im->cli, error, reply, "") : 0;
+    struct slice batch = field_first(reply);
+    (void)snprintf(source, sizeof source, "%016" PRIx64, im->source);
+    *ret = (struct known){.exists = !error,
+                          .same = slice_is(field_text(batch, "source"), source),
+                          .closed = field_text(batch, "sealed_at").len > 0,
+                          .position = field_number(batch, "position")};
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* --again takes the first of NAME, NAME/2 and so on that is new, or that it left unfinished. */
+static int find_batch(struct import *im, uint64_t *ret_had)
+{
+    char first[sizeof im->batch];
+    struct known batch;
+    memcpy(first, im->batch, sizeof first);
+    int status = look_up(im, &batch);
+    for (unsigned n = 2;
+         !status && im->values->again && batch.exists && (!batch.same || batch.closed); n++) {
+        (void)snprintf(im->batch, sizeof im->batch, "%.116s/%u", first, n);
+        status = look_up(im, &batch);
+    }
+    *ret_had = batch.position;
+    if (!status && batch.exists && !batch.same)
+        return cli_error(im->cli, MUSTER_EBATCH_CONFLICT,
+                         "batch %s was made from other rows, or with another kind, queue or size "
+                         "of slices; to import all of %s anyway, add --again or another --batch",
+                         im->batch, im->name);
+    if (!status && batch.closed && batch.position < im->jobs)
+        return cli_error(im->cli, MUSTER_EBATCH_ENDED,
+                         "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
+                         " jobs; to import all of %s anew, add --again",
+                         im->batch, batch.position, im->jobs, im->name);
+    return status;
+}
+
+/* ---- the jobs ---- */
+
+static struct new_job member_job(const struct import *im)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = im->job;
+    (void)!job_option_set(&job.options, JOB_OPTION_batch, im->batch, why);
+    if (!im->values->each || im->values->submit.wait)
+        (void)!job_option_set(&job.options, JOB_OPTION_keep_result, "true", why);
+    return job;
+}
+
+static struct new_job then_job(const struct import *im)
+{
+    char why[JOB_OPTION_WHY_SIZE];
+    struct new_job job = {.kind = im->values->submit.then, .options = job_options_unsaid};
+    job.options.values[JOB_OPTION_queue] = im->job.options.values[JOB_OPTION_queue];
+    (void)!job_option_set(&job.options, JOB_OPTION_after, im->batch, why);
+    return job;
+}
+
+static void on_ack(void *is_member, const struct muster_ack *ack)
+{
+    if (ack->error && !acks.error) {
+        (void)snprintf(acks.text, sizeof acks.text, "%s", ack->text);
+        acks.error = ack->error;
+    }
+    acks.duplicates += is_member && ack->duplicate;
+    acks.answered++;
+}
+
+static int give_up(struct import *im, int error, const char *why)
+{
+    progress_clear(&im->progress);
+    return cli_error(im->cli, error, "%s; repeat the command to add what batch %s lacks", why,
+                     im->batch);
+}
+
+/* Draws the bar. Fails after a refusal, or if nothing was acknowledged for --timeout. */
+static int look(struct sender *s)
+{
+    struct import *im = s->im;
+    struct muster_client_status status;
+    uint64_t now = clock_ms(), answered = acks.answered;
+    if (acks.error)
+        return give_up(im, acks.error, acks.text);
+    if (answered != s->answered)
+        s->answered_ms = now;
+    s->answered = answered;
+    double part = (double)(answered < im->progress.total ? answered : im->progress.total);
+    progress_show(&im->progress, answered, (uint64_t)(part / (double)im->jobs * (double)im->rows),
+                  "rows submitted", now);
+    if (now - s->answered_ms < cli_timeout_ms(im->cli))
+        return 0;
+    (void)muster_client_status(im->cli->client, &status);
+    if (!status.connected)
+        return give_up(im, MUSTER_ENOBROKER, "the broker no longer answers");
+    return status.error ? give_up(im, status.error, err_text(status.error))
+                        : give_up(im, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
+}
+
+static int send_job(struct sender *s, struct new_job *job)
+{
+    int error, status = job->source.position % JOBS_PER_LOOK ? 0 : look(s);
+    job->source.hash = s->im->source;
+    job->nonblocking = true;
+    job->on_ack = on_ack;
+    while (!status && (error = client_submit(s->im->cli->client, job))) {
+        if (error != MUSTER_EFULL)
+            return give_up(s->im, error, err_text(error));
+        (void)muster_client_await_room(s->im->cli->client, LOOK_AGAIN_MS);
+        status = look(s);
+    }
+    return status;
+}
+
+static int send_members(struct sender *s)
+{
+    struct import *im = s->im;
+    struct new_job job = member_job(im);
+    int status = 0;
+    job.user = im;
+    for (uint64_t n = 0; n < im->jobs && !status; n++) {
+        if (!spool_get(&im->args, &job.source.position))
+            return import_spool_error(im);
+        job.args = buf_slice(&im->args.bytes);
+        job.source.seal = n + 1 == im->jobs;
+        if (n < s->had) /* skipping is no silence of the broker */
+            s->answered_ms = clock_ms();
+        else
+            status = send_job(s, &job);
+    }
+    return status;
+}
+
+int import_send(struct import *im)
+{
+    struct sender s = {.im = im};
+    int status = find_batch(im, &s.had);
+    if (status)
+        return status;
+    uint64_t had = s.had < im->jobs ? s.had : im->jobs;
+    interrupt_say("repeat the command to add what is missing");
+    s.answered_ms = clock_ms();
+    progress_begin(&im->progress, true, im->jobs - had, s.answered_ms);
+    status = had < im->jobs ? send_members(&s) : 0;
+    if (!status && im->values->submit.then) {
+        struct new_job job = then_job(im);
+        job.source.position = im->jobs;
+        status = send_job(&s, &job);
+    }
+    for (bool done = false; !status && !done;) {
+        done = !muster_client_flush(im->cli->client, LOOK_AGAIN_MS, NULL);
+        status = look(&s);
+    }
+    progress_clear(&im->progress);
+    im->duplicates = had + acks.duplicates;
+    return status;
+}
+
+/* ---- --dry-run ---- */
+
+/* `v` has the options as they were typed. */
+static void print_job(const struct new_job *job, const struct submit_values *v, struct buf *line)
+{
+    buf_reset(line);
+    struct map_writer map = wire_map_begin(line);
+    put_cstr(&map, "kind", job->kind);
+    if (job->args.len)
+        put_value(&map, "args", job->args);
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
+        const struct job_value *value = &job->options.values[i];
+        const char *key = job_option_rows[i].key;
+        if (job_option_rows[i].kind == JOB_OPTION_IS_FLAG && value->number)
+            put_bool(&map, key, true);
+        else if (value->text || (v && v->asked[i]))
+            put_cstr(&map, key, value->text ? value->text : v->asked[i]);
+    }
+    wire_map_end(&map);
+    cli_print_json(buf_slice(line));
+}
+
+int import_print(struct import *im)
+{
+    struct new_job job = member_job(im);
+    struct buf line;
+    uint64_t printed = 0, position;
+    buf_init(&line, SIZE_MAX);
+    for (; !ferror(stdout) && spool_get(&im->args, &position); printed++) {
+        job.args = buf_slice(&im->args.bytes);
+        print_job(&job, &im->values->submit, &line);
+    }
+    if (im->values->submit.then && printed == im->jobs) {
+        job = then_job(im);
+        print_job(&job, NULL, &line);
+    }
+    buf_fini(&line);
+    return printed == im->jobs || ferror(stdout) ? 0 : import_spool_error(im);
+}

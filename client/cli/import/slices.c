@@ -1,0 +1,162 @@
+/* slices.c: makes the args of jobs from the rows of the input. */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/import/import.h"
+#include "proto/base/map.h"
+#include "proto/base/os/clock.h"
+#include "proto/wire/wire.h"
+
+#define ROWS_DEFAULT  1000
+#define SLICE_BYTES   32 /* of {"rows": [], "line": N} */
+#define ROWS_PER_LOOK 4096
+
+struct slicer {
+    struct import *im;
+    struct rows reader;
+    struct buf rows, args; /* of the current slice */
+    uint32_t count;
+    uint64_t line;
+};
+
+/* Brokers keep these hashes, so they never change. */
+static uint64_t hash_add(uint64_t hash, uint64_t more)
+{
+    uint8_t both[2 * sizeof hash];
+    column_put_u64(both, 0, hash);
+    column_put_u64(both, 1, more);
+    return hash_bytes(slice_of(both, sizeof both));
+}
+
+int import_spool_error(const struct import *im)
+{
+    return cli_error(im->cli, MUSTER_EIO,
+                     "cannot keep the jobs in %s: %s; TMPDIR names another place", spool_folder(),
+                     strerror(errno));
+}
+
+static bool end_slice(struct slicer *s)
+{
+    if (!s->count)
+        return true;
+    buf_reset(&s->args);
+    wire_map(&s->args, 2);
+    wire_cstr(&s->args, "rows");
+    wire_array(&s->args, s->count);
+    wire_raw(&s->args, buf_slice(&s->rows));
+    wire_cstr(&s->args, "line");
+    wire_uint(&s->args, s->line);
+    s->im->source = hash_add(hash_add(s->im->source, s->line), s->count);
+    s->count = 0;
+    s->rows.len = 0;
+    return !s->args.error && !s->rows.error &&
+           spool_put(&s->im->args, s->im->jobs++, buf_slice(&s->args));
+}
+
+/* A handler can only count from the slice's line. That finds the row again, with its real line. */
+static bool keep_text(struct slicer *s, const struct row *row)
+{
+    buf_reset(&s->args);
+    (void)buf_u64(&s->args, row->line);
+    return !buf_append(&s->args, row->text.data, row->text.len) &&
+           spool_put(&s->im->texts, s->line + s->count, buf_slice(&s->args));
+}
+
+static bool add_row(struct slicer *s, const struct row *row)
+{
+    struct import *im = s->im;
+    const struct option_number *asked = &im->values->rows;
+    im->rows++;
+    im->content = hash_add(im->content, hash_bytes(row->value));
+    if (im->values->each)
+        return spool_put(&im->args, im->jobs++, row->value);
+    bool full = s->count == (asked->given ? asked->value : ROWS_DEFAULT) ||
+                SLICE_BYTES + s->rows.len + row->value.len > im->max_payload / 2;
+    if (full && !end_slice(s))
+        return false;
+    if (!s->count)
+        s->line = row->line;
+    if (im->texts.file && !keep_text(s, row))
+        return false;
+    s->count++;
+    return !buf_append(&s->rows, row->value.data, row->value.len);
+}
+
+static int refuse_input(struct slicer *s, const char *before, const char *after)
+{
+    progress_clear(&s->im->progress);
+    return cli_error_code(s->im->cli, EXIT_JOBS, err_code(MUSTER_EINVAL), "%s: %s%s%s", s->im->name,
+                          before, s->reader.in.why, after);
+}
+
+static int reject_row(struct slicer *s, const struct row *row)
+{
+    char line[32], rest[160];
+    uint64_t allowed = s->im->values->max_rejected.value;
+    if (s->im->rejected < allowed)
+        return import_reject(s->im, row->line, slice_str(s->reader.in.why), row->text);
+    (void)snprintf(line, sizeof line, "line %" PRIu64 ": ", row->line);
+    (void)snprintf(rest, sizeof rest,
+                   allowed ? ". Nothing was submitted: there are more than %" PRIu64
+                             " bad rows (--max-rejected)"
+                           : ". Nothing was submitted; --max-rejected N sets bad rows aside",
+                   allowed);
+    return refuse_input(s, line, rest);
+}
+
+static int read_rows(struct slicer *s, int fd)
+{
+    struct import *im = s->im;
+    for (uint64_t count = 1;; count++) {
+        struct row row;
+        int status = 0, error = rows_next(&s->reader, &row);
+        if (error == MUSTER_ENOTFOUND)
+            return end_slice(s) ? 0 : import_spool_error(im);
+        if (error)
+            status = error == MUSTER_EINVAL ? reject_row(s, &row) : refuse_input(s, "", "");
+        else if (!add_row(s, &row))
+            status = import_spool_error(im);
+        if (status)
+            return status;
+        if (count % ROWS_PER_LOOK == 0)
+            progress_show(&im->progress, (uint64_t)lseek(fd, 0, SEEK_CUR), count, "rows checked",
+                          clock_ms());
+    }
+}
+
+static void say(void *user, const char *text)
+{
+    const struct import *im = user;
+    cli_remark(im->cli, "%s: %s", im->name, text);
+}
+
+int import_read(struct import *im, int fd)
+{
+    struct stat about;
+    struct slicer s = {.im = im};
+    if (!spool_open(&im->args) ||
+        (im->values->submit.wait && !im->values->each && !spool_open(&im->texts)))
+        return import_spool_error(im);
+    im->reading.max_bytes = im->max_payload > SLICE_BYTES ? im->max_payload - SLICE_BYTES : 1;
+    im->reading.say = say;
+    im->reading.user = im;
+    buf_init(&s.rows, SIZE_MAX);
+    buf_init(&s.args, SIZE_MAX);
+    bool sized = fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+    progress_begin(&im->progress, true, sized ? (uint64_t)about.st_size : 0, clock_ms());
+    int error = rows_open(&s.reader, fd, &im->reading);
+    im->reading.delimiter = s.reader.options.delimiter;
+    int status = error ? refuse_input(&s, "", "") : read_rows(&s, fd);
+    progress_clear(&im->progress);
+    rows_close(&s.reader);
+    buf_fini(&s.rows);
+    buf_fini(&s.args);
+
+    struct slice queue = job_option_text(&im->job.options, JOB_OPTION_queue);
+    im->source = hash_add(im->source, im->content);
+    im->source = hash_add(im->source, hash_bytes(slice_str(im->job.kind)));
+    im->source = hash_add(im->source, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
+    return status ? status : spool_rewind(&im->args) ? 0 : import_spool_error(im);
+}

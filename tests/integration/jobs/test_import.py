@@ -1,0 +1,132 @@
+"""muster import with real processes, and its example. MUSTER_KILLS sets the number of kills."""
+import csv
+import gzip
+import os
+import pathlib
+import random
+import shutil
+import time
+
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import bin_folder, wait_for
+
+KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
+EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/csv-import"
+IMPORT = ("import", "--kind", "work")
+
+
+def table(count: int) -> str:
+    return "n,name\n" + "".join(f"{n},user {n}\n" for n in range(count))
+
+
+class Import(Case):
+    settings = {"max-payload": "4KiB"}
+
+    def write(self, content: str | bytes, name: str = "a.csv") -> str:
+        data = content if isinstance(content, bytes) else content.encode()
+        (self.cluster.folder / name).write_bytes(data)
+        return name
+
+    def jobs(self, kind: str = "work") -> list[dict]:
+        return [job for job in self.cluster.client().all_jobs() if job["kind"] == kind]
+
+    def rejected(self, name: str, delimiter: str = ",") -> list[list[str]]:
+        with open(self.cluster.folder / name, encoding="utf-8-sig", newline="") as file:
+            return list(csv.reader(file, delimiter=delimiter))[1:]
+
+    def test_slices_and_repeats(self) -> None:
+        name = self.write(gzip.compress(table(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
+        words = (*IMPORT, name, "--priority=2", "--then=report")
+        first = self.json(*words)
+        batch = first["batch"]
+        self.assertRegex(batch, r"^work/J__rg_s_list.csv.gz/[0-9a-f]{12}$")
+        self.assertEqual(first, {"rows": 250, "jobs": 3, "duplicates": 0, "rejected": 0,
+                                 "batch": batch})
+        jobs = self.jobs()  # 1,000 rows would exceed half of max-payload
+        self.assertEqual([row for job in jobs for row in job["args"]["rows"]],
+                         [{"n": str(n), "name": f"user {n}"} for n in range(250)])
+        for job in jobs:
+            self.assertEqual((job["args"]["line"], job["priority"], job["batch"]),
+                             (int(job["args"]["rows"][0]["n"]) + 2, 2, batch))
+        self.assertIn("imported before; --again", self.muster(*words).err)
+        for other in (["--rows=7"], ["--queue=other"], ["--each"]):
+            self.assertEqual(self.muster("--json", *words, *other, status=5).error()["code"],
+                             "batch_conflict")
+        self.muster(*IMPORT, "-", "--batch", batch, stdin=table(251), status=5)
+        self.assertEqual((len(self.jobs()), len(self.jobs("report"))), (3, 1))
+        self.assertEqual(self.json(*words, "--again"), {**first, "batch": batch + "/2"})
+        self.assertEqual([job["after"] for job in self.jobs("report")], [[batch], [batch + "/2"]])
+
+    def test_bad_rows(self) -> None:
+        name = self.write(table(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
+        self.assertIn("a.csv: line 302: 1 field instead of 2",
+                      self.muster(*IMPORT, name, status=1).err)
+        self.assertIn("line 304", self.muster(*IMPORT, name, "--max-rejected=2", status=1).err)
+        self.muster(*IMPORT, name, "--max-rejected=3", "--rejected", name, status=2)
+        self.assertEqual(self.jobs(), [])
+        told = self.json(*IMPORT, name, "--max-rejected=3")
+        self.assertEqual((told["rows"], told["rejected"]), (300, 3))
+        self.assertEqual(self.rejected("a.csv.rejected.csv")[:2],
+                         [["302", "1 field instead of 2", "'=1+1"],
+                          ["303", "3 fields instead of 2", '1,"2","3"']])
+        self.assertEqual(self.json("batch", "show", told["batch"])["state"], "running")
+
+    def test_dry_run(self) -> None:
+        lines = self.muster(*IMPORT, "-", "--each", "--dry-run", "--then=report", "--delay=1h",
+                            "--batch=b", "--broker", f"ipc://{self.cluster.folder}/none",
+                            stdin='[{"a": 1}, {"a": [2]}]').out
+        self.assertEqual(self.json("submit", "--file", "-", stdin=lines)["submitted"], 3)
+        self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs()],
+                         [({"a": 1}, "scheduled", "b"), ({"a": [2]}, "scheduled", "b")])
+
+    def test_through_kills(self) -> None:
+        """Each round kills the import at some moment of its submitting, and the broker in some."""
+        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+        chance, rows, cut = random.Random(seed), 2000 * KILLS, 0
+        words = (*IMPORT, self.write(table(rows)), "--rows=3", "--batch=b", "--then=report")
+        client = self.cluster.client()
+
+        def position() -> int:
+            return sum(one["position"] for one in client.ask("BATCHES", name="b*")[0])
+        for _ in range(KILLS):
+            before, program = position(), self.cluster.start_muster("import", *words)
+            while position() == before and program.process.poll() is None:
+                pass
+            strike = time.monotonic() + chance.uniform(0, 0.002)
+            while time.monotonic() < strike:
+                pass
+            program.kill()
+            if chance.random() < 0.2:
+                self.cluster.restart_broker()
+                client = self.cluster.client()
+            cut += position() < rows / 3
+        self.assertGreater(cut, 0, f"seed {seed}")
+        self.assertGreater(self.json(*words)["duplicates"], 0)
+        self.assertEqual([int(row["n"]) for job in self.jobs() for row in job["args"]["rows"]],
+                         list(range(rows)), f"seed {seed}")
+        self.assertEqual(len(self.jobs("report")), 1)
+
+    def test_the_example(self) -> None:
+        folder = self.cluster.folder
+        shutil.copytree(EXAMPLE, folder, dirs_exist_ok=True)
+        users = (folder / "users.csv").read_text() + '"Two\nlines";two@example.org\n\nBob;-\n'
+        self.write(users.replace("Alan", "Al;an@example.org\nAlan"), "users.csv")
+        self.cluster.start_worker(
+            kinds={"user.import": f"cd {folder}; exec ./store.py",
+                   "report.send": f"cd {folder}; exec ./report.py"},
+            environment={"MUSTER_BROKER": self.cluster.endpoints["frontend"],
+                         "SENDMAIL": "cat >mail; mv mail report.txt",
+                         "PATH": f"{bin_folder()}:/usr/bin:/bin"})
+        told = self.json("import", "users.csv", "--kind=user.import", "--rows=4",
+                         "--then=report.send", "--wait")
+        self.assertEqual((told["rows"], told["jobs"], told["rejected"]), (8, 2, 2))
+        self.assertEqual(self.rejected("users.csv.rejected.csv", ";"),
+                         [["7", "not a mail address", "Alan Turing;alan.example.org"],
+                          ["11", "not a mail address", "Bob;-"]])
+        wait_for((folder / "report.txt").exists, "the report")
+        self.assertIn("added: 5\nduplicates: 1\nrejected: 2\n", (folder / "report.txt").read_text())
+
+
+if __name__ == "__main__":
+    main()
