@@ -41,6 +41,8 @@ def options():
                        help="compare muster's TypeScript library with BullMQ")
     group.add_argument("--flow", action="store_const", const="flow",
                        help="measure limits, groups and batches")
+    group.add_argument("--import", action="store_const", const="import", dest="imports",
+                       help="compare muster import with Miller; --jobs counts rows")
     parser.add_argument("--older", type=pathlib.Path, metavar="DIR",
                         help="with --flow: the programs of another build, to compare plain jobs")
     parser.add_argument("--json", action="store_true", help="print JSON")
@@ -48,7 +50,7 @@ def options():
                         help="where to put the data: not tmpfs (build)")
     parser.add_argument("--build", default="build", metavar="DIR", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    args.group = args.store or args.language or args.flow
+    args.group = args.store or args.language or args.flow or args.imports
     try:
         args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
     except ValueError as why:
@@ -122,7 +124,8 @@ def main():
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results), "results": results}
-    table = {"node": report.node_table, "flow": report.flow_table}.get(args.group, report.table)
+    table = {"node": report.node_table, "flow": report.flow_table,
+             "import": report.flow_table}.get(args.group, report.table)
     print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0
 

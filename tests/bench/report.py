@@ -11,7 +11,7 @@ import runs
 
 # of a result, by its unit
 KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes", "%": "percent", "slot": "slot",
-        "commits": "commits"}
+        "commits": "commits", "rows/s": "rows_per_s"}
 
 
 def output(*command):
@@ -153,7 +153,7 @@ def node_table(report):
 
 
 def flow_row(result):
-    [run] = [run for run in runs.FLOW_RUNS if run.name == result["name"]]
+    [run] = [run for run in runs.FLOW_RUNS + runs.IMPORT_RUNS if run.name == result["name"]]
     cells, figure = [run.name, run.batching, f"{result['jobs']:,}"], result.get(KEYS[run.unit])
     if not figure:
         return cells + ["failed" if "failed" in result else "left out", "", ""]

@@ -5,6 +5,7 @@ import json
 
 import commands
 import flow
+import imports
 import on_node
 import on_postgres
 import packages
@@ -159,8 +160,16 @@ FLOW_RUNS = (
     flow_run("disk" + OLDER, 1_000_000, "the same with the broker of --older", flow.disk,
              unit="MB"),
 )
-# by --store, --language or --flow
-GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS, "flow": FLOW_RUNS}
+IMPORT_RUNS = (
+    flow_run("import", 10_000_000, "muster import, until all is on disk", imports.convert, "mlr",
+             "rows/s", words=("--kind=x", "--timeout=1m")),
+    flow_run("import-dry", 10_000_000, "the same with --dry-run, to JSON", imports.convert, "mlr",
+             "rows/s", words=("--kind=x", "--dry-run")),
+    flow_run("mlr", 10_000_000, "Miller, to JSON", imports.convert, unit="rows/s"),
+)
+# by --store, --language, --flow or --import
+GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS, "flow": FLOW_RUNS,
+          "import": IMPORT_RUNS}
 
 
 def chosen(words, group=None):

@@ -105,6 +105,14 @@ class Smoke(unittest.TestCase):
         self.assertIn("plain-older left out", done.stdout)
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_import(self):
+        done = subprocess.run(
+            bench("--import", "--only", "import", "--jobs", "2000", "--rounds", "1",
+                  data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"import .* 2,000 .* rows/s")
+
     def test_an_interrupt_leaves_nothing_behind(self):
         process = subprocess.Popen(bench("--only", "limit-500", "--jobs", "100000000",
                                          data=self.data), stderr=subprocess.DEVNULL)

@@ -111,8 +111,11 @@ def commands(tree, page, program):
             yield Finding(page.path, heads[0][0], f"muster {name}: the usage is \"{usage}\" in "
                                                   f"{COMMANDS}, here \"{written}\"")
         own = {key: value for key, value in options_of(text).items() if key not in general}
-        yield from compare(page, heads[0][0], f"muster {name}", own,
-                           page.options(*(head for _, head in heads)))
+        listed = page.options(*(head for _, head in heads))
+        if name == "import":  # the page lists the job options once, for submit
+            shared = page.options(*(head for _, head in known["submit"]))
+            listed = {key: shared[key] for key in own.keys() & shared.keys()} | listed
+        yield from compare(page, heads[0][0], f"muster {name}", own, listed)
         yield from wide_lines(COMMANDS, f"muster {name}", text)
     named = {number for heads in known.values() for number, _ in heads}
     for number, text in page.headings:
