@@ -1,4 +1,4 @@
-/* test_verify_flow.c: each kind of damage to limits, groups and unique keys is found. */
+/* test_verify_flow.c: each kind of damage to limits, groups, unique keys and batches is found. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <stdio.h>
@@ -207,6 +207,44 @@ static void jobs_that_are_wrong(void **state)
     expect(fx, "its job has not ended");
 }
 
+static struct op *submit_to(struct fixture *fx, const char *batch, const char *after,
+                            uint32_t count)
+{
+    struct op *op = fx_submit(fx, 1, count, "job");
+    op->submit.spec->batch = slice_str(batch);
+    op->submit.spec->after = slice_str(after);
+    op->submit.spec->keep_result = *batch != 0;
+    return op;
+}
+
+/* Batch a has a member in each state, and b waits for it. Batch c is on the agenda. */
+static void each_row_of_batches_is_missed(void **state)
+{
+    static const enum table tables[] = {TABLE_BATCH, TABLE_UNFINISHED, TABLE_RESULT,
+                                        TABLE_LINE,  TABLE_TURN,       TABLE_STOPPING};
+    struct fixture *fx = *state;
+    struct key k;
+    fx_lane(fx, 1, "q", "k");
+    uint64_t id = submit_to(fx, "a", "", 4)->submit.first_id;
+    fx_end(fx, id, 1, JOB_COMPLETED);
+    struct end_row *cancel = fx_end(fx, id + ID_STEP, 1, JOB_CANCELLED);
+    cancel->by_hand = cancel->ran = true;
+    struct job_head parked = fx_failed_head(fx, id + 2 * ID_STEP, JOB_PARKED);
+    fx_update(fx, &parked);
+    fx_end(fx, submit_to(fx, "c", "", 1)->submit.first_id, 1, JOB_COMPLETED);
+    submit_to(fx, "b", "a", 2)->submit.spec->run_if = RUN_IF_ENDED;
+    fx_commit(fx);
+    fx_verify(fx);
+    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
+        assert_true(fx_rows(fx, tables[t]) > 0);
+        for (uint64_t n = 0; n < fx_rows(fx, tables[t]); n++) {
+            begin_at_row(fx, tables[t], n, &k);
+            assert_int_equal(row_del(fx->store, tables[t], key_slice(&k)), 0);
+            expect(fx, tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +252,8 @@ int main(void)
                                         fixture_down),
         cmocka_unit_test_setup_teardown(groups_that_are_wrong, fixture_memory, fixture_down),
         cmocka_unit_test_setup_teardown(jobs_that_are_wrong, fixture_memory, fixture_down),
+        cmocka_unit_test_setup_teardown(each_row_of_batches_is_missed, fixture_memory,
+                                        fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
