@@ -123,7 +123,7 @@ static int sweep_keys(struct store *s)
     if (!error)
         error = cursor_seek(&c, key_slice(&s->key_cursor));
     for (uint32_t n = 0; n < slice && !error; n++) {
-        bool over;
+        bool over = false;
         key_copy(&s->key_cursor, c.key);
         error = look_at_key(s, &c, &over);
         if (!error && over) {

@@ -176,7 +176,7 @@ static void gather(struct core *core, struct session *s, struct job *job)
     if (s->grant_count > 0 && s->grant_bytes + bytes > BATCH_BYTES_TARGET)
         flush(core, s);
     if (!s->grants)
-        s->grants = core_memory(core, 0, BATCH_JOBS_MAX * sizeof *s->grants);
+        s->grants = core_memory(core, 0, BATCH_JOBS_MAX * sizeof(struct job *));
     if (!s->grants)
         return;
     s->grants[s->grant_count++] = job;

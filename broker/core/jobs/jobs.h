@@ -72,7 +72,7 @@ bool job_move(const struct core *core, struct job *job, enum job_event event);
 /* Creates a job in PLACE_NONE, and takes a reference to `spec`. NULL when out of memory. */
 struct job *job_new(struct core *core, const struct job_head *head, struct job_spec *spec);
 /* The same, from its record in the store. */
-struct job *job_load(struct core *core, const struct job_head *head, const struct job_spec *spec);
+struct job *job_load(struct core *core, const struct job_head *head, const struct job_spec *like);
 struct job *job_find(const struct core *core, uint64_t id);
 /* Whether to ask the store about the job: it is not in memory (NULL), or leaves it as soon as its
  * end or parking is stored. */
