@@ -46,5 +46,20 @@ await browse(shop, async (page, more) => {
     await ask("wait for the report");
     await page.reload();
     await section("reports").getByText("2000 customers have spent ¥999,000").waitFor();
+
+    const upload = async rows => {
+        await page.getByLabel("CSV file").setInputFiles({ name: "new.csv", mimeType: "text/csv",
+            buffer: Buffer.from(["id,name,spent", ...rows].join("\r\n")) });
+        await section("Import").getByRole("button", { name: "Import" }).click();
+    };
+    await page.waitForLoadState("networkidle");
+    await upload(["1,Ada,much"]);
+    await page.getByText("Not imported: line 2, spent: not a whole number").waitFor();
+    await fetch(`${muster}/v1/queues/default/pause`, { method: "POST" });
+    await upload(Array.from({ length: 600 }, (_, i) => `${1901 + i},New,1`));
+    await section("Import").locator("progress[max='6'][value='0']").waitFor();
+    await fetch(`${muster}/v1/queues/default/resume`, { method: "POST" });
+    await page.getByText("6 of 6 slices done").waitFor();
+    await page.getByRole("heading", { name: "Shop: 2500 customers" }).waitFor();
 });
 end();

@@ -46,7 +46,7 @@ class Shop(unittest.TestCase):
         sdk.run("npm", "run", "build", cwd=cls.shop)
 
     def test_unit_tests_pass(self):
-        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 6\b")
+        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 7\b")
 
     def test_web_process_lacks_the_dependencies_of_the_handlers(self):
         built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
@@ -60,8 +60,11 @@ class Shop(unittest.TestCase):
                            "wait for the report": self.wait_for_report})
 
         self.check_syncs()
-        self.assertEqual(len(self.mails), 2)
-        for mail in self.mails:
+        wait_for(lambda: len(self.mails) > 2, "the report of the import")
+        *synced, imported = self.mails
+        self.assertIn("Customers added: 500. Duplicates skipped: 100.", imported)
+        self.assertEqual(len(synced), 2)
+        for mail in synced:
             self.assertRegex(mail, r"(?s)To: grace@example\.org.*2000 customers are up to date")
 
         self.assertEqual([attempt["outcome"] for attempt in self.attempts("customers.tiers")],

@@ -1,7 +1,8 @@
 "use server";
-import { exportCustomers, syncCustomers, updateTiers } from "@/jobs";
+import { exportCustomers, type NewCustomer, syncCustomers, updateTiers } from "@/jobs";
+import { readCustomers, submitImport } from "@/lib/upload";
 
-// Where browsers reach `muster web`. A watch token lets them read this one job, and nothing else.
+// Where browsers reach `muster web`. A watch token lets them read only its job or batch.
 const url = process.env.MUSTER_PUBLIC_URL ?? "http://127.0.0.1:7680";
 
 export async function startSync(_: unknown, form: FormData) {
@@ -17,4 +18,14 @@ export async function startTiers() {
 export async function startExport() {
   const { id, watchToken } = await exportCustomers.submit();
   return { url, id, watchToken };
+}
+
+export async function startImport(_: unknown, form: FormData) {
+  let rows: NewCustomer[];
+  try {
+    rows = readCustomers(await (form.get("file") as File).text());
+  } catch (error) {
+    return { error: (error as Error).message };
+  }
+  return { batch: { url, ...(await submitImport(rows, String(form.get("notify")))) } };
 }

@@ -1,5 +1,6 @@
 import { startSync, startTiers } from "@/app/actions";
 import { Export } from "@/app/export";
+import { Import } from "@/app/import";
 import { JobForm } from "@/app/job-form";
 import { reports, totals } from "@/lib/db";
 
@@ -26,6 +27,13 @@ export default function Page() {
         <JobForm action={startTiers}>
           <button type="submit">Update tiers</button>
         </JobForm>
+      </section>
+      <section>
+        <h2>Import</h2>
+        <p>
+          Adds the new customers of a file with the columns id, name and spent, then mails a report.
+        </p>
+        <Import />
       </section>
       <section>
         <h2>Export</h2>

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { fakeJobs } from "muster-jobs/testing";
 import { dailyReport, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
-import { customerBatches, db, reports, writeAll } from "@/lib/db";
+import { customerPages, db, reports, writeAll } from "@/lib/db";
+import { readCustomers, submitImport } from "@/lib/upload";
 
 process.env.DATABASE = ":memory:";
 beforeEach(() => db().exec("DELETE FROM customers"));
@@ -56,7 +57,7 @@ test("customers get their tiers", async () => {
   writeAll(insert, [ada, grace]);
   await updateTiers.submit();
   await jobs.run();
-  const tiers = [...customerBatches()].flat().map(({ tier }) => tier);
+  const tiers = [...customerPages()].flat().map(({ tier }) => tier);
   assert.deepEqual(tiers, ["gold", "basic"]);
 });
 
@@ -67,4 +68,17 @@ test("the report has the day in Tokyo", async (t) => {
   await dailyReport.submit();
   await jobs.run();
   assert.deepEqual(reports(), [{ day: "2030-01-02", customers: 2, spent: 720 }]);
+});
+
+test("an import skips duplicates, and is reported once however often it is uploaded", async () => {
+  using jobs = fakeJobs();
+  writeAll(insert, [ada]);
+  const rows = readCustomers('id,name,spent\n1,Ada,0\n2,"Hopper, Grace",20\n2,Grace,20\n');
+  await submitImport(rows, notify);
+  await submitImport(rows, notify);
+  await jobs.run();
+  assert.deepEqual(jobs.of(sendMail), [
+    { to: notify, subject: "Import finished", text: "Customers added: 1. Duplicates skipped: 2." },
+  ]);
+  assert.throws(() => readCustomers("id,name,spent\n1,Ada,0\n2,Grace,\n"), /line 3, spent/);
 });

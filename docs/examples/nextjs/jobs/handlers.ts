@@ -7,12 +7,10 @@ import { Hold, Park } from "muster-jobs";
 import { createTransport } from "nodemailer";
 import { z } from "zod";
 import * as jobs from "@/jobs";
-import { customerBatches, db, totals, writeAll } from "@/lib/db";
+import { addSlice, customerPages, db, importTotals, totals, writeAll } from "@/lib/db";
 
 const CRM_URL = process.env.CRM_URL ?? "http://localhost:3000/demo-crm";
 const SMTP_URL = process.env.SMTP_URL;
-
-const crmCustomers = z.array(z.object({ id: z.int(), name: z.string(), spent: z.int() }));
 
 export const sendMail = jobs.sendMail.handle(async (mail) => {
   if (SMTP_URL) await createTransport(SMTP_URL).sendMail({ from: "shop@example.org", ...mail });
@@ -26,7 +24,7 @@ export const syncCustomers = jobs.syncCustomers.handle(async ({ notify }, { id, 
   // A parked job waits for a person. Any other error is retried.
   if (answer.status === 401) throw new Park("the CRM refused our credentials");
   if (!answer.ok) throw new Error(`the CRM answered ${answer.status}`);
-  const customers = crmCustomers.parse(await answer.json());
+  const customers = z.array(jobs.newCustomer).parse(await answer.json());
   writeAll(
     `INSERT INTO customers (id, name, spent) VALUES (:id, :name, :spent)
      ON CONFLICT DO UPDATE SET name = :name, spent = :spent`,
@@ -57,11 +55,11 @@ export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
   const resumed = cursor.parse(run.checkpoint);
   const total = totals().customers;
   let done = resumed.done;
-  for (const rows of customerBatches(resumed.after)) {
+  for (const rows of customerPages(resumed.after)) {
     const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
     writeAll("UPDATE customers SET tier = :tier WHERE id = :id", tiers);
     done += rows.length;
-    // After the work, so that a batch may be repeated, but is never skipped.
+    // After the work, so that a page may be repeated, but is never skipped.
     run.saveCheckpoint({ after: rows[rows.length - 1].id, done });
     run.progress({ done, total });
     await sleep(200, null, { signal: run.signal }); // slow enough to watch, and to kill
@@ -76,11 +74,26 @@ export const exportCustomers = jobs.exportCustomers.handle(async (_, { progress,
   await writeFile(`data/exports/${name}`, stringify([columns]));
   const total = totals().customers;
   let done = 0;
-  for (const rows of customerBatches()) {
+  for (const rows of customerPages()) {
     await appendFile(`data/exports/${name}`, stringify(rows, { columns, escape_formulas: true }));
     done += rows.length;
     progress({ done, total });
     await sleep(100, null, { signal }); // slow enough to watch
   }
   return { url: `/exports/${name}` };
+});
+
+export const importSlice = jobs.importSlice.handle(async ({ rows }, { id, batch = "", signal }) => {
+  addSlice(id, batch, rows);
+  await sleep(200, null, { signal }); // slow enough to watch
+});
+
+// It runs once all slices have completed. A parked slice holds it back until somebody retries that.
+export const reportImport = jobs.reportImport.handle(async ({ notify }, { id, after }) => {
+  const { added, skipped } = importTotals(after[0]);
+  const text = `Customers added: ${added}. Duplicates skipped: ${skipped}.`;
+  await jobs.sendMail.submit(
+    { to: notify, subject: "Import finished", text },
+    { idempotencyKey: `imported-${id}` },
+  );
 });

@@ -3,6 +3,9 @@
 import { job } from "muster-jobs";
 import { z } from "zod";
 
+export const newCustomer = z.object({ id: z.int(), name: z.string(), spent: z.int() });
+export type NewCustomer = z.infer<typeof newCustomer>;
+
 export const sendMail = job("mail.send", {
   args: z.object({ to: z.email(), subject: z.string(), text: z.string() }),
 });
@@ -22,6 +25,13 @@ export const syncCustomers = job("customers.sync", {
 export const updateTiers = job("customers.tiers").returns<{ count: number }>();
 
 export const exportCustomers = job("customers.export").returns<{ url: string }>();
+
+// lib/upload.ts submits the slices of a file as one batch, and the report after it.
+export const importSlice = job("customers.import", {
+  args: z.object({ rows: z.array(newCustomer) }),
+});
+
+export const reportImport = job("report.import", { args: z.object({ notify: z.email() }) });
 
 // muster.yaml says when it runs.
 export const dailyReport = job("report.daily");

@@ -15,7 +15,8 @@ export function db(): Database.Database {
     PRAGMA busy_timeout = 5000;
     PRAGMA journal_mode = WAL;
     CREATE TABLE IF NOT EXISTS customers (id INTEGER PRIMARY KEY, name TEXT, spent INT, tier TEXT);
-    CREATE TABLE IF NOT EXISTS reports (day TEXT PRIMARY KEY, customers INT, spent INT);`);
+    CREATE TABLE IF NOT EXISTS reports (day TEXT PRIMARY KEY, customers INT, spent INT);
+    CREATE TABLE IF NOT EXISTS slices (job TEXT PRIMARY KEY, batch TEXT, added INT, skipped INT);`);
   return open;
 }
 
@@ -30,7 +31,7 @@ export function reports(): Report[] {
 }
 
 /** The customers after this ID, in order, 100 at a time. */
-export function* customerBatches(after = 0): Generator<Customer[]> {
+export function* customerPages(after = 0): Generator<Customer[]> {
   const next = db().prepare("SELECT * FROM customers WHERE id > ? ORDER BY id LIMIT 100");
   for (;;) {
     const rows = next.all(after) as Customer[];
@@ -46,4 +47,21 @@ export function writeAll(sql: string, rows: object[]): void {
   db().transaction(() => {
     for (const row of rows) statement.run(row);
   })();
+}
+
+/** Adds the customers whose IDs are new. A job that runs twice keeps its first count. */
+export function addSlice(job: string, batch: string, rows: Omit<Customer, "tier">[]): void {
+  const insert = db().prepare(
+    "INSERT OR IGNORE INTO customers (id, name, spent) VALUES (:id, :name, :spent)",
+  );
+  const count = db().prepare("INSERT OR IGNORE INTO slices VALUES (?, ?, ?, ?)");
+  db().transaction(() => {
+    const added = rows.filter((row) => insert.run(row).changes > 0).length;
+    count.run(job, batch, added, rows.length - added);
+  })();
+}
+
+export function importTotals(batch: string): { added: number; skipped: number } {
+  const sql = "SELECT sum(added) AS added, sum(skipped) AS skipped FROM slices WHERE batch = ?";
+  return db().prepare(sql).get(batch) as { added: number; skipped: number };
 }
