@@ -189,25 +189,6 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
     pending_ask(r, &o->slice, on_slice);
 }
 
-static void cancel_if_own(struct request *r, int error, muster_reply_t *reply)
-{
-    if (token_scope_batch(r, error, reply))
-        ask_slice(r, NULL);
-}
-
-/* Cancelling changes the batch itself, whatever the queue in the filter. */
-static void begin_order(struct request *r)
-{
-    const struct order *o = r->state;
-    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(o->batch)});
-    if (o->action || !o->batch || grant_is_whole(&r->grant))
-        ask_slice(r, NULL);
-    else if (strchr(o->batch, '*'))
-        (void)token_scope_all(r, "with a * this is an order for batches");
-    else
-        pending_ask(r, &a, cancel_if_own);
-}
-
 /* Orders for all jobs need an explicit parameter. */
 static void order_all(struct request *r, enum muster_parked_action action)
 {
@@ -231,7 +212,7 @@ static void order_all(struct request *r, enum muster_parked_action action)
     *o = (struct order){.filter = filter, .group_key = group_key, .batch = batch, .action = action};
     r->state = o;
     r->on_end = order_free;
-    begin_order(r);
+    ask_slice(r, NULL);
 }
 
 void web_cancel_all(struct request *r)

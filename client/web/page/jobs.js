@@ -127,11 +127,11 @@ const WHOLE = { parked: [["retry", "Retry"], ["delete", "Delete"]],
     scheduled: [["cancel", "Cancel"]] };
 
 /** Whether an order can name exactly the jobs of the list: only cancelling knows groups, and it
- * takes blocked jobs for scheduled ones; with a batch, it would cancel the batch itself.
+ * takes blocked jobs for scheduled ones.
  * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
 const isWhole = (filter, queues) => !isSought(filter) && (filter.state ?? "") in WHOLE &&
-    (filter.state === "parked" ? !filter.group : !filter.batch && (filter.state !== "scheduled" ||
-        total({ queue: filter.queue, words: [] }, "blocked", queues) === 0));
+    (filter.state === "parked" ? !filter.group : filter.state !== "scheduled" ||
+        total({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
 
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
  *          restart: () => void}} $ */

@@ -99,8 +99,8 @@ class Calls(TokenCase):
             self.post("/v1/jobs", {"kind": "none", **job}, status, **shop)
         for path in "batches/one", "batches/one/results":
             self.get(f"/v1/{path}", 403, **shop)
-        for query in "batch=one&queue=shop", "batch=o*&queue=shop", "batch=own":
-            self.post(f"/v1/jobs/cancel?{query}", status=403, **shop)
+        self.post("/v1/jobs/cancel?batch=one", status=403, **shop)
+        self.assertEqual(self.post("/v1/jobs/cancel?batch=one&queue=shop", **shop)["cancelled"], 0)
         self.assertEqual(self.get("/v1/batches/one"), before)
         self.assertEqual(self.names("", **shop), (["next", "own"], None))
         self.job("none", batch="own")
