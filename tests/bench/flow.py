@@ -161,7 +161,7 @@ def rate(broker, jobs, per_s):
 def disk(broker, jobs):
     """The size of the store with plain jobs that wait."""
     broker.submit(jobs)
-    used = (broker.folder / "data" / "data.mdb").stat().st_blocks * 512
+    used = broker.muster("stats")["disk_used_bytes"]
     return used / 2**20, f"{used / jobs:.1f} bytes a job"
 
 

@@ -93,12 +93,14 @@ class Smoke(unittest.TestCase):
             self.assertGreater(rows[name]["to_beside"], 0)
         self.assertEqual(list(self.data.iterdir()), [])
 
-    def test_limits_and_groups(self):
+    def test_limits_groups_and_batches(self):
         done = subprocess.run(
-            bench("--flow", "--only", "plain-older,limit,groups,ordered,newcomer,rate-1000",
-                  "--jobs", "2000", "--rounds", "1", data=self.data),
+            bench("--flow", "--only", "plain-older,limit,groups,ordered,newcomer,rate-1000,"
+                  "batch-callback,batch-waiters", "--jobs", "2000", "--rounds", "1",
+                  data=self.data),
             capture_output=True, text=True, timeout=DEADLINE_S)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"batch-waiters: all ready")
         self.assertRegex(done.stdout, r"limit-loose .* x limit-none")
         self.assertRegex(done.stdout, r"newcomer .* [12] slot")
         self.assertRegex(done.stdout, r"ordered: [1-9].* commits a job")

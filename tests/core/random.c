@@ -15,8 +15,7 @@
 #define STEPS_DEFAULT 2500
 #define REST_ROUNDS   4000
 #define ALL_TIMES_MS  15000 /* longer than any lease, rate or hold */
-#define BATCH_KEPT_MS                                                                              \
-    (26 * 3600000ull) /* a day, and the hour after a start in which nothing ages */
+#define BATCH_KEPT_MS (24 * 3600000ull)
 
 static bool verbose;
 
@@ -324,7 +323,8 @@ static void come_to_rest(struct world *w)
     if (!w->model.batches_begun)
         return;
     w->model.batches_may_go = true;
-    harness_advance(&w->h, BATCH_KEPT_MS, true);
+    w->h.now_ms += BATCH_KEPT_MS; /* at once: a tick for each second would double a seed's time */
+    harness_advance(&w->h, 0, true);
     model_batches_gone(store_engine(w->h.store));
 }
 
