@@ -11,8 +11,8 @@ set_target_properties(core_random PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BI
 add_test(NAME core.random COMMAND core_random 1 100)
 set_tests_properties(core.random PROPERTIES LABELS "core;slow" COST 10)
 
-add_executable(core_trace trace.c trace_words.c trace_names.c trace_peers.c
-               trace_schedules.c trace_broker.c)
+add_executable(core_trace trace/trace.c trace/trace_words.c trace/trace_names.c
+               trace/trace_peers.c trace/trace_schedules.c trace/trace_broker.c)
 target_link_libraries(core_trace PRIVATE core_harness muster_flags)
 set_target_properties(core_trace PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 file(GLOB traces CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/traces/*.trace)

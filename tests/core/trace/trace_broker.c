@@ -5,7 +5,7 @@
 
 #include "broker/core/jobs/inner.h"
 #include "tests/core/check.h"
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 #include "tests/lib/say.h"
 
 #define REFUSED 0x80 /* in a SUBMIT's priority, or a verdict: the store finds it impossible */

@@ -5,7 +5,7 @@
 
 #include "broker/core/state.h"
 #include "proto/base/err.h"
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 #include "tests/lib/schedule_text.h"
 
 #define PUT_MOST  512

@@ -1,7 +1,7 @@
-/* trace.h: a script of what happens to one core, and what it says to that. README.md has the
+/* trace.h: a script of what happens to one core, and what it says to that. ../README.md has the
  * language. */
-#ifndef TESTS_CORE_TRACE_H
-#define TESTS_CORE_TRACE_H
+#ifndef TESTS_CORE_TRACE_TRACE_H
+#define TESTS_CORE_TRACE_TRACE_H
 
 #include "proto/base/buf.h"
 #include "tests/lib/events.h"

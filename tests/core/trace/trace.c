@@ -2,7 +2,7 @@
  *
  *   core_trace FILE            0: as expected
  *   core_trace --write FILE    writes what was said into the script, to be read and judged */
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 #include "tests/lib/say_schedules.h"
 
 struct peer *trace_peer(struct trace *t, const char *name)

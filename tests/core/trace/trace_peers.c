@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 
 #define ITEMS_MAX 512
 

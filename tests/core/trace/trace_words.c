@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/text/text.h"
-#include "tests/core/trace.h"
+#include "tests/core/trace/trace.h"
 
 void trace_wrong(const struct trace *t, const char *format, ...)
 {
