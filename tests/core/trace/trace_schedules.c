@@ -144,9 +144,9 @@ static void act(struct trace *t, const struct command *c)
     const char *action = command_word(t, c, 1), *source = command_option(c, "source");
     uint32_t count = cut_names(t, command_word(t, c, 2), texts, PUT_MOST);
     struct event e = {.type = EV_SCHEDULE_ACT, .route = p->route};
-    for (uint8_t i = SCHEDULE_PAUSE; i <= SCHEDULE_DELETE; i++)
+    for (int i = SCHEDULE_PAUSE; i <= SCHEDULE_DELETE; i++)
         if (strcmp(action, actions[i]) == 0)
-            e.schedule_act.action = i;
+            e.schedule_act.action = (uint8_t)i;
     if (!e.schedule_act.action)
         trace_wrong(t, "%s is done to no schedule", action);
     for (uint32_t i = 0; i < count; i++)
@@ -257,9 +257,9 @@ static uint64_t previous_of(struct trace *t, const struct peer *p, const struct 
 static uint8_t ask_of(const struct trace *t, const char *text)
 {
     static const char *const asks[FIRE_ASK_COUNT] = {"run", "missed", "gap"};
-    for (uint8_t i = 0; i < FIRE_ASK_COUNT; i++)
+    for (int i = 0; i < FIRE_ASK_COUNT; i++)
         if (strcmp(asks[i], text) == 0)
-            return i;
+            return (uint8_t)i;
     trace_wrong(t, "%s is not asked for", text);
 }
 
