@@ -81,8 +81,9 @@ def add_ratios(results):
 
 def add_beside(results):
     """The median of the rounds' ratios: the machine may change from round to round."""
-    rounds = {one["name"]: one["jobs_per_s"]["rounds"] for one in results if "jobs_per_s" in one}
-    for run in runs.RUNS + runs.NODE_RUNS + runs.FLOW_RUNS:
+    rounds = {one["name"]: one[key]["rounds"] for one in results
+              for key in ("jobs_per_s", "rows_per_s") if key in one}
+    for run in runs.RUNS + runs.NODE_RUNS + runs.FLOW_RUNS + runs.IMPORT_RUNS:
         if run.beside in rounds and run.name in rounds:
             ratios = [ours / theirs for ours, theirs in zip(rounds[run.name], rounds[run.beside])]
             [result] = [one for one in results if one["name"] == run.name]

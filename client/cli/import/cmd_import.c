@@ -54,14 +54,15 @@ static int check_values(struct import *im)
 {
     const struct import_values *v = im->values;
     char why[JOB_OPTIONS_CONFLICT_SIZE];
-    const char *wrong = !v->kind                       ? "import needs --kind KIND"
-                        : v->each && v->rows.given     ? "--each cannot be combined with --rows"
-                        : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
-                        : v->delimiter && !delimiter_of(v->delimiter)
-                            ? "--delimiter is one ASCII character other than a quote, or tab"
-                        : v->submit.asked[JOB_OPTION_idempotency_key]
-                            ? "import needs no --idempotency-key: its batch knows which jobs it has"
-                            : NULL;
+    const char *wrong =
+        !v->kind                       ? "import needs --kind KIND"
+        : v->each && v->rows.given     ? "--each cannot be combined with --rows"
+        : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
+        : v->delimiter && !delimiter_of(v->delimiter)
+            ? "--delimiter is one ASCII character other than a quote, or tab"
+        : v->submit.asked[JOB_OPTION_idempotency_key] || v->submit.asked[JOB_OPTION_unique_key]
+            ? "import takes no --idempotency-key or --unique: its batch knows which jobs it has"
+            : NULL;
     if (wrong)
         return cli_usage(im->cli, "import", "%s", wrong);
     struct submit_values member = v->submit;
@@ -134,14 +135,6 @@ static void tell_sum(const struct import *im)
     fprintf(out, "%s%s\n", im->jobs ? "; batch " : "", im->jobs ? im->batch : "");
 }
 
-static int submit_jobs(struct import *im)
-{
-    int status = im->values->dry_run ? import_print(im) : import_send(im);
-    if (!status && im->duplicates == im->jobs)
-        cli_remark(im->cli, "all of %s was imported before; --again repeats it", im->name);
-    return status;
-}
-
 static int import(struct import *im, int fd, const char *path)
 {
     int status = im->values->dry_run ? 0 : ask_limit(im);
@@ -151,7 +144,9 @@ static int import(struct import *im, int fd, const char *path)
     name_batch(im, path);
     if (!im->jobs)
         cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
-    else if ((status = submit_jobs(im)))
+    else
+        status = im->values->dry_run ? import_print(im) : import_send(im);
+    if (status)
         return status;
     if (im->jobs && im->values->submit.wait) {
         status = batch_wait(im->cli, im->batch);

@@ -30,6 +30,7 @@ struct sender {
 
 struct known {
     bool exists, same, closed;
+    char state[16];
     uint64_t position;
 };
 
@@ -47,6 +48,7 @@ static int look_up(const struct import *im, struct known *ret)
                           .same = slice_is(field_text(batch, "source"), source),
                           .closed = field_text(batch, "sealed_at").len > 0,
                           .position = field_number(batch, "position")};
+    (void)snprintf(ret->state, sizeof ret->state, "%.*s", SLICE_FMT(field_text(batch, "state")));
     muster_reply_destroy(&reply);
     return status;
 }
@@ -74,6 +76,9 @@ static int find_batch(struct import *im, uint64_t *ret_had)
                          "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
                          " jobs; to import all of %s anew, add --again",
                          im->batch, batch.position, im->jobs, im->name);
+    if (!status && batch.position >= im->jobs)
+        cli_remark(im->cli, "all of %s was submitted before (its batch: %s); --again repeats it",
+                   im->name, batch.state);
     return status;
 }
 

@@ -4,8 +4,9 @@ import gzip
 import os
 import pathlib
 import random
+import select
 import shutil
-import time
+import socket
 
 from lib.cluster import Case
 from lib.main import main
@@ -49,7 +50,7 @@ class Import(Case):
         for job in jobs:
             self.assertEqual((job["args"]["line"], job["priority"], job["batch"]),
                              (int(job["args"]["rows"][0]["n"]) + 2, 2, batch))
-        self.assertIn("imported before; --again", self.muster(*words).err)
+        self.assertIn("submitted before (its batch: running); --again", self.muster(*words).err)
         for other in (["--rows=7"], ["--queue=other"], ["--each"]):
             self.assertEqual(self.muster("--json", *words, *other, status=5).error()["code"],
                              "batch_conflict")
@@ -80,29 +81,34 @@ class Import(Case):
         self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs()],
                          [({"a": 1}, "scheduled", "b"), ({"a": [2]}, "scheduled", "b")])
 
-    def test_through_kills(self) -> None:
-        """Each round kills the import at some moment of its submitting, and the broker in some."""
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        chance, rows, cut = random.Random(seed), 2000 * KILLS, 0
-        words = (*IMPORT, self.write(table(rows)), "--rows=3", "--batch=b", "--then=report")
-        client = self.cluster.client()
+    def kill_after(self, count: int, words: tuple[str, ...]) -> None:
+        """Passes this many bytes of an import on to the broker, and then kills it."""
+        host, port = self.cluster.endpoints["frontend"].removeprefix("tcp://").split(":")
+        with socket.create_server((host, 0)) as listener:
+            listener.settimeout(30)
+            program = self.cluster.start_muster("import", *words, "--broker",
+                                                f"tcp://{host}:{listener.getsockname()[1]}")
+            client = listener.accept()[0]
+            with client, socket.create_connection((host, int(port))) as broker:
+                while count > 0:
+                    source = select.select([client, broker], [], [], 30)[0][0]
+                    data = source.recv(count)
+                    self.assertTrue(data, "the import has ended early")
+                    (broker if source is client else client).sendall(data)
+                    count -= len(data) if source is client else 0
+                program.kill()
 
-        def position() -> int:
-            return sum(one["position"] for one in client.ask("BATCHES", name="b*")[0])
+    def test_through_kills(self) -> None:
+        """At any byte, with answers on their way; sometimes the broker is killed, too."""
+        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+        chance, rows = random.Random(seed), 2000 * (KILLS + 2)  # 60,000 bytes for each kill
+        words = (*IMPORT, self.write(table(rows)), "--rows=2", "--batch=b", "--then=report")
         for _ in range(KILLS):
-            before, program = position(), self.cluster.start_muster("import", *words)
-            while position() == before and program.process.poll() is None:
-                pass
-            strike = time.monotonic() + chance.uniform(0, 0.002)
-            while time.monotonic() < strike:
-                pass
-            program.kill()
+            self.kill_after(chance.randrange(35_000, 60_000), words)  # at least one message
             if chance.random() < 0.2:
                 self.cluster.restart_broker()
-                client = self.cluster.client()
-            cut += position() < rows / 3
-        self.assertGreater(cut, 0, f"seed {seed}")
-        self.assertGreater(self.json(*words)["duplicates"], 0)
+        self.assertEqual(self.jobs("report"), [])
+        self.assertIn(self.json(*words)["duplicates"], range(1, rows // 2), f"seed {seed}")
         self.assertEqual([int(row["n"]) for job in self.jobs() for row in job["args"]["rows"]],
                          list(range(rows)), f"seed {seed}")
         self.assertEqual(len(self.jobs("report")), 1)
