@@ -100,7 +100,7 @@ class WithoutBroker(Completion):
             "muster submit --file jobs.": "jobs.ndjson",
             "muster submit --file=jobs.": "jobs.ndjson",
             "muster submit x @jobs.": "@jobs.ndjson",
-            "muster submit --wait --b": "--backoff --broker",
+            "muster submit --wait --b": "--backoff --batch --broker",
             "muster monitor job.s": "job.submitted job.started",
             "muster monitor worker.joined queue.p": "queue.paused",
             "muster monitor schedule.": " ".join(
