@@ -17,13 +17,18 @@ await browse(`${process.argv[2]}/batches`, async page => {
         .sort((a, b) => a.x.baseVal.value - b.x.baseVal.value)
         .map(box => box.querySelector("b").textContent)), ["pay", "pack", "ship"]);
     assert.equal(await steps.locator("path[d$='l-5 4']").count(), 3, "arrows");
+    await steps.getByRole("link", { name: /^ship waiting/ }).waitFor();
     assert.deepEqual(await faults(page), []);
+
+    const retried = page.waitForResponse("**/v1/jobs/retry?*");
+    await page.getByRole("button", { name: "Retry 1" }).click();
+    assert.equal((await (await retried).json()).retried, 1);
 
     await follow("bad", page.getByRole("table", { name: "Who holds it up" }));
     await heading("bad failed");
     await follow("order/pack");
     await follow(/^ship/, steps);
-    await heading("order/ship is open");
+    await heading("order/ship is waiting");
     await follow("good");
     await page.getByRole("link", { name: "View order/pack" }).waitFor();
     await follow("order/ship");

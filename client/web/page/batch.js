@@ -1,7 +1,7 @@
 // One batch: how far it is, who holds it up, and the steps around it.
 
 import { path, post } from "./api.js";
-import { Bar, counts, useLeft } from "./batches.js";
+import { Bar, counts, stateOf as stateOfBatch, useLeft } from "./batches.js";
 import { Act, brief, Head, html, onEscape, Terms, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { Steps } from "./steps.js";
@@ -11,9 +11,11 @@ import { stateOf, waitsFor } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 /** @param {Batch} batch @param {number | null} left */
-function title({ name, state, cancelled, parked, pending, created_at, ended_at }, left) {
-    if (cancelled) return `${name} was cancelled`;
-    switch (state) {
+function title(batch, left) {
+    const { name, parked, pending, created_at, ended_at } = batch;
+    switch (stateOfBatch(batch)) {
+    case "cancelled": return `${name} was cancelled`;
+    case "waiting": return `${name} is waiting, with ${counted(pending, "job")} to go`;
     case "open": return `${name} is open, with ${counted(pending, "job")} to go`;
     case "running": return `${name} is running, ${
         left ? `about ${span(left)}` : counted(pending, "job")} left`;
@@ -76,7 +78,7 @@ function One({ name }) {
     const order = (/** @type {string} */ what, /** @type {string} */ state = "") =>
         post(`jobs/${what}`, { batch: name, state, queue: seesAll() ? "" : batch.queue });
     const close = () => setAsks(false);
-    return html`<${Head} title=${title(batch, left)} tab=${`${name}: ${batch.state}`}
+    return html`<${Head} title=${title(batch, left)} tab=${`${name}: ${stateOfBatch(batch)}`}
             quiet=${batch.pending > 0}><div>
             ${batch.parked > 0 && html`<${Act} class="go" label="Retry ${count(batch.parked)}"
                 run=${() => order("retry", "parked")} /> `}

@@ -1,7 +1,7 @@
 // Batches that wait for each other, as a graph from left to right.
 
 import { get, path } from "./api.js";
-import { Bar, stateOf } from "./batches.js";
+import { Bar, mayWait, stateOf } from "./batches.js";
 import { html } from "./parts.js";
 import { link } from "./router.js";
 import { useRead } from "./store.js";
@@ -23,8 +23,8 @@ async function read(name) {
     const steps = /** @type {Batch[]} */ ([]), names = new Set([name]);
     for (const one of names) {
         if (steps.length === MOST) return { steps, all: false };
-        const step = near.find(other => other.name === one) ?? await get(path("batches", one))
-            .catch(error => error.away ? Promise.reject(error) : null);
+        const step = near.find(other => other.name === one && !mayWait(other)) ??
+            await get(path("batches", one)).catch(error => error.away ? Promise.reject(error) : null);
         if (!step) continue;
         steps.push(step);
         for (const other of step.after) names.add(other);
