@@ -14,6 +14,8 @@
 #define SAMPLE_RECORDS 100
 #define TITLES_MAX     20
 #define COLUMN_BYTES   1024 /* of a name */
+#define SHOWN_COLUMNS  5    /* in a message */
+#define SHOWN_BYTES    40   /* of each of those */
 
 static const struct {
     char delimiter;
@@ -130,16 +132,18 @@ static int find_delimiter(struct rows *r)
     return 0;
 }
 
-static void say_columns(const struct rows *r)
+/* The names show at a glance if the header was not the line that the user meant. */
+static void say_columns(const struct rows *r, const char *names)
 {
     char other[] = {'"', r->options.delimiter, '"', '\0'};
     const char *name = other;
     for (size_t i = 0; i < DELIMITERS; i++)
         name = delimiters[i].delimiter == r->options.delimiter ? delimiters[i].name : name;
     if (r->columns == 1)
-        say(r, "1 column");
+        say(r, "1 column: %s", names);
     else
-        say(r, "%zu columns, separated by %s", r->columns, name);
+        say(r, "%zu columns, separated by %s: %s%s", r->columns, name, names,
+            r->columns > SHOWN_COLUMNS ? ", ..." : "");
 }
 
 /* ---- the header ---- */
@@ -183,6 +187,7 @@ static bool is_data(struct slice text)
 struct taken {
     struct idmap by_hash;             /* of each name so far: its entry below */
     unsigned numbers[CSV_FIELDS_MAX]; /* the last that was added to a column's name */
+    char shown[SHOWN_COLUMNS * (SHOWN_BYTES + sizeof ", ")];
 };
 
 static uint64_t key_of(const char *name)
@@ -205,6 +210,10 @@ static int add_column(struct rows *r, struct taken *taken, struct slice written)
     if (last || !written.len)
         say(r, "column %zu has %s, and is called %s", r->columns + 1,
             written.len ? "the name of an earlier one" : "no name", name);
+    size_t shown = strlen(taken->shown);
+    if (r->columns < SHOWN_COLUMNS)
+        (void)snprintf(taken->shown + shown, sizeof taken->shown - shown, "%s%.*s",
+                       shown ? ", " : "", SHOWN_BYTES, strlen(name) > SHOWN_BYTES ? "..." : name);
     wire_cstr(&r->names, name);
     unsigned *own = &taken->numbers[r->columns];
     *own = 1;
@@ -243,7 +252,7 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
 int rows_header(struct rows *r)
 {
     struct sample s;
-    struct taken taken;
+    struct taken taken = {0};
     struct slice name;
     const char *list = r->options.columns;
     take_sep_line(r);
@@ -260,6 +269,6 @@ int rows_header(struct rows *r)
         error = add_column(r, &taken, name);
     idmap_fini(&taken.by_hash);
     if (!error)
-        say_columns(r);
+        say_columns(r, taken.shown);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }

@@ -40,8 +40,12 @@ static int look_up(const struct import *im, struct known *ret)
     muster_reply_t *reply;
     const struct muster_batch_filter filter = {.name = im->batch};
     int error = muster_batches(im->cli->client, &filter, cli_timeout_ms(im->cli), &reply);
-    int status =
-        error && error != MUSTER_ENOTFOUND ? cli_reply_error(im->cli, error, reply, "") : 0;
+    int status = 0;
+    if (error == MUSTER_EDENIED && reply) /* another team has imported the same file */
+        status = cli_error(im->cli, error, "%s; --batch gives the import another name",
+                           muster_reply_text(reply));
+    else if (error && error != MUSTER_ENOTFOUND)
+        status = cli_reply_error(im->cli, error, reply, "");
     struct slice batch = field_first(reply);
     (void)snprintf(source, sizeof source, "%016" PRIx64, im->source);
     *ret = (struct known){.exists = !error,
@@ -79,6 +83,9 @@ static int find_batch(struct import *im, uint64_t *ret_had)
     if (!status && batch.position >= im->jobs)
         cli_remark(im->cli, "all of %s was submitted before (its batch: %s); --again repeats it",
                    im->name, batch.state);
+    if (!status && batch.position > im->jobs && im->values->submit.then)
+        cli_remark(im->cli, "so was a job of --then; for another one: muster submit %s --after %s",
+                   im->values->submit.then, im->batch);
     return status;
 }
 
@@ -116,6 +123,8 @@ static void on_ack(void *is_member, const struct muster_ack *ack)
 static int give_up(struct import *im, int error, const char *why)
 {
     progress_clear(&im->progress);
+    if (error == MUSTER_EDENIED) /* repeating does not help */
+        return cli_error(im->cli, error, "%s", why);
     return cli_error(im->cli, error, "%s; repeat the command to add what batch %s lacks", why,
                      im->batch);
 }

@@ -51,6 +51,7 @@ class Import(Case):
             self.assertEqual((job["args"]["line"], job["priority"], job["batch"]),
                              (int(job["args"]["rows"][0]["n"]) + 2, 2, batch))
         self.assertIn("submitted before (its batch: running); --again", self.muster(*words).err)
+        self.assertIn(f"submit mail --after {batch}", self.muster(*words[:-1], "--then=mail").err)
         for other in (["--rows=7"], ["--queue=other"], ["--each"]):
             self.assertEqual(self.muster("--json", *words, *other, status=5).error()["code"],
                              "batch_conflict")

@@ -42,6 +42,15 @@ class Tenants(KeyCase):
         body, reply = self.client.ask(symbol, **fields)
         return body, {name: value for name, value in reply.fields.items() if name != "body"}
 
+    def test_imports_of_the_same_rows(self):
+        def run(key, queue, status, *more):
+            return self.muster("import", "-", "--kind=work", f"--queue={queue}", *more,
+                               stdin="a\nb\n", environment=key.environment(), status=status).err
+        self.assertNotIn("repeat", run(self.mine, BEYOND, 5))
+        run(self.theirs, BEYOND, 0)
+        self.assertIn("--batch gives", run(self.mine, "mine", 5))
+        run(self.mine, "mine", 0, "--batch=other")
+
     def test_by_id(self):
         """An id of theirs is answered as one below it that nobody has: what differs would tell that
         it is there."""
