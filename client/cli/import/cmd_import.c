@@ -149,7 +149,7 @@ static int import(struct import *im, int fd, const char *path)
     if (status)
         return status;
     if (im->jobs && im->values->submit.wait) {
-        status = batch_wait(im->cli, im->batch);
+        status = batch_wait(im->cli, im->batch, false);
         int collected = status == EXIT_DONE || status == EXIT_JOBS ? import_reject_results(im) : 0;
         status = status ? status : collected;
     }

@@ -3,9 +3,8 @@
 #include <inttypes.h>
 
 #include "client/cli/import/import.h"
+#include "client/cli/jobs/batch_wait.h"
 #include "client/lib/reply_fields.h"
-
-#define RESULTS_PER_PAGE 1000
 
 static int refuse_file(struct import *im)
 {
@@ -60,13 +59,18 @@ struct rejection {
     struct slice error;
 };
 
+struct collector {
+    struct import *im;
+    uint64_t at; /* the key of the text that was read last */
+};
+
 static int by_line(const void *a, const void *b)
 {
     const struct rejection *x = a, *y = b;
     return (x->line > y->line) - (x->line < y->line);
 }
 
-/* `at` is the key of the text that was read last. Lines rise, unless a handler miscounts. */
+/* Lines rise, unless a handler miscounts. */
 static int reject_one(struct import *im, const struct rejection *one, uint64_t *at)
 {
     if (im->texts.file && (!*at || one->line < *at)) {
@@ -84,39 +88,26 @@ static int reject_one(struct import *im, const struct rejection *one, uint64_t *
     return import_reject(im, line, one->error, text);
 }
 
-static int reject_result(struct import *im, struct slice result, uint64_t *at)
+static int reject_result(void *user, struct slice member)
 {
+    struct collector *c = user;
+    struct slice result = field_value(member, "result"), entry;
     struct field_list list = field_entries_of(field_value(result, "rejected"));
     struct rejection *all = calloc((size_t)list.count + 1, sizeof *all);
-    struct slice entry;
     size_t count = 0;
     if (!all)
-        return cli_error(im->cli, MUSTER_ENOMEM, "out of memory");
+        return cli_error(c->im->cli, MUSTER_ENOMEM, "out of memory");
     while (field_list_next(&list, &entry))
         all[count++] = (struct rejection){field_number(entry, "line"), field_text(entry, "error")};
     qsort(all, count, sizeof *all, by_line);
     int status = 0;
     for (size_t i = 0; i < count && !status; i++)
-        status = reject_one(im, &all[i], at);
+        status = reject_one(c->im, &all[i], &c->at);
     free(all);
     return status;
 }
 
 int import_reject_results(struct import *im)
 {
-    uint64_t after = 0, at = 0;
-    int status = 0;
-    for (bool more = true; more && !status;) {
-        muster_reply_t *reply;
-        struct slice entry;
-        int error = muster_batch_results(im->cli->client, im->batch, after, RESULTS_PER_PAGE,
-                                         cli_timeout_ms(im->cli), &reply);
-        status = error ? cli_reply_error(im->cli, error, reply, "") : 0;
-        for (struct field_list list = field_list_of(reply);
-             !status && field_list_next(&list, &entry);)
-            status = reject_result(im, field_value(entry, "result"), &at);
-        more = muster_reply_more(reply, &after);
-        muster_reply_destroy(&reply);
-    }
-    return status;
+    return batch_read_results(im->cli, im->batch, reject_result, &(struct collector){.im = im});
 }

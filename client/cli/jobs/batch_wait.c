@@ -9,6 +9,7 @@
 #include "client/cli/term/job_progress.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
+#include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
@@ -50,6 +51,24 @@ int batch_read(const struct cli *cli, const char *name, json_t **ret_batch)
     int error = ask(cli, name, cli_timeout_ms(cli), ret_batch, &reply);
     int status = error ? cli_reply_error(cli, error, reply, "") : 0;
     muster_reply_destroy(&reply);
+    return status;
+}
+
+int batch_read_results(const struct cli *cli, const char *name, batch_result_fn *take, void *user)
+{
+    uint64_t after = 0;
+    int status = 0;
+    for (bool more = true; more && !status;) {
+        muster_reply_t *reply;
+        int error =
+            muster_batch_results(cli->client, name, after, LIST_MAX, cli_timeout_ms(cli), &reply);
+        status = error ? cli_reply_error(cli, error, reply, "") : 0;
+        struct field_list list = field_list_of(reply);
+        for (struct slice entry; !status && field_list_next(&list, &entry);)
+            status = take(user, entry);
+        more = muster_reply_more(reply, &after);
+        muster_reply_destroy(&reply);
+    }
     return status;
 }
 
@@ -144,7 +163,7 @@ static int tell_end(const struct cli *cli, const char *name, const json_t *batch
     return EXIT_JOBS;
 }
 
-static int wait_for(struct cli *cli, const char *name, bool print)
+int batch_wait(struct cli *cli, const char *name, bool print)
 {
     struct waiting w = {.cli = cli, .name = name};
     muster_reply_t *reply = NULL;
@@ -166,14 +185,4 @@ static int wait_for(struct cli *cli, const char *name, bool print)
     json_decref(w.batch);
     json_decref(w.progress);
     return status;
-}
-
-int batch_wait(struct cli *cli, const char *name)
-{
-    return wait_for(cli, name, false);
-}
-
-int batch_wait_and_print(struct cli *cli, const char *name)
-{
-    return wait_for(cli, name, true);
 }

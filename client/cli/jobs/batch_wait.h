@@ -1,5 +1,5 @@
-/* batch_wait.h: reads a batch, and waits for it with a bar. These functions need cli_open(), and
- * return 0, or the exit status after reporting the error. */
+/* batch_wait.h: reads a batch and its results, and waits for it with a bar. These functions need
+ * cli_open(), and return 0, or the exit status after reporting the error. */
 #ifndef CLIENT_CLI_JOBS_BATCH_WAIT_H
 #define CLIENT_CLI_JOBS_BATCH_WAIT_H
 
@@ -7,10 +7,11 @@
 
 /* The caller owns *ret_batch, which is NULL after an error. */
 int batch_read(const struct cli *cli, const char *name, json_t **ret_batch);
+/* Passes on each {id, queue, result}, by rising ID. `take` returns 0 or the exit status. */
+typedef int batch_result_fn(void *user, struct slice entry);
+int batch_read_results(const struct cli *cli, const char *name, batch_result_fn *take, void *user);
 /* Waits until no member waits or runs, for at most --timeout. EXIT_JOBS: not all have completed.
- * Prints nothing to standard output. */
-int batch_wait(struct cli *cli, const char *name);
-/* The same for `muster wait`, which prints the batch. */
-int batch_wait_and_print(struct cli *cli, const char *name);
+ * With `print`, the batch then goes to standard output. */
+int batch_wait(struct cli *cli, const char *name, bool print);
 
 #endif

@@ -152,23 +152,20 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
 
 /* ---- results ---- */
 
+static int print_result(void *printed, struct slice entry)
+{
+    cli_print_json(entry);
+    *(bool *)printed = true;
+    return 0;
+}
+
 static int run_results(struct cli *cli, const void *values, char **args, int count)
 {
-    uint64_t after = 0, printed = 0;
+    bool printed = false;
     (void)values;
     (void)count;
     int status = open_for(cli, "batch results", args[0]);
-    for (bool more = true; more && !status;) {
-        muster_reply_t *reply;
-        int error = muster_batch_results(cli->client, args[0], after, LIST_MAX, cli_timeout_ms(cli),
-                                         &reply);
-        struct field_list rows = field_list_of(reply);
-        for (struct slice row; field_list_next(&rows, &row); printed++)
-            cli_print_json(row);
-        status = error ? cli_reply_error(cli, error, reply, "") : 0;
-        more = muster_reply_more(reply, &after);
-        muster_reply_destroy(&reply);
-    }
+    status = status ? status : batch_read_results(cli, args[0], print_result, &printed);
     if (!status && !printed)
         cli_note(cli, "no results; they are kept when a member with --keep-result completes");
     return status;

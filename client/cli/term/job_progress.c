@@ -1,11 +1,10 @@
 /* job_progress.c: the bar, the counts, and the time left. */
 #include "client/cli/term/job_progress.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/term/table.h"
+#include "client/cli/term/progress.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
@@ -19,14 +18,6 @@ static uint64_t ms_since(const char *time, uint64_t now_ms)
 {
     uint64_t at_ms;
     return !time_parse(time, &at_ms) && at_ms < now_ms ? now_ms - at_ms : 0;
-}
-
-static void put_bar(char bar[BAR_WIDTH + 1], double percent)
-{
-    double part = percent < 0 ? 0 : percent > 100 ? 1 : percent / 100;
-    memset(bar, '.', BAR_WIDTH);
-    memset(bar, '#', (size_t)(part * BAR_WIDTH));
-    bar[BAR_WIDTH] = '\0';
 }
 
 static void put_counts(const json_t *progress, char *text, size_t size)
@@ -48,18 +39,9 @@ static void put_amount(const json_t *progress, char text[AMOUNT_BYTES])
                        json_number_value(json_object_get(progress, "done")));
         return;
     }
-    put_bar(bar, json_number_value(percent));
+    progress_put_bar(bar, sizeof bar, json_number_value(percent) / 100);
     put_counts(progress, counts, sizeof counts);
     (void)snprintf(text, AMOUNT_BYTES, "[%s] %.0f %%%s", bar, json_number_value(percent), counts);
-}
-
-/* Whole seconds; nobody knows it better. */
-static void put_duration(uint64_t ms, char text[32])
-{
-    if (ms < 59500)
-        (void)snprintf(text, 32, "%" PRIu64 "s", ms < 1500 ? 1 : (ms + 500) / 1000);
-    else
-        table_duration(text, 32, (double)ms);
 }
 
 /* Estimates the remaining time from the speed since this run's first report, because earlier
@@ -80,7 +62,7 @@ static uint64_t guess_left(const json_t *progress, uint64_t silent_ms)
 /* Writes the remaining time of a current run, or how long it has been silent. */
 static void put_time(const json_t *job, uint64_t now_ms, char *text, size_t size)
 {
-    char duration[32];
+    char duration[PROGRESS_DURATION_BYTES];
     const json_t *progress = json_object_get(job, "progress");
     uint64_t silent_ms = ms_since(json_text(progress, "at"), now_ms);
     uint64_t left_ms = guess_left(progress, silent_ms);
@@ -88,10 +70,10 @@ static void put_time(const json_t *job, uint64_t now_ms, char *text, size_t size
     if (strcmp(json_text(job, "state"), "running") != 0)
         return;
     if (silent_ms > SILENT_MS) {
-        put_duration(silent_ms, duration);
+        progress_put_duration(silent_ms, duration);
         (void)snprintf(text, size, ", nothing new for %s", duration);
     } else if (left_ms) {
-        put_duration(left_ms, duration);
+        progress_put_duration(left_ms, duration);
         (void)snprintf(text, size, ", about %s left", duration);
     }
 }

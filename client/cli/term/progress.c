@@ -42,18 +42,31 @@ void progress_line(struct progress *p, const char *text, uint64_t now_ms)
     (void)fflush(stderr);
 }
 
+void progress_put_bar(char *bar, size_t size, double part)
+{
+    size_t width = size - 1;
+    memset(bar, '.', width);
+    memset(bar, '#', part <= 0 ? 0 : part < 1 ? (size_t)(part * (double)width) : width);
+    bar[width] = '\0';
+}
+
+void progress_put_duration(uint64_t ms, char text[PROGRESS_DURATION_BYTES])
+{
+    uint64_t seconds = ms < 1500 ? 1 : (ms + 500) / 1000;
+    if (seconds < 60)
+        (void)snprintf(text, PROGRESS_DURATION_BYTES, "%" PRIu64 "s", seconds);
+    else
+        table_duration(text, PROGRESS_DURATION_BYTES, (double)ms);
+}
+
 /* The first second says too little about the speed. */
 static void put_left(double seconds, double part, char text[LEFT_BYTES])
 {
-    char duration[32];
+    char duration[PROGRESS_DURATION_BYTES];
     *text = '\0';
     if (seconds < 1 || part <= 0 || part >= 1)
         return;
-    double left = seconds * (1 - part) / part + 0.5;
-    if (left < 59)
-        (void)snprintf(duration, sizeof duration, "%.0fs", left);
-    else
-        table_duration(duration, sizeof duration, left * 1000);
+    progress_put_duration((uint64_t)(seconds * 1000 * (1 - part) / part), duration);
     (void)snprintf(text, LEFT_BYTES, ", about %s left", duration);
 }
 
@@ -69,10 +82,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t count, const char
         (void)snprintf(text, sizeof text, "%" PRIu64 " %s, %.0f/s", count, what, rate);
     } else {
         double part = done < p->total ? (double)done / (double)p->total : 1;
-        size_t full = (size_t)(part * BAR_WIDTH);
-        memset(bar, '.', BAR_WIDTH);
-        memset(bar, '#', full);
-        bar[BAR_WIDTH] = '\0';
+        progress_put_bar(bar, sizeof bar, part);
         put_left(seconds, part, left);
         (void)snprintf(text, sizeof text, "[%s] %3.0f %%  %" PRIu64 " %s%s, %.0f/s", bar,
                        part * 100, count, what, left, rate);

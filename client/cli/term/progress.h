@@ -4,7 +4,10 @@
 #define CLIENT_CLI_TERM_PROGRESS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
+
+#define PROGRESS_DURATION_BYTES 32
 
 struct progress {
     bool shown;
@@ -21,5 +24,10 @@ void progress_show(struct progress *p, uint64_t done, uint64_t count, const char
 void progress_line(struct progress *p, const char *text, uint64_t now_ms);
 /* Removes it from the screen. */
 void progress_clear(struct progress *p);
+
+/* Parts of such a line. Fills all of `bar` with "###....", and a NUL; `part` is from 0 to 1. */
+void progress_put_bar(char *bar, size_t size, double part);
+/* At least whole seconds; nobody knows it better. */
+void progress_put_duration(uint64_t ms, char text[PROGRESS_DURATION_BYTES]);
 
 #endif
