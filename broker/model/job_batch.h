@@ -100,10 +100,7 @@ static inline bool job_batch_is_idle(const struct job_batch *b)
 /* How many batches a job is in or waits for. */
 static inline uint8_t job_batches_named(const struct job_spec *spec)
 {
-    uint8_t count = spec->batch.len > 0;
-    for (struct slice names = spec->after; names.len; count++)
-        (void)batch_names_shift(&names);
-    return count;
+    return (uint8_t)((spec->batch.len > 0) + batch_names_count(spec->after));
 }
 
 /* What one batch says about a waiter. The highest answer of all its batches counts. */

@@ -16,6 +16,14 @@ struct slice batch_names_shift(struct slice *names)
     return first;
 }
 
+uint32_t batch_names_count(struct slice names)
+{
+    uint32_t count = 0;
+    for (; names.len; count++)
+        (void)batch_names_shift(&names);
+    return count;
+}
+
 bool batch_names_have(struct slice names, struct slice name)
 {
     while (names.len)
@@ -79,8 +87,7 @@ int batch_names_check(struct slice names, char why[BATCH_WHY_SIZE])
 
 static int too_few(struct slice after, uint64_t expect, char *why)
 {
-    bool several = after.len && memchr(after.data, ',', after.len);
-    const char *which = several ? "one of the batches" : "batch";
+    const char *which = batch_names_count(after) > 1 ? "one of the batches" : "batch";
     if (expect > 1)
         return say(why, MUSTER_EEXPECT,
                    "%s %.*s has had fewer than the %" PRIu64

@@ -14,6 +14,7 @@
 
 /* Takes the first name off a list with commas between. */
 struct slice batch_names_shift(struct slice *names);
+uint32_t batch_names_count(struct slice names);
 bool batch_names_have(struct slice names, struct slice name);
 
 /* Return MUSTER_EINVAL, with the reason, unless it is a value of `batch`, or of `after`. */

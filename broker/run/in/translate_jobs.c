@@ -85,7 +85,7 @@ static int take_batch_options(struct request *r, const struct msg_submit *m)
         return refuse(r, MUSTER_EINVAL, "batch: %s", why);
     if (m->after.len && batch_names_check(m->after, why))
         return refuse(r, MUSTER_EINVAL, "after: %s", why);
-    if (m->source && !m->batch.len && job_batches_named(spec) != 1)
+    if (m->source && !m->batch.len && batch_names_count(m->after) != 1)
         return refuse(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
     if (m->position && !m->source)
         return refuse(r, MUSTER_EINVAL, "position needs source");

@@ -28,10 +28,7 @@ static inline void put_id(struct buf *out, uint64_t id)
 /* Names with commas between, as an array. */
 static inline void put_batch_names(struct buf *out, struct slice names)
 {
-    uint32_t count = 0;
-    for (struct slice rest = names; rest.len; count++)
-        (void)batch_names_shift(&rest);
-    wire_array(out, count);
+    wire_array(out, batch_names_count(names));
     while (names.len)
         wire_str(out, batch_names_shift(&names));
 }

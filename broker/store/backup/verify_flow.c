@@ -140,7 +140,7 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
     struct turn_record r;
     struct group_record g;
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
-    if (good && key_u32_at(key, 0) == 0 && agenda_name(key).len)
+    if (good && key_u32_at(key, 0) == 0 && agenda_batch(key).len)
         return verify_batch_on_agenda(v, key);
     if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
         r.group = agenda_group(key);

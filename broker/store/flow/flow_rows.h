@@ -120,7 +120,7 @@ static inline struct slice agenda_group(struct slice key)
 }
 
 /* The name of the batch; empty if the row is a group's. */
-static inline struct slice agenda_name(struct slice key)
+static inline struct slice agenda_batch(struct slice key)
 {
     struct slice name = agenda_group(key);
     return memchr(name.data, 0, name.len) ? SLICE_EMPTY : name;

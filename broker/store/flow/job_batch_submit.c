@@ -81,12 +81,11 @@ static int need(struct store *s, const struct lane *lane, struct slice name, uin
 static int note_awaited(struct store *s, struct batch_edit *own, const struct batch_edit *awaited)
 {
     struct job_batch *b = &own->record;
-    unsigned count = 0;
+    uint32_t count = batch_names_count(b->after);
     if (!job_batch_is_complete(&awaited->record) && awaited->record.low < b->low)
         b->low = awaited->record.low;
-    for (struct slice names = b->after; names.len;)
-        if (slice_eq(batch_names_shift(&names), awaited->name) || ++count == AFTER_NAMES_MAX)
-            return 0;
+    if (count == AFTER_NAMES_MAX || batch_names_have(b->after, awaited->name))
+        return 0;
     if (buf_append(&own->after, ",", count > 0) ||
         buf_append(&own->after, awaited->name.data, awaited->name.len))
         return store_nomem(s);

@@ -276,7 +276,7 @@ int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
     struct key k;
     struct batch_edit *e;
     struct kept_result r = {0};
-    int error = job_batch_edit(s, agenda_name(row), NULL, &e);
+    int error = job_batch_edit(s, agenda_batch(row), NULL, &e);
     if (error)
         return error;
     struct job_batch *b = &e->record;

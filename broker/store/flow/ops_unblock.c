@@ -1,6 +1,7 @@
 /* ops_unblock.c: makes blocked jobs ready: those whose batches have news, those whose time on the
  * agenda has come, and then those whose turn it is in the bands that have room. */
 #include "broker/store/flow/inner.h"
+#include "proto/base/compare.h"
 
 #define ARGS_BYTES (4u << 20) /* of one answer; the core reads further args like any backlog */
 /* Filing a group costs as much as taking a job, so a band that wants many gets several at a time:
@@ -51,8 +52,7 @@ static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t
     struct lane *lane = error ? NULL : lane_row_find(s, job.head.lane);
     if (!lane || !job_waits_for_batches(&job.head) || !job.spec.after.len)
         return store_damaged(s, TABLE_LINE, key_waiter(&k, b->number, id));
-    for (struct slice names = job.spec.after; names.len && u->steps_left; u->steps_left--)
-        (void)batch_names_shift(&names);
+    u->steps_left -= (uint32_t)min_u64(batch_names_count(job.spec.after), u->steps_left);
     struct job_head blocked = job.head;
     error = job_hold(s, &job);
     if (!error)
@@ -188,8 +188,8 @@ static int work_off_agenda(struct unblocking *u)
             break;
         }
         struct slice row = key_slice(&k);
-        error = agenda_name(row).len ? job_batch_expire(u->s, row, &u->steps_left)
-                                     : serve(u, &k, agenda_group(row), 1);
+        error = agenda_batch(row).len ? job_batch_expire(u->s, row, &u->steps_left)
+                                      : serve(u, &k, agenda_group(row), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
