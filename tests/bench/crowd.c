@@ -30,8 +30,8 @@ struct crowd_seat {
     struct zmtp link;
     bool writing; /* epoll tells when there is room */
     uint64_t due_ms;
-    struct job_batch *arrived; /* by the message that is being handled */
-    struct job *held;          /* running */
+    struct job_bundle *arrived; /* by the message that is being handled */
+    struct job *held;           /* running */
 };
 
 /* ---- what the session machine asks for ---- */
@@ -62,10 +62,10 @@ static void on_send(void *ctx, const struct msg *m)
         (void)zmtp_put(&s->link, buf_slice(frame));
 }
 
-static void on_start(void *ctx, struct job_batch *batch)
+static void on_start(void *ctx, struct job_bundle *bundle)
 {
     struct crowd_seat *s = ctx;
-    s->arrived = batch;
+    s->arrived = bundle;
 }
 
 static void on_stop(void *ctx, struct job *job)
@@ -118,11 +118,11 @@ static void finish(struct crowd_seat *s, struct job *job)
 static void do_jobs(struct crowd_seat *s)
 {
     struct crowd *c = s->crowd;
-    struct job_batch *batch = s->arrived;
+    struct job_bundle *bundle = s->arrived;
     s->arrived = NULL;
-    uint32_t count = batch ? batch->count : 0; /* the batch goes with its last job */
+    uint32_t count = bundle ? bundle->count : 0; /* the bundle goes with its last job */
     for (uint32_t i = 0; i < count; i++) {
-        struct job *job = &batch->jobs[i];
+        struct job *job = &bundle->jobs[i];
         if (!job_claim(job, STAGE_RUNNING)) {
             worker_core_finished(&s->core, job);
             continue;

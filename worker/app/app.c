@@ -22,7 +22,7 @@ static struct app *app_of(struct pool *pool)
 
 /* ---- jobs ---- */
 
-static void app_submit(struct pool *pool, struct job_batch *b)
+static void app_submit(struct pool *pool, struct job_bundle *b)
 {
     struct app *a = app_of(pool);
 

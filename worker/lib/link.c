@@ -46,18 +46,18 @@ static void frame_free(void *frame)
     free(frame);
 }
 
-static void on_start(void *ctx, struct job_batch *batch)
+static void on_start(void *ctx, struct job_bundle *bundle)
 {
     struct link *l = ctx;
 
-    batch->owner = l;
-    batch->result_max = l->core.max_payload;
-    batch->frame = l->frame;
-    batch->release = frame_free;
+    bundle->owner = l;
+    bundle->result_max = l->core.max_payload;
+    bundle->frame = l->frame;
+    bundle->release = frame_free;
     l->frame = NULL;
-    for (uint32_t i = 0; i < batch->lane_count; i++)
-        batch->lanes[i].handler = worker_handler(l->worker, batch->lanes[i].kind);
-    l->worker->pool->ops->submit(l->worker->pool, batch);
+    for (uint32_t i = 0; i < bundle->lane_count; i++)
+        bundle->lanes[i].handler = worker_handler(l->worker, bundle->lanes[i].kind);
+    l->worker->pool->ops->submit(l->worker->pool, bundle);
 }
 
 static void on_stop(void *ctx, struct job *job)

@@ -13,7 +13,7 @@ struct link {
     struct worker_core core;
     struct conn conn;
     struct buf out;
-    zmq_msg_t *frame;  /* the current message; a batch may keep it */
+    zmq_msg_t *frame;  /* the current message; a bundle may keep it */
     bool served;       /* there was a WELCOME */
     uint64_t failures; /* connections that broke or failed since then */
 };

@@ -246,7 +246,7 @@ static bool in_handler(const struct worker *w)
 {
     const struct job *job = run_current();
 
-    return job && job->batch->owner && ((const struct link *)job->batch->owner)->worker == w;
+    return job && job->bundle->owner && ((const struct link *)job->bundle->owner)->worker == w;
 }
 
 int muster_worker_destroy(muster_worker_t **worker)

@@ -148,7 +148,7 @@ static void take_reports(struct worker *w)
 
     while (r) {
         struct report *next = r->next;
-        worker_core_reported(&((struct link *)r->job->batch->owner)->core, r);
+        worker_core_reported(&((struct link *)r->job->bundle->owner)->core, r);
         r = next;
     }
 }
@@ -160,7 +160,7 @@ static void take_finished(struct worker *w, bool readable)
     take_reports(w);
     while (job) {
         struct job *next = job->next;
-        struct link *l = job->batch->owner;
+        struct link *l = job->bundle->owner;
         worker_core_finished(&l->core, job);
         job = next;
     }

@@ -55,15 +55,15 @@ void exec_rig_init(struct exec_rig *r, const char *const *commands, size_t count
 void exec_rig_fini(struct exec_rig *r)
 {
     r->pool->ops->free(r->pool);
-    if (r->batch)
-        job_batch_free(r->batch);
+    if (r->bundle)
+        job_bundle_free(r->bundle);
     supervisor_stop(&r->supervisor);
 }
 
 struct job *exec_rig_start(struct exec_rig *r, size_t index, struct slice args, uint32_t timeout_ms)
 {
     static const struct slice queue = {(const uint8_t *)"mail", 4};
-    static const uint32_t first = 1; /* its batch keeps the column */
+    static const uint32_t first = 1; /* its bundle keeps the column */
     static const struct slice kind = {(const uint8_t *)"email.send", 10};
     uint32_t length = (uint32_t)args.len, attempt = 3;
     struct msg_jobs m = {.count = 1,
@@ -80,14 +80,14 @@ struct job *exec_rig_start(struct exec_rig *r, size_t index, struct slice args, 
         m.schedule_of = slice_of(&first, 4);
         m.nominals_ms = slice_of(&r->nominal_ms, 8);
     }
-    if (r->batch)
-        job_batch_free(r->batch);
-    r->batch = job_batch_new(&m, 0);
-    assert_non_null(r->batch);
-    r->batch->result_max = MAX_PAYLOAD_DEFAULT;
-    r->batch->lanes[0].handler = &r->commands[index];
-    r->pool->ops->submit(r->pool, r->batch);
-    return &r->batch->jobs[0];
+    if (r->bundle)
+        job_bundle_free(r->bundle);
+    r->bundle = job_bundle_new(&m, 0);
+    assert_non_null(r->bundle);
+    r->bundle->result_max = MAX_PAYLOAD_DEFAULT;
+    r->bundle->lanes[0].handler = &r->commands[index];
+    r->pool->ops->submit(r->pool, r->bundle);
+    return &r->bundle->jobs[0];
 }
 
 void exec_rig_wait(struct exec_rig *r, struct job *job)

@@ -14,8 +14,8 @@ struct exec_rig {
     struct command commands[64];
     size_t count;
     struct pool *pool;
-    struct job_batch *batch; /* the newest job's */
-    struct slice schedule;   /* the next jobs are runs of this one; empty: of none */
+    struct job_bundle *bundle; /* the newest job's */
+    struct slice schedule;     /* the next jobs are runs of this one; empty: of none */
     uint64_t nominal_ms;
     int orphaned;   /* times that the supervisor was found dead */
     char log[8192]; /* what the worker's log would have, a line each */

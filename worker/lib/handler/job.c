@@ -1,4 +1,4 @@
-/* job.c: creates batches of jobs from JOBS messages, without copying anything from the frame. */
+/* job.c: creates bundles of jobs from JOBS messages, without copying anything from the frame. */
 #include "worker/lib/handler/job.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "proto/wire/wire.h"
 #include "worker/lib/handler/report.h"
 
-static bool lanes_fill(struct job_batch *b, const struct msg_jobs *m)
+static bool lanes_fill(struct job_bundle *b, const struct msg_jobs *m)
 {
     size_t queue_at = 0, kind_at = 0;
 
@@ -34,7 +34,7 @@ static uint32_t column_or(struct slice column, uint32_t i, uint32_t absent)
     return column.len ? slice_u32_at(column, i) : absent;
 }
 
-static bool jobs_fill(struct job_batch *b, const struct msg_jobs *m)
+static bool jobs_fill(struct job_bundle *b, const struct msg_jobs *m)
 {
     const uint8_t *args = m->args.data, *metas = m->metas.data;
 
@@ -52,7 +52,7 @@ static bool jobs_fill(struct job_batch *b, const struct msg_jobs *m)
         job->run_timeout_ms = column_or(m->run_timeouts_ms, i, RUN_TIMEOUT_DEFAULT_MS);
         job->stall_ms = column_or(m->stalls_ms, i, 0);
         job->lane = &b->lanes[lane];
-        job->batch = b;
+        job->bundle = b;
         job->args = slice_of(args, args_len);
         job->meta = slice_of(metas, meta_len);
         if (args_len)
@@ -64,7 +64,7 @@ static bool jobs_fill(struct job_batch *b, const struct msg_jobs *m)
 }
 
 /* Stored separately, since few jobs have a schedule. */
-static bool schedules_fill(struct job_batch *b, const struct msg_jobs *m)
+static bool schedules_fill(struct job_bundle *b, const struct msg_jobs *m)
 {
     size_t cursor = 0;
     uint32_t count = m->schedules.count;
@@ -90,7 +90,7 @@ static bool schedules_fill(struct job_batch *b, const struct msg_jobs *m)
 
 struct slice job_schedule(const struct job *job, uint64_t *ret_nominal_ms)
 {
-    const struct job_batch *b = job->batch;
+    const struct job_bundle *b = job->bundle;
     size_t at = (size_t)(job - b->jobs);
     uint32_t place = b->schedules ? slice_u32_at(b->schedule_of, at) : 0;
 
@@ -101,7 +101,7 @@ struct slice job_schedule(const struct job *job, uint64_t *ret_nominal_ms)
 /* Returns the job's part of a column that contains those of all jobs. */
 static struct slice own_part(const struct job *job, struct slice lengths, struct slice all)
 {
-    size_t at = (size_t)(job - job->batch->jobs), from = 0;
+    size_t at = (size_t)(job - job->bundle->jobs), from = 0;
 
     if (!lengths.len || !all.len)
         return SLICE_EMPTY;
@@ -112,39 +112,39 @@ static struct slice own_part(const struct job *job, struct slice lengths, struct
 
 struct slice job_checkpoint(const struct job *job)
 {
-    return own_part(job, job->batch->checkpoint_lengths, job->batch->checkpoints);
+    return own_part(job, job->bundle->checkpoint_lengths, job->bundle->checkpoints);
 }
 
 struct slice job_traceparent(const struct job *job)
 {
-    struct slice text = own_part(job, job->batch->traceparent_lengths, job->batch->traceparents);
+    struct slice text = own_part(job, job->bundle->traceparent_lengths, job->bundle->traceparents);
     return text.len && !traceparent_fault(text) ? text : SLICE_EMPTY;
 }
 
 struct slice job_group(const struct job *job)
 {
-    return own_part(job, job->batch->group_lengths, job->batch->group_keys);
+    return own_part(job, job->bundle->group_lengths, job->bundle->group_keys);
 }
 
-struct slice job_member_of(const struct job *job)
+struct slice job_batch_name(const struct job *job)
 {
-    struct slice name = own_part(job, job->batch->batch_lengths, job->batch->batches);
+    struct slice name = own_part(job, job->bundle->batch_lengths, job->bundle->batches);
     return name_valid(name) ? name : SLICE_EMPTY;
 }
 
 struct slice job_after(const struct job *job)
 {
-    struct slice names = own_part(job, job->batch->after_lengths, job->batch->afters);
+    struct slice names = own_part(job, job->bundle->after_lengths, job->bundle->afters);
     for (struct slice rest = names; rest.len;)
         if (!name_valid(batch_names_shift(&rest)))
             return SLICE_EMPTY;
     return names;
 }
 
-struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
+struct job_bundle *job_bundle_new(const struct msg_jobs *m, uint64_t now_ms)
 {
     uint32_t count = (uint32_t)m->count;
-    struct job_batch *b = calloc(1, sizeof *b + count * sizeof b->jobs[0]);
+    struct job_bundle *b = calloc(1, sizeof *b + count * sizeof b->jobs[0]);
 
     if (!b)
         return NULL;
@@ -162,13 +162,13 @@ struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms)
     b->after_lengths = m->after_lengths;
     b->afters = m->afters;
     if (!lanes_fill(b, m) || !jobs_fill(b, m) || !schedules_fill(b, m)) {
-        job_batch_free(b);
+        job_bundle_free(b);
         return NULL;
     }
     return b;
 }
 
-void job_batch_free(struct job_batch *b)
+void job_bundle_free(struct job_bundle *b)
 {
     list_remove(&b->link);
     for (uint32_t i = 0; i < b->count; i++)

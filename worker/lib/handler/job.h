@@ -1,7 +1,7 @@
 /* job.h: a job in this process: what the broker sent, its state, and its outcome.
  *
- * A job is part of the batch with which it arrived. The session's state machine (in the I/O thread)
- * owns the batch. A job's `stage` says who may use the rest of it: whoever moves it out of
+ * A job is part of the bundle with which it arrived. The session's state machine (in the I/O
+ * thread) owns the bundle. A job's `stage` says who may use the rest of it: whoever moves it out of
  * STAGE_WAITING. */
 #ifndef WORKER_LIB_HANDLER_JOB_H
 #define WORKER_LIB_HANDLER_JOB_H
@@ -50,7 +50,7 @@ struct job_note {
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */
 };
 
-/* A combination of queue and kind in a batch. */
+/* A combination of queue and kind in a bundle. */
 struct job_lane {
     struct slice queue, kind;
     const void *handler; /* set by whoever runs the jobs */
@@ -67,7 +67,7 @@ struct job {
     _Atomic uint64_t alive_us;   /* the last sign of life, if there is a limit */
     atomic_bool stalled;         /* that was too long ago, and is the reason for STOP_TIMEOUT */
     struct job_lane *lane;
-    struct job_batch *batch;
+    struct job_bundle *bundle;
     struct slice args, meta;
     struct job *next;      /* in the list of finished jobs */
     _Atomic(void *) place; /* where it runs: see struct pool_place */
@@ -84,7 +84,7 @@ struct job {
 };
 
 /* The jobs of a JOBS message. */
-struct job_batch {
+struct job_bundle {
     struct list link;
     uint64_t arrived_ms;
     uint32_t count;
@@ -110,9 +110,9 @@ struct job_batch {
 
 /* Creates the jobs of a decoded JOBS message. Args, metas and names remain in the message. Returns
  * NULL when out of memory, or if an index is out of range. */
-struct job_batch *job_batch_new(const struct msg_jobs *m, uint64_t now_ms);
-/* Frees the batch, everything its jobs still own, and the frame. */
-void job_batch_free(struct job_batch *b);
+struct job_bundle *job_bundle_new(const struct msg_jobs *m, uint64_t now_ms);
+/* Frees the bundle, everything its jobs still own, and the frame. */
+void job_bundle_free(struct job_bundle *b);
 
 /* Returns the ID of job `i` in a message that has `ids` or `first_id`. */
 static inline uint64_t job_ref_id(struct slice ids, uint64_t first_id, uint32_t i)
@@ -131,7 +131,7 @@ struct slice job_traceparent(const struct job *job);
 /* The key of its group, or empty. */
 struct slice job_group(const struct job *job);
 /* Its options `batch` and `after`; empty unless they are valid names. */
-struct slice job_member_of(const struct job *job);
+struct slice job_batch_name(const struct job *job);
 struct slice job_after(const struct job *job);
 
 /* Tries to move the job out of STAGE_WAITING; returns true for the one caller that succeeds. */

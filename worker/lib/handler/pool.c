@@ -24,7 +24,7 @@ struct seat {
     struct threads *pool;
     pthread_t thread;
     _Atomic(struct job *) current;
-    _Atomic(void *) owner; /* of its batch */
+    _Atomic(void *) owner; /* of its bundle */
     struct handle *handle; /* its value is the handle that the current handler has */
     int cancel_fd;         /* -1 until a handler asks for it; protected by the pool's lock */
 };
@@ -93,7 +93,7 @@ static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
     atomic_store_explicit(&job->alive_us, now, memory_order_relaxed);
     atomic_store_explicit(&job->place, seat, memory_order_relaxed);
     job->value = handle_renew(seat->handle);
-    atomic_store_explicit(&seat->owner, job->batch->owner, memory_order_relaxed);
+    atomic_store_explicit(&seat->owner, job->bundle->owner, memory_order_relaxed);
     atomic_store(&seat->current, job);
     if (atomic_load(&job->stop)) /* an earlier request to stop did not find it here */
         handle_raise(seat->handle, job->value);
@@ -256,7 +256,7 @@ static void threads_free(struct pool *pool)
     free(p);
 }
 
-static void threads_submit(struct pool *pool, struct job_batch *b)
+static void threads_submit(struct pool *pool, struct job_bundle *b)
 {
     struct threads *p = threads_of(pool);
 
@@ -524,7 +524,7 @@ bool pool_no_room(struct job *job)
     atomic_store(&seat->current, NULL);
     for (uint32_t i = 0; i < p->seat_count; i++)
         others = others || (atomic_load(&p->seats[i]->current) &&
-                            atomic_load(&p->seats[i]->owner) == job->batch->owner);
+                            atomic_load(&p->seats[i]->owner) == job->bundle->owner);
     pthread_mutex_unlock(&p->lock);
     return others;
 }

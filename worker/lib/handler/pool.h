@@ -1,4 +1,4 @@
-/* pool.h: what runs jobs. The I/O thread passes batches of jobs to a pool and takes back lists of
+/* pool.h: what runs jobs. The I/O thread passes bundles of jobs to a pool and takes back lists of
  * finished ones. There are two: the threads of pool.c, and the processes of worker/app/. Functions
  * are only for the I/O thread, unless they say otherwise. */
 #ifndef WORKER_LIB_HANDLER_POOL_H
@@ -31,9 +31,9 @@ struct pool_ops {
     /* Waits for running handlers, starts no others, and frees the pool. Waiting jobs still belong
      * to the caller. */
     void (*free)(struct pool *p);
-    /* Queues the jobs in the batch. Each is returned once by `take`, whether it was run or
+    /* Queues the jobs in the bundle. Each is returned once by `take`, whether it was run or
      * revoked. */
-    void (*submit)(struct pool *p, struct job_batch *batch);
+    void (*submit)(struct pool *p, struct job_bundle *bundle);
     /* Returns finished and revoked jobs, linked by `next`, or NULL. `readable`: `fd` was. */
     struct job *(*take)(struct pool *p, bool readable);
     /* Returns the reports of jobs that have just reported for the first time, linked by `next`, or

@@ -169,7 +169,7 @@ const char *muster_run_traceparent(const muster_run_t *run, size_t *ret_bytes)
 const char *muster_run_batch(const muster_run_t *run, size_t *ret_bytes)
 {
     const struct job *job = own_job(run);
-    return give(job ? job_member_of(job) : SLICE_EMPTY, ret_bytes);
+    return give(job ? job_batch_name(job) : SLICE_EMPTY, ret_bytes);
 }
 
 const char *muster_run_after(const muster_run_t *run, size_t *ret_bytes)
@@ -187,7 +187,7 @@ const char *muster_run_group(const muster_run_t *run, size_t *ret_bytes)
 size_t muster_run_result_max(const muster_run_t *run)
 {
     const struct job *job = own_job(run);
-    return job ? job->batch->result_max : 0;
+    return job ? job->bundle->result_max : 0;
 }
 
 const void *muster_run_last_checkpoint(const muster_run_t *run, size_t *ret_bytes)
@@ -316,7 +316,7 @@ int muster_run_complete(muster_run_t *run, const void *result, size_t result_byt
         return error;
     if (!result_bytes)
         return decide(run, OUTCOME_COMPLETED);
-    if (result_bytes > job->batch->result_max)
+    if (result_bytes > job->bundle->result_max)
         return MUSTER_ETOOBIG;
     if (!result || wire_value_check(slice_of(result, result_bytes)))
         return MUSTER_EINVAL;

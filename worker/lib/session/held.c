@@ -43,7 +43,7 @@ static void release_all(struct worker_core *c, const struct msg_jobs *m)
 
 bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
 {
-    struct job_batch *b;
+    struct job_bundle *b;
 
     if (c->draining) {
         release_all(c, m);
@@ -51,7 +51,7 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
     }
     if (m->count == 0)
         return true;
-    b = job_batch_new(m, now);
+    b = job_bundle_new(m, now);
     if (!b)
         return false;
     b->out = b->count;
@@ -61,13 +61,13 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
     return true;
 }
 
-static struct job_batch *batch_of(struct list *link)
+static struct job_bundle *bundle_of(struct list *link)
 {
-    return CONTAINER_OF(link, struct job_batch, link);
+    return CONTAINER_OF(link, struct job_bundle, link);
 }
 
 /* Takes back jobs that have not started, and returns their number. */
-static uint32_t batch_release(struct worker_core *c, struct job_batch *b)
+static uint32_t bundle_release(struct worker_core *c, struct job_bundle *b)
 {
     uint32_t released = 0;
 
@@ -84,10 +84,10 @@ static uint32_t batch_release(struct worker_core *c, struct job_batch *b)
 void held_review(struct worker_core *c, uint64_t now)
 {
     while (!list_empty(&c->fresh)) {
-        struct job_batch *b = batch_of(c->fresh.next);
+        struct job_bundle *b = bundle_of(c->fresh.next);
         if (b->arrived_ms + RELEASE_AFTER_MS > now)
             return;
-        if (batch_release(c, b))
+        if (bundle_release(c, b))
             c->gave_back = true;
         list_remove(&b->link);
         list_push_back(&c->old, &b->link);
@@ -97,7 +97,7 @@ void held_review(struct worker_core *c, uint64_t now)
 void held_release_waiting(struct worker_core *c)
 {
     LIST_FOREACH (it, &c->fresh)
-        batch_release(c, batch_of(it));
+        bundle_release(c, bundle_of(it));
 }
 
 void held_stop_resumable(struct worker_core *c)
@@ -153,11 +153,11 @@ static void abandon_one(struct worker_core *c, struct job *job)
         c->ops->stop(c->ctx, job);
 }
 
-static void apply_in(struct worker_core *c, struct list *batches, const struct idmap *named,
+static void apply_in(struct worker_core *c, struct list *bundles, const struct idmap *named,
                      apply_fn *apply)
 {
-    LIST_FOREACH (it, batches) {
-        struct job_batch *b = batch_of(it);
+    LIST_FOREACH (it, bundles) {
+        struct job_bundle *b = bundle_of(it);
         for (uint32_t i = 0; i < b->count; i++) {
             struct job *job = &b->jobs[i];
             const uint8_t *at = idmap_get(named, job->id);
@@ -186,10 +186,10 @@ static void apply_to(struct worker_core *c, struct slice ids, struct slice runs,
     idmap_fini(&named);
 }
 
-static const struct job *find_in(const struct list *batches, uint64_t id, uint32_t run)
+static const struct job *find_in(const struct list *bundles, uint64_t id, uint32_t run)
 {
-    LIST_FOREACH (it, batches) {
-        const struct job_batch *b = batch_of(it);
+    LIST_FOREACH (it, bundles) {
+        const struct job_bundle *b = bundle_of(it);
         for (uint32_t i = 0; i < b->count; i++)
             if (b->jobs[i].id == id && b->jobs[i].run == run && b->jobs[i].fate == FATE_HELD)
                 return &b->jobs[i];
@@ -284,14 +284,14 @@ static void finished_run(struct worker_core *c, struct job *job)
 
 void worker_core_finished(struct worker_core *c, struct job *job)
 {
-    struct job_batch *b = job->batch;
+    struct job_bundle *b = job->bundle;
 
     if (atomic_load_explicit(&job->stage, memory_order_relaxed) == STAGE_RUNNING)
         finished_run(c, job);
     log_requests_end(c, job);
     job_clear(job);
     if (--b->out == 0)
-        job_batch_free(b);
+        job_bundle_free(b);
 }
 
 /* ---- credit ---- */
@@ -333,8 +333,8 @@ bool held_eager(const struct worker_core *c)
 
 /* ---- the list in HELLO ---- */
 
-static uint32_t list_batch(const struct job_batch *b, uint64_t now_us, struct held_list *l,
-                           uint32_t at)
+static uint32_t list_bundle(const struct job_bundle *b, uint64_t now_us, struct held_list *l,
+                            uint32_t at)
 {
     for (uint32_t i = 0; i < b->count; i++) {
         const struct job *job = &b->jobs[i];
@@ -366,9 +366,9 @@ int held_list_make(const struct worker_core *c, uint64_t now, struct held_list *
     ret->ms = ret->runs + count;
     results_list(&c->results, ret->ids, ret->runs, ret->ms);
     LIST_FOREACH (it, &c->old)
-        at = list_batch(batch_of(it), now * 1000, ret, at);
+        at = list_bundle(bundle_of(it), now * 1000, ret, at);
     LIST_FOREACH (it, &c->fresh)
-        at = list_batch(batch_of(it), now * 1000, ret, at);
+        at = list_bundle(bundle_of(it), now * 1000, ret, at);
     ret->count = at;
     return 0;
 }

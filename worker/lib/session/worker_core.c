@@ -41,10 +41,10 @@ void worker_core_init(struct worker_core *c, const struct worker_identity *who,
     buf_init(&c->log_part, LOG_LAST_BYTES);
 }
 
-static void free_batches(struct list *batches)
+static void free_bundles(struct list *bundles)
 {
-    LIST_FOREACH_SAFE (it, batches)
-        job_batch_free(CONTAINER_OF(it, struct job_batch, link));
+    LIST_FOREACH_SAFE (it, bundles)
+        job_bundle_free(CONTAINER_OF(it, struct job_bundle, link));
 }
 
 void worker_core_fini(struct worker_core *c)
@@ -53,8 +53,8 @@ void worker_core_fini(struct worker_core *c)
     buf_fini(&c->log_part);
     report_sender_fini(
         &c->reports); /* before the jobs, since they own reports that this only lists */
-    free_batches(&c->fresh);
-    free_batches(&c->old);
+    free_bundles(&c->fresh);
+    free_bundles(&c->old);
     results_fini(&c->results);
 }
 
@@ -514,7 +514,7 @@ uint64_t worker_core_deadline(const struct worker_core *c)
     uint64_t at = link_deadline(c);
 
     if (!list_empty(&c->fresh)) {
-        const struct job_batch *b = CONTAINER_OF(c->fresh.next, struct job_batch, link);
+        const struct job_bundle *b = CONTAINER_OF(c->fresh.next, struct job_bundle, link);
         uint64_t review = b->arrived_ms + RELEASE_AFTER_MS;
         at = review < at ? review : at;
     }

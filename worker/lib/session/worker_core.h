@@ -36,9 +36,9 @@ struct worker_core_ops {
     void (*open)(void *ctx); /* create a socket and connect; then call _connected or _lost */
     void (*close)(void *ctx, bool linger); /* close it; linger: send pending messages first */
     void (*send)(void *ctx, const struct msg *m);
-    /* Run all jobs in the batch; each is returned once through worker_core_finished, even if
-     * revoked. The current frame then belongs to the batch. */
-    void (*start)(void *ctx, struct job_batch *batch);
+    /* Run all jobs in the bundle; each is returned once through worker_core_finished, even if
+     * revoked. The current frame then belongs to the bundle. */
+    void (*start)(void *ctx, struct job_bundle *bundle);
     void (*stop)(void *ctx, struct job *job); /* job->stop has been set */
     /* Read what the job has logged, if it is running; see live_log_read(). */
     void (*read_log)(void *ctx, const struct job *job, size_t max, uint64_t *offset,
@@ -78,7 +78,7 @@ struct worker_core {
     uint32_t heartbeat_ms, lease_ms, spread_ms;
     uint32_t max_payload;
 
-    struct list fresh;      /* latest batches, until RELEASE_AFTER_MS have passed */
+    struct list fresh;      /* latest bundles, until RELEASE_AFTER_MS have passed */
     struct list old;        /* older ones, whose unstarted jobs were returned */
     uint32_t held_jobs;     /* number of jobs to be reported */
     uint32_t abandoned;     /* number of running jobs that will not be reported */
@@ -106,7 +106,7 @@ struct worker_core {
 /* `seed` is for random delays. The first attempt is made on the first tick. */
 void worker_core_init(struct worker_core *c, const struct worker_identity *who,
                       const struct worker_core_ops *ops, void *ctx, uint64_t seed);
-/* Frees results and batches. No handler may be running a job. */
+/* Frees results and bundles. No handler may be running a job. */
 void worker_core_fini(struct worker_core *c);
 
 /* Does what is due, and sends what has been collected. Call this after each round of messages and

@@ -241,8 +241,8 @@ static bool ends_with(const struct buf *b, const char *end)
 
 #define TRACEPARENT "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 
-/* A batch of one job, the second run of it; `all`: of a schedule, and in a trace. */
-static struct job_batch *batch_of_one(bool all)
+/* A bundle of one job, the second run of it; `all`: of a schedule, and in a trace. */
+static struct job_bundle *bundle_of_one(bool all)
 {
     static const struct slice queue = {(const uint8_t *)"mail:eu", 7};
     static const struct slice kind = {(const uint8_t *)"email.send", 10};
@@ -268,16 +268,16 @@ static struct job_batch *batch_of_one(bool all)
         m.traceparent_lengths = slice_of(trace_length, 4);
         m.traceparents = slice_str(TRACEPARENT);
     }
-    struct job_batch *batch = job_batch_new(&m, 0);
-    assert_non_null(batch);
-    batch->jobs[0].value = HANDLE_RUN;
-    return batch;
+    struct job_bundle *bundle = job_bundle_new(&m, 0);
+    assert_non_null(bundle);
+    bundle->jobs[0].value = HANDLE_RUN;
+    return bundle;
 }
 
 static void a_job_is_one_line(void **state)
 {
-    struct job_batch *batch = batch_of_one(false);
-    struct job *run = &batch->jobs[0];
+    struct job_bundle *bundle = bundle_of_one(false);
+    struct job *run = &bundle->jobs[0];
     struct buf out;
 
     (void)state;
@@ -301,14 +301,14 @@ static void a_job_is_one_line(void **state)
     run->args = slice_of("\xc1", 1);
     assert_int_equal(serve_line_job(run_of(run), &out), MUSTER_EPROTO);
     run_leave();
-    job_batch_free(batch);
+    job_bundle_free(bundle);
     buf_fini(&out);
 }
 
 static void what_few_jobs_have_is_told(void **state)
 {
-    struct job_batch *batch = batch_of_one(true);
-    struct job *run = &batch->jobs[0];
+    struct job_bundle *bundle = bundle_of_one(true);
+    struct job *run = &bundle->jobs[0];
     struct buf out;
 
     (void)state;
@@ -320,15 +320,15 @@ static void what_few_jobs_have_is_told(void **state)
                                 "\"nominal_time\":\"2023-11-14T22:13:20Z\","
                                 "\"traceparent\":\"" TRACEPARENT "\",\"reports\":1}\n"));
     buf_reset(&out);
-    batch->traceparents = slice_str("00-\"");
-    batch->traceparent_lengths = slice_of("\4\0\0\0", 4);
+    bundle->traceparents = slice_str("00-\"");
+    bundle->traceparent_lengths = slice_of("\4\0\0\0", 4);
     assert_int_equal(serve_line_job(run_of(run), &out), 0);
     assert_true(ends_with(&out, "\"nominal_time\":\"2023-11-14T22:13:20Z\",\"reports\":1}\n"));
-    batch->batch_lengths = batch->after_lengths = slice_of("\3\0\0\0", 4);
+    bundle->batch_lengths = bundle->after_lengths = slice_of("\3\0\0\0", 4);
     for (int valid = 0; valid < 2; valid++) {
         buf_reset(&out);
-        batch->batches = slice_str(valid ? "a/1" : "a\"1");
-        batch->afters = slice_str(valid ? "b,c" : "b,\"");
+        bundle->batches = slice_str(valid ? "a/1" : "a\"1");
+        bundle->afters = slice_str(valid ? "b,c" : "b,\"");
         assert_int_equal(serve_line_job(run_of(run), &out), 0);
         assert_int_equal(buf_append(&out, "", 1), 0);
         assert_non_null(
@@ -336,7 +336,7 @@ static void what_few_jobs_have_is_told(void **state)
                    valid ? "},\"batch\":\"a/1\",\"after\":[\"b\",\"c\"],\"sch" : "},\"sch"));
     }
     run_leave();
-    job_batch_free(batch);
+    job_bundle_free(bundle);
     buf_fini(&out);
 }
 

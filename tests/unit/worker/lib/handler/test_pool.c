@@ -40,7 +40,7 @@ static void run(struct job *job)
     atomic_fetch_add(&ran, 1);
 }
 
-static struct job_batch *batch_of(enum kind kind, uint64_t first, uint32_t count)
+static struct job_bundle *bundle_of(enum kind kind, uint64_t first, uint32_t count)
 {
     static const char name[] = "xxxxxxxx";
     static uint32_t zeros[BATCH_JOBS_MAX];
@@ -50,7 +50,7 @@ static struct job_batch *batch_of(enum kind kind, uint64_t first, uint32_t count
                          .queues = {.items = &queue, .count = 1},
                          .kinds = {.items = &queue, .count = 1},
                          .arg_lengths = slice_of(zeros, count * 4u)};
-    struct job_batch *b = job_batch_new(&m, 0);
+    struct job_bundle *b = job_bundle_new(&m, 0);
 
     assert_non_null(b);
     return b;
@@ -100,28 +100,29 @@ static void open_gate(void)
 
 static void each_job_comes_back_once(void **state)
 {
-    enum { BATCHES = 40 };
-    struct job_batch *b[BATCHES];
+    enum { BUNDLES = 40 };
+    struct job_bundle *b[BUNDLES];
     struct pool *p = pool_of(4);
 
     (void)state;
-    for (uint64_t i = 0; i < BATCHES; i++) {
-        b[i] = batch_of(NOTHING, i * 512, 512);
+    for (uint64_t i = 0; i < BUNDLES; i++) {
+        b[i] = bundle_of(NOTHING, i * 512, 512);
         p->ops->submit(p, b[i]);
     }
-    assert_int_equal(take(p, BATCHES * 512), BATCHES * 512);
-    assert_int_equal(atomic_load(&ran), BATCHES * 512);
+    assert_int_equal(take(p, BUNDLES * 512), BUNDLES * 512);
+    assert_int_equal(atomic_load(&ran), BUNDLES * 512);
     p->ops->free(p);
-    for (int i = 0; i < BATCHES; i++)
-        job_batch_free(b[i]);
+    for (int i = 0; i < BUNDLES; i++)
+        job_bundle_free(b[i]);
 }
 
 /* If none runs, nothing will make room. */
 static void without_room_a_job_is_told_of_others(void **state)
 {
     struct pool *p = pool_of(2);
-    struct job_batch *runs = batch_of(WAIT_FOR_GATE, 1, 1), *first = batch_of(FIND_NO_ROOM, 2, 1),
-                     *second = batch_of(FIND_NO_ROOM, 3, 1);
+    struct job_bundle *runs = bundle_of(WAIT_FOR_GATE, 1, 1),
+                      *first = bundle_of(FIND_NO_ROOM, 2, 1),
+                      *second = bundle_of(FIND_NO_ROOM, 3, 1);
 
     (void)state;
     p->ops->submit(p, runs);
@@ -136,16 +137,16 @@ static void without_room_a_job_is_told_of_others(void **state)
     take(p, 1);
     assert_false(atomic_load(&others));
     p->ops->free(p);
-    job_batch_free(runs);
-    job_batch_free(first);
-    job_batch_free(second);
+    job_bundle_free(runs);
+    job_bundle_free(first);
+    job_bundle_free(second);
 }
 
 /* As many handlers as slots run at once, although the jobs came together. */
 static void all_slots_work(void **state)
 {
     struct pool *p = pool_of(8);
-    struct job_batch *b = batch_of(WAIT_FOR_GATE, 1, 8);
+    struct job_bundle *b = bundle_of(WAIT_FOR_GATE, 1, 8);
 
     (void)state;
     p->ops->submit(p, b);
@@ -154,7 +155,7 @@ static void all_slots_work(void **state)
     open_gate();
     assert_int_equal(take(p, 8), 8);
     p->ops->free(p);
-    job_batch_free(b);
+    job_bundle_free(b);
 }
 
 /* While threads take many short jobs at once, one that turns out long does not hold back what
@@ -162,9 +163,9 @@ static void all_slots_work(void **state)
 static void a_long_job_does_not_hide_finished_ones(void **state)
 {
     struct pool *p = pool_of(1);
-    struct job_batch *warm = batch_of(NOTHING, 1, 512), *some = batch_of(NOTHING, 1000, 20),
-                     *long_one = batch_of(WAIT_FOR_STOP, 2000, 1),
-                     *more = batch_of(NOTHING, 3000, 20);
+    struct job_bundle *warm = bundle_of(NOTHING, 1, 512), *some = bundle_of(NOTHING, 1000, 20),
+                      *long_one = bundle_of(WAIT_FOR_STOP, 2000, 1),
+                      *more = bundle_of(NOTHING, 3000, 20);
 
     (void)state;
     p->ops->submit(p, warm);
@@ -179,16 +180,16 @@ static void a_long_job_does_not_hide_finished_ones(void **state)
     p->ops->stop(p, &long_one->jobs[0]);
     assert_int_equal(take(p, 21), 21);
     p->ops->free(p);
-    job_batch_free(warm);
-    job_batch_free(some);
-    job_batch_free(long_one);
-    job_batch_free(more);
+    job_bundle_free(warm);
+    job_bundle_free(some);
+    job_bundle_free(long_one);
+    job_bundle_free(more);
 }
 
 static void revoked_jobs_come_back_unrun(void **state)
 {
     struct pool *p = pool_of(1);
-    struct job_batch *busy = batch_of(WAIT_FOR_GATE, 1, 1), *b = batch_of(NOTHING, 10, 30);
+    struct job_bundle *busy = bundle_of(WAIT_FOR_GATE, 1, 1), *b = bundle_of(NOTHING, 10, 30);
 
     (void)state;
     p->ops->submit(p, busy);
@@ -203,14 +204,14 @@ static void revoked_jobs_come_back_unrun(void **state)
     open_gate();
     assert_int_equal(take(p, 16), 15); /* the busy one and 14 of 15 */
     p->ops->free(p);
-    job_batch_free(busy);
-    job_batch_free(b);
+    job_bundle_free(busy);
+    job_bundle_free(b);
 }
 
 static void run_timeout_reaches_the_handler(void **state)
 {
     struct pool *p = pool_of(2);
-    struct job_batch *b = batch_of(WAIT_FOR_STOP, 1, 2);
+    struct job_bundle *b = bundle_of(WAIT_FOR_STOP, 1, 2);
     uint64_t next = 0;
 
     (void)state;
@@ -232,14 +233,14 @@ static void run_timeout_reaches_the_handler(void **state)
     assert_int_equal(take(p, 1), 1);
     assert_int_equal(atomic_load(&b->jobs[1].stop), STOP_DRAIN);
     p->ops->free(p);
-    job_batch_free(b);
+    job_bundle_free(b);
 }
 
 /* It is silent while it ends, for longer than its stall allows: that is not why it had to. */
 static void a_timeout_stays_one_when_the_handler_is_silent(void **state)
 {
     struct pool *p = pool_of(2);
-    struct job_batch *b = batch_of(WAIT_FOR_GATE, 1, 2);
+    struct job_bundle *b = bundle_of(WAIT_FOR_GATE, 1, 2);
     uint64_t now = clock_us();
 
     (void)state;
@@ -257,14 +258,14 @@ static void a_timeout_stays_one_when_the_handler_is_silent(void **state)
     open_gate();
     assert_int_equal(take(p, 2), 2);
     p->ops->free(p);
-    job_batch_free(b);
+    job_bundle_free(b);
 }
 
 /* A thread's descriptor is used again: an earlier job's stop must not end the next one. */
 static void a_stop_is_for_one_job(void **state)
 {
     struct pool *p = pool_of(1);
-    struct job_batch *b = batch_of(WAIT_FOR_STOP, 1, 2);
+    struct job_bundle *b = bundle_of(WAIT_FOR_STOP, 1, 2);
 
     (void)state;
     p->ops->submit(p, b);
@@ -277,13 +278,13 @@ static void a_stop_is_for_one_job(void **state)
         assert_int_equal(take(p, 1), 1);
     }
     p->ops->free(p);
-    job_batch_free(b);
+    job_bundle_free(b);
 }
 
 static void ending_the_pool_starts_nothing_new(void **state)
 {
     struct pool *p = pool_of(1);
-    struct job_batch *b = batch_of(WAIT_FOR_GATE, 1, 100);
+    struct job_bundle *b = bundle_of(WAIT_FOR_GATE, 1, 100);
 
     (void)state;
     p->ops->submit(p, b);
@@ -292,7 +293,7 @@ static void ending_the_pool_starts_nothing_new(void **state)
     open_gate();
     p->ops->free(p);
     assert_true(atomic_load(&ran) >= 1);
-    job_batch_free(b);
+    job_bundle_free(b);
 }
 
 int main(void)

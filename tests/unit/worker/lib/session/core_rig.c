@@ -119,7 +119,7 @@ static void on_close(void *ctx, bool linger)
     say(ctx, linger ? "close, linger\n" : "close\n");
 }
 
-static void on_start(void *ctx, struct job_batch *b)
+static void on_start(void *ctx, struct job_bundle *b)
 {
     struct rig *r = ctx;
 
