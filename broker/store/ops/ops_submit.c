@@ -206,8 +206,10 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
                                 .only_asks = admitted != SUBMIT_NEW};
         error = key_claim(s, &c, &outcome, &id);
     }
-    if (outcome == SUBMIT_NEW && admitted != SUBMIT_NEW)
-        outcome = admitted, id = 0;
+    if (outcome == SUBMIT_NEW && admitted != SUBMIT_NEW) {
+        outcome = admitted;
+        id = 0;
+    }
     if (!error && holder && outcome == SUBMIT_NEW) {
         outcome = SUBMIT_DUPLICATE;
         error = spec.debounce_ms ? unique_debounce(s, op, holder, args) : 0;

@@ -54,8 +54,8 @@ static void tell_refused(struct request *r, const struct muster_ack *ack)
 
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
 {
-    const struct job_value *name = &job->options.values[JOB_OPTION_batch];
-    return name->text ? signed_token_batch(r->grant.token, slice_of(name->text, name->number)) : 0;
+    struct slice name = job_option_text(&job->options, JOB_OPTION_batch);
+    return name.len ? signed_token_batch(r->grant.token, name) : 0;
 }
 
 void submit_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,

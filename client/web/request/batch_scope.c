@@ -33,14 +33,12 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 int batch_scope_check(struct batch_scope *s, const struct request *r, const struct new_job *job,
                       char *why, size_t why_size)
 {
-    const struct job_value *batch = &job->options.values[JOB_OPTION_batch],
-                           *after = &job->options.values[JOB_OPTION_after];
+    struct slice batch = job_option_text(&job->options, JOB_OPTION_batch);
+    struct slice after = job_option_text(&job->options, JOB_OPTION_after);
     char names[NAMES_BYTES];
-    if ((!batch->text && !after->text) || grant_is_whole(&r->grant))
+    if ((!batch.len && !after.len) || grant_is_whole(&r->grant))
         return 0;
-    (void)snprintf(names, sizeof names, "%.*s,%.*s", (int)batch->number,
-                   batch->text ? batch->text : "", (int)after->number,
-                   after->text ? after->text : "");
+    (void)snprintf(names, sizeof names, "%.*s,%.*s", SLICE_FMT(batch), SLICE_FMT(after));
     if (!s->names || strcmp(names, s->names) != 0) {
         batch_scope_fini(s);
         s->request = r;
