@@ -43,8 +43,11 @@ int import_reject(struct import *im, uint64_t line, struct slice reason, struct 
         fprintf(im->rejected_file, "%" PRIu64, line);
     put_cell(im->rejected_file, delimiter, reason);
     put_cell(im->rejected_file, delimiter, text);
+    /* A full disk must show before the first job, not when the file is closed. */
+    if (fputc('\n', im->rejected_file) == EOF || fflush(im->rejected_file))
+        return refuse_file(im);
     im->rejected++;
-    return fputc('\n', im->rejected_file) == EOF ? refuse_file(im) : 0;
+    return 0;
 }
 
 int import_rejected_end(struct import *im)

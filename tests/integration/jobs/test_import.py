@@ -66,6 +66,8 @@ class Import(Case):
                       self.muster(*IMPORT, name, status=1).err)
         self.assertIn("line 304", self.muster(*IMPORT, name, "--max-rejected=2", status=1).err)
         self.muster(*IMPORT, name, "--max-rejected=3", "--rejected", name, status=2)
+        self.muster(*IMPORT, "-", "--max-rejected=1", "--rejected=/dev/full", stdin="a,b\n1,2\n3\n",
+                    status=5)
         self.assertEqual(self.jobs(), [])
         told = self.json(*IMPORT, name, "--max-rejected=3")
         self.assertEqual((told["rows"], told["rejected"]), (300, 3))
