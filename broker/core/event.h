@@ -144,7 +144,7 @@ struct event {
             uint8_t action;   /* enum parked_action */
             bool all;         /* by filter instead of ids */
             struct slice ids; /* COL64 */
-            struct slice queue, kind, batch;
+            struct slice queue, kind, group, batch;
             uint64_t after;
         } parked;
         struct {

@@ -25,6 +25,7 @@ static uint64_t needs(const struct msg *request)
     switch (request->type) {
     case MSG_PARKED:
         return request->parked.batch.len                            ? CAN_BATCHES
+               : request->parked.group_key.len                      ? CAN_FLOW
                : request->parked.action >= MUSTER_PARKED_FROM_START ? CAN_REPORTS
                : request->parked.action == MUSTER_PARKED_RUN_NOW    ? CAN_RUN_NOW
                                                                     : 0;

@@ -119,8 +119,10 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
     op->access = access;
     op->list.after = after;
     op->list.limit = limit;
-    if (e->type == EV_PARKED)
+    if (e->type == EV_PARKED) {
+        op->list.search.group = core_keep(core, e->parked.group);
         op->list.search.batch = core_keep(core, e->parked.batch);
+    }
     if (e->type == EV_LIST) {
         op->list.before = e->list.before;
         op->list.search = e->list.search;

@@ -172,8 +172,8 @@ int take_parked(struct request *r)
                                         [PARKED_RUN_NOW] = "run now",
                                         [PARKED_FROM_START] = "run from the start",
                                         [PARKED_RETRY_FROM_START] = "retry from the start"};
-    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind, SLICE_EMPTY,
-               parked->batch);
+    about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind,
+               parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))
         return refuse(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
     r->event->parked.action = (uint8_t)parked->action;
@@ -181,6 +181,7 @@ int take_parked(struct request *r)
     r->event->parked.ids = parked->ids;
     r->event->parked.queue = parked->queue;
     r->event->parked.kind = parked->kind;
+    r->event->parked.group = parked->group_key;
     r->event->parked.batch = parked->batch;
     r->event->parked.after = parked->after;
     int error = check_filter(r, "queue", parked->queue);

@@ -183,7 +183,9 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
     struct order *o = r->state;
     o->slice =
         o->action ? ask_parked_all(o->action, &o->filter) : ask_cancel_all(&o->filter, before);
-    if (o->group_key) /* only cancelling has it */
+    if (o->action)
+        o->slice.request.parked.group_key = slice_str(o->group_key);
+    else
         o->slice.request.cancel.group_key = slice_str(o->group_key);
     ask_only_batch(&o->slice, o->batch);
     pending_ask(r, &o->slice, on_slice);
@@ -199,7 +201,7 @@ static void order_all(struct request *r, enum muster_parked_action action)
         !param_group_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
-        problem(r, MUSTER_EINVAL, "set queue or kind, or all=true for all jobs");
+        problem(r, MUSTER_EINVAL, "set queue, kind, group_key or batch, or all=true for all jobs");
         return;
     }
     if (!filter.queue && !token_scope_all(r, "without queue= this is an order for jobs"))

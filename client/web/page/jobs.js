@@ -126,11 +126,11 @@ const WHOLE = { parked: [["retry", "Retry"], ["delete", "Delete"]],
     ready: [["cancel", "Cancel"]], running: [["cancel", "Cancel"]],
     scheduled: [["cancel", "Cancel"]] };
 
-/** Whether an order can name exactly the jobs of the list: only cancelling knows groups, and it
- * takes blocked jobs for scheduled ones.
+/** Whether an order can name exactly the jobs of the list: cancelling takes blocked jobs for
+ * scheduled ones.
  * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
 const isWhole = (filter, queues) => !isSought(filter) && (filter.state ?? "") in WHOLE &&
-    (filter.state === "parked" ? !filter.group : filter.state !== "scheduled" ||
+    (filter.state !== "scheduled" ||
         total({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
 
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,

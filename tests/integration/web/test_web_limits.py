@@ -125,6 +125,16 @@ class Calls(TokenCase):
         self.delete(queue="default", group_key=ODD)
         self.assertEqual(groups(), (["b"], None))
 
+    def test_retry_and_delete_a_group(self):
+        jobs = [self.job(kind="bad", max_attempts=1, **group)
+                for group in ({"group_key": "x"}, {"group_key": "y"}, {})]
+        for job in jobs:
+            self.wait_state(job, "parked")
+        self.assertEqual(self.post("/v1/jobs/delete?group_key=x"), {"deleted": 1})
+        self.assertEqual(self.post("/v1/jobs/retry?group_key=y"), {"retried": 1})
+        self.wait_state(jobs[1], "parked")
+        self.assertEqual(self.post("/v1/jobs/delete?kind=bad"), {"deleted": 2})
+
 
 class Page(PageCase):
     def test_page(self):
