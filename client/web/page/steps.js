@@ -24,7 +24,8 @@ async function read(name) {
     for (const one of names) {
         if (steps.length === MOST) return { steps, all: false };
         const step = near.find(other => other.name === one && !mayWait(other)) ??
-            await get(path("batches", one)).catch(error => error.away ? Promise.reject(error) : null);
+            await get(path("batches", one))
+                .catch(error => error.away ? Promise.reject(error) : null);
         if (!step) continue;
         steps.push(step);
         for (const other of step.after) names.add(other);
