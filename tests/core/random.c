@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/core/state.h"
 #include "tests/core/check.h"
 #include "tests/core/model_batches.h"
 #include "tests/core/model_flow.h"
@@ -243,6 +244,7 @@ static void resume_all(struct world *w)
 static bool quiet(struct world *w)
 {
     bool rest = model_alive(&w->model) == 0 && w->h.queued_count == 0 && w->h.durable_count == 0;
+    rest = rest && w->h.core->out == 0; /* a dead worker keeps a cancelled run for its lease */
     for (int i = 0; i < WORKERS; i++)
         rest = rest && list_empty(&w->workers[i].frames) && w->workers[i].held_count == 0 &&
                list_empty(&w->workers[i].up) && list_empty(&w->workers[i].down);
