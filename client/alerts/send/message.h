@@ -1,0 +1,37 @@
+/* message.h: an alert, and its forms for programs and for Slack. Everything in it is borrowed. */
+#ifndef CLIENT_ALERTS_SEND_MESSAGE_H
+#define CLIENT_ALERTS_SEND_MESSAGE_H
+
+#include "client/alerts/rules/rules.h"
+#include "proto/base/buf.h"
+
+#define MESSAGE_ID_BYTES 64 /* with NUL */
+#define MESSAGE_MAX      (256u << 10)
+
+/* Events with the same error, or one thing that a condition holds for. Empty and 0: not known. */
+struct message_group {
+    uint64_t count;           /* events; for a condition, the jobs that wait */
+    struct slice queue, kind;
+    struct slice name;        /* of the batch, schedule or worker, or the broker's endpoint */
+    struct slice code, error; /* of one example; for other than jobs, what is wrong */
+    uint64_t job;             /* ID of that example */
+    struct slice args;        /* its args as msgpack; shown only if the rule asks for them */
+};
+
+struct message {
+    const struct rule *rule;
+    const char *id; /* of [A-Za-z0-9_-]; the same for every attempt to deliver it */
+    uint64_t at_ms; /* Unix time of the first event, or of the condition's start or end */
+    uint64_t count; /* all events, also those that are in no group */
+    bool over;      /* a condition has ended */
+    bool test;      /* from `muster alerts test` */
+    const struct message_group *groups; /* the first 20 are shown */
+    size_t group_count;
+};
+
+/* Append to `out`, whose error they return; MESSAGE_MAX is enough. Long texts are cut. `page` is
+ * the address of muster web, or NULL for no links. */
+int message_json(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
+int message_slack(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
+
+#endif

@@ -1,0 +1,30 @@
+/* sender.h: delivers messages by their rules' actions, any number at once, without blocking. It
+ * makes one attempt, which ends within the rule's timeout. For one thread. */
+#ifndef CLIENT_ALERTS_SEND_SENDER_H
+#define CLIENT_ALERTS_SEND_SENDER_H
+
+#include <muster/client.h>
+
+#include "client/alerts/send/message.h"
+
+struct sender;
+
+/* `why` is NULL after success. Otherwise it is for the log, has no secret, and is valid during the
+ * call. */
+typedef void sender_done_fn(void *user, const char *why);
+
+/* Borrows `page` (see message.h) and `client`, which has own_loop. Returns NULL if it lacks memory
+ * or descriptors. */
+struct sender *sender_new(muster_client_t *client, const char *page);
+/* Ends all deliveries without calling back. Destroy the client first. NULL is allowed. */
+void sender_free(struct sender *s);
+
+/* Starts a delivery; only m->rule has to outlive the call. Unless it returns MUSTER_ENOMEM, `done`
+ * is called exactly once, from sender_process(). */
+int sender_start(struct sender *s, const struct message *m, sender_done_fn *done,
+                 void *user) MUSTER_MUSTCHECK;
+/* A descriptor that is readable when sender_process() has something to do, timeouts included. */
+int sender_fd(const struct sender *s);
+void sender_process(struct sender *s);
+
+#endif
