@@ -52,6 +52,7 @@ struct job_search {
     uint64_t end;      /* only IDs below this one; 0: no limit */
     bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */
     uint64_t since_ms, until_ms; /* until_ms 0: now */
+    uint32_t failing; /* only failing jobs with so many failures, the last one in that time */
     const struct access *within; /* only these queues; NULL: all */
     struct slice key;   /* only the job of each queue that has this idempotency key; empty: any */
     struct slice group; /* only jobs of this group; empty: any */
@@ -93,6 +94,7 @@ struct queue_counters {
     uint64_t ready; /* stored as ready: includes the running ones */
     uint64_t scheduled, parked;
     uint64_t blocked; /* not included in `scheduled` */
+    uint64_t failing; /* those of the ready, scheduled and blocked jobs that have failed before */
 };
 
 struct queue_info {

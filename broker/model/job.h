@@ -65,6 +65,12 @@ static inline bool job_has_failed(const struct job_head *head)
     return head->state == JOB_PARKED || (delayed && head->failures > 0);
 }
 
+/* Whether it has failed, and is being tried again or will be. */
+static inline bool job_is_failing(const struct job_head *head)
+{
+    return head->failures > 0 && head->state != JOB_PARKED;
+}
+
 static inline bool job_waits_for_batches(const struct job_head *head)
 {
     return head->flags & JOB_BLOCKED && head->flags & JOB_AWAITS;

@@ -214,6 +214,7 @@ struct client_search {
     const char *text;            /* only jobs that contain all of these words */
     uint64_t since_ms, until_ms; /* submitted between these times; 0: any time */
     bool ended;                  /* the times are those of the end */
+    uint32_t failing;            /* only jobs with so many failures that will be tried again */
     bool no_values;              /* do not search args and results for `text` */
     const struct access *within; /* only these queues; NULL: all */
     const char *key;             /* only jobs with this idempotency key; NULL: any */

@@ -199,6 +199,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->since = search->since_ms;
         m->until = search->until_ms;
         m->ended = search->ended;
+        m->failing = search->failing;
         m->no_values = search->no_values;
         m->key = slice_str(search->key);
         m->group_key = slice_str(search->group_key);

@@ -39,8 +39,9 @@ enum parked_action {
     PARKED_RETRY = 1,
     PARKED_DELETE = 2,
     PARKED_RUN_NOW = 3,
-    PARKED_FROM_START = 4,      /* run now, and drop the checkpoint */
-    PARKED_RETRY_FROM_START = 5 /* retry, and drop the checkpoint */
+    PARKED_FROM_START = 4,       /* run now, and drop the checkpoint */
+    PARKED_RETRY_FROM_START = 5, /* retry, and drop the checkpoint */
+    PARKED_RUN_DELAYED = 6       /* run a job now that waits for its time */
 };
 
 /* Whether the action also applies to jobs that wait for their next attempt. */

@@ -123,6 +123,7 @@ DONE_ACK 20 1:number:NUM
 GET 24 1:ids:COL64
 WAIT 25 1:ids:COL64 2:hold_ms:NUM
 LIST 26 1:state:STR 2:queue:STR 3:kind:STR 4:after:NUM 5:limit:NUM 6:group_key:STR 7:batch:STR
+    8:failing:NUM
 PARKED 27 1:action:NUM 2:ids:COL64 3:all:NUM 4:queue:STR 5:kind:STR 6:after:NUM 7:batch:STR
 PAUSE 28 1:queue:STR 2:paused:NUM
 QUEUES 29

@@ -278,6 +278,8 @@ def make_client():
         after=ID,
         limit=1000,
     )
+    good("list of jobs that have failed three times", "LIST", 25, failing=3)
+    good("parked: run a delayed job now", "PARKED", 26, action=6, ids=[ID])
     good("parked: retry by id", "PARKED", 26, action=1, ids=[ID])
     good("parked: delete all of a queue", "PARKED", 27, action=2, all=1, queue="mail", after=ID)
     good("pause", "PAUSE", 28, queue="mail", paused=1)

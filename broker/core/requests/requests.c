@@ -136,7 +136,8 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
         leave_out_running(core, op);
     op->owner = r;
     const struct job_search *search = &op->list.search;
-    bool searches = search->text.len || search->ended || search->group.len || search->batch.len;
+    bool searches = search->text.len || search->ended || search->failing || search->group.len ||
+                    search->batch.len;
     core_add_read_cost(core, (searches ? SEARCH_COST : limit) + core->lane_count);
 }
 
@@ -176,6 +177,7 @@ static void list_running(struct core *core, const struct event *e)
             const struct job *job = CONTAINER_OF(ji, const struct job, link);
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || !is_between(job->head.id, e) ||
+                job->head.failures < e->list.search.failing ||
                 !group_selects(e->list.search.group, job->spec->group_key) ||
                 !job_batch_selects(e->list.search.batch, job->spec->batch) ||
                 !access_selects(e->access, e->list.queue, e->list.kind, lane->queue->name,

@@ -126,13 +126,14 @@ static int take_search(struct request *r, const struct msg_list *list)
 {
     struct text_search words;
     struct job_search *search = &r->event->list.search;
-    uint64_t since = list->since && !list->ended ? job_id_at(list->since) - 1 : 0;
+    uint64_t since = list->since && !list->ended && !list->failing ? job_id_at(list->since) - 1 : 0;
     if (since > list->after)
         r->event->list.after = since;
     *search = (struct job_search){.text = list->text,
                                   .no_values = list->no_values != 0,
                                   .end = list->until ? job_id_at(list->until) : 0,
                                   .ended = list->ended != 0,
+                                  .failing = (uint32_t)list->failing,
                                   .since_ms = list->since,
                                   .until_ms = list->until,
                                   .key = list->key,
@@ -171,7 +172,8 @@ int take_parked(struct request *r)
                                         [PARKED_DELETE] = "delete",
                                         [PARKED_RUN_NOW] = "run now",
                                         [PARKED_FROM_START] = "run from the start",
-                                        [PARKED_RETRY_FROM_START] = "retry from the start"};
+                                        [PARKED_RETRY_FROM_START] = "retry from the start",
+                                        [PARKED_RUN_DELAYED] = "run now"};
     about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind,
                parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))

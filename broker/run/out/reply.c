@@ -443,6 +443,7 @@ static void put_queue(struct buf *out, const struct queue_view *q)
     put_number(&map, "running", q->running);
     put_number(&map, "scheduled", c->scheduled);
     put_number(&map, "blocked", c->blocked);
+    put_number(&map, "failing", c->failing);
     put_number(&map, "parked", c->parked);
     put_number(&map, "completed", c->completed);
     put_number(&map, "failed", c->failed);

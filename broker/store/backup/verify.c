@@ -106,6 +106,8 @@ static void compare_counters(struct verify *v)
         compare(v, q, "ready", c->ready, q->ready);
         compare(v, q, "scheduled", c->scheduled, q->scheduled);
         compare(v, q, "blocked", c->blocked, q->blocked);
+        if (!q->record.uncounted)
+            compare(v, q, "failing", c->failing, q->failing);
         compare(v, q, "parked", c->parked, q->parked);
         compare(v, q, "bytes of parked jobs", q->record.parked_bytes, q->parked_bytes);
         compare(v, q, "blocked in lines", c->blocked, q->in_lines);

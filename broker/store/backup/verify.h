@@ -74,7 +74,7 @@ struct queue_tally {
     struct slice name; /* owned */
     bool has_row;
     struct queue_record record;
-    uint64_t ready, scheduled, blocked, in_lines, parked, parked_bytes;
+    uint64_t ready, scheduled, blocked, in_lines, failing, parked, parked_bytes;
     struct {
         uint64_t active, blocked, reserved;
     } balance; /* between its jobs and its groups; see verify_flow.c */

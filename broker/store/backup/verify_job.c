@@ -142,6 +142,7 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     lane->queue->blocked += blocked;
     lane->queue->scheduled += h->state == JOB_SCHEDULED && !blocked;
     lane->queue->parked += h->state == JOB_PARKED;
+    lane->queue->failing += job_is_failing(h);
     v->scheduled += h->state == JOB_SCHEDULED;
     v->parked += h->state == JOB_PARKED;
     int error = check_place(v, key, h);

@@ -43,6 +43,7 @@ struct listing {
     size_t stream_count, stream_cap;
     struct heap heap;
     uint32_t looks, view_cap;
+    uint64_t failing_left; /* failing jobs that this call has not come across */
     size_t searched;
     struct text_search words;
 };
@@ -83,7 +84,7 @@ static bool has_ended(enum job_state state)
 /* Failed jobs are scheduled or parked, and all of these have rows by id. */
 static bool wants_state(const struct op *op, enum job_state state)
 {
-    if (op->list.search.ended && !has_ended(state))
+    if (has_ended(state) ? op->list.search.failing : op->list.search.ended)
         return false;
     if (op->list.state == LIST_PENDING)
         return !has_ended(state);
@@ -101,7 +102,7 @@ static bool state_fits(const struct op *op, uint8_t state)
 static bool end_fits(const struct op *op, uint64_t ended_ms)
 {
     const struct job_search *search = &op->list.search;
-    return !search->ended ||
+    return !(search->ended || search->failing) ||
            (ended_ms >= search->since_ms && (!search->until_ms || ended_ms < search->until_ms));
 }
 
@@ -112,6 +113,25 @@ static bool head_fits(const struct op *op, const struct job_head *head)
     if (op->list.state == LIST_FAILED)
         return job_has_failed(head);
     return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
+}
+
+static int failure_fits(struct listing *l, const struct job_head *head, bool *ret)
+{
+    struct key k;
+    struct dec d;
+    struct attempt last;
+    const struct job_search *search = &l->op->list.search;
+    *ret = !search->failing || (job_is_failing(head) && head->failures >= search->failing);
+    if (!*ret || !search->failing || !(search->since_ms || search->until_ms))
+        return 0;
+    struct slice key = key_pair(&k, head->id, head->attempts);
+    int error = row_get(l->s, TABLE_ATTEMPT, key, &d);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (!attempt_decode(&d, &last))
+        return store_damaged(l->s, TABLE_ATTEMPT, key);
+    *ret = end_fits(l->op, last.ended_ms);
+    return 0;
 }
 
 static bool runs(const struct op *op, uint64_t id)
@@ -256,6 +276,7 @@ static int stream_seek(struct listing *l, struct stream *x)
 {
     x->over = x->exact = false;
     int error = seek_any(l, x);
+    x->over = x->over || (l->op->list.search.failing && !l->failing_left);
     x->over = x->over || (l->falling ? x->id <= l->op->list.after : x->id >= l->end);
     return error;
 }
@@ -296,12 +317,15 @@ static int add_streams(struct listing *l)
     size_t at = 0, lanes = 0;
     for (struct lane *lane; (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;)
         lanes += (size_t)__builtin_popcount(lane->priorities);
+    at = 0;
+    for (const struct queue *queue; (queue = strmap_next(&l->s->queues, &at)) != NULL;)
+        l->failing_left += queue->record.counters.failing;
     l->stream_cap = lanes + 3;
     l->streams = calloc(l->stream_cap, sizeof(*l->streams));
     if (!l->streams)
         return store_nomem(l->s);
     bool waiting = wants_state(op, JOB_READY) || wants_state(op, JOB_RUNNING);
-    if (waiting)
+    if (waiting && !op->list.search.failing) /* plain jobs have never failed */
         error = add_lanes(l);
     if (!error && (waiting || wants_state(op, JOB_SCHEDULED)))
         error = add_stream(l, (struct stream){.kind = STREAM_JOBS});
@@ -339,6 +363,8 @@ static int list_history(struct listing *l, const struct stream *x)
     const struct job_search *search = &op->list.search;
     struct job_view *view;
     struct history_peek job;
+    if (search->failing)
+        return 0;
     if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
         return 0;
     if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
@@ -364,11 +390,14 @@ static int list_record(struct listing *l, const struct record *r)
     struct job_view *view;
     bool wanted;
     int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
+    l->failing_left -= l->failing_left && job_is_failing(&r->head);
     if (error || !head_fits(l->op, &r->head) || runs(l->op, r->head.id) ||
         !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key) ||
         !job_batch_selects(l->op->list.search.batch, r->spec.batch))
         return error;
-    error = record_has_words(l, r, lane, &wanted);
+    error = failure_fits(l, &r->head, &wanted);
+    if (!error && wanted)
+        error = record_has_words(l, r, lane, &wanted);
     if (error || !wanted)
         return error;
     error = place_for_view(l, &view);

@@ -45,6 +45,8 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
     uint64_t before = lane->queue->record.counters.parked;
     if (gauge && *gauge)
         --*gauge;
+    if (job_is_failing(head) && lane->queue->record.counters.failing)
+        lane->queue->record.counters.failing--;
     if (head->flags & JOB_BLOCKED)
         return 0;
     switch (head->state) {
@@ -103,6 +105,7 @@ int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
     uint64_t *gauge = gauge_of(lane->queue, head);
     if (gauge)
         ++*gauge;
+    lane->queue->record.counters.failing += job_is_failing(head);
     if (head->flags & JOB_BLOCKED)
         return 0;
     switch (head->state) {

@@ -285,8 +285,11 @@ void queue_encode(struct enc *e, const struct queue_record *r)
 #define FIELD(member) enc_var(e, r->member);
     QUEUE_FIELDS(FIELD)
 #undef FIELD
-    if (r->counters.blocked)
+    bool failures = r->counters.failed || r->counters.failing;
+    if (r->counters.blocked || failures)
         enc_var(e, r->counters.blocked);
+    if (failures)
+        enc_var(e, r->counters.failing);
 }
 
 bool queue_decode(struct dec *d, struct queue_record *ret)
@@ -297,6 +300,8 @@ bool queue_decode(struct dec *d, struct queue_record *ret)
     QUEUE_FIELDS(FIELD)
 #undef FIELD
     ret->counters.blocked = d->at != d->end ? dec_var(d) : 0;
+    ret->uncounted = ret->counters.failed && d->at == d->end;
+    ret->counters.failing = d->at != d->end ? dec_var(d) : 0;
     return !d->bad && paused <= 1;
 }
 

@@ -38,6 +38,7 @@ struct lane_record {
 
 struct queue_record {
     bool paused;
+    bool uncounted; /* an older version wrote it last, without counters.failing */
     struct queue_counters counters;
     uint64_t parked_bytes;
 };

@@ -263,6 +263,31 @@ static int count_checkpoint(struct store *s, const struct cursor *c)
     return 0;
 }
 
+/* A damaged row is reported when its job is needed, and does not stop the start. */
+static int count_failing(struct store *s, const struct cursor *c)
+{
+    struct dec d;
+    struct record r;
+    if (!frame_open(TABLE_JOB, c->key, c->value, &d) || !job_decode(&d, &r))
+        return 0;
+    struct lane *lane = lane_row_find(s, r.head.lane);
+    if (lane && lane->queue->record.uncounted)
+        lane->queue->record.counters.failing += job_is_failing(&r.head);
+    return 0;
+}
+
+/* Older versions drop this counter whenever they change a queue, so it is never out of date. */
+static int recount_failing(struct store *s)
+{
+    size_t at = 0;
+    for (const struct queue *q; (q = strmap_next(&s->queues, &at)) != NULL;) {
+        const struct queue_counters *c = &q->record.counters;
+        if (q->record.uncounted && (c->ready || c->scheduled || c->blocked))
+            return walk(s, TABLE_JOB, count_failing);
+    }
+    return 0;
+}
+
 /* Call within a transaction. */
 int state_load(struct store *s)
 {
@@ -282,7 +307,7 @@ int state_load(struct store *s)
         error = walk(s, TABLE_CLIENT, count_client);
     if (!error)
         error = walk(s, TABLE_CHECKPOINT, count_checkpoint);
-    return error;
+    return error ? error : recount_failing(s);
 }
 
 void state_clear(struct store *s)

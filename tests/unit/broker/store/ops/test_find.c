@@ -152,12 +152,44 @@ static void work_is_bounded(void **state)
     }
 }
 
+static void fail_once(struct fixture *fx, uint64_t id, uint8_t state, uint32_t failures,
+                      uint64_t at_ms)
+{
+    struct job_head head = fx_failed_head(fx, id, state);
+    struct attempt *a = batch_alloc(fx->b, sizeof *a);
+    *a = (struct attempt){.number = 1, .run = 1, .outcome = ATTEMPT_FAILED, .ended_ms = at_ms};
+    head.failures = failures;
+    head.attempts = 1;
+    struct op *op = fx_update(fx, &head);
+    op->update.attempt = a;
+    op->update.cause = CAUSE_FAILED;
+}
+
+static void failing_jobs_by_failures_and_time(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t ids[4];
+    for (int i = 0; i < 4; i++)
+        ids[i] = submit(fx, 1, ARGS("\xa1", "a"));
+    expect(fx, &(struct job_search){.failing = 1}, NULL, 0);
+    fail_once(fx, ids[0], JOB_SCHEDULED, 1, 1000);
+    fail_once(fx, ids[1], JOB_READY, 3, 2000);
+    fail_once(fx, ids[2], JOB_PARKED, 3, 2000);
+    expect(fx, &(struct job_search){.failing = 1}, ids, 2);
+    expect(fx, &(struct job_search){.failing = 3}, ids + 1, 1);
+    expect(fx, &(struct job_search){.failing = 1, .since_ms = 2000}, ids + 1, 1);
+    expect(fx, &(struct job_search){.failing = 1, .until_ms = 2000}, ids, 1);
+    fx_reopen(fx);
+    expect(fx, &(struct job_search){.failing = 1}, ids, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(words_are_found),
         BOTH(ends_are_found),
         BOTH(work_is_bounded),
+        BOTH(failing_jobs_by_failures_and_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
