@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/api/error_normalize.h"
 #include "proto/base/map.h"
+#include "proto/base/text/error_normalize.h"
 #include "proto/base/text/text.h"
 #include "proto/wire/map_writer.h"
 

@@ -17,7 +17,7 @@ muster_unit(muster_web_auth web/auth/access web/auth/signed_token web/auth/token
 if(MUSTER_WEB)
   muster_unit(
     muster_web
-    web/api/error_normalize web/api/metrics web/events/job_json web/events/ring web/history/calendar
+    web/api/metrics web/events/job_json web/events/ring web/history/calendar
     web/history/queues web/history/workers web/http/problem web/http/query web/request/redact
     web/request/submit_queue)
 endif()

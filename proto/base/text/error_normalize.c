@@ -2,7 +2,7 @@
  *
  * If it removes too little, one fault becomes two groups; if it removes too much, one fault hides
  * another. So words that merely contain digits ("sha256sum") are kept. */
-#include "client/web/api/error_normalize.h"
+#include "proto/base/text/error_normalize.h"
 
 #include <stdbool.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "client/web/api/error_normalize.h"
+#include "proto/base/text/error_normalize.h"
 
 static void check(const char *message, const char *folded)
 {

@@ -1,6 +1,6 @@
 /* error_normalize.h: reduces messages of the same fault to the same text. */
-#ifndef CLIENT_WEB_API_ERROR_NORMALIZE_H
-#define CLIENT_WEB_API_ERROR_NORMALIZE_H
+#ifndef PROTO_BASE_TEXT_ERROR_NORMALIZE_H
+#define PROTO_BASE_TEXT_ERROR_NORMALIZE_H
 
 #include "proto/base/slice.h"
 
