@@ -51,6 +51,13 @@ struct spans {
 };
 
 /* A queue with its live counts, for REPLY_QUEUES. */
+/* A kind with jobs that wait only for a worker. */
+struct waiting_kind {
+    struct slice kind;
+    uint64_t oldest_ms;
+    bool no_worker;
+};
+
 struct queue_view {
     struct queue_info info;
     uint64_t running;
@@ -58,7 +65,9 @@ struct queue_view {
     uint64_t oldest_waiting_ms; /* of the jobs that wait only for a worker; 0: none does */
     uint64_t holds;             /* that its jobs have asked for since the start */
     struct figures figures;
-    const struct spans *spans; /* NULL unless metrics were requested */
+    const struct spans *spans;    /* NULL unless metrics were requested */
+    struct waiting_kind *waiting; /* the same */
+    uint32_t waiting_count;
 };
 
 /* A schedule, for people and for schedulers. */

@@ -12,6 +12,9 @@ static void boot_worker(struct core *core, const struct boot_worker *w)
         core_fail(core, "out of memory for the sessions");
         return;
     }
+    s->name = text_own(w->name);
+    s->name.len = s->name.data ? s->name.len : 0;
+    s->lost_ms = w->lost_ms;
     s->drained = w->drained;
     if (!w->lapsed) {
         s->awaited = true;

@@ -102,6 +102,13 @@ bool core_worker_next(const struct core *core, const void **cursor, struct slice
  * number. */
 uint32_t core_worker_jobs(const struct core *core, const void *cursor, uint64_t *ids, uint32_t max);
 
+struct lost_worker {
+    struct slice name;
+    uint64_t at_ms;
+};
+/* Iterates over the sessions that were lost, also those that are back. *cursor starts as NULL. */
+bool core_lost_worker_next(const struct core *core, const void **cursor, struct lost_worker *ret);
+
 struct core_stats {
     uint64_t workers, clients, out, doubt, resident_jobs, resident_bytes, uncommitted_bytes, lanes;
     uint64_t submits, jobs_submitted, jobs_granted, results, stale_results, duplicate_submits,

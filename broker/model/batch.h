@@ -236,6 +236,7 @@ struct op {
         struct {
             uint8_t session[SESSION_ID_BYTES];
             bool drop, lapsed, drained;
+            uint64_t lost_ms;
             uint64_t results_next; /* RESULTS number expected next, when this was written */
             struct slice name;
         } worker;
@@ -527,7 +528,7 @@ struct boot {
     struct boot_worker {
         uint8_t session[SESSION_ID_BYTES];
         bool lapsed, drained;
-        uint64_t results_next;
+        uint64_t results_next, lost_ms;
         struct slice name;
     } * workers;
     uint32_t worker_count;

@@ -18,6 +18,7 @@ struct job_batch {
     uint64_t parked, completed;
     uint64_t lost;    /* cancelled, expired or deleted; also those that are still stopping */
     uint64_t waiters; /* jobs that name it in `after` and have not ended */
+    uint64_t failed_job, failed_ms;    /* the first member that was parked or lost, and when */
     uint64_t results, results_dropped; /* kept; not kept for lack of space */
     uint64_t source, position; /* as in SUBMIT; the number of jobs that it has had from it */
     uint64_t agenda_ms;        /* the time of its row on the agenda; 0: it has none */

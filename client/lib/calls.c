@@ -35,6 +35,8 @@ static uint64_t needs(const struct msg *request)
                (request->list.key.len ? CAN_KEYED : 0) | (request->list.failing ? CAN_FAILING : 0) |
                (request->list.group_key.len ? CAN_FLOW : 0) |
                (request->list.batch.len ? CAN_BATCHES : 0);
+    case MSG_WORKERS:
+        return request->workers.lost ? CAN_FAILING : 0;
     case MSG_CANCEL:
         return (request->cancel.group_key.len ? CAN_FLOW : 0) |
                (request->cancel.batch.len ? CAN_BATCHES : 0);

@@ -67,6 +67,24 @@ bool core_worker_next(const struct core *core, const void **cursor, struct slice
     return true;
 }
 
+bool core_lost_worker_next(const struct core *core, const void **cursor, struct lost_worker *ret)
+{
+    const struct list *at = *cursor ? *cursor : &core->sessions;
+    while ((at = at->next) != &core->lapsed) {
+        if (at == &core->sessions) {
+            at = &core->lapsed;
+            continue;
+        }
+        const struct session *s = CONTAINER_OF(at, const struct session, link);
+        if (s->lost_ms) {
+            *ret = (struct lost_worker){s->name, s->lost_ms};
+            *cursor = at;
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t core_worker_jobs(const struct core *core, const void *cursor, uint64_t *ids, uint32_t max)
 {
     (void)core;

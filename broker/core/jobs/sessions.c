@@ -188,6 +188,7 @@ void session_write(struct core *core, struct session *s, bool lapsed)
     struct op *op = row_op(core, s);
     op->worker.lapsed = lapsed;
     op->worker.drained = s->drained;
+    op->worker.lost_ms = s->lost_ms;
     op->worker.results_next = s->results_next;
     op->worker.name = core_keep(core, s->name);
 }
@@ -230,6 +231,7 @@ static void session_lapse(struct core *core, struct session *s)
         else
             change_lapse(core, job, true);
     }
+    s->lost_ms = core->wall_ms;
     session_write(core, s, true);
     publish_worker(core, TOPIC_WORKER_LOST, s->batch, s->name);
 }

@@ -57,6 +57,7 @@ struct session {
     struct list granting;  /* core->granting: it got jobs in this dispatch */
     uint64_t hello;        /* number of the last HELLO */
     uint64_t heard;        /* serving clock */
+    uint64_t lost_ms;      /* Unix ms when it was last lost; 0: never */
     uint64_t results_next; /* RESULTS number expected */
     uint64_t results_told; /* the same, as known to the worker at its last HELLO */
     uint64_t batch;        /* the last batch that changed it or took its results */

@@ -117,20 +117,27 @@ static uint64_t age_ms(const struct core *core, uint64_t since_ms)
     return since_ms == UINT64_MAX ? 0 : core->wall_ms > since_ms ? core->wall_ms - since_ms : 1;
 }
 
-static void fill_ages(const struct core *core, const struct queue *q, struct queue_view *view)
+static void fill_ages(struct core *core, const struct queue *q, struct queue_view *view)
 {
     uint64_t ready = UINT64_MAX, waiting = UINT64_MAX;
+    bool held = q->paused || binds(core, q->limiter);
     LIST_FOREACH (it, &q->lanes) {
         const struct lane *lane = CONTAINER_OF(it, const struct lane, link);
         uint64_t since = view->info.counters.ready ? oldest_of_lane(lane) : UINT64_MAX;
         ready = since < ready ? since : ready;
         if (lane->turn_ms && lane->turn_ms < since && turns_of(lane))
             since = lane->turn_ms;
-        if (since < waiting && !binds(core, lane->limiter))
-            waiting = since;
+        if (since == UINT64_MAX || held || binds(core, lane->limiter))
+            continue;
+        waiting = since < waiting ? since : waiting;
+        if (view->waiting)
+            view->waiting[view->waiting_count++] =
+                (struct waiting_kind){.kind = core_copy(core, 0, lane->kind),
+                                      .oldest_ms = age_ms(core, since),
+                                      .no_worker = lane->servers == lane->shunners};
     }
     view->oldest_ready_ms = age_ms(core, ready);
-    view->oldest_waiting_ms = q->paused || binds(core, q->limiter) ? 0 : age_ms(core, waiting);
+    view->oldest_waiting_ms = age_ms(core, waiting);
 }
 
 /* ---- answering ---- */
@@ -195,8 +202,8 @@ void core_on_workers(struct core *core, const struct event *e)
 
 /* To somebody who follows the events, a run has ended only when that is durable. Until then, it
  * counts as running. */
-static void fill_queue(const struct core *core, struct queue_view *view,
-                       const struct queue_info *info)
+static void fill_queue(struct core *core, struct queue_view *view, const struct queue_info *info,
+                       bool metrics)
 {
     const struct queue *q = queue_find(core, info->name);
     view->info = *info;
@@ -209,6 +216,10 @@ static void fill_queue(const struct core *core, struct queue_view *view,
     meter_read(core, q, &view->figures);
     view->info.counters.ready = ready > running ? ready - running : 0;
     view->holds = q->holds;
+    size_t lanes = 1;
+    LIST_FOREACH (it, &q->lanes)
+        lanes++;
+    view->waiting = metrics ? core_memory(core, 0, lanes * sizeof *view->waiting) : NULL;
     fill_ages(core, q, view);
 }
 
@@ -246,7 +257,7 @@ void on_stored_queues(struct core *core, struct op *op)
         for (uint32_t i = 0; i < count; i++) {
             if (!request_reaches(core, r, op->queues.infos[i].name))
                 continue;
-            fill_queue(core, &views[told], &op->queues.infos[i]);
+            fill_queue(core, &views[told], &op->queues.infos[i], r->metrics);
             if (r->metrics)
                 fill_spans(core, &views[told]);
             told++;

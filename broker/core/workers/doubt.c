@@ -22,6 +22,7 @@ static void lapse_awaited(struct core *core)
             continue;
         doubt_heard(core, s);
         s->heard = core_serving_ms(core);
+        s->lost_ms = core->wall_ms;
         session_write(core, s, true);
     }
 }

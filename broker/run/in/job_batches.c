@@ -61,6 +61,8 @@ static void put_batch(struct map_writer *map, const struct job_batch_view *view)
     put_number(map, "results", batch->results);
     put_number(map, "results_dropped", batch->results_dropped);
     put_batch_names(put_key(map, "after"), batch->after);
+    put_id(put_key(map, "failed_job"), batch->failed_job);
+    put_time(map, "failed_at", batch->failed_ms);
     put_time(map, "created_at", batch->created_ms);
     put_time(map, "sealed_at", batch->sealed_ms);
     put_time(map, "ended_at", batch->ended_ms);

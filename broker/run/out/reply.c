@@ -431,6 +431,15 @@ static void put_metrics(struct map_writer *map, const struct queue_view *q)
     put_span(map, "wait_histogram", &q->spans->latency[LATENCY_WAIT]);
     put_span(map, "run_histogram", &q->spans->latency[LATENCY_RUN]);
     put_span(map, "total_histogram", &q->spans->latency[LATENCY_TOTAL]);
+    struct buf *out = put_key(map, "waiting");
+    wire_array(out, q->waiting_count);
+    for (uint32_t i = 0; i < q->waiting_count; i++) {
+        struct map_writer inner = wire_map_begin(out);
+        put_text(&inner, "kind", q->waiting[i].kind);
+        put_float(&inner, "oldest_waiting_s", (double)q->waiting[i].oldest_ms / 1000);
+        put_bool(&inner, "no_worker", q->waiting[i].no_worker);
+        wire_map_end(&inner);
+    }
 }
 
 static void put_queue(struct buf *out, const struct queue_view *q)

@@ -186,7 +186,8 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
     int error = 0;
     head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
     if (spec->batch.len)
-        error = job_batch_count(s, spec->batch, member_state(&old->head), member_state(head));
+        error =
+            job_batch_count(s, spec->batch, head->id, member_state(&old->head), member_state(head));
     if (error || !(head->flags & JOB_AWAITS))
         return error || !is_in_group(head) ? error : update_in_group(s, lane, op, old, head);
     error = job_waits_for_batches(head) ? waiter_leave(s, spec->after, head->id) : 0;
@@ -239,7 +240,7 @@ static int end_in_batch(struct store *s, const struct lane *lane, const struct r
     enum member_state to = completed || not_needed ? MEMBER_COMPLETED
                            : may_go_on(end)        ? MEMBER_STOPPING
                                                    : MEMBER_LOST;
-    int error = job_batch_count(s, job->spec.batch, member_state(&job->head), to);
+    int error = job_batch_count(s, job->spec.batch, job->head.id, member_state(&job->head), to);
     if (error || !completed || !job->spec.keep_result)
         return error;
     return job_batch_keep(s, job->spec.batch,
@@ -280,7 +281,7 @@ int gate_end(struct store *s, const struct lane *lane, struct record *job,
 static int stopped(struct store *s, struct slice key, const struct stopping_record *r)
 {
     struct group *g = NULL;
-    int error = r->batch.len ? job_batch_count(s, r->batch, MEMBER_STOPPING, MEMBER_LOST) : 0;
+    int error = r->batch.len ? job_batch_count(s, r->batch, 0, MEMBER_STOPPING, MEMBER_LOST) : 0;
     if (!error && r->group.len)
         error = group_edit(s, r->group, &g);
     if (error)

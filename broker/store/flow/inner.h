@@ -76,7 +76,7 @@ int job_batch_edit(struct store *s, struct slice name, const struct job_batch *f
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
 void job_batches_forget(struct store *s);
 /* The only place where the counts change after a submit. */
-int job_batch_count(struct store *s, struct slice name, enum member_state from,
+int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
                     enum member_state to) MUSTER_MUSTCHECK;
 /* Keeps a member's result, unless the disk is nearly full. */
 int job_batch_keep(struct store *s, struct slice name,

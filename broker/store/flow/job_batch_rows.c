@@ -20,7 +20,9 @@
     FIELD(source)                                                                                  \
     FIELD(position)                                                                                \
     FIELD(agenda_ms)                                                                               \
-    FIELD(sweep_from)
+    FIELD(sweep_from)                                                                              \
+    FIELD(failed_job)                                                                              \
+    FIELD(failed_ms)
 
 void job_batch_encode(struct enc *e, const struct job_batch *r)
 {

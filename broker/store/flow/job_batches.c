@@ -186,7 +186,7 @@ static void sweep_if_decided(struct job_batch *b, unsigned before)
         b->sweep_from = 1;
 }
 
-int job_batch_count(struct store *s, struct slice name, enum member_state from,
+int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
                     enum member_state to)
 {
     struct batch_edit *e;
@@ -199,6 +199,10 @@ int job_batch_count(struct store *s, struct slice name, enum member_state from,
     b->parked += (uint64_t)((to == MEMBER_PARKED) - (from == MEMBER_PARKED));
     b->completed += to == MEMBER_COMPLETED;
     b->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
+    if (!b->failed_job && (b->parked || b->lost)) {
+        b->failed_job = id;
+        b->failed_ms = s->now_ms;
+    }
     sweep_if_decided(b, before);
     return 0;
 }

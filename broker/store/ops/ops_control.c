@@ -127,6 +127,7 @@ int op_worker(struct store *s, struct batch *b, struct op *op)
         return row_drop(s, TABLE_WORKER, key);
     const struct boot_worker row = {.lapsed = op->worker.lapsed,
                                     .drained = op->worker.drained,
+                                    .lost_ms = op->worker.lost_ms,
                                     .results_next = op->worker.results_next,
                                     .name = op->worker.name};
     int error = row_begin(s, worker_bound(row.name), &e);

@@ -409,7 +409,7 @@ bool done_decode(struct dec *d, struct done_row *ret)
 
 size_t worker_bound(struct slice name)
 {
-    return 32 + name.len;
+    return 48 + name.len;
 }
 
 /* Older programs do not write the fields after the name, and ignore them. */
@@ -419,6 +419,8 @@ void worker_encode(struct enc *e, const struct boot_worker *w)
     enc_var(e, w->results_next);
     enc_bytes(e, w->name);
     enc_u8(e, w->drained);
+    if (w->lost_ms)
+        enc_var(e, w->lost_ms);
 }
 
 bool worker_decode(struct dec *d, struct boot_worker *ret)
@@ -429,6 +431,7 @@ bool worker_decode(struct dec *d, struct boot_worker *ret)
     ret->name = dec_bytes(d);
     uint8_t drained = d->at < d->end ? dec_u8(d) : 0;
     ret->drained = drained == 1;
+    ret->lost_ms = d->at < d->end ? dec_var(d) : 0;
     return !d->bad && lapsed <= 1 && drained <= 1;
 }
 
