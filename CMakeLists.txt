@@ -79,6 +79,13 @@ else()
   message(STATUS "muster-web is left out: it needs libmicrohttpd (0.9.73 or newer) and czmq")
 endif()
 
+# Only muster alerts needs it.
+pkg_check_modules(CURL IMPORTED_TARGET libcurl)
+set(MUSTER_ALERTS ${CURL_FOUND})
+if(NOT MUSTER_ALERTS)
+  message(STATUS "muster-alerts is left out: it needs libcurl")
+endif()
+
 # Runs before everything else in `cmake --install`: the demo builds only the programs.
 install(
   CODE "if(NOT EXISTS \"${PROJECT_BINARY_DIR}/libmuster.a\")
@@ -112,4 +119,7 @@ add_custom_target(programs)
 add_dependencies(programs musterd muster-worker muster-cli)
 if(MUSTER_WEB)
   add_dependencies(programs muster-web)
+endif()
+if(MUSTER_ALERTS)
+  add_dependencies(programs muster-alerts)
 endif()

@@ -1,4 +1,4 @@
 # The library for clients, and the programs that use it.
-foreach(folder lib input cron feed schedules scheduler web cli)
+foreach(folder lib input cron feed schedules scheduler web alerts cli)
   add_subdirectory(${folder})
 endforeach()

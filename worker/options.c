@@ -32,7 +32,8 @@ static const char about[] =
     "returned; a second SIGTERM stops at once. SIGHUP replaces the processes of --app and --serve "
     "with new code.\n\nExit status: 0 drained, 1 error, 2 usage.";
 
-static const struct program program = {"muster-worker", about, &config_settings, config_take};
+static const struct program program = {"muster-worker", about, &config_settings,
+                                       config_take,     NULL,  NULL};
 
 /* If a file was given, as by the service, the message says what to write there. */
 _Noreturn static void complain_of_no_command(const char *file)

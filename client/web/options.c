@@ -54,7 +54,7 @@ static int take(void *options, const struct setting *row, const char *value, cha
                                           : setting_set(o, row, value, why, why_size);
 }
 
-static const struct program program = {"muster-web", about, &table, take};
+static const struct program program = {"muster-web", about, &table, take, NULL, NULL};
 
 /* The keys are read again when the client is created. Checking them here reports a mistake as a
  * usage error. */

@@ -49,7 +49,8 @@ static void fill_options(const struct setting_table *t, struct argp_option *opti
         const struct setting *row = &t->rows[i];
         options[i] = (struct argp_option){row->key, key_of(t, i), row->value, 0, row->about, 0};
     }
-    memcpy(options + t->count, others, sizeof others);
+    size_t skipped = t->section == SECTION_COUNT ? 1 : 0;
+    memcpy(options + t->count, others + skipped, sizeof others - skipped * sizeof *others);
 }
 
 static error_t take_option(int key, char *value, struct argp_state *state)
@@ -58,6 +59,8 @@ static error_t take_option(int key, char *value, struct argp_state *state)
     const struct setting_table *t = r->program->settings;
     char why[320] = "";
     size_t i = 0;
+    if (key == ARGP_KEY_ARG && r->program->take_word && r->program->take_word(r->config, value))
+        return 0;
     if (key == ARGP_KEY_ARG) {
         (void)control_mask(value, "");
         argp_error(state, "unexpected word \"%s\"", value);
@@ -111,7 +114,7 @@ const char *program_options_read(const struct program *p, int argc, char **argv,
                                  void *checked)
 {
     struct argp_option options[SETTINGS_MAX + 3];
-    struct argp parser = {options, take_option, NULL, p->about, NULL, NULL, NULL};
+    struct argp parser = {options, take_option, p->words, p->about, NULL, NULL, NULL};
     struct reading r = {.program = p, .config = config, .checked = checked};
     char why[700] = "";
     fill_options(p->settings, options);

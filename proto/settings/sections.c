@@ -3,11 +3,12 @@
 
 #include "proto/base/text/lookalike.h"
 
-#define ALL "the sections are broker, web, worker, schedules, defaults and limits"
+#define ALL "the sections are broker, web, worker, schedules, defaults, limits and alerts"
 
 const char *const section_names[SECTION_COUNT] = {
     [SECTION_BROKER] = "broker",       [SECTION_WEB] = "web",           [SECTION_WORKER] = "worker",
     [SECTION_SCHEDULES] = "schedules", [SECTION_DEFAULTS] = "defaults", [SECTION_LIMITS] = "limits",
+    [SECTION_ALERTS] = "alerts",
 };
 
 const struct yaml_node *section_find(const struct yaml_tree *t, enum section section)

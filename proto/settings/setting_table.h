@@ -48,7 +48,7 @@ struct setting {
 struct setting_table {
     const struct setting *rows;
     size_t count;
-    enum section section; /* of muster.yaml */
+    enum section section; /* of muster.yaml; SECTION_COUNT: there is no --config */
 };
 
 /* "DURATION", and so on. */

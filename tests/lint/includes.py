@@ -14,7 +14,9 @@ LIBRARIES = {
     "msgpack.h": r"proto/wire/wire[a-z_]*\.[ch]",
     "jansson.h": r"proto/json/json[a-z_]*\.[ch]|client/cli/.*|client/feed/.*",
     "libpq-fe.h": r"broker/store/pg/db\.h",
-    "sodium.h": r"client/web/auth/(signed_token|tokens)\.c",
+    "sodium.h": r"client/web/auth/(signed_token|tokens)\.c|"
+                r"client/alerts/(rules/secret|send/webhook)\.c",
+    "curl/curl.h": r"client/alerts/send/webhook\.c",
     "lmdb.h": r"broker/store/lmdb/store_lmdb[a-z_]*\.[ch]",
     "yaml.h": r"proto/settings/yaml/yaml_tree\.c",
     "zlib.h": r"client/input/decoder\.c",

@@ -4,10 +4,12 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
+#include "proto/model/access.h"
 #include "proto/settings/yaml/yaml_fault.h"
 
-#define RULES_MAX        100
-#define RULE_SECRET_MAX  64 /* bytes of a key for signing */
+#define RULES_MAX         100
+#define RULE_PATTERNS_MAX 64
+#define RULE_SECRET_MAX   64 /* bytes of a key for signing */
 
 enum trigger {
 #define TRIGGER(NAME, ...) ON_##NAME,
@@ -20,30 +22,24 @@ struct trigger_row {
     bool condition;
     unsigned keys;
     uint64_t for_ms;
-    const char *one, *several, *over;
+    const char *one, *several, *over, *view;
 };
 
 extern const struct trigger_row triggers[TRIGGER_COUNT];
 
 enum rule_action { ACTION_WEBHOOK, ACTION_SLACK, ACTION_COMMAND, ACTION_JOB };
 
-/* Names, or beginnings of names followed by *. None: all. */
-struct rule_filter {
-    char **patterns;
-    size_t count;
-};
-
 struct rule {
     char *name;
     enum trigger on;
-    struct rule_filter queues, kinds;
-    uint64_t failures; /* job.failing: after how many */
-    uint64_t for_ms;   /* how long a condition lasts before it is told */
-    uint64_t every_ms; /* what follows a message is collected for this long */
-    bool args;         /* messages include a job's args */
+    struct access queues, kinds; /* patterns of names; none: all */
+    uint64_t failures;           /* job.failing: after how many */
+    uint64_t for_ms;             /* how long a condition lasts before it is told */
+    uint64_t every_ms;           /* what follows a message is collected for this long */
+    uint64_t args;               /* messages include a job's args */
     enum rule_action action;
-    char *target;    /* a URL, which is a secret; a command; or a job's kind */
-    char *job_queue; /* NULL: the default queue */
+    char *target;        /* a URL, which is a secret; a command; or a job's kind */
+    char *job_queue;     /* NULL: the default queue */
     uint64_t timeout_ms; /* for one delivery */
     uint8_t secret[RULE_SECRET_MAX];
     size_t secret_bytes; /* 0: webhooks are not signed */
@@ -59,6 +55,8 @@ struct rules {
 int rules_read(const char *path, struct rules *ret, struct yaml_faults *faults) MUSTER_MUSTCHECK;
 void rules_fini(struct rules *r);
 
+/* As in the file: "webhook". */
+const char *rule_action_name(const struct rule *rule);
 /* Whether the rule's filters let this queue and kind pass. */
 bool rule_matches(const struct rule *rule, struct slice queue, struct slice kind);
 /* Whether some rule sends its alerts as jobs like this one. No alert may be about those. */

@@ -6,11 +6,12 @@
 #include "proto/base/buf.h"
 
 #define MESSAGE_ID_BYTES 64 /* with NUL */
-#define MESSAGE_MAX      (256u << 10)
+#define MESSAGE_MAX      (1u << 20)
+#define PAGE_URL_MAX     500
 
 /* Events with the same error, or one thing that a condition holds for. Empty and 0: not known. */
 struct message_group {
-    uint64_t count;           /* events; for a condition, the jobs that wait */
+    uint64_t count; /* events; for a condition, the jobs that wait */
     struct slice queue, kind;
     struct slice name;        /* of the batch, schedule or worker, or the broker's endpoint */
     struct slice code, error; /* of one example; for other than jobs, what is wrong */
@@ -29,9 +30,10 @@ struct message {
     size_t group_count;
 };
 
-/* Append to `out`, whose error they return; MESSAGE_MAX is enough. Long texts are cut. `page` is
- * the address of muster web, or NULL for no links. */
+/* Appends it as msgpack to `out`, whose error it returns; MESSAGE_MAX is enough. Long texts are
+ * cut. `page` is the address of muster web, or NULL for no links. */
+int message_pack(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
+/* The same as JSON; in Slack's form if that is the rule's action. */
 int message_json(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
-int message_slack(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
 
 #endif

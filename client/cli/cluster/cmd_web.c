@@ -1,5 +1,5 @@
-/* cmd_web.c: web: this process becomes muster-web, which is a separate program so that this one
- * needs no HTTP library. */
+/* cmd_web.c: web and alerts: this process becomes muster-web or muster-alerts, which are separate
+ * programs so that this one needs no HTTP library. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,12 +7,9 @@
 #include "client/cli/program_exec.h"
 #include "proto/base/text/text.h"
 
-#define PROGRAM "muster-web"
-
-/* Options before the word "web" are passed on. The program reads the variables itself. */
-static int run(struct cli *cli, const void *values, char **args, int count)
+/* Options before the command's name are passed on. The program reads the variables itself. */
+static int become(struct cli *cli, const char *program, char **args, int count)
 {
-    (void)values;
     char timeout[DURATION_TEXT_BYTES];
     const char *const before[][2] = {
         {"--broker", cli->broker != cli->broker_unasked ? cli->broker : NULL},
@@ -25,7 +22,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     if (!words)
         return cli_error(cli, MUSTER_ENOMEM, "out of memory");
     duration_format(cli->timeout.value, timeout);
-    words[at++] = (char *)(uintptr_t)PROGRAM;
+    words[at++] = (char *)(uintptr_t)program;
     for (size_t i = 0; i < pairs; i++) {
         if (!before[i][1])
             continue;
@@ -38,9 +35,28 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     return status;
 }
 
+static int run_web(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return become(cli, "muster-web", args, count);
+}
+
+static int run_alerts(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return become(cli, "muster-alerts", args, count);
+}
+
 const struct cli_command cmd_web = {
     .max_args = -1,
     .raw = true,
-    .run = run,
-    .details = "The options are those of " PROGRAM ": muster web --help tells them.",
+    .run = run_web,
+    .details = "The options are those of muster-web: muster web --help tells them.",
+};
+
+const struct cli_command cmd_alerts = {
+    .max_args = -1,
+    .raw = true,
+    .run = run_alerts,
+    .details = "The options are those of muster-alerts: muster alerts --help tells them.",
 };

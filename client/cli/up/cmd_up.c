@@ -129,7 +129,8 @@ const struct cli_command cmd_up = {
         "Starts a broker, muster web, a scheduler and, with COMMAND, a worker that runs it as its\n"
         "--app. Prints one line when all are ready, and starts a part again if it dies. SIGTERM\n"
         "lets running jobs finish; SIGHUP loads new code. muster.yaml may have the sections\n"
-        "broker, web, worker, schedules, defaults and limits; see muster.yaml(5). Example:\n"
+        "broker, web, worker, schedules, defaults, limits and alerts; see muster.yaml(5). "
+        "Example:\n"
         "  muster up --data /var/lib/muster -- node worker.js",
 };
 

@@ -5,6 +5,7 @@
 #include "client/cli/up/up.h"
 
 #define DATA_WEB    "web"        /* web's own data directory */
+#define DATA_ALERTS "alerts"     /* that of muster alerts */
 #define DATA_TOKENS "dev-tokens" /* for web: the hash of up->token */
 
 /* These return 0, or the exit status after printing the error. */

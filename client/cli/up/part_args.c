@@ -150,12 +150,26 @@ static void scheduler_words(struct words *w, const struct up *up)
     add(w, up->config.path);
 }
 
+static void alerts_words(struct words *w, const struct up *up)
+{
+    char path[PATH_MAX];
+    const char *page =
+        config_file_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
+    add_command(w, up, "alerts");
+    add_option(w, "page", page ? page : up->url);
+    add_option(w, "data", data_dir_path(up, DATA_ALERTS, path));
+    add(w, "--");
+    add(w, up->config.path);
+}
+
 bool part_wanted(const struct up *up, enum part_id id)
 {
     if (id == PART_DEFAULTS)
         return up->config.hashes[SECTION_DEFAULTS];
     if (id == PART_LIMITS)
         return up->config.hashes[SECTION_LIMITS];
+    if (id == PART_ALERTS) /* a developer's failures must not wake whoever is on call */
+        return !up->dev && up->config.hashes[SECTION_ALERTS];
     if (id == PART_JOB_LINES)
         return up->dev;
     return id != PART_WORKER || up->app || up->options->app_listen ||
@@ -177,6 +191,7 @@ int part_become(struct up *up, enum part_id id)
         [PART_BROKER] = broker_words,       [PART_DEFAULTS] = defaults_words,
         [PART_LIMITS] = limits_words,       [PART_WEB] = web_words,
         [PART_SCHEDULER] = scheduler_words, [PART_WORKER] = worker_words,
+        [PART_ALERTS] = alerts_words,
     };
     struct words w = {0};
     if (id == PART_BROKER && has_production_store(up))

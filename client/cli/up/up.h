@@ -27,6 +27,7 @@ enum part_id {
     PART_LIMITS,   /* the same */
     PART_WEB,
     PART_JOB_LINES,
+    PART_ALERTS,
     PART_SCHEDULER,
     PART_WORKER,
     PART_COUNT

@@ -1,0 +1,170 @@
+/* main.c: muster-alerts: tells people when jobs fail or wait; also its `check` and `test`. */
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+
+#include "client/alerts/loop.h"
+#include "client/alerts/options.h"
+#include "client/alerts/send/sender.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/notify.h"
+#include "proto/base/os/signals.h"
+#include "proto/base/text/text.h"
+#include "proto/settings/program_options.h"
+
+#define FAULTS_MAX 20
+#define WHY_BYTES  512
+
+static int read_rules(const char *path, struct rules *ret)
+{
+    struct yaml_faults faults;
+    char line[PATH_MAX + 1000];
+    yaml_faults_init(&faults, FAULTS_MAX);
+    int error = rules_read(path, ret, &faults);
+    for (uint32_t i = 0; i < faults.count; i++) {
+        yaml_fault_print(&faults.list[i], path, line, sizeof line);
+        (void)control_mask(line, "");
+        fprintf(stderr, "%s\n", line);
+    }
+    if (faults.more)
+        fprintf(stderr, "and %" PRIu32 " more\n", faults.more);
+    yaml_faults_fini(&faults);
+    return error;
+}
+
+/* ---- check ---- */
+
+static void print_filter(const char *key, const struct access *filter)
+{
+    for (uint32_t i = 0; i < filter->count; i++)
+        printf("%s %.*s", i ? " or" : key, SLICE_FMT(filter->patterns[i]));
+}
+
+/* Neither URLs nor commands are shown: both may hold secrets. */
+static void print_rule(const struct rule *rule)
+{
+    char time[DURATION_TEXT_BYTES];
+    duration_format(rule->for_ms, time);
+    printf("%s: on %s", rule->name, triggers[rule->on].name);
+    print_filter(", queue", &rule->queues);
+    print_filter(", kind", &rule->kinds);
+    if (triggers[rule->on].condition)
+        printf(", for %s", time);
+    if (rule->on == ON_JOB_FAILING)
+        printf(", failures %" PRIu64, rule->failures);
+    printf(": %s%s", rule->secret_bytes ? "signed " : "", rule_action_name(rule));
+    if (rule->action == ACTION_JOB)
+        printf(" %s", rule->target);
+    printf("%s\n", rule->args ? ", with args" : "");
+}
+
+/* ---- test ---- */
+
+struct trial {
+    bool ended;
+    char *why;
+};
+
+static void on_trial_end(void *user, const char *why)
+{
+    struct trial *t = user;
+    t->ended = true;
+    (void)snprintf(t->why, WHY_BYTES, "%s%s", why ? "not delivered: " : "", why ? why : "");
+}
+
+static int send_sample(const struct rule *rule, muster_client_t *client, struct sender *sender,
+                       char why[WHY_BYTES])
+{
+    char id[MESSAGE_ID_BYTES];
+    const struct message_group group = {
+        .count = 1,
+        .queue = slice_str("default"),
+        .kind = slice_str("example"),
+        .code = slice_str("test"),
+        .error = slice_str("This is from muster alerts test. Nothing has failed."),
+        .args = slice_str("\x80"), /* {} */
+    };
+    const struct message m = {rule, id, clock_wall_ms(), 1, false, true, &group, 1};
+    struct trial trial = {.why = why};
+    (void)snprintf(id, sizeof id, "test_%" PRIu64, clock_read_us(CLOCK_REALTIME));
+    int error = sender_start(sender, &m, on_trial_end, &trial);
+    while (!error && !trial.ended) {
+        struct pollfd fds[] = {{sender_fd(sender), POLLIN, 0},
+                               {muster_client_fd(client), POLLIN, 0}};
+        (void)poll(fds, 2, -1);
+        (void)muster_client_process(client);
+        sender_process(sender);
+    }
+    return *why ? MUSTER_EIO : error;
+}
+
+static int test_rule(const struct options *o, const struct rules *rules, muster_client_t *client,
+                     struct sender *sender, char why[WHY_BYTES])
+{
+    const struct rule *rule = rules->list, *end = rule + rules->count;
+    while (rule < end && strcmp(rule->name, o->rule) != 0)
+        rule++;
+    if (rule == end) {
+        (void)snprintf(why, WHY_BYTES, "there is no rule \"%.128s\"; muster alerts check lists all",
+                       o->rule);
+        return MUSTER_EINVAL;
+    }
+    int error = rule->action == ACTION_JOB ? muster_client_ready(client, o->timeout_ms, NULL) : 0;
+    error = error ? error : send_sample(rule, client, sender, why);
+    if (!error)
+        printf("%s: delivered by %s\n", rule->name, rule_action_name(rule));
+    return error;
+}
+
+/* ---- all ---- */
+
+static int connect_and_run(const struct options *o, const struct rules *rules)
+{
+    const struct muster_client_options options = {
+        .brokers = (const char *const *)o->brokers.list,
+        .broker_count = o->brokers.count,
+        .key = o->key,
+        .server_key = o->server_key,
+        .name = "muster-alerts",
+        .own_loop = true,
+    };
+    muster_client_t *client = NULL;
+    char why[WHY_BYTES] = "";
+    int signal_fd = o->task == TASK_RUN ? signals_open() : -1; /* before there are other threads */
+    int error = muster_client_new(&options, &client, why, sizeof why);
+    struct sender *sender = error ? NULL : sender_new(client, o->page);
+    if (!error && !sender)
+        error = MUSTER_ENOMEM;
+    if (!error)
+        error = o->task == TASK_TEST
+                    ? test_rule(o, rules, client, sender, why)
+                    : alerts_run(o, rules, client, sender, signal_fd, why, sizeof why);
+    (void)control_mask(why, "");
+    if (error)
+        fprintf(stderr, "muster-alerts: %s\n", *why ? why : err_text(error));
+    (void)muster_client_destroy(&client);
+    sender_free(sender);
+    return error;
+}
+
+int main(int argc, char **argv)
+{
+    struct options options;
+    struct rules rules;
+    signals_begin();
+    notify_open();
+    (void)signal(SIGPIPE, SIG_IGN);
+    options_read(argc, argv, &options);
+    int error = read_rules(options.file, &rules);
+    for (size_t i = 0; !error && options.task == TASK_CHECK && i < rules.count; i++)
+        print_rule(&rules.list[i]);
+    if (!error && options.task != TASK_CHECK)
+        error = connect_and_run(&options, &rules);
+    rules_fini(&rules);
+    options_fini(&options);
+    if (error == MUSTER_EINVAL)
+        return STATUS_USAGE;
+    return error ? EXIT_FAILURE : EXIT_SUCCESS;
+}

@@ -1,0 +1,93 @@
+/* options.c: flags override environment variables. */
+#include "client/alerts/options.h"
+
+#include <argp.h>
+
+#include "client/alerts/send/message.h"
+#include "proto/base/limits.h"
+#include "proto/settings/program_options.h"
+
+/* libc finds it by its name. */
+__attribute__((visibility("default"))) const char *argp_program_version =
+    "muster-alerts " MUSTER_VERSION;
+
+static const char about[] =
+    "Tells a webhook, Slack, a command or a job when jobs fail or wait, by the rules in FILE.\v"
+    "`check` names the mistakes in FILE. `test` sends a sample message by RULE.\n\n"
+    "Example of a file:\n"
+    "  alerts:\n"
+    "    failed:\n"
+    "      on: job.parked\n"
+    "      slack: {env: SLACK_URL}\n\n"
+    "Exit status: 0 success or stopped, 1 error, 2 usage or a mistake in FILE.";
+
+static const struct setting rows[] = {
+#define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \
+    {key,   SETTING_##kind, offsetof(struct options, field), def, least, most, "", about, flag,    \
+     value, variable},
+#include "client/alerts/options.def"
+};
+static const struct setting_table table = {rows, sizeof rows / sizeof *rows, SECTION_COUNT};
+
+static int take(void *options, const struct setting *row, const char *value, char *why,
+                size_t why_size)
+{
+    struct options *o = options;
+    return row->kind == SETTING_ENDPOINTS ? endpoints_add(&o->brokers, value, why, why_size)
+                                          : setting_set(o, row, value, why, why_size);
+}
+
+static bool take_word(void *options, const char *word)
+{
+    struct options *o = options;
+    if (!o->file && o->task == TASK_RUN && strcmp(word, "check") == 0)
+        o->task = TASK_CHECK;
+    else if (!o->file && o->task == TASK_RUN && strcmp(word, "test") == 0)
+        o->task = TASK_TEST;
+    else if (!o->file)
+        o->file = word;
+    else if (o->task == TASK_TEST && !o->rule)
+        o->rule = word;
+    else
+        return false;
+    return true;
+}
+
+static const struct program program = {
+    .name = "muster-alerts",
+    .about = about,
+    .settings = &table,
+    .take = take,
+    .words = "FILE\ncheck FILE\ntest FILE RULE",
+    .take_word = take_word,
+};
+
+/* Removes the trailing slash, since links add one. */
+static void check_page(char *url)
+{
+    size_t len = strlen(url);
+    if ((strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) ||
+        len > PAGE_URL_MAX || strpbrk(url, " <>|&?#"))
+        program_refuse(&program, "page: an address such as https://jobs.example.org");
+    if (url[len - 1] == '/')
+        url[len - 1] = '\0';
+}
+
+void options_read(int argc, char **argv, struct options *ret)
+{
+    *ret = (struct options){0};
+    if (settings_init(&table, ret))
+        program_refuse(&program, "out of memory");
+    (void)program_options_read(&program, argc, argv, ret, NULL);
+    if (!ret->file || (ret->task == TASK_TEST && !ret->rule))
+        program_refuse(&program, "usage: muster alerts FILE, muster alerts check FILE, or "
+                                 "muster alerts test FILE RULE");
+    if (ret->page)
+        check_page(ret->page);
+}
+
+void options_fini(struct options *o)
+{
+    endpoints_fini(&o->brokers);
+    settings_fini(&table, o);
+}

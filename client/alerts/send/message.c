@@ -1,0 +1,236 @@
+/* message.c: writes both forms as msgpack, which is then printed as JSON. */
+#include "client/alerts/send/message.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/compare.h"
+#include "proto/base/text/clean.h"
+#include "proto/base/text/text.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+#define GROUPS_MAX     20
+#define TEXT_BYTES     1000
+#define ARGS_MAX       4096 /* as JSON */
+#define ARGS_DEPTH     4    /* maps and arrays of the message around them */
+#define LINK_BYTES     2000
+#define SLACK_TEXT_MAX 2900 /* Slack refuses a block of more than 3000 characters */
+
+static uint32_t groups_shown(const struct message *m)
+{
+    return (uint32_t)min_u64(m->group_count, GROUPS_MAX);
+}
+
+/* It has nothing that a job could have chosen. */
+static const char *headline(const struct message *m, char ret[TEXT_BYTES])
+{
+    const struct trigger_row *on = &triggers[m->rule->on];
+    const char *test = m->test ? "Test: " : "";
+    if (on->condition || m->count == 1)
+        (void)snprintf(ret, TEXT_BYTES, "%s%s", test, m->over ? on->over : on->one);
+    else
+        (void)snprintf(ret, TEXT_BYTES, "%s%" PRIu64 " %s", test, m->count, on->several);
+    return ret;
+}
+
+/* ---- links ---- */
+
+static const char *link_to(const char *page, const char *view, struct slice value,
+                           char ret[LINK_BYTES])
+{
+    size_t at = (size_t)snprintf(ret, LINK_BYTES, "%.*s/%s", PAGE_URL_MAX, page, view);
+    for (size_t i = 0; i < min_u64(value.len, NAME_MAX_BYTES); i++)
+        at += (size_t)snprintf(ret + at, LINK_BYTES - at, isalnum(value.data[i]) ? "%c" : "%%%02X",
+                               value.data[i]);
+    return ret;
+}
+
+/* To where the group is shown, or all of the message if `g` is NULL. */
+static const char *link_of(const struct message *m, const struct message_group *g, const char *page,
+                           char ret[LINK_BYTES])
+{
+    const enum trigger on = m->rule->on;
+    char id[JOB_ID_TEXT_BYTES];
+    if (!page)
+        return NULL;
+    if (!g && m->group_count == 1 && (m->count == 1 || triggers[on].condition))
+        g = m->groups;
+    if (g && g->name.len && on == ON_BATCH_FAILED)
+        return link_to(page, "batch?name=", g->name, ret);
+    if (g && g->queue.len && triggers[on].condition)
+        return link_to(page, "queue?name=", g->queue, ret);
+    if (!g || !g->job)
+        return link_to(page, triggers[on].view, SLICE_EMPTY, ret);
+    job_id_format(g->job, id);
+    return link_to(page, "job?id=", slice_str(id), ret);
+}
+
+/* ---- args ---- */
+
+/* Returns them as JSON, in `room`. Empty if they are not wanted, or are so large or so deep that
+ * the message could be refused. */
+static struct slice args_text(const struct message *m, const struct message_group *g,
+                              struct buf *room)
+{
+    struct buf nested;
+    buf_init(room, ARGS_MAX + 2 * ARGS_DEPTH);
+    if (!m->rule->args || !g->args.len)
+        return SLICE_EMPTY;
+    buf_init(&nested, 2 * ARGS_MAX);
+    for (int i = 0; i < ARGS_DEPTH; i++)
+        wire_array(&nested, 1);
+    wire_raw(&nested, g->args);
+    bool fits = !nested.error && !msgpack_to_json(buf_slice(&nested), room) && !room->error;
+    buf_fini(&nested);
+    return fits ? slice_of(room->data + ARGS_DEPTH, room->len - 2 * ARGS_DEPTH) : SLICE_EMPTY;
+}
+
+/* ---- for programs ---- */
+
+static void put_text(struct buf *out, const char *key, struct slice value)
+{
+    char text[TEXT_BYTES];
+    wire_cstr(out, key);
+    wire_cstr(out, clean_text(value, text, sizeof text) ? text : NULL);
+}
+
+static void put_cstr(struct buf *out, const char *key, const char *value)
+{
+    wire_cstr(out, key);
+    wire_cstr(out, value);
+}
+
+static void put_bool(struct buf *out, const char *key, bool value)
+{
+    wire_cstr(out, key);
+    wire_bool(out, value);
+}
+
+static void put_group(struct buf *out, const struct message *m, const struct message_group *g,
+                      const char *page)
+{
+    char id[JOB_ID_TEXT_BYTES], link[LINK_BYTES];
+    struct buf room;
+    bool with_args = args_text(m, g, &room).len > 0;
+    buf_fini(&room);
+    job_id_format(g->job, id);
+    wire_map(out, with_args ? 9 : 8);
+    wire_cstr(out, "count");
+    wire_uint(out, g->count);
+    put_text(out, "queue", g->queue);
+    put_text(out, "kind", g->kind);
+    put_text(out, "name", g->name);
+    put_text(out, "code", g->code);
+    put_text(out, "error", g->error);
+    put_cstr(out, "job", g->job ? id : NULL);
+    put_cstr(out, "url", link_of(m, g, page, link));
+    if (with_args) {
+        wire_cstr(out, "args");
+        wire_raw(out, g->args);
+    }
+}
+
+int message_pack(const struct message *m, const char *page, struct buf *out)
+{
+    char time[TIME_TEXT_BYTES], text[TEXT_BYTES], link[LINK_BYTES];
+    time_format(m->at_ms, time);
+    wire_map(out, 3);
+    put_cstr(out, "type", triggers[m->rule->on].name);
+    put_cstr(out, "timestamp", time);
+    wire_cstr(out, "data");
+    wire_map(out, 8);
+    put_cstr(out, "id", m->id);
+    put_cstr(out, "rule", m->rule->name);
+    put_cstr(out, "text", headline(m, text));
+    wire_cstr(out, "count");
+    wire_uint(out, m->count);
+    put_bool(out, "over", m->over);
+    put_bool(out, "test", m->test);
+    put_cstr(out, "url", link_of(m, NULL, page, link));
+    wire_cstr(out, "groups");
+    wire_array(out, groups_shown(m));
+    for (uint32_t i = 0; i < groups_shown(m); i++)
+        put_group(out, m, &m->groups[i], page);
+    return out->error;
+}
+
+/* ---- for Slack ---- */
+
+static void put_section(struct buf *out, struct slice text, bool plain)
+{
+    wire_map(out, 2);
+    put_cstr(out, "type", "section");
+    wire_cstr(out, "text");
+    wire_map(out, 3);
+    put_cstr(out, "type", plain ? "plain_text" : "mrkdwn");
+    put_bool(out, plain ? "emoji" : "verbatim", !plain);
+    wire_cstr(out, "text");
+    wire_str(out, text);
+}
+
+/* Appends nothing for an empty value, and no more once the line is full. */
+static void add_escaped(struct buf *line, const char *before, struct slice value)
+{
+    char text[TEXT_BYTES];
+    struct slice rest = slice_of(text, clean_line(value, text, sizeof text));
+    if (rest.len && line->len < SLACK_TEXT_MAX)
+        (void)buf_printf(line, "%s", before);
+    while (rest.len && line->len < SLACK_TEXT_MAX) {
+        struct slice c = clean_character(&rest);
+        if (c.data[0] == '&' || c.data[0] == '<' || c.data[0] == '>')
+            c = slice_str(c.data[0] == '&' ? "&amp;" : c.data[0] == '<' ? "&lt;" : "&gt;");
+        (void)buf_append(line, c.data, c.len);
+    }
+}
+
+static void describe_group(struct buf *line, const struct message *m, const struct message_group *g)
+{
+    struct buf room;
+    if (g->count > 1)
+        (void)buf_printf(line, "%" PRIu64 " ×", g->count);
+    add_escaped(line, line->len ? " " : "", g->name);
+    add_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
+    add_escaped(line, g->kind.len ? " in " : line->len ? " in queue " : "queue ", g->queue);
+    add_escaped(line, "\n", g->error.len ? g->error : g->code);
+    add_escaped(line, "\nargs: ", args_text(m, g, &room));
+    buf_fini(&room);
+    if (!line->len) /* Slack refuses an empty block */
+        (void)buf_printf(line, "no details");
+}
+
+/* Only our own words are markup. All that comes from jobs is in blocks of plain text. */
+static int pack_slack(const struct message *m, const char *page, struct buf *out)
+{
+    char text[TEXT_BYTES], link[LINK_BYTES];
+    struct buf line;
+    buf_init(&line, MESSAGE_MAX);
+    wire_map(out, 2);
+    put_cstr(out, "text", headline(m, text));
+    wire_cstr(out, "blocks");
+    wire_array(out, 1 + groups_shown(m));
+    (void)buf_printf(&line, "*%s* · rule `%s`", text, m->rule->name);
+    if (link_of(m, NULL, page, link))
+        (void)buf_printf(&line, " · <%s|Show>", link);
+    put_section(out, buf_slice(&line), false);
+    for (uint32_t i = 0; i < groups_shown(m) && !line.error; i++) {
+        buf_reset(&line);
+        describe_group(&line, m, &m->groups[i]);
+        put_section(out, buf_slice(&line), true);
+    }
+    int error = line.error ? line.error : out->error;
+    buf_fini(&line);
+    return error;
+}
+
+int message_json(const struct message *m, const char *page, struct buf *out)
+{
+    struct buf packed;
+    buf_init(&packed, MESSAGE_MAX);
+    int error = m->rule->action == ACTION_SLACK ? pack_slack(m, page, &packed)
+                                                : message_pack(m, page, &packed);
+    error = error ? error : msgpack_to_json(buf_slice(&packed), out);
+    buf_fini(&packed);
+    return error;
+}

@@ -1,0 +1,157 @@
+/* sender.c: while deliveries are under way, a timer advances each by a bounded step. Alerts are
+ * rare, so this costs less than watching their sockets, pipes and processes would. */
+#include "client/alerts/send/sender.h"
+
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "client/alerts/send/delivery.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/text/duration.h"
+
+#define STEP_NS 10000000
+
+struct sender {
+    muster_client_t *client;
+    const char *page;
+    struct webhooks *webhooks;
+    struct list deliveries;
+    int timer_fd;
+};
+
+struct sender *sender_new(muster_client_t *client, const char *page)
+{
+    struct sender *s = calloc(1, sizeof *s);
+    if (!s)
+        return NULL;
+    s->client = client;
+    s->page = page;
+    list_init(&s->deliveries);
+    s->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    s->webhooks = webhooks_new();
+    if (s->timer_fd >= 0 && s->webhooks)
+        return s;
+    sender_free(s);
+    return NULL;
+}
+
+static void delivery_free(struct sender *s, struct delivery *d)
+{
+    webhook_stop(s->webhooks, d);
+    command_kill(d);
+    list_remove(&d->link);
+    buf_fini(&d->body);
+    free(d);
+}
+
+void sender_free(struct sender *s)
+{
+    if (!s)
+        return;
+    for (struct list *at = s->deliveries.next, *next; at != &s->deliveries; at = next) {
+        next = at->next;
+        delivery_free(s, CONTAINER_OF(at, struct delivery, link));
+    }
+    webhooks_free(s->webhooks);
+    if (s->timer_fd >= 0)
+        (void)close(s->timer_fd);
+    free(s);
+}
+
+int sender_fd(const struct sender *s)
+{
+    return s->timer_fd;
+}
+
+static void step_in(const struct sender *s, long ns)
+{
+    (void)timerfd_settime(s->timer_fd, 0, &(struct itimerspec){.it_value.tv_nsec = ns}, NULL);
+}
+
+/* A conflict means that this alert is there already, in other words. */
+static void on_job_ack(void *user, const struct muster_ack *ack)
+{
+    struct delivery *d = user;
+    d->submitted = false;
+    if (ack->error && ack->error != MUSTER_ECONFLICT)
+        delivery_fail(d, "the job was refused: %s", ack->text ? ack->text : err_text(ack->error));
+    d->ended = true;
+}
+
+static void job_start(const struct sender *s, struct delivery *d, const char *id)
+{
+    struct muster_job job = MUSTER_JOB(d->rule->target);
+    job.queue = d->rule->job_queue;
+    job.args = d->body.data;
+    job.args_bytes = d->body.len;
+    job.idempotency_key = id;
+    job.on_ack = on_job_ack;
+    job.user = d;
+    int error = muster_submit(s->client, &job);
+    d->submitted = !error;
+    if (error)
+        delivery_fail(d, "the job was not submitted: %s",
+                      error == MUSTER_EFULL ? "no broker takes it" : err_text(error));
+}
+
+int sender_start(struct sender *s, const struct message *m, sender_done_fn *done, void *user)
+{
+    const enum rule_action action = m->rule->action;
+    struct delivery *d = malloc(sizeof *d);
+    if (!d)
+        return MUSTER_ENOMEM;
+    *d = (struct delivery){.rule = m->rule, .done = done, .user = user};
+    d->deadline_ms = clock_ms() + m->rule->timeout_ms;
+    list_push_back(&s->deliveries, &d->link);
+    buf_init(&d->body, MESSAGE_MAX);
+    int error = (action == ACTION_JOB ? message_pack : message_json)(m, s->page, &d->body);
+    if (error)
+        delivery_fail(d, "the message cannot be written: %s", err_text(error));
+    else if (action == ACTION_JOB)
+        job_start(s, d, m->id);
+    else if (action == ACTION_COMMAND)
+        command_start(d);
+    else
+        webhook_start(s->webhooks, d, m->id);
+    step_in(s, 1);
+    return 0;
+}
+
+static void advance(const struct sender *s, struct delivery *d)
+{
+    char time[DURATION_TEXT_BYTES];
+    sender_done_fn *done = d->done;
+    command_advance(d);
+    if (!done || (!d->ended && clock_ms() < d->deadline_ms))
+        return;
+    webhook_stop(s->webhooks, d);
+    command_kill(d);
+    buf_clear(&d->body, 0);
+    duration_format(d->rule->timeout_ms, time);
+    delivery_fail(d, "no answer within %s", time);
+    d->done = NULL;
+    done(d->user, *d->why ? d->why : NULL);
+}
+
+void sender_process(struct sender *s)
+{
+    uint64_t expired;
+    bool busy = false;
+    if (read(s->timer_fd, &expired, sizeof expired) < 0)
+        return;
+    webhooks_advance(s->webhooks);
+    /* A callback may append a delivery, which then waits for the next step. */
+    const struct list *last = s->deliveries.prev;
+    bool more = last != &s->deliveries;
+    for (struct list *at = s->deliveries.next; more;) {
+        struct delivery *d = CONTAINER_OF(at, struct delivery, link);
+        advance(s, d);
+        more = at != last;
+        at = at->next;
+        busy = busy || d->done || d->pid;
+        if (!d->done && !d->pid && !d->submitted)
+            delivery_free(s, d);
+    }
+    if (busy)
+        step_in(s, STEP_NS);
+}

@@ -1,0 +1,131 @@
+/* webhook.c: posts a message with libcurl, with the headers of Standard Webhooks. Only the status
+ * of the answer counts. Errors are told in libcurl's general words, which have no part of a URL. */
+#include <curl/curl.h>
+#include <inttypes.h>
+#include <sodium.h>
+
+#include "client/alerts/send/delivery.h"
+#include "proto/base/limits.h"
+#include "proto/base/os/clock.h"
+
+#define ANSWER_MAX (64u << 10) /* after this much, we hang up */
+
+struct webhooks *webhooks_new(void)
+{
+    return sodium_init() < 0 || curl_global_init(CURL_GLOBAL_DEFAULT) ? NULL : curl_multi_init();
+}
+
+void webhooks_free(struct webhooks *w)
+{
+    if (!w)
+        return;
+    (void)curl_multi_cleanup((CURLM *)w);
+    curl_global_cleanup();
+}
+
+void webhook_sign(const struct rule *rule, const char *id, uint64_t time, struct slice body,
+                  char ret[SIGNATURE_BYTES])
+{
+    crypto_auth_hmacsha256_state state;
+    uint8_t mac[crypto_auth_hmacsha256_BYTES];
+    char head[MESSAGE_ID_BYTES + 24];
+    (void)snprintf(head, sizeof head, "%s.%" PRIu64 ".", id, time);
+    (void)crypto_auth_hmacsha256_init(&state, rule->secret, rule->secret_bytes);
+    (void)crypto_auth_hmacsha256_update(&state, (const uint8_t *)head, strlen(head));
+    (void)crypto_auth_hmacsha256_update(&state, body.data, body.len);
+    (void)crypto_auth_hmacsha256_final(&state, mac);
+    size_t len = (size_t)snprintf(ret, SIGNATURE_BYTES, "v1,");
+    (void)sodium_bin2base64(ret + len, SIGNATURE_BYTES - len, mac, sizeof mac,
+                            sodium_base64_VARIANT_ORIGINAL);
+}
+
+static bool add_header(struct delivery *d, const char *name, const char *value)
+{
+    char line[128];
+    (void)snprintf(line, sizeof line, "%s: %s", name, value);
+    struct curl_slist *longer = curl_slist_append(d->headers, line);
+    d->headers = longer ? longer : d->headers;
+    return longer != NULL;
+}
+
+static bool add_headers(struct delivery *d, const char *id)
+{
+    const uint64_t now = clock_wall_ms() / 1000;
+    char time[24], signature[SIGNATURE_BYTES];
+    (void)snprintf(time, sizeof time, "%" PRIu64, now);
+    webhook_sign(d->rule, id, now, buf_slice(&d->body), signature);
+    return add_header(d, "Content-Type", "application/json") && add_header(d, "webhook-id", id) &&
+           add_header(d, "webhook-timestamp", time) &&
+           (!d->rule->secret_bytes || add_header(d, "webhook-signature", signature));
+}
+
+// NOLINTNEXTLINE(readability-non-const-parameter): libcurl's type
+static size_t discard(char *bytes, size_t size, size_t count, void *user)
+{
+    struct delivery *d = user;
+    (void)bytes;
+    d->answer_bytes += size * count;
+    return d->answer_bytes > ANSWER_MAX ? 0 : size * count;
+}
+
+static bool set_options(CURL *c, struct delivery *d)
+{
+#if LIBCURL_VERSION_NUM >= 0x075700
+    /* Otherwise, ending a request waits for a slow name server. */
+    (void)curl_easy_setopt(c, CURLOPT_QUICK_EXIT, 1L);
+#endif
+    return !curl_easy_setopt(c, CURLOPT_URL, d->rule->target) &&
+           !curl_easy_setopt(c, CURLOPT_PRIVATE, d) && !curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L) &&
+           !curl_easy_setopt(c, CURLOPT_USERAGENT, "muster-alerts/" MUSTER_VERSION) &&
+           !curl_easy_setopt(c, CURLOPT_HTTPHEADER, d->headers) &&
+           !curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE, (long)d->body.len) &&
+           !curl_easy_setopt(c, CURLOPT_POSTFIELDS, d->body.data) &&
+           !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next one is minutes away */
+           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, discard) &&
+           !curl_easy_setopt(c, CURLOPT_HEADERDATA, d) &&
+           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, discard) &&
+           !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
+}
+
+void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
+{
+    d->request = curl_easy_init();
+    if (!d->request || !add_headers(d, id) || !set_options(d->request, d) ||
+        curl_multi_add_handle((CURLM *)w, d->request))
+        delivery_fail(d, "out of memory");
+}
+
+/* Ends the delivery if there is a status, whatever became of the rest of the answer. */
+static void take_status(struct delivery *d)
+{
+    long status = 0;
+    (void)curl_easy_getinfo(d->request, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 300)
+        delivery_fail(d, "the receiver answered %ld%s", status,
+                      status < 400 ? "; redirects are not followed" : "");
+    d->ended = d->ended || status >= 200;
+}
+
+void webhooks_advance(struct webhooks *w)
+{
+    int left;
+    (void)curl_multi_perform((CURLM *)w, &left);
+    for (const CURLMsg *end; (end = curl_multi_info_read((CURLM *)w, &left));) {
+        char *user = NULL;
+        (void)curl_easy_getinfo(end->easy_handle, CURLINFO_PRIVATE, &user);
+        struct delivery *d = (void *)user;
+        take_status(d);
+        delivery_fail(d, "%s", curl_easy_strerror(end->data.result));
+    }
+}
+
+void webhook_stop(struct webhooks *w, struct delivery *d)
+{
+    if (d->request) {
+        take_status(d);
+        (void)curl_multi_remove_handle((CURLM *)w, d->request);
+        curl_easy_cleanup(d->request);
+    }
+    curl_slist_free_all(d->headers);
+    d->request = d->headers = NULL;
+}
