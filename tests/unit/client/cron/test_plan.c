@@ -258,6 +258,7 @@ static void test_every(void **state)
 struct window {
     int64_t begin;       /* UTC */
     int64_t local[SPAN]; /* what the clock shows, minute by minute */
+    bool twice[SPAN];    /* it shows the same at another minute */
 };
 
 static int64_t c_local(int64_t utc)
@@ -284,6 +285,17 @@ static bool find_window(int64_t from, struct window *w)
     w->begin = high - SPAN / 2 * MINUTE;
     for (int i = 0; i < SPAN; i++)
         w->local[i] = c_local(w->begin + i * MINUTE);
+    memset(w->twice, 0, sizeof w->twice);
+    int64_t latest = INT64_MIN;
+    for (int i = 0; i < SPAN; i++) {
+        if (w->local[i] > latest) {
+            latest = w->local[i];
+            continue;
+        }
+        for (int before = 0; before < i; before++)
+            if (w->local[before] == w->local[i])
+                w->twice[before] = w->twice[i] = true;
+    }
     return w->local[0] % MINUTE == 0 && w->local[SPAN - 1] % MINUTE == 0;
 }
 
@@ -294,35 +306,27 @@ struct due {
     uint32_t dropped; /* in the gap before this minute */
 };
 
-static int times_shown(const struct window *w, int64_t local)
-{
-    int count = 0;
-    for (int i = 0; i < SPAN; i++)
-        count += w->local[i] == local;
-    return count;
-}
-
 static void slow_wildcard(const struct window *w, const struct cron *cron, struct due due[SPAN])
 {
     for (int i = 0; i < SPAN; i++) {
         due[i].due = cron_matches(cron, w->local[i]);
-        if (due[i].due && times_shown(w, w->local[i]) > 1)
+        if (due[i].due && w->twice[i])
             due[i].dst = PLAN_DST_OVERLAP;
     }
 }
 
 static void slow_fixed(const struct window *w, const struct cron *cron, struct due due[SPAN])
 {
+    int at = 0;
     for (int64_t local = w->local[0]; local <= w->local[SPAN - 1]; local += MINUTE) {
         if (!cron_matches(cron, local))
             continue;
-        int at = 0;
         while (w->local[at] != local &&
                (at == 0 || w->local[at - 1] > local || w->local[at] < local))
             at++;
         if (w->local[at] == local) {
             due[at].due = true;
-            if (due[at].dst == PLAN_DST_NONE && times_shown(w, local) > 1)
+            if (due[at].dst == PLAN_DST_NONE && w->twice[at])
                 due[at].dst = PLAN_DST_OVERLAP;
         } else if (w->local[at] - w->local[at - 1] - MINUTE < 3 * HOUR) {
             due[at].due = true;
