@@ -76,15 +76,15 @@ let lines = null;
 /** Stops listening to the test: else this process would not end. */
 export const end = () => process.stdin.destroy();
 
-/** What axe finds that keeps somebody from using the page. */
-export async function faults(page) {
+/** What axe finds that keeps somebody from using the page: by all its rules, or by these. */
+export async function faults(page, rules) {
     if (!await page.evaluate("Boolean(window.axe)")) {
         const { readFileSync } = await import("node:fs");
         await page.evaluate(readFileSync(AXE, "utf8"));
     }
     // Describing all that passed, and sending it here, would take longer than the checks.
-    const violations = await page.evaluate(async () =>
-        (await window.axe.run({ resultTypes: ["violations"] })).violations);
+    const violations = await page.evaluate(async runOnly =>
+        (await window.axe.run({ resultTypes: ["violations"], runOnly })).violations, rules);
     return violations.filter(({ impact }) => ["serious", "critical"].includes(impact))
         .map(({ id, help, nodes }) => `${id}: ${help}: ${nodes.slice(0, 3)
             .map(node => `${node.target} ${node.failureSummary}`).join("; ")}`);

@@ -5,20 +5,26 @@ import { browse, faults, open } from "./browser.js";
 
 const [, , address, ...views] = process.argv;
 const found = [];
+// Dark differs from light in nothing but its colours.
+const RULES = { light: undefined, dark: ["color-contrast", "link-in-text-block"] };
 
-for (const width of [1440, 390])
-    for (const colorScheme of ["light", "dark"])
-        await browse(address, async page => {
-            for (const view of views) {
-                await open(page, new URL(view, address).href);
-                await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
-                if (view.startsWith("job?")) await page.keyboard.press("?");
-                const out = await page.evaluate(
-                    "document.documentElement.scrollWidth - document.documentElement.clientWidth");
-                const all = await faults(page);
-                if (out > 0) all.push(`${out} pixels too wide`);
-                found.push(...all.map(fault => `${view} ${width} ${colorScheme}: ${fault}`));
+await browse(address, async page => {
+    for (const width of [1440, 390]) {
+        await page.setViewportSize({ width, height: 900 });
+        for (const view of views) {
+            await open(page, new URL(view, address).href);
+            await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
+            if (view.startsWith("job?")) await page.keyboard.press("?");
+            const out = await page.evaluate(
+                "document.documentElement.scrollWidth - document.documentElement.clientWidth");
+            if (out > 0) found.push(`${view} ${width}: ${out} pixels too wide`);
+            for (const [colorScheme, rules] of Object.entries(RULES)) {
+                await page.emulateMedia({ colorScheme });
+                for (const fault of await faults(page, rules))
+                    found.push(`${view} ${width} ${colorScheme}: ${fault}`);
             }
-        }, { viewport: { width, height: 900 }, colorScheme, expected: /status of 4(04|10)/ });
+        }
+    }
+}, { expected: /status of 4(04|10)/ });
 
 assert.deepEqual(found, []);
