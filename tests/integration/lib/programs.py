@@ -1,6 +1,7 @@
 """Our processes: each in its own process group, with deadlines for waiting, and always ended."""
 import contextlib
 import ctypes
+import itertools
 import json
 import os
 import pathlib
@@ -52,9 +53,10 @@ def json_lines(text):
 
 def wait_for(condition, what, timeout=PATIENCE):
     """Waits until condition() is true, and returns its value. `what` names it in the error after
-    the deadline. It pauses for twice the time that a look took: the CPU is for what is awaited."""
+    the deadline. The CPU is for what is awaited: it pauses for twice the time that a look took,
+    and longer each time, up to eight times."""
     deadline = time.monotonic() + timeout
-    while True:
+    for looks in itertools.count(1):
         began = time.monotonic()
         value = condition()
         if value:
@@ -63,7 +65,7 @@ def wait_for(condition, what, timeout=PATIENCE):
             text = what() if callable(what) else what
             raise AssertionError(f"after {timeout} s still not: {text}")
         took = time.monotonic() - began
-        time.sleep(min(max(SHORTEST_PAUSE, 2 * took), LONGEST_PAUSE))
+        time.sleep(min(max(SHORTEST_PAUSE, min(2 * looks, 8) * took), LONGEST_PAUSE))
 
 
 def preloaded(library, **more):
