@@ -16,6 +16,18 @@ set(CMAKE_C_FLAGS_RELEASE "-O2")
 if(MUSTER_SANITIZE)
   # Compiles in under half the time, and reports still name files and lines. For a debugger, use Debug.
   set(CMAKE_C_FLAGS_RELWITHDEBINFO "-Og -g1")
+  # Tests link 200 programs, which gold does in a third of the time, and start some thousands:
+  # without relocations and a second shared runtime, a start takes a quarter less.
+  include(CheckLinkerFlag)
+  set(quick_link -fuse-ld=gold -no-pie -static-libubsan)
+  check_linker_flag(C "${quick_link}" MUSTER_QUICK_LINK)
+  if(MUSTER_QUICK_LINK)
+    list(JOIN quick_link " " CMAKE_EXE_LINKER_FLAGS_RELWITHDEBINFO)
+  endif()
+endif()
+if(MUSTER_SANITIZE STREQUAL "thread")
+  # Its tests run for seconds: most of their cost is the compiler's.
+  set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -g1")
 endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
