@@ -78,8 +78,20 @@ static struct worker_history_entry *make_worker(struct worker_history *r, struct
     return w;
 }
 
+/* How many of the jobs were there before. Those without a known ID are taken to be alike. */
+static uint16_t lasting(const struct worker_history_jobs *jobs,
+                        const struct worker_history_jobs *before)
+{
+    uint64_t same = 0;
+    for (uint32_t i = 0; i < jobs->count; i++)
+        for (uint32_t k = 0; k < before->count; k++)
+            same += jobs->ids[i] == before->ids[k];
+    same = same ? same * jobs->running / jobs->count : 0;
+    return same < UINT16_MAX ? (uint16_t)same : UINT16_MAX;
+}
+
 void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
-                        struct slice host, uint32_t slots, uint32_t running)
+                        struct slice host, uint32_t slots, const struct worker_history_jobs *jobs)
 {
     struct worker_history_entry *w =
         session.len <= SESSION_ID_BYTES ? strmap_get(&r->workers, session) : NULL;
@@ -94,9 +106,14 @@ void worker_history_add(struct worker_history *r, struct slice session, struct s
         w->running[step % WORKER_HISTORY_STEPS] = WORKER_HISTORY_ABSENT;
     (void)snprintf(w->name, sizeof w->name, "%.*s", SLICE_FMT(name));
     (void)snprintf(w->host, sizeof w->host, "%.*s", SLICE_FMT(host));
+    uint16_t same = w->last + 1 == r->now ? lasting(jobs, &w->jobs) : 0;
+    uint16_t *before = &w->lasting[w->last % WORKER_HISTORY_STEPS];
+    *before = same > *before ? same : *before;
+    w->lasting[r->now % WORKER_HISTORY_STEPS] = same;
+    w->jobs = *jobs;
     w->slots = slots;
     w->last = r->now;
-    w->running[r->now % WORKER_HISTORY_STEPS] = running;
+    w->running[r->now % WORKER_HISTORY_STEPS] = jobs->running;
 }
 
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event)

@@ -12,7 +12,14 @@
 #define WORKER_HISTORY_STEPS   180
 #define WORKER_HISTORY_WORKERS 2000 /* sessions; further ones replace those absent for longest */
 #define WORKER_HISTORY_EVENTS  500  /* the newest */
+#define WORKER_HISTORY_IDS     64   /* of a worker's jobs, to tell whether they last */
 #define WORKER_HISTORY_ABSENT  UINT32_MAX
+
+struct worker_history_jobs {
+    uint32_t running; /* all of them */
+    uint32_t count;   /* the first ones */
+    uint64_t ids[WORKER_HISTORY_IDS];
+};
 
 struct worker_history_entry {
     char session[SESSION_ID_BYTES + 1], name[NAME_MAX_BYTES + 1], host[NAME_MAX_BYTES + 1];
@@ -20,6 +27,8 @@ struct worker_history_entry {
     uint32_t slots;       /* in the last sample */
     /* Step N is at N % WORKER_HISTORY_STEPS; may be WORKER_HISTORY_ABSENT. */
     uint32_t running[WORKER_HISTORY_STEPS];
+    uint16_t lasting[WORKER_HISTORY_STEPS]; /* of these, how many are in a neighbouring step too */
+    struct worker_history_jobs jobs;        /* in the last sample */
 };
 
 struct worker_history_event {
@@ -42,7 +51,7 @@ void worker_history_fini(struct worker_history *r);
  * absent. */
 void worker_history_sample(struct worker_history *r, uint64_t step);
 void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
-                        struct slice host, uint32_t slots, uint32_t running);
+                        struct slice host, uint32_t slots, const struct worker_history_jobs *jobs);
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event);
 
 /* Also returns WORKER_HISTORY_ABSENT for steps without a sample. */

@@ -25,6 +25,15 @@ static uint32_t number_in(struct slice map, const char *key)
     return number < WORKER_HISTORY_ABSENT ? (uint32_t)number : 0;
 }
 
+static struct worker_history_jobs jobs_of(struct slice worker)
+{
+    struct worker_history_jobs jobs = {.running = number_in(worker, "running")};
+    struct field_list ids = field_entries_of(field_value(worker, "jobs"));
+    for (struct slice id; jobs.count < WORKER_HISTORY_IDS && field_list_next(&ids, &id);)
+        jobs.ids[jobs.count++] = hash_bytes(id);
+    return jobs;
+}
+
 static void on_workers(void *state, int error, muster_reply_t *reply)
 {
     struct worker_sampler *s = state;
@@ -32,10 +41,11 @@ static void on_workers(void *state, int error, muster_reply_t *reply)
         return;
     struct field_list workers = field_list_of(reply);
     worker_history_sample(&s->history, s->step);
-    for (struct slice worker; field_list_next(&workers, &worker);)
+    for (struct slice worker; field_list_next(&workers, &worker);) {
+        const struct worker_history_jobs jobs = jobs_of(worker);
         worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
-                           field_text(worker, "host"), number_in(worker, "slots"),
-                           number_in(worker, "running"));
+                           field_text(worker, "host"), number_in(worker, "slots"), &jobs);
+    }
 }
 
 static void poll_workers(void *state)
@@ -100,15 +110,19 @@ static json_t *time_json(uint64_t unix_ms)
 
 static json_t *worker_json(const struct worker_history *r, const struct worker_history_entry *w)
 {
-    json_t *running = json_array();
+    json_t *running = json_array(), *lasting = json_array();
     for (uint64_t step = worker_history_begin(r); r->now && step <= r->now; step++) {
         uint32_t number = worker_history_running(r, w, step);
         (void)json_array_append_new(running, number == WORKER_HISTORY_ABSENT
                                                  ? json_null()
                                                  : json_integer((json_int_t)number));
+        uint32_t same =
+            number == WORKER_HISTORY_ABSENT ? 0 : w->lasting[step % WORKER_HISTORY_STEPS];
+        (void)json_array_append_new(lasting, json_integer(same < number ? same : number));
     }
-    return json_pack("{s:s, s:s, s:s, s:I, s:o}", "name", w->name, "session", w->session, "host",
-                     w->host, "slots", (json_int_t)w->slots, "running", running);
+    return json_pack("{s:s, s:s, s:s, s:I, s:o, s:o}", "name", w->name, "session", w->session,
+                     "host", w->host, "slots", (json_int_t)w->slots, "running", running, "long",
+                     lasting);
 }
 
 static json_t *events_json(const struct worker_history *r)

@@ -10,16 +10,16 @@ const LONG_MS = 30000;  // such runs are drawn one by one
 /** @typedef {{kind: string, job: string, begin: number, end: number}} Piece */
 /** @typedef {{lane: number, begin: number, end: number, look: string}} Bar */
 /** @typedef {{slots: number, begin: number, step: number, running: (number | null)[],
- *             long: Piece[], fails: number, lanes: number}} Busy fails: since when all runs do */
+ *             lasting: number[], long: Piece[], fails: number, lanes: number}} Busy
+ * lasting: how many of those running were long; fails: since when all runs do */
 
 /** Several as one: a host. @param {Busy[]} all @returns {Busy} */
 export function together(all) {
     const most = Math.max(0, ...all.map(one => one.running.length));
-    const sum = (/** @type {number} */ at) => all.reduce((total, one) =>
-        total + (one.running[at] ?? 0), 0);
+    const sums = (/** @type {"running" | "lasting"} */ of) => Array.from({ length: most },
+        (_, at) => all.reduce((total, one) => total + (one[of][at] ?? 0), 0));
     return { ...all[0], slots: all.reduce((total, one) => total + one.slots, 0), long: [],
-        fails: Infinity, lanes: LANES_OF_MANY,
-        running: Array.from({ length: most }, (_, at) => sum(at)) };
+        fails: Infinity, lanes: LANES_OF_MANY, running: sums("running"), lasting: sums("lasting") };
 }
 
 /** Long runs, each in a lane of its own while it lasts. @param {Piece[]} pieces
@@ -39,7 +39,7 @@ function single(pieces, lanes) {
 export const lanesOf = slots => Math.min(Math.max(slots, 1), LANES);
 
 /** What else was running fills the lanes that are left. @param {Busy} busy @returns {Bar[]} */
-function bars({ slots, begin, step, running, long, fails, lanes }) {
+function bars({ slots, begin, step, running, lasting, long, fails, lanes }) {
     const each = Math.max(slots, 1) / lanes;
     const found = slots > LANES ? [] : single(long, lanes), known = found.length;
     const open = /** @type {(Bar | null)[]} */ (new Array(lanes).fill(null));
@@ -48,8 +48,10 @@ function bars({ slots, begin, step, running, long, fails, lanes }) {
         const taken = new Set(found.slice(0, known).filter(one => one.begin < to && one.end > from)
             .map(one => one.lane));
         let left = Math.ceil((number ?? 0) / each) - taken.size;
+        const short = left + taken.size - Math.round((lasting[at] ?? 0) / each);
         for (let lane = 0; lane < lanes; lane++) {
-            const look = taken.has(lane) || left-- <= 0 ? "" : to > fails ? "fails" : "busy";
+            const look = taken.has(lane) || left-- <= 0 ? "" : to > fails ? "fails"
+                : left < short ? "busy" : "long";
             const last = open[lane];
             open[lane] = null;
             if (!look) continue;
@@ -91,7 +93,7 @@ const sample = shape => html`<svg width="24" height="5" aria-hidden="true">${sha
 
 /** @param {{since: number | null}} $ null: since before the picture begins */
 export const Key = ({ since }) => html`<p class="key">
-    <span>${sample(html`<rect data-state="running" width="24" height="5" />`)} one job</span>
-    <span>${sample(html`<rect class="busy" width="24" height="5" />`)} several short ones</span>
+    <span>${sample(html`<rect data-state="running" width="24" height="5" />`)} long jobs</span>
+    <span>${sample(html`<rect class="busy" width="24" height="5" />`)} short ones</span>
     <span>${sample(html`<line class="fails" x2="24" y1="2.5" y2="2.5" />`)} all failing</span>
     ${since && html`<small>Recorded since ${when(since, true)}.</small>`}</p>`;

@@ -236,6 +236,7 @@ interface WorkersHistory {
         host: string;
         slots: number;
         running: (number | null)[];
+        long: number[];
     }[];
     events: { time: string; topic: string; worker: string; text: string }[];
 }

@@ -97,7 +97,9 @@ function rowsOf(workers, past, known) {
         const running = Array.from({ length }, (_, at) => own[at] ??
             before.map(one => one.running[at]).find(one => one !== null && one !== undefined) ??
             null);
-        return { slots, begin, step, running, long: [], fails, lanes: lanesOf(slots) };
+        const lasting = running.map((_, at) =>
+            Math.max(kept.get(session)?.long[at] ?? 0, ...before.map(one => one.long[at] ?? 0)));
+        return { slots, begin, step, running, lasting, long: [], fails, lanes: lanesOf(slots) };
     };
     const here = workers.map(worker => {
         const { name, host, session, slots } = worker;

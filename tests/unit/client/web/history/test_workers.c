@@ -28,7 +28,7 @@ static int teardown(void **state)
 static void add(const char *session, uint32_t running)
 {
     worker_history_add(&history, slice_str(session), slice_str("worker"), slice_str("host"), 4,
-                       running);
+                       &(struct worker_history_jobs){.running = running});
 }
 
 static uint32_t running(const char *session, uint64_t step)
@@ -95,11 +95,28 @@ static void test_too_many(void **state)
     assert_int_equal(running("2-0", 2), 0);
 }
 
+/* A job is long in all samples that have it, if they are two or more. */
+static void test_long_jobs(void **state)
+{
+    (void)state;
+    const struct worker_history_jobs samples[] = {{2, 2, {1, 2}}, {2, 2, {3, 1}}, {2, 2, {1, 3}},
+                                                  {2, 2, {4, 5}}, {8, 2, {6, 7}}, {8, 2, {7, 8}}};
+    const uint16_t expected[] = {1, 2, 2, 0, 4, 4};
+    for (size_t i = 0; i < 6; i++) {
+        worker_history_sample(&history, 100 + i);
+        worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 8,
+                           &samples[i]);
+    }
+    const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));
+    assert_memory_equal(w->lasting + 100, expected, sizeof expected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_steps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_clock_set_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_long_jobs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_too_many, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
