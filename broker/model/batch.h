@@ -42,8 +42,14 @@ struct checkpoint {
 };
 
 /* Special states for OP_LIST: any; parked or waiting for another attempt after a failure;
- * scheduled, ready or running. */
-enum { LIST_ANY = -1, LIST_FAILED = -2, LIST_PENDING = -3 };
+ * scheduled, ready or running; parked or failing. */
+enum { LIST_ANY = -1, LIST_FAILED = -2, LIST_PENDING = -3, LIST_WITH_FAILURES = -4 };
+
+/* In the store, running jobs are ready; only the core knows better. */
+struct running_job {
+    uint64_t id; /* first, for order_u64() */
+    struct slice worker;
+};
 
 /* More filters for OP_LIST. All 0: none. */
 struct job_search {
@@ -333,9 +339,9 @@ struct op {
             struct job_view *views; /* out: one per ID */
         } jobs;
         struct {
-            int state; /* enum job_state, LIST_ANY or LIST_FAILED */
+            int state; /* enum job_state, or a special one such as LIST_ANY */
             struct slice queue, kind;
-            const uint64_t *running; /* for JOB_READY: running jobs to leave out, sorted */
+            const struct running_job *running; /* by ID; for JOB_READY, and to find workers */
             uint32_t running_count;
             uint64_t after, before; /* IDs between these; before 0: no upper limit */
             uint32_t limit;

@@ -79,25 +79,26 @@ void core_answer(struct core *core, const struct op *read)
     a->answer.read = read;
 }
 
-/* In the store, running jobs are ready. The store reads their IDs when this step is over. */
-static void leave_out_running(struct core *core, struct op *op)
+/* The store reads them when this step is over. */
+static void name_running(struct core *core, struct op *op)
 {
     uint32_t count = 0;
-    uint64_t *ids = batch_alloc(core_batch(core), (core->out + 1) * sizeof *ids);
-    if (!ids) {
+    struct running_job *jobs = batch_alloc(core_batch(core), (core->out + 1) * sizeof *jobs);
+    if (!jobs) {
         core_fail(core, "out of memory for a request");
         return;
     }
     LIST_FOREACH (si, &core->sessions) {
         const struct session *s = CONTAINER_OF(si, const struct session, link);
+        struct slice worker = op->list.search.text.len ? core_keep(core, s->name) : SLICE_EMPTY;
         LIST_FOREACH (ji, &s->jobs) {
             const struct job *job = CONTAINER_OF(ji, const struct job, link);
             if (job->place == PLACE_OUT && count < core->out)
-                ids[count++] = job->head.id;
+                jobs[count++] = (struct running_job){job->head.id, worker};
         }
     }
-    qsort(ids, count, sizeof *ids, order_u64);
-    op->list.running = ids;
+    qsort(jobs, count, sizeof *jobs, order_u64);
+    op->list.running = jobs;
     op->list.running_count = count;
 }
 
@@ -132,12 +133,13 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
         op->list.search.batch = core_keep(core, e->list.search.batch);
         op->list.search.within = access_for_store(core, e->list.search.within);
     }
-    if (state == JOB_READY)
-        leave_out_running(core, op);
-    op->owner = r;
     const struct job_search *search = &op->list.search;
+    bool fields = search->text.len && memchr(search->text.data, ':', search->text.len);
+    if (state == JOB_READY || fields)
+        name_running(core, op);
+    op->owner = r;
     bool searches = search->text.len || search->ended || search->failing || search->group.len ||
-                    search->batch.len;
+                    search->batch.len || state == LIST_WITH_FAILURES;
     core_add_read_cost(core, (searches ? SEARCH_COST : limit) + core->lane_count);
 }
 
@@ -220,11 +222,18 @@ static uint32_t find_words(const struct request *r, struct job_view *views, uint
         return count;
     for (uint32_t i = 0; i < count; i++) {
         const struct job_view *v = &views[i];
+        const struct text_search_job job = {.kind = v->kind,
+                                            .code = v->code,
+                                            .message = v->message,
+                                            .meta = v->spec.meta,
+                                            .worker = v->worker,
+                                            .schedule = v->spec.schedule,
+                                            .group = v->spec.group_key,
+                                            .batch = v->spec.batch,
+                                            .args = r->no_values ? SLICE_EMPTY : v->args,
+                                            .result = r->no_values ? SLICE_EMPTY : v->result};
         text_search_reset(&words);
-        if (text_search_in_text(&words, v->kind) || text_search_in_text(&words, v->code) ||
-            text_search_in_text(&words, v->message) || text_search_in_text(&words, v->spec.meta) ||
-            (!r->no_values &&
-             (text_search_in_value(&words, v->args) || text_search_in_value(&words, v->result))))
+        if (text_search_in_job(&words, &job))
             views[found++] = *v;
     }
     return found;
@@ -237,9 +246,10 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
         log_found(core, r, views);
         return;
     }
+    for (uint32_t i = 0; i < count; i++)
+        view_overlay(core, &views[i]);
     count = find_words(r, views, count);
     for (uint32_t i = 0; i < count; i++) {
-        view_overlay(core, &views[i]);
         view_explain(core, &views[i], r->whole);
         views[i].order = i < r->effects.len ? r->effects.data[i] : ORDER_NONE;
     }

@@ -151,9 +151,10 @@ int take_list(struct request *r)
 {
     const struct msg_list *list = &r->msg->list;
     enum job_state state;
-    if (list->state.len && job_state_parse(list->state, &state))
+    bool failed = slice_is(list->state, "failed");
+    if (list->state.len && !failed && job_state_parse(list->state, &state))
         return refuse(r, MUSTER_EINVAL, "unknown state \"%.*s\"", SLICE_FMT(list->state));
-    r->event->list.state = list->state.len ? (int)state : -1;
+    r->event->list.state = failed ? LIST_WITH_FAILURES : list->state.len ? (int)state : LIST_ANY;
     r->event->list.queue = list->queue;
     r->event->list.kind = list->kind;
     r->event->list.after = list->after;

@@ -88,6 +88,8 @@ static bool wants_state(const struct op *op, enum job_state state)
         return false;
     if (op->list.state == LIST_PENDING)
         return !has_ended(state);
+    if (op->list.state == LIST_WITH_FAILURES)
+        return state == JOB_SCHEDULED || state == JOB_PARKED;
     int wanted = op->list.state == LIST_FAILED ? JOB_SCHEDULED : op->list.state;
     return wanted == LIST_ANY || wanted == (int)state;
 }
@@ -110,6 +112,8 @@ static bool head_fits(const struct op *op, const struct job_head *head)
 {
     if (op->list.search.ended && (!has_ended(head->state) || !end_fits(op, head->due_ms)))
         return false; /* parked since then */
+    if (op->list.state == LIST_WITH_FAILURES)
+        return head->state == JOB_PARKED || job_is_failing(head);
     if (op->list.state == LIST_FAILED)
         return job_has_failed(head);
     return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
@@ -134,10 +138,13 @@ static int failure_fits(struct listing *l, const struct job_head *head, bool *re
     return 0;
 }
 
-static bool runs(const struct op *op, uint64_t id)
+/* NULL: it does not run, or the core was not to tell. */
+static const struct running_job *running(const struct op *op, uint64_t id)
 {
-    return op->list.running_count &&
-           bsearch(&id, op->list.running, op->list.running_count, sizeof id, order_u64) != NULL;
+    if (!op->list.running_count)
+        return NULL;
+    return bsearch(&id, op->list.running, op->list.running_count, sizeof *op->list.running,
+                   order_u64);
 }
 
 static bool names_fit(const struct op *op, struct slice queue, struct slice kind,
@@ -156,18 +163,13 @@ static void search_job(struct listing *l)
     text_search_reset(&l->words);
 }
 
-static bool in_text(struct listing *l, struct slice text)
-{
-    l->searched += text.len;
-    return text_search_in_text(&l->words, text);
-}
-
-static bool in_value(struct listing *l, struct slice value)
+static bool in_job(struct listing *l, struct text_search_job job)
 {
     if (l->op->list.search.no_values)
-        return false;
-    l->searched += value.len;
-    return text_search_in_value(&l->words, value);
+        job.args = job.result = SLICE_EMPTY;
+    l->searched += job.kind.len + job.code.len + job.message.len + job.meta.len + job.args.len +
+                   job.result.len;
+    return text_search_in_job(&l->words, &job);
 }
 
 /* Includes the last attempt, which has the error that users see. */
@@ -181,7 +183,14 @@ static int record_has_words(struct listing *l, const struct record *r, const str
     if (*ret)
         return 0;
     search_job(l);
-    *ret = in_text(l, lane->kind) || in_value(l, r->args) || in_text(l, r->spec.meta);
+    const struct running_job *run = running(l->op, r->head.id);
+    *ret = in_job(l, (struct text_search_job){.kind = lane->kind,
+                                              .meta = r->spec.meta,
+                                              .worker = run ? run->worker : SLICE_EMPTY,
+                                              .schedule = r->spec.schedule,
+                                              .group = r->spec.group_key,
+                                              .batch = r->spec.batch,
+                                              .args = r->args});
     if (*ret || !r->head.attempts)
         return 0;
     struct slice key = key_pair(&k, r->head.id, r->head.attempts);
@@ -190,7 +199,9 @@ static int record_has_words(struct listing *l, const struct record *r, const str
         return error == MUSTER_ENOTFOUND ? 0 : error;
     if (!attempt_decode(&d, &last))
         return store_damaged(l->s, TABLE_ATTEMPT, key);
-    *ret = in_text(l, last.code) || in_text(l, last.message);
+    *ret = in_job(l, (struct text_search_job){.code = last.code,
+                                              .message = last.message,
+                                              .worker = run ? SLICE_EMPTY : last.worker});
     return 0;
 }
 
@@ -199,8 +210,16 @@ static bool history_has_words(struct listing *l, const struct history_peek *job)
     if (!l->words.count)
         return true;
     search_job(l);
-    return in_text(l, job->kind) || in_text(l, job->code) || in_text(l, job->message) ||
-           in_value(l, job->args) || in_value(l, job->result) || in_text(l, job->meta);
+    return in_job(l, (struct text_search_job){.kind = job->kind,
+                                              .code = job->code,
+                                              .message = job->message,
+                                              .meta = job->meta,
+                                              .worker = job->worker,
+                                              .schedule = job->schedule,
+                                              .group = job->group,
+                                              .batch = job->batch,
+                                              .args = job->args,
+                                              .result = job->result});
 }
 
 /* ---- streams: each looks for its next id, starting with stream->id ---- */
@@ -391,7 +410,8 @@ static int list_record(struct listing *l, const struct record *r)
     bool wanted;
     int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
     l->failing_left -= l->failing_left && job_is_failing(&r->head);
-    if (error || !head_fits(l->op, &r->head) || runs(l->op, r->head.id) ||
+    if (error || !head_fits(l->op, &r->head) ||
+        (l->op->list.state == JOB_READY && running(l->op, r->head.id)) ||
         !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key) ||
         !job_batch_selects(l->op->list.search.batch, r->spec.batch))
         return error;

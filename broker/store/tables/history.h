@@ -118,7 +118,7 @@ int history_view(struct store *s, const struct history_entry *entry, struct page
 struct history_peek {
     uint8_t state;
     uint64_t finished_ms;
-    struct slice queue, kind, args, result, code, message, meta, group, batch;
+    struct slice queue, kind, args, result, code, message, meta, group, batch, schedule, worker;
 };
 int history_peek(struct store *s, const struct history_entry *entry,
                  struct history_peek *ret) MUSTER_MUSTCHECK;

@@ -190,7 +190,10 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
                                  .message = j->message,
                                  .meta = spec.meta,
                                  .group = spec.group_key,
-                                 .batch = spec.batch};
+                                 .batch = spec.batch,
+                                 .schedule = spec.schedule};
+    if (p.worker != UINT32_MAX)
+        ret->worker = name_at(&row, p.worker);
     return 0;
 }
 

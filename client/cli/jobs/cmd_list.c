@@ -17,7 +17,7 @@ struct list_values {
 
 static const struct option_row list_rows[] = {
     {"state", OPTION_TEXT, "STATE",
-     "scheduled, ready, running, completed, cancelled, expired or parked",
+     "scheduled, ready, running, completed, cancelled, expired, parked or failed",
      offsetof(struct list_values, state), 0, 0},
     {"queue", OPTION_NAME, "QUEUE", "only this queue", offsetof(struct list_values, queue), 0, 0},
     {"kind", OPTION_NAME, "KIND", "only this kind", offsetof(struct list_values, kind), 0, 0},
@@ -33,17 +33,6 @@ static const struct option_row list_rows[] = {
      offsetof(struct list_values, before), 0, 0},
     {0},
 };
-
-static int refuse_state(const struct cli *cli, const char *command, const char *state)
-{
-    static const char failed[] = "; failed jobs are parked, or scheduled until they are retried";
-    static const char *const others[][2] = {
-        {"failed", failed}, {"error", failed}, {"retry", failed}, {"retrying", failed}};
-    const char *more = "";
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        more = strcmp(others[i][0], state) == 0 ? others[i][1] : more;
-    return cli_usage(cli, command, "--state is %s, not \"%s\"%s", list_rows[0].help, state, more);
-}
 
 /* Asks page after page until the limit. `before` 0: by rising id. */
 static int list_pages(struct cli *cli, struct jobs_out *out, struct muster_filter *filter,
@@ -84,8 +73,8 @@ static int list(struct cli *cli, const char *command, const struct list_values *
 {
     struct muster_filter filter = {.state = state, .queue = v->queue, .kind = v->kind};
     enum job_state known;
-    if (state && job_state_parse(slice_str(state), &known))
-        return refuse_state(cli, command, state);
+    if (state && strcmp(state, "failed") != 0 && job_state_parse(slice_str(state), &known))
+        return cli_usage(cli, command, "--state is %s, not \"%s\"", list_rows[0].help, state);
     if (v->after && muster_id_parse(v->after, &filter.after))
         return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
     struct client_search search = search_of(&v->found);

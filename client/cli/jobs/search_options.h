@@ -23,7 +23,7 @@ struct search_values {
                    "only members of this batch; a * at the end matches any rest",                  \
                    offsetof(type, member.batch)),                                                  \
         SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
-                   "only jobs with all of these words in kind, args, error or result",             \
+                   "only jobs with all of these words, or fields such as userId:17",               \
                    offsetof(type, member.text)),                                                   \
         SEARCH_ROW("since", OPTION_PAST, "TIME", "only jobs submitted at this time or later",      \
                    offsetof(type, member.since)),                                                  \

@@ -1,5 +1,6 @@
 /* jobs.c: returns a single job, or those that match a filter. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/lib/reply_fields.h"
 #include "client/web/http/params.h"
@@ -107,6 +108,15 @@ static bool param_search(struct request *r, struct client_search *ret)
            param_group_key(r, "group_key", &ret->group_key);
 }
 
+/* Only a list knows the state "failed". */
+static bool param_list_filter(struct request *r, struct muster_filter *ret)
+{
+    ret->state = http_param(r, "state");
+    if (!ret->state || strcmp(ret->state, "failed") != 0)
+        return param_filter(r, ret);
+    return param_name(r, "queue", &ret->queue) && param_name(r, "kind", &ret->kind);
+}
+
 /* Newest first, or with `after` by ascending ID. */
 void web_jobs(struct request *r)
 {
@@ -114,7 +124,7 @@ void web_jobs(struct request *r)
     struct client_search search = {0};
     uint64_t limit = LIST_DEFAULT, before = UINT64_MAX;
     const char *after = http_param(r, "after");
-    if (!param_filter(r, &filter) || !param_search(r, &search) ||
+    if (!param_list_filter(r, &filter) || !param_search(r, &search) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit) ||
         (after && !param_id(r, "after", after, &filter.after)) || !param_before(r, &before))
         return;

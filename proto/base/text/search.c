@@ -1,9 +1,11 @@
 /* search.c: searches for words with Horspool's algorithm, and reads just enough of msgpack: each
- * value's bytes follow its head, and the contents of containers are read as they come. */
+ * value's bytes follow its head, and the contents of containers follow as values of their own. */
 #include "proto/base/text/search.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+#include "proto/base/limits.h"
 
 static const char number_signs[] = "0123456789+-.e";
 
@@ -27,12 +29,13 @@ static void add_word(struct text_search *s, struct slice word)
         w->steps[word.data[i]] = (uint8_t)(word.len - 1 - i);
     for (size_t i = 0; i < word.len; i++)
         number = number && word.data[i] && strchr(number_signs, word.data[i]);
+    s->fields |= (uint32_t)(memchr(word.data, ':', word.len) != NULL) << s->count;
     s->numbers |= (uint32_t)number << s->count++;
 }
 
 bool text_search_begin(struct text_search *s, struct slice text)
 {
-    s->count = s->found = s->numbers = 0;
+    s->count = s->found = s->numbers = s->fields = 0;
     if (text.len >= TEXT_SEARCH_BYTES) /* `steps` are bytes */
         return false;
     for (size_t i = 0; i < text.len; i++)
@@ -81,10 +84,39 @@ bool text_search_in_text(struct text_search *s, struct slice text)
     return all_found(s);
 }
 
+/* Takes `text` from the beginning of `word`, if it is there. */
+static bool take(struct slice *word, struct slice text)
+{
+    if (text.len > word->len)
+        return false;
+    for (size_t i = 0; i < text.len; i++)
+        if (lower(text.data[i]) != word->data[i])
+            return false;
+    slice_skip(word, text.len);
+    return true;
+}
+
+static bool is_field(struct slice word, struct slice name, struct slice value)
+{
+    if (!take(&word, name) || !take(&word, slice_str(":")) || !word.len)
+        return false;
+    if (word.data[word.len - 1] == '*' && value.len >= word.len - 1)
+        value.len = --word.len;
+    return value.len == word.len && take(&word, value);
+}
+
+static void in_field(struct text_search *s, struct slice name, struct slice value)
+{
+    uint32_t open = name.len && value.len ? s->fields & ~s->found : 0;
+    for (uint32_t i = 0; open >> i; i++)
+        if (open >> i & 1 && is_field(s->words[i].word, name, value))
+            s->found |= 1u << i;
+}
+
 /* ---- msgpack ---- */
 
 struct head { /* of a value */
-    enum { HEAD_TEXT, HEAD_UINT, HEAD_INT, HEAD_FLOAT, HEAD_OTHER } kind;
+    enum { HEAD_TEXT, HEAD_UINT, HEAD_INT, HEAD_FLOAT, HEAD_ARRAY, HEAD_MAP, HEAD_OTHER } kind;
     uint8_t size;  /* width of its number or length in bytes */
     uint8_t small; /* the number or length itself, if `size` is 0 */
 };
@@ -95,7 +127,9 @@ static struct head head_of(uint8_t b)
         return (struct head){HEAD_UINT, 0, b};
     if (b >= 0xe0)
         return (struct head){HEAD_INT, 0, b};
-    if (b >= 0xa0 && b < 0xc0)
+    if (b < 0xa0)
+        return (struct head){b < 0x90 ? HEAD_MAP : HEAD_ARRAY, 0, b & 15};
+    if (b < 0xc0)
         return (struct head){HEAD_TEXT, 0, b & 31};
     if (b >= 0xc4 && b <= 0xc6)
         return (struct head){HEAD_TEXT, (uint8_t)(1 << (b - 0xc4)), 0};
@@ -107,9 +141,9 @@ static struct head head_of(uint8_t b)
         return (struct head){HEAD_UINT, (uint8_t)(1 << (b - 0xcc)), 0};
     if (b >= 0xd0 && b <= 0xd3)
         return (struct head){HEAD_INT, (uint8_t)(1 << (b - 0xd0)), 0};
-    if (b >= 0xdc && b <= 0xdf) /* the contents of arrays and maps follow as values of their own */
-        return (struct head){HEAD_OTHER, b & 1 ? 4 : 2, 0};
-    return (struct head){HEAD_OTHER, 0, 0};
+    if (b >= 0xdc && b <= 0xdf)
+        return (struct head){b < 0xde ? HEAD_ARRAY : HEAD_MAP, b & 1 ? 4 : 2, 0};
+    return (struct head){HEAD_OTHER, 0, b};
 }
 
 /* Applies sign and width. */
@@ -129,11 +163,12 @@ static double real_of(uint64_t bits, unsigned size)
     return size == 4 ? half : real;
 }
 
-static void in_number(struct text_search *s, const struct head *h, uint64_t number)
+static void in_number(struct text_search *s, struct slice key, const struct head *h,
+                      uint64_t number)
 {
     char text[40];
     int len;
-    if (!(s->numbers & ~s->found))
+    if (!((s->numbers | s->fields) & ~s->found))
         return;
     if (h->kind == HEAD_UINT)
         len = snprintf(text, sizeof text, "%" PRIu64, number);
@@ -142,10 +177,38 @@ static void in_number(struct text_search *s, const struct head *h, uint64_t numb
     else
         len = snprintf(text, sizeof text, "%.15g", real_of(number, h->size));
     (void)text_search_in_text(s, slice_of(text, (size_t)len));
+    in_field(s, key, slice_of(text, (size_t)len));
+}
+
+/* The array or map that is being read. */
+struct level {
+    uint64_t left; /* values; in a map, keys count too */
+    bool map;
+    struct slice key; /* that its next value belongs to */
+};
+
+/* Returns the text if the value is one, and takes it from `rest`. */
+static struct slice in_scalar(struct text_search *s, struct slice key, const struct head *h,
+                              uint64_t number, struct slice *rest)
+{
+    struct slice text = SLICE_EMPTY;
+    if (h->kind == HEAD_TEXT) {
+        text = slice_of(rest->data, number < rest->len ? (size_t)number : rest->len);
+        slice_skip(rest, text.len);
+        (void)text_search_in_text(s, text);
+        in_field(s, key, text);
+    } else if (h->kind == HEAD_OTHER) {
+        in_field(s, key, slice_str(number == 0xc3 ? "true" : number == 0xc2 ? "false" : "null"));
+    } else {
+        in_number(s, key, h, number);
+    }
+    return text;
 }
 
 bool text_search_in_value(struct text_search *s, struct slice value)
 {
+    struct level levels[VALUE_DEPTH_MAX + 1], *in = levels;
+    *in = (struct level){.left = UINT64_MAX};
     while (value.len && !all_found(s)) {
         struct head h = head_of(value.data[0]);
         uint64_t number = h.small;
@@ -155,13 +218,30 @@ bool text_search_in_value(struct text_search *s, struct slice value)
         for (size_t i = 1; i < from; i++)
             number = number << 8 | value.data[i];
         slice_skip(&value, from);
-        if (h.kind == HEAD_TEXT) {
-            size_t len = number < value.len ? (size_t)number : value.len;
-            (void)text_search_in_text(s, slice_of(value.data, len));
-            slice_skip(&value, len);
-        } else if (h.kind != HEAD_OTHER) {
-            in_number(s, &h, number);
+        while (!in->left)
+            in--;
+        bool is_key = in->left-- % 2 == 0 && in->map;
+        if (is_key)
+            in->key = SLICE_EMPTY;
+        if (h.kind != HEAD_ARRAY && h.kind != HEAD_MAP) {
+            struct slice text = in_scalar(s, in->key, &h, number, &value);
+            in->key = is_key ? text : in->key;
+        } else if (in < levels + VALUE_DEPTH_MAX) {
+            bool map = h.kind == HEAD_MAP;
+            in[1] = (struct level){.left = map ? 2 * number : number, .map = map, .key = in->key};
+            in++;
         }
     }
     return all_found(s);
+}
+
+bool text_search_in_job(struct text_search *s, const struct text_search_job *job)
+{
+    in_field(s, slice_str("worker"), job->worker);
+    in_field(s, slice_str("schedule"), job->schedule);
+    in_field(s, slice_str("group"), job->group);
+    in_field(s, slice_str("batch"), job->batch);
+    return text_search_in_text(s, job->kind) || text_search_in_text(s, job->code) ||
+           text_search_in_text(s, job->message) || text_search_in_text(s, job->meta) ||
+           text_search_in_value(s, job->args) || text_search_in_value(s, job->result);
 }

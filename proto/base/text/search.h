@@ -11,11 +11,19 @@ struct text_search {
     uint32_t count;
     uint32_t found;   /* one bit per word: found since text_search_reset() */
     uint32_t numbers; /* one bit per word: could be part of a number */
+    uint32_t fields;  /* one bit per word: could be NAME:VALUE */
     uint8_t text[TEXT_SEARCH_BYTES];
     struct text_search_word {
         struct slice word;  /* in `text`, with ASCII letters in lower case */
         uint8_t steps[256]; /* how far to move on, depending on the byte at the current end */
     } words[TEXT_SEARCH_WORDS];
+};
+
+/* What can be searched of a job. Any of it may be empty. */
+struct text_search_job {
+    struct slice kind, code, message, meta;      /* texts */
+    struct slice worker, schedule, group, batch; /* fields with these names */
+    struct slice args, result;                   /* msgpack */
 };
 
 /* Splits a text into words at spaces. Returns false if they are too many or too long. */
@@ -25,7 +33,11 @@ void text_search_reset(struct text_search *s);
 /* Returns true when all words have been found, here or earlier. Words are literal and may be part
  * of longer ones. ASCII letters match in upper and lower case. */
 bool text_search_in_text(struct text_search *s, struct slice text);
-/* The same for texts, keys and numbers in a msgpack value. Numbers are compared as in JSON. */
+/* The same for texts, keys and numbers in a msgpack value. Numbers are compared as in JSON.
+ * A word NAME:VALUE is also found in a key NAME, at any depth, with that whole value or an array
+ * that has it. A * at its end matches any rest. */
 bool text_search_in_value(struct text_search *s, struct slice value);
+/* The same for all parts of a job. */
+bool text_search_in_job(struct text_search *s, const struct text_search_job *job);
 
 #endif

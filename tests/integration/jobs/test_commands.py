@@ -173,10 +173,8 @@ class Names(Case):
         for state, ids in (("ready", [jobs[1], jobs[2], jobs[3], jobs[5]]),
                            ("cancelled", [jobs[0], jobs[4]]), ("parked", []), ("running", [])):
             self.assertEqual([job["id"] for job in self.json("list", "--state", state)], ids)
-        self.muster("list", "--state", "done", status=2)
-        told = self.muster("list", "--state", "failed", status=2).err
-        self.assertRegex(told,
-                         "scheduled, .* or parked, not \"failed\"; failed jobs are parked, or")
+        told = self.muster("list", "--state", "done", status=2).err
+        self.assertRegex(told, "scheduled, .* parked or failed, not \"done\"")
 
     def found(self, *words):
         return [job["id"] for job in self.json("list", *words)]

@@ -104,8 +104,30 @@ static void test_at_random(void **state)
         assert_int_equal(in_text(word, text), strstr(text, word) != NULL);
         for (size_t at = 0; at < sizeof bytes; at++)
             bytes[at] = (uint8_t)rng_below(&rng, 256);
-        (void)in_value("a 1", slice_of(bytes, sizeof bytes));
+        (void)in_value("a 1 a:1", slice_of(bytes, sizeof bytes));
     }
+}
+
+static void test_fields(void **state)
+{
+    (void)state;
+    /* {"userId": 170, "to": {"a:b": "Ada", "none": []}, "tags": ["red", {"n": -5}, 7], "ok": true,
+     *  "url": "at:home"} */
+    struct slice value = BYTES("\x85\xa6userId\xcc\xaa\xa2to\x82\xa3"
+                               "a:b\xa3"
+                               "Ada\xa4none\x90\xa4tags\x93\xa3red\x81\xa1n\xfb\x07\xa2ok\xc3"
+                               "\xa3url\xa7"
+                               "at:home");
+    const char *found[] = {"userId:170", "USERID:17*",  "userid:*", "a:b:ada",
+                           "tags:red",   "tags:7",      "n:-5",     "ok:true",
+                           "t:ho",       "url:at:home", "n:-5 ada"};
+    const char *others[] = {"userId:17", "id:170",    "userId:", "userId:1700*",
+                            "to:ada",    "none:tags", "n:7",     "tags:n",
+                            "ok:false",  "userId:to", "true",    ":170"};
+    for (size_t i = 0; i < sizeof found / sizeof found[0]; i++)
+        assert_true(in_value(found[i], value));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_false(in_value(others[i], value));
 }
 
 int main(void)
@@ -113,7 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_texts),     cmocka_unit_test(test_several_texts),
         cmocka_unit_test(test_values),    cmocka_unit_test(test_limits),
-        cmocka_unit_test(test_at_random),
+        cmocka_unit_test(test_at_random), cmocka_unit_test(test_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
