@@ -1,7 +1,8 @@
 // Finds jobs from the one field, in every way: node find.js URL ID, where ID is a job's whose args
 // have ada and 4711.
 import assert from "node:assert/strict";
-import { browse } from "./browser.js";
+import { ask, browse, end } from "./browser.js";
+import { fields, longJobs, questions } from "./details.js";
 
 const [, , address, id] = process.argv;
 
@@ -48,7 +49,7 @@ await browse(address, async page => {
     await heading("No jobs with late");
 
     await find("failed");
-    await heading("1 parked job");
+    await heading("1 failed job");
     const steps = await page.evaluate("history.length");
     await find("failed");
     assert.equal(await page.evaluate("history.length"), steps, "Back leads to another page");
@@ -75,18 +76,27 @@ await browse(address, async page => {
     await find("state:scheduled kind:none");
     await heading("The newest 100 scheduled none jobs");
     await page.getByRole("checkbox", { name: "Select all" }).check();
-    await page.getByRole("button", { name: "Cancel 100" }).click();
+    await page.getByRole("button", { name: "Cancel 100…" }).click();
+    await page.getByRole("button", { name: "Cancel 100", exact: true }).click();
     await page.getByText("100 cancelled").first().waitFor();
-    assert.equal(await page.getByRole("button", { name: /^Cancel/ }).count(), 0);
+    await page.getByRole("button", { name: "Cancel 0…", disabled: true }).waitFor();
     await page.getByRole("row", { name: /cancelled/ }).nth(99).waitFor();
 
     // Also those that are not shown.
+    await find("kind:none state:scheduled");
+    await heading("The newest 100 scheduled none jobs");
+    await page.getByRole("checkbox", { name: "Select all" }).check();
+    await page.getByRole("button", { name: "Select all that match" }).click();
+    await page.getByRole("button", { name: "Cancel all…" }).click();
+    await page.getByText("This cancels 149 scheduled none jobs").waitFor();
+    await page.getByRole("button", { name: "Keep" }).click();
     await find("state:scheduled queue:default");
     await heading("The newest 100 of 150 scheduled jobs in default");
     await page.getByRole("checkbox", { name: "Select all" }).check();
     await page.getByText("100 selected").waitFor();
     await page.getByRole("button", { name: "Select all that match" }).click();
-    await page.getByRole("button", { name: "Cancel all 150" }).click();
+    await page.getByRole("button", { name: "Cancel all 150…" }).click();
+    await page.getByRole("button", { name: "Cancel 150" }).click();
     await page.getByText("150 cancelled").waitFor();
     await heading("No scheduled jobs in default");
 
@@ -114,4 +124,10 @@ await browse(address, async page => {
     });
     await page.getByRole("button", { name: "Look further back" }).click();
     await page.getByText("All jobs were searched").waitFor();
-}, { expected: /status of 504/ });
+
+    await ask("submit more");
+    await fields(page);
+    await questions(page);
+    await longJobs(page, address);
+}, { expected: /status of (504|404|410)/, permissions: ["clipboard-write"] });
+end();

@@ -55,7 +55,7 @@ await browse(address, async page => {
     // A group leads to its jobs. Blocked ones are not scheduled ones.
     await link(ODD).click();
     await heading(`2 jobs of group ${ODD} in default`);
-    await page.keyboard.press("j");
+    await page.getByRole("banner").getByRole("link", { name: "Jobs" }).click();
     await link("1 scheduled").click();
     await heading("1 scheduled job");
     await link("22 blocked").click();

@@ -15,7 +15,8 @@ await browse(shown, async (first, more) => {
     for (const page of pages)
         await page.getByRole("heading", { level: 1, name: /^hold is running/ }).waitFor();
     // What is done in one is seen in all.
-    await first.getByRole("button", { name: "Cancel" }).click();
+    await first.getByRole("button", { name: "Cancel…" }).click();
+    await first.getByRole("button", { name: "Cancel 1 job" }).click();
     for (const page of pages)
         await page.getByRole("heading", { level: 1, name: "hold was cancelled" }).waitFor();
     await ask("look at the job");

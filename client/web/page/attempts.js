@@ -48,6 +48,7 @@ function Row({ job, run, times, time }) {
     const why = meaning(job, run);
     const x = time.x(begin), width = Math.max(time.x(end) - x, .6);
     return html`<tr>
+        <td class="no">${run.attempt}</td>
         <td data-state=${run.outcome}>${run.outcome}</td>
         <td>${run.worker && html`<a
             href=${link("workers", { q: run.worker })}>${run.worker}</a>`}</td>
@@ -55,7 +56,7 @@ function Row({ job, run, times, time }) {
             class=${run.outcome === "completed" ? "busy" : ""} x="${x}%" y="9" width="${width}%"
                 height="10" /></svg></td>
         <${Took} ms=${run.started_at ? end - begin : null} /></tr>
-        ${(times > 0 || (why && !run.code)) && html`<tr class="more"><td></td>
+        ${(times > 0 || (why && !run.code)) && html`<tr class="more"><td colspan="2"></td>
             <td class="fill" colspan="3" dir="auto"><small>${run.code}</small>${" "}
                 ${visible(run.message ?? "")} <small>${why}${
                     times > 1 ? ` (${count(times)} times)` : ""}</small></td></tr>`}`;
@@ -70,7 +71,7 @@ export function Attempts({ job }) {
     const time = axis(last - first, last, job.state === "running" ? 10000 : 1000);
     return html`<div class="head"><h2>Attempts</h2>${all.length > SHOWN &&
             html`<small>the last ${SHOWN} of ${count(all.length)}</small>`}</div>
-        <table><thead><tr><th>Outcome</th><th>Worker</th>
+        <table><thead><tr><th aria-label="Attempt">#</th><th>Outcome</th><th>Worker</th>
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th class="n">Took</th></tr></thead>
         <tbody>${all.slice(0, SHOWN).map((run, i) => html`<${Row} key=${run.attempt}

@@ -2,7 +2,7 @@
 
 import { path, post } from "./api.js";
 import { Bar, counts, stateOf as stateOfBatch, useLeft } from "./batches.js";
-import { Act, brief, Head, html, onEscape, Terms, Waiting } from "./parts.js";
+import { Act, brief, Confirm, Head, html, Terms, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { Steps } from "./steps.js";
 import { may, seesAll, useGet } from "./store.js";
@@ -84,10 +84,9 @@ function One({ name }) {
                 run=${() => order("retry", "parked")} /> `}
             ${batch.pending > 0 && may("operate") && html`<button aria-expanded=${asks}
                 onClick=${() => setAsks(!asks)}>Cancel…</button>`}</div><//>
-        ${asks && html`<p class="ask" onKeyDown=${onEscape(close)}>This cancels its jobs that wait
-            or run, and those that wait for it to complete.${" "}
-            <${Act} label="Cancel ${name}" run=${() => order("cancel").then(close)} />${" "}
-            <button class="quiet" onClick=${close}>Keep</button></p>`}
+        ${asks && html`<${Confirm} label="Cancel ${name}" run=${() => order("cancel")}
+            close=${close}>This cancels its ${counted(batch.pending, "unfinished job")}, and those
+            that wait for it to complete.<//>`}
         <${Bar} batch=${batch} /><p class="under">${counts(batch)}</p>
         <${Steps} name=${name} />
         <div class="two">${batch.held_by?.length ? html`<section><${HeldBy} batch=${batch} />

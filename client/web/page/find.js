@@ -1,5 +1,5 @@
 // The search field and what it understands: state:parked kind:email.send queue:mail since:13:00,
-// and words.
+// and words. The broker also reads those as fields: userId:17, worker:app-2.
 
 import { go, link, route } from "./router.js";
 import { html, visible } from "./parts.js";
@@ -16,9 +16,8 @@ const KEYS = /** @type {const} */ (
 /** A group's name is any text, so it may be written as a string of JSON. */
 const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
 
-const PARKED = "state:parked";
 const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted since",
-    ended: "ended since" };
+    ended: "ended since", worker: "worker" };
 
 /** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
 
@@ -43,7 +42,7 @@ export function parse(text) {
         const key = KEYS.find(one => word.startsWith(`${one}:`) && word.length > one.length + 1);
         if (key) filter[key] = unquoted(word.slice(key.length + 1));
         else if (STATES.includes(word)) filter.state = word;
-        else if (word === "failed") filter.state = "parked";
+        else if (word === "failed") filter.state = "failed";
         else filter.words.push(word.toLowerCase());
     }
     return filter;
@@ -67,19 +66,18 @@ function suggest(text, queues, workers) {
     known.delete("*");
     const hour = `${minutes(now() - 3600000).slice(0, 2)}:00`;
     const all = /** @type {const} */ ([
-        ["state", STATES],
+        ["state", [...STATES, "failed"]],
         ["kind", [...known].sort()],
         ["queue", queues.map(one => one.queue)],
         ["since", [hour, "today", "yesterday"]],
         ["ended", last ? [hour, "today", "yesterday"] : []],
+        ["worker", last ? [...new Set(workers.map(one => one.name))] : []],
     ]);
-    return all.filter(([key]) => !given[key]).flatMap(([key, values]) => values
+    return all.filter(([key]) => !(key in given)).flatMap(([key, values]) => values
         .map(value => `${key}:${value}`)
-        .filter(word => word !== last && (word.toLowerCase().includes(lower) ||
-            (word === PARKED && lower.length > 2 && "failed".startsWith(lower))))
+        .filter(word => word !== last && word.toLowerCase().includes(lower))
         .slice(0, last ? HINTS : 2)
-        .map(word => ({ text: before + word, word,
-            what: word === PARKED ? "failed jobs" : WHAT[key] }))).slice(0, HINTS);
+        .map(word => ({ text: before + word, word, what: WHAT[key] }))).slice(0, HINTS);
 }
 
 /** @param {{text: string, at: number, take: (text: string) => void}} $ */
@@ -144,7 +142,7 @@ export function Find() {
     };
     return html`<form class="find" role="search" onSubmit=${submit}>
         <input type="search" name="q" value=${text} aria-label="Find jobs" autocomplete="off"
-            placeholder="/  Find a job: ID, kind, queue, state, or words in args and errors"
+            placeholder="/  Find a job: ID, kind, queue, state, words, or a field such as userId:17"
             role="combobox" aria-controls="hints" aria-expanded=${active}
             aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
             onInput=${write} onKeyDown=${press} onFocus=${() => setActive(true)} onBlur=${leave} />

@@ -6,7 +6,8 @@ import { Attempts, Log } from "./attempts.js";
 import { BatchLink } from "./batches.js";
 import { useFollowed } from "./follow.js";
 import { GroupLink } from "./limits.js";
-import { Act, brief, Copy, Head, html, pretty, Terms, visible, Waiting } from "./parts.js";
+import { Act, brief, Confirm, Copy, Head, html, pretty, Terms, visible, Waiting, warning }
+    from "./parts.js";
 import { useOrders } from "./audit.js";
 import { go, link, route } from "./router.js";
 import { may, useGet, useRead } from "./store.js";
@@ -88,19 +89,35 @@ function title(job) {
     }
 }
 
-/** @param {{job: Job, open: boolean, again: () => void}} $ */
-function Acts({ job, open, again }) {
+/** @param {Job} job @param {string} what */
+const offers = (job, what) =>
+    what === "delete" ? job.state === "parked" && may("operate")
+        : what === "cancel" && !ended(job) && !job.stopping && may("submit");
+
+/** @param {{job: Job, what: string, close: () => void}} $ */
+function Question({ job, what, close }) {
+    const run = async () => {
+        await post(path("jobs", job.id, what));
+        if (what === "delete") go(link("jobs", { q: "state:parked" }));
+    };
+    return offers(job, what) && html`<${Confirm} need="submit" run=${run} close=${close}
+        label="${what === "delete" ? "Delete" : "Cancel"} 1 job">${warning(what, "1 job")}<//>`;
+}
+
+/** @param {{job: Job, open: string, turn: (what: string) => void}} $ */
+function Acts({ job, open, turn }) {
     const act = (/** @type {string} */ what) => () => post(path("jobs", job.id, what));
-    const leave = () => act("delete")().then(() => go(link("jobs", { q: "state:parked" })));
+    const opens = (/** @type {string} */ what, /** @type {string} */ label) =>
+        html`<button key=${what} aria-expanded=${open === what} onClick=${() => turn(what)}>${
+            label}…</button> `;
     const retries = job.state === "parked" || stateOf(job) === "retry";
     return html`<div>
         ${retries && html`<${Act} key="retry" class="go" run=${act("retry")}
             label=${job.state === "parked" ? "Retry" : "Run now"} /> `}
-        ${ended(job) && may("submit") && html`<button aria-expanded=${open} onClick=${again}>
-            ${keptArgs(job) ? "Run again…" : "Run again with new args…"}</button> `}
-        ${!ended(job) && !job.stopping && html`<${Act} key="cancel" need="submit" label="Cancel"
-            run=${act("cancel")} /> `}
-        ${job.state === "parked" && html`<${Act} key="delete" label="Delete" run=${leave} /> `}
+        ${ended(job) && may("submit") &&
+            opens("again", keptArgs(job) ? "Run again" : "Run again with new args")}
+        ${offers(job, "cancel") && opens("cancel", "Cancel")}
+        ${offers(job, "delete") && opens("delete", "Delete")}
         <${Copy} text=${() => asCommand(job)} label="Copy as command" /></div>`;
 }
 
@@ -173,7 +190,7 @@ const Gone = ({ id }) => html`<${Head} title="Job ${id} was not found" tab="No j
 
 /** @param {{id: string}} $ */
 function One({ id }) {
-    const [again, setAgain] = useState(false);
+    const [open, setOpen] = useState("");
     const [every, setEvery] = useState(1000);
     const { data, error } = useGet(path("jobs", id), {}, every);
     const { job, lines } = useFollowed(data);
@@ -186,10 +203,12 @@ function One({ id }) {
     const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${job.kind}`
         : `${job.kind}: ${state}`;
     return html`<${Head} title=${title(job)} tab=${tab} quiet=${job.state === "running"}>
-            <${Acts} job=${job} open=${again} again=${() => setAgain(!again)} /><//>
+            <${Acts} job=${job} open=${open}
+                turn=${(/** @type {string} */ what) => setOpen(what === open ? "" : what)} /><//>
+        <${Question} key=${open} job=${job} what=${open} close=${() => setOpen("")} />
         <${Far} job=${job} />
         ${job.state === "parked" && html`<${Parked} job=${job} />`}
-        ${again && html`<${Again} job=${job} close=${() => setAgain(false)} />`}
+        ${open === "again" && html`<${Again} job=${job} close=${() => setOpen("")} />`}
         <div class="two">
             <section>
                 ${waits && html`<${Needs} job=${job} />`}

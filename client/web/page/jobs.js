@@ -1,19 +1,21 @@
 // Jobs, the newest first. The filter is in the address, and rows never move: what is new waits
 // behind a button.
 
-import { post } from "./api.js";
+import { newest, post } from "./api.js";
+import { Details, Marked } from "./details.js";
 import { corrected, STATES, write } from "./find.js";
 import { NewJob } from "./new.js";
 import { DONE, order } from "./orders.js";
-import { Act, brief, Copy, Head, html, Took, visible, Waiting } from "./parts.js";
+import { Act, Confirm, Copy, Head, html, Took, visible, Waiting, warning } from "./parts.js";
 import { link, route } from "./router.js";
 import { timeOf, useSearch } from "./search.js";
-import { may, useGet } from "./store.js";
-import { count, howFar, now, when } from "./text.js";
+import { may, useGet, useRead } from "./store.js";
+import { count, counted, now, when } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { stateOf } from "./waits.js";
 
 const COUNTED = ["parked", "running", "ready", "blocked", "scheduled"];
+const COUNT_MOST = 10000;  // jobs that are read to tell how many an order will touch
 
 // ---- words ----
 
@@ -34,8 +36,8 @@ const named = ({ state, kind, queue, group, batch, words, since, until, ended },
 
 /** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
 function title(filter, page, all) {
-    const number = page.jobs.filter(job =>
-        !filter.state || (job.blocked ? "blocked" : job.state) === filter.state).length;
+    const number = page.jobs.filter(job => !filter.state || filter.state === "failed" ||
+        (job.blocked ? "blocked" : job.state) === filter.state).length;
     if (!number) return page.next ? `No ${named(filter)} so far` : `No ${named(filter)}`;
     if (!page.next) return `${count(number)} ${named(filter, number === 1)}`;
     const of = all && all > number ? ` of ${count(all)}` : "";
@@ -59,29 +61,6 @@ function lasted(job) {
     return Date.parse(job.finished_at) - Date.parse(job.started_at);
 }
 
-/** @param {{text: string, words: string[]}} $ */
-function Marked({ text, words }) {
-    const at = words.map(word => text.toLowerCase().indexOf(word)).find(place => place >= 0) ?? -1;
-    const word = words.find(one => text.toLowerCase().startsWith(one, at)) ?? "";
-    if (at < 0 || !word) return text;
-    const begin = Math.max(0, at - 60);
-    return html`${begin ? "…" : ""}${text.slice(begin, at)}<mark>${
-        text.slice(at, at + word.length)}</mark>${text.slice(at + word.length)}`;
-}
-
-/** What is to be known of it at a glance. @param {{job: Job, words: string[]}} $ */
-function What({ job, words }) {
-    const wrong = job.state !== "completed" && job.error;
-    const text = wrong ? brief(`${wrong.code}: ${wrong.message ?? ""}`)
-        : [brief(job.args), howFar(job.state === "running" ? job.progress : null),
-            brief(job.result)]
-            .filter(Boolean).join(": ");
-    const hidden = words.length > 0 && !words.some(word => text.toLowerCase().includes(word));
-    const marked = html`<${Marked} words=${words} text=${hidden ? visible(
-        JSON.stringify([job.args, job.result, job.meta, job.error])) : text} />`;
-    return html`<td class="cut fill">${wrong ? marked : html`<small>${marked}</small>`}</td>`;
-}
-
 // ---- the list ----
 
 /** @param {{job: Job, words: string[], selected: boolean, select: (id: string) => void}} $ */
@@ -94,8 +73,9 @@ function Row({ job, words, selected, select }) {
             ["scheduled", "retry"].includes(state) && job.run_at && html`${" "}
                 <small>${when(job.run_at, true)}</small>`}</td>
         ${ms === undefined ? html`<td class="n mid"></td>` : html`<${Took} class="mid" ms=${ms} />`}
-        <td><a href=${link("job", { id: job.id })}>${job.kind}</a></td>
-        <${What} job=${job} words=${words} />
+        <td><a href=${link("job", { id: job.id })}><${Marked} text=${job.kind}
+            words=${words} /></a></td>
+        <${Details} job=${job} words=${words} />
         <td class="mid"><a href=${link("queue", { name: job.queue })}>${job.queue}</a></td>
         <td class="n wide">${job.failures > 0 && `${job.failures} of ${job.max_attempts}`}</td>
         <td class="n">${when(job.created_at)}</td>
@@ -133,11 +113,29 @@ const isWhole = (filter, queues) => !isSought(filter) && (filter.state ?? "") in
     (filter.state !== "scheduled" ||
         total({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
 
+/** @typedef {"retry" | "cancel" | "delete"} Order */
+
+/** Queues do not count by kind, group or batch; then the jobs are counted here.
+ * @param {{filter: import("./find.js").Filter, all: number | null, what: Order, verb: string,
+ *          run: () => Promise<void>, close: () => void}} $ */
+function ConfirmWhole({ filter, all, what, verb, ...confirm }) {
+    const { state, kind, queue, group, batch } = filter, [asked] = useState(now);
+    const { data, error } = useRead(`count ${asked}`, async () => all === null
+        ? newest({ state, kind, queue, group_key: group, batch }, COUNT_MOST) : null, 60000);
+    const number = all ?? data?.jobs.length;
+    if (number === undefined)
+        return html`<${Confirm} label="" ...${confirm}>${error?.message ?? "Counting…"}<//>`;
+    const many = `${data?.next ? "at least " : ""}${count(number)}`;
+    return html`<${Confirm} label="${verb} ${many}" ...${confirm}>${
+        warning(what, `${many} ${named(filter, number === 1)}`)}<//>`;
+}
+
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
  *          restart: () => void}} $ */
 function Whole({ filter, all, clear, restart }) {
     const { state = "", kind, queue, group, batch } = filter, [told, setTold] = useState("");
-    const run = (/** @type {"retry" | "cancel" | "delete"} */ what) => async () => {
+    const [asks, setAsks] = useState(/** @type {{what: Order, verb: string} | null} */ (null));
+    const run = (/** @type {Order} */ what) => async () => {
         const done = DONE[what], answer = await post(`jobs/${what}`, { kind, queue,
             all: kind || queue ? null : true, state: what === "delete" ? null : state,
             group_key: group, batch });
@@ -146,13 +144,20 @@ function Whole({ filter, all, clear, restart }) {
     };
     const number = all ? `all ${count(all)}` : "all";
     return html`<div class="bar" role="region" aria-label="Selected jobs">
-        <b role="status">${told || `A${number.slice(1)} ${named(filter)} selected`}</b>
-        ${!told && WHOLE[state].map(([what, label], i) => html`<${Act} key=${what}
-            class=${i ? "" : "go"} label="${label} ${number}" run=${run(what)} />`)}
+        <b class="tally" role="status">${
+            told || `A${number.slice(1)} ${named(filter)} selected`}</b>
+        ${!told && WHOLE[state].map(([what, verb]) => what === "retry"
+            ? html`<${Act} class="go" label="${verb} ${number}" run=${run(what)} />`
+            : html`<button aria-expanded=${asks !== null}
+                onClick=${() => setAsks({ what, verb })}>${verb} ${number}…</button>`)}
+        ${asks && html`<${ConfirmWhole} filter=${filter} all=${all} ...${asks}
+            run=${run(asks.what)} close=${() => setAsks(null)} />`}
         <button class="quiet" onClick=${clear}>Clear</button></div>`;
 }
 
-/** @param {{jobs: Job[], clear: () => void, whole: (() => void) | null,
+/** Each button has its place, also while it has nothing to do. A question is about the jobs that
+ * it has counted.
+ * @param {{jobs: Job[], clear: () => void, whole: (() => void) | null,
  *          renew: (jobs: Job[]) => Promise<void>}} $ */
 function Selected({ jobs, clear, whole, renew }) {
     const failed = jobs.filter(job => job.state === "parked" || stateOf(job) === "retry");
@@ -161,26 +166,31 @@ function Selected({ jobs, clear, whole, renew }) {
     const ids = (/** @type {Job[]} */ some) => some.map(job => job.id);
     const [told, setTold] = useState("");
     const [known, setKnown] = useState(true);  // what can be done with them now
-    const run = (/** @type {"retry" | "cancel" | "delete"} */ what,
-        /** @type {Job[]} */ some) => async () => {
+    const [asks, setAsks] = useState(/** @type {[Order, string, Job[]] | null} */ (null));
+    const run = (/** @type {Order} */ what, /** @type {Job[]} */ some) => async () => {
         setTold(await order(what, ids(some)));
         setKnown(false);
         await renew(some);
         setKnown(true);
     };
-    useEffect(() => setTold(""), [jobs.length]);
+    useEffect(() => { setTold(""); setAsks(null); }, [jobs.length]);
     const states = new Map(jobs.map(job => [stateOf(job), 0]));
     for (const job of jobs) states.set(stateOf(job), (states.get(stateOf(job)) ?? 0) + 1);
-    const acts = /** @type {["retry" | "cancel" | "delete", string, Job[]][]} */ ([
-        ["retry", "Retry", failed], ["cancel", "Cancel", open], ["delete", "Delete", parked]]);
+    const grave = /** @type {[Order, string, Job[]][]} */ ([
+        ["cancel", "Cancel", open], ["delete", "Delete", parked]]);
     return html`<div class="bar" role="region" aria-label="Selected jobs">
-        <b role="status">${told || `${count(jobs.length)} selected`}</b>
+        <div class="tally"><b role="status">${told || `${count(jobs.length)} selected`}</b>
+            ${[...states].map(([state, number]) => html`<span class="mid" data-state=${state}>${
+                count(number)} ${state.replace("_", " ")}</span>`)}</div>
         ${whole && html`<button onClick=${whole}>Select all that match</button>`}
-        ${[...states].map(([state, number]) => html`<span class="mid" data-state=${state}>${
-            count(number)} ${state.replace("_", " ")}</span>`)}
-        ${known && acts.map(([what, label, some], i) => some.length > 0 &&
-            html`<${Act} key=${what + some.length} class=${i ? "" : "go"}
-                label="${label} ${count(some.length)}" run=${run(what, some)} />`)}
+        <${Act} class="go order" label="Retry ${count(failed.length)}"
+            off=${!known || !failed.length} run=${run("retry", failed)} />
+        ${may("operate") && grave.map(([what, verb, some]) => html`<button class="order"
+            disabled=${!known || !some.length} aria-expanded=${asks?.[0] === what}
+            onClick=${() => setAsks([what, verb, some])}>${verb} ${count(some.length)}…</button>`)}
+        ${asks && html`<${Confirm} key=${asks[0]} label="${asks[1]} ${count(asks[2].length)}"
+            run=${run(asks[0], asks[2])} close=${() => setAsks(null)}>${
+            warning(asks[0], counted(asks[2].length, "job"))}<//>`}
         <${Copy} class="mid" label="Copy IDs" text=${ids(jobs).join("\n")} />
         <button class="quiet" onClick=${clear}>Clear</button></div>`;
 }

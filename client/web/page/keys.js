@@ -1,7 +1,7 @@
 // The keyboard: everything has a place that Tab reaches; these letters are the short ways.
 
 import { html } from "./parts.js";
-import { go, pageOf } from "./router.js";
+import { go, pageOf, route } from "./router.js";
 import { hold } from "./store.js";
 import { useLayoutEffect, useState } from "./vendor/hooks.js";
 
@@ -10,9 +10,10 @@ export const VIEWS = [
     ["errors", "Errors", "e"], ["workers", "Workers", "w"], ["schedules", "Schedules", "s"]];
 
 const KEYS = [
-    ["/", "find a job"], ["n", "next row"], ["p", "previous row"], ["Enter", "open it"],
+    ["/", "find a job"], ["j n", "next row"], ["k p", "previous row"], ["Enter", "open it"],
     ["x", "select it"], ["a", "actions"], ["l", "pause or resume updates"],
-    ...VIEWS.map(([, name, key]) => [key, name]), ["?", "this list"]];
+    ...VIEWS.map(([, name, key]) => [key, key === "j" ? `${name}, outside a list` : name]),
+    ["?", "this list"]];
 
 /** Whoever speaks to a screen reader or to the machine may not want single letters to act. */
 const OFF = "muster-keys-off";
@@ -47,10 +48,13 @@ const ACTS = {
     "/": () => all(".find input")[0]?.focus(),
     n: () => toRow(1),
     p: () => toRow(-1),
+    k: () => toRow(-1),
     x: select,
-    a: () => (all("main .bar button")[0] ?? all("main .head button")[0])?.focus(),
+    a: () => (all("main .bar button:enabled")[0] ?? all("main .head button")[0])?.focus(),
     l: hold,
     ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => go(pageOf(view))])),
+    j: () => route().view === "jobs" || document.activeElement?.closest("main tbody") ? toRow(1)
+        : go(pageOf("jobs")),
 };
 
 /** Whether the list of keys is shown, and what shows or hides it. */

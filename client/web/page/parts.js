@@ -63,9 +63,9 @@ export function Took({ ms, class: more = "" }) {
 /**
  * Does something when it is pressed. Then `done` stands in its place; without it the button stays.
  * @param {{label: string, run: () => Promise<any>, done?: string | ((answer: any) => string),
- *          need?: "submit" | "operate", class?: string}} $
+ *          need?: "submit" | "operate", class?: string, off?: boolean}} $
  */
-export function Act({ label, run, done, need = "operate", class: look }) {
+export function Act({ label, run, done, need = "operate", class: look, off }) {
     const [told, setTold] = useState("");
     const [busy, setBusy] = useState(false);
     const [wrong, setWrong] = useState("");
@@ -84,7 +84,7 @@ export function Act({ label, run, done, need = "operate", class: look }) {
     if (!may(need)) return null;
     if (told) return html`<small role="status">${told}</small>`;
     return html`${wrong && html`<span role="alert">${wrong}</span>`} <button class=${look}
-        disabled=${busy} onClick=${press}>${label}</button>`;
+        disabled=${busy || off} onClick=${press}>${label}</button>`;
 }
 
 /** For what a button has opened: Escape closes it and leads back to the button.
@@ -94,6 +94,20 @@ export const onEscape = close => (/** @type {any} */ event) => {
     event.currentTarget.parentElement.querySelector("[aria-expanded=true]")?.focus();
     close();
 };
+
+/** What cannot be undone is asked first, beside the button that opened it: never in its place.
+ * @param {{label: string, run: () => Promise<any>, close: () => void, children: any,
+ *          need?: "submit" | "operate"}} $ */
+export const Confirm = ({ label, run, close, need, children }) => html`
+    <p class="ask confirm" role="group" aria-label="Confirm" onKeyDown=${onEscape(close)}>
+        <span role="status">${children}</span>${" "}
+        ${label && html`<${Act} label=${label} need=${need} run=${() => run().then(close)} />`}${
+        " "}<button class="quiet" onClick=${close}>Keep</button></p>`;
+
+/** What an order does to so many jobs. @param {string} what @param {string} jobs "3 jobs" */
+export const warning = (what, jobs) => what === "delete"
+    ? `This deletes ${jobs} for good, with args and logs.`
+    : `This cancels ${jobs}: what runs is stopped, and what waits never runs.`;
 
 /** Where a page has no right to the clipboard, as over plain HTTP, the old way still works.
  * @param {string} text */
@@ -117,7 +131,8 @@ export function Copy({ text, label = "Copy", class: look }) {
         const timer = told ? setTimeout(setTold, 2000, "") : 0;
         return () => clearTimeout(timer);
     }, [told]);
-    return html`<button class=${look} onClick=${press}>${told || label}</button>`;
+    return html`<button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>${
+        told || label}</button>`;
 }
 
 /** A command to take along. @param {{text: string}} $ */

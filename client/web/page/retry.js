@@ -4,7 +4,7 @@
 import { get } from "./api.js";
 import { FIRST } from "./groups.js";
 import { order, save } from "./orders.js";
-import { Act, brief, Copy, html, visible } from "./parts.js";
+import { Act, brief, Confirm, Copy, html, visible, warning } from "./parts.js";
 import { link } from "./router.js";
 import { may, useGet } from "./store.js";
 import { count, counted, when } from "./text.js";
@@ -51,8 +51,8 @@ function Export({ ids, name }) {
         setTold("…");
         save(ids, name).then(setTold, error => setTold(error.message));
     };
-    return html`<button onClick=${press} disabled=${told === "…"}>${
-        told || `Export ${count(ids.length)}`}</button>`;
+    return html`<button onClick=${press} disabled=${told === "…"}
+        data-room="${count(ids.length)} exported">${told || `Export ${count(ids.length)}`}</button>`;
 }
 
 /** Where they go, and who is before them. @param {Opened} opened @param {Queue[] | null} queues */
@@ -84,25 +84,23 @@ function Acts({ opened, group, over, children }) {
     if (told) return html`<div class="head under"><b role="status">${told}</b>
         ${group.kind && html`<a href=${link("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
         </div>`;
-    if (asks) return html`<div class="head under"><span>This deletes them for good, with their
-        args and logs.</span><${Act} class="go" label="Delete ${number}" run=${all("delete")} />
-        <${Export} ids=${ids} name="${group.kind} ${group.code}" />
-        <button class="quiet" onClick=${() => setAsks(false)}>Keep</button></div>`;
     const one = async () => {
         await order("retry", [opened.ids[0]]);
         setTried(opened.ids[0]);
     };
     return html`<div class="head under">
-        ${tried ? html`<${Tried} id=${tried} />`
-            : html`<${Act} class="go" run=${one}
-                label=${ids.length > 1 ? "Retry one" : "Retry"} />`}
-        ${ids.length > (tried ? 0 : 1) && html`<${Act} run=${all("retry")}
-            label=${far ? `${count(far)} of ${number}` : `Retry all ${number}`} />`}
-        ${ids.length > 0 && may("operate") && html`<button onClick=${() => setAsks(true)}>
-            Delete ${number}…</button>`}
+        <${Act} class="go" run=${one} off=${tried !== ""}
+            label=${opened.ids.length > 1 ? "Retry one" : "Retry"} />
+        ${opened.ids.length > 1 && html`<${Act} run=${all("retry")} label="Retry all ${number}" />`}
+        ${ids.length > 0 && may("operate") && html`<button aria-expanded=${asks}
+            onClick=${() => setAsks(!asks)}>Delete ${number}…</button>`}
         ${ids.length > 0 && html`<${Export} ids=${ids} name="${group.kind} ${group.code}" />
             <${Copy} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
-        ${may("operate") && html`<small>${whither(opened, queues)}</small>`}</div>`;
+        ${may("operate") && html`<small>${whither(opened, queues)}</small>`}</div>
+        ${asks && html`<${Confirm} label="Delete ${number}" run=${all("delete")}
+            close=${() => setAsks(false)}>${warning("delete", counted(ids.length, "job"))}<//>`}
+        ${tried && html`<p class="ask"><${Tried} id=${tried} /></p>`}
+        ${far > 0 && html`<p class="ask"><small>${count(far)} of ${number}</small></p>`}`;
 }
 
 /** @param {{group: Group, filter?: Record<string, any>, children?: any}} $ */

@@ -1,5 +1,6 @@
 """Finding jobs by HTTP and on the page: what is found, and how far one request looks."""
 import json
+from urllib.parse import urlencode
 
 from lib.main import main
 from lib.web import WebCase
@@ -33,7 +34,8 @@ class Field(PageCase):
     """It stands on every page."""
 
     settings = {**PageCase.settings, "retain-args": "1KiB"}
-    kinds = {"mail.send": "echo 5", "bad": "echo refused >&2; exit 1"}
+    kinds = {"mail.send": "echo 5", "bad": "echo refused >&2; exit 1",
+             "gate": 'exec sh "$HANDLERS/gate.sh" gate'}
 
     def test_find(self):
         job = self.submit("mail.send", json.dumps({"to": "Ada", "order": 4711}))
@@ -41,7 +43,36 @@ class Field(PageCase):
         self.muster("submit", "--file=-", stdin='{"kind": "none", "delay": "1h"}\n' * 249)
         self.wait_state(self.submit("bad", "--max-attempts", "1"), "parked")
         self.wait_state(job, "completed")
-        self.browse("find.js", job)
+        self.browse("find.js", job, steps={"submit more": self.more})
+
+    def finds(self, jobs, **filters):
+        """The same over HTTP and in `muster list`."""
+        found = self.get(f"/v1/jobs?{urlencode(filters)}")["jobs"]
+        self.assertEqual({one["id"] for one in found}, set(jobs), filters)
+        found = self.json("list", *(f"--{name}={value}" for name, value in filters.items()))
+        self.assertEqual({one["id"] for one in found}, set(jobs), filters)
+
+    def more(self):
+        twice = ("--max-attempts", "2", "--backoff", "fixed:1ms")
+        other = self.submit("bad", '"see region:eu-west"', *twice)
+        ada = self.submit("bad", '{"userId": 17}', *twice)
+        hay = "hay " * 50
+        done = self.submit("mail.send", json.dumps({"userId": 170, "note": f"{hay}needle {hay}"}),
+                           "--group", "acme", "--batch", "march")
+        again = self.submit("bad", "--backoff", "fixed:1h")
+        runs = self.submit("gate")
+        self.muster("schedule", "put", "daily", "--cron", "0 0 1 1 *", "--kind", "mail.send")
+        self.muster("schedule", "trigger", "daily")
+        for job, state in ((other, "parked"), (ada, "parked"), (done, "completed"),
+                           (again, "scheduled"), (runs, "running")):
+            self.wait_state(job, state)
+        self.finds([ada], text="userId:17")
+        self.finds([other], text="region:eu")  # as text, as ever
+        self.finds([done], text="group:acme batch:mar* worker:worker userid:170")
+        self.finds([runs], text="worker:worker", kind="gate")
+        self.finds([runs], text="worker:worker", state="running")
+        self.finds([], text="worker:work")
+        self.finds([again, *(one["id"] for one in self.json("parked", "list"))], state="failed")
 
 
 if __name__ == "__main__":

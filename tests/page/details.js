@@ -1,0 +1,101 @@
+// The second half of find.js: fields and where they match, what is asked first, and what stays put.
+import assert from "node:assert/strict";
+import { faults, open } from "./browser.js";
+
+const heading = (page, name) => page.getByRole("heading", { level: 1, name }).waitFor();
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const places = buttons => buttons.evaluateAll(all =>
+    all.map(one => ["x", "y", "width"].map(what => one.getBoundingClientRect()[what])));
+
+async function find(page, text, said) {
+    await page.getByRole("combobox").fill(text);
+    await page.keyboard.press("Enter");
+    await heading(page, said);
+}
+
+export async function fields(page) {
+    const details = () => page.locator("tbody .fill").allTextContents();
+    const marks = () => page.locator("tbody mark").allTextContents();
+    await find(page, "mail.send 4711", "1 job with mail.send and 4711");
+    assert.deepEqual(await marks(), ["mail.send", "4711"]);
+    assert.deepEqual(await details(), ["order: 4711, to: Ada, result: 5"]);
+    await find(page, "mail.send", /jobs with mail.send$/);
+    assert.ok((await details()).includes("Ada, order 4711: 5"));
+    await find(page, "needle", "1 job with needle");
+    assert.match((await details())[0], /^note: …[hay ]{24}needle[hay ]{80}…, userId: 170, /);
+    await find(page, "userId:17", "1 job with userid:17");
+    assert.deepEqual(await marks(), ["userId: 17"]);
+    await find(page, "userId:17*", "2 jobs with userid:17*");
+    await find(page, "schedule:daily", "1 job with schedule:daily");
+    assert.deepEqual(await marks(), ["schedule: daily"]);
+    await find(page, "worker:worker userId:17", "1 job with worker:worker and userid:17");
+    assert.deepEqual(await marks(), ["worker: worker", "userId: 17"]);
+    await find(page, "group:acme", "1 job of group acme");
+    await find(page, "batch:march", "1 job of batch march");
+    await find(page, "state:failed", "4 failed jobs");
+
+    // A parked job shows its args beside its error.
+    await find(page, "state:parked userId:17", "1 parked job");
+    assert.match((await details())[0], /refused.*userId: 17/);
+    await find(page, "state:parked kind:bad", "3 parked bad jobs");
+    assert.match((await details())[0], /refused.*userId 17/);
+
+    // j and k stay in the list.
+    const address = page.url(), focused = () => page.evaluate(
+        "document.activeElement.closest('tr')?.sectionRowIndex");
+    for (const [key, row] of [["j", 0], ["j", 1], ["j", 2], ["k", 1]]) {
+        await page.keyboard.press(key);
+        assert.equal(await focused(), row);
+    }
+    assert.equal(page.url(), address);
+}
+
+export async function questions(page) {
+    const orders = [];
+    page.on("request", one => one.method() === "POST" && orders.push(one.url()));
+    const still = async (buttons, change) => {
+        const before = await places(buttons);
+        await change();
+        assert.deepEqual(await places(buttons), before);
+    };
+
+    await page.getByRole("link", { name: "bad", exact: true }).first().click();
+    await heading(page, /^bad failed/);
+    assert.deepEqual(await page.locator("tbody tr:not(.more) td:first-child").allTextContents(),
+        ["2", "1"], "attempts have numbers");
+    await still(page.locator("main > .head button"), async () => {
+        await button(page, "Delete…").click();
+        await page.getByText("This deletes 1 job for good").waitFor();
+        await button(page, "Copy as command").click();
+        await button(page, "Copied").waitFor();
+    });
+    await button(page, "Keep").click();
+    await button(page, "Delete…").click();
+    assert.deepEqual(orders, []);
+    await button(page, "Delete 1 job").click();
+    await heading(page, "2 parked jobs");
+
+    await page.getByRole("checkbox", { name: "Select all" }).check();
+    await still(page.locator(".bar > button"), async () => {
+        await button(page, "Copy IDs").click();
+        await button(page, "Copied").waitFor();
+        await button(page, "Delete 2…").dblclick();
+        await page.getByText("This deletes 2 jobs for good").waitFor();
+        assert.deepEqual(await faults(page), []);
+        assert.equal(orders.length, 1);
+        await button(page, "Delete 2").click();
+        await page.getByText("2 deleted").waitFor();
+    });
+}
+
+/** Two slots had long jobs for three minutes, which have ended; then one had short ones. */
+export async function longJobs(page, address) {
+    const steps = (first, then) => [...Array(18).fill(first), ...Array(6).fill(then)];
+    const [worker] = await (await page.request.get(`${address}/v1/workers`)).json();
+    await page.route("**/v1/workers/history", route => route.fulfill({ json: {
+        from: new Date(Date.now() - 300000).toISOString(), step_s: 10, events: [],
+        workers: [{ ...worker, running: steps(2, 1), long: steps(2, 0) }] } }));
+    await open(page, `${address}/workers`);
+    await page.locator("tbody rect.busy").waitFor();
+    assert.equal(await page.locator("tbody rect[data-state=running]:not(.busy)").count(), 2);
+}
