@@ -13,7 +13,6 @@ static void boot_worker(struct core *core, const struct boot_worker *w)
         return;
     }
     s->name = text_own(w->name);
-    s->name.len = s->name.data ? s->name.len : 0;
     s->lost_ms = w->lost_ms;
     s->drained = w->drained;
     if (!w->lapsed) {

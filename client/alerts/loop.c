@@ -1,12 +1,291 @@
-/* loop.c: watches the brokers, and tells by the rules. */
+/* loop.c: asks the brokers, and carries out what looks and watches want. */
 #include "client/alerts/loop.h"
 
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "client/alerts/files.h"
+#include "client/lib/brokers_status.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
+#include "proto/base/os/notify.h"
+
+#define TICK_MS      50
+#define PULSE_MS     250  /* between two STATS */
+#define CONDITION_MS 1000 /* between rounds for a condition, and after one that failed */
+#define REST_FACTOR  4    /* a rule rests this many times as long as it has kept brokers busy */
+#define REST_MAX_MS  10000
+#define METRICS_MS   10000
+
+/* Unix time at the start, and monotonic from then on. */
+static uint64_t alerts_now(const struct alerts *a)
+{
+    return clock_ms() + a->clock_offset_ms;
+}
+
+static int ask(struct alerts *a, struct asking *asking, size_t broker, const struct msg *request,
+               question_fn *on_answer, void *user)
+{
+    const struct ask question = {.request = *request, .whom = ASK_ROUTE, .route = broker};
+    asking->asked_ms = alerts_now(a);
+    return client_question(a->client, &question, on_answer, user, &asking->question);
+}
+
+/* Returns why there is no answer. */
+static int give_up(struct alerts *a, struct asking *asking)
+{
+    int error = asking->question ? client_stop_asking(a->client, asking->question) : 0;
+    asking->question = NULL;
+    return error;
+}
+
+/* ---- brokers ---- */
+
+static void broker_down(struct broker *b, const char *why)
+{
+    (void)snprintf(b->why, sizeof b->why, "%s", why);
+    if (!b->down)
+        log_line("warn", "broker %s does not answer: %s", b->alerts->endpoints[b->index], b->why);
+    b->down = true;
+    muster_reply_destroy(&b->stats);
+}
+
+static void on_stats(void *user, int error, muster_reply_t *reply)
+{
+    struct broker *b = user;
+    struct alerts *a = b->alerts;
+    b->asking.question = NULL;
+    struct slice stats = error ? SLICE_EMPTY : buf_slice(&reply->body);
+    uint64_t broker_ms = field_time_ms(stats, "time");
+    if (!broker_ms) {
+        broker_down(b,
+                    reply && *reply->text ? reply->text : err_text(error ? error : MUSTER_EPROTO));
+        muster_reply_destroy(&reply);
+        return;
+    }
+    if (b->down)
+        log_line("info", "broker %s answers again", a->endpoints[b->index]);
+    muster_reply_destroy(&b->stats);
+    b->stats = reply;
+    b->down = false;
+    b->silent_ms = 0;
+    for (size_t i = 0; i < a->rules->count; i++)
+        watch_clock(&a->watches[i], b->index, broker_ms, look_counter(a->rules->list[i].on, stats));
+}
+
+static void broker_tick(struct broker *b, uint64_t now_ms)
+{
+    struct alerts *a = b->alerts;
+    if (b->silent_ms && now_ms >= b->silent_ms + a->options->timeout_ms && !b->down) {
+        char why[sizeof b->why] = "";
+        if (a->broker_count == 1)
+            (void)client_trouble(a->client, why, sizeof why);
+        broker_down(b, *why ? why : "no reply to a question");
+    }
+    if (now_ms >= b->asking.asked_ms + a->options->timeout_ms)
+        (void)give_up(a, &b->asking);
+    if (b->asking.question || now_ms < b->asking.asked_ms + PULSE_MS)
+        return;
+    b->silent_ms = b->silent_ms ? b->silent_ms : now_ms;
+    int error = ask(a, &b->asking, b->index, &(struct msg){.type = MSG_STATS}, on_stats, b);
+    if (error)
+        broker_down(b, err_text(error));
+}
+
+/* ---- looks ---- */
+
+static question_fn on_answer;
+
+static void look_failed(struct runner *r, int error, const char *said)
+{
+    if (error != r->logged)
+        log_line("warn", "rule %s: cannot read broker %s: %s", r->look.watch->rule->name,
+                 r->alerts->endpoints[r->look.broker],
+                 error == MUSTER_EUNKNOWN_TYPE ? "it is too old for this rule; upgrade it"
+                 : *said                       ? said
+                                               : err_text(error));
+    r->logged = error;
+    r->failed = true;
+}
+
+/* Asks the look's next question. Returns false if the look is over instead. */
+static bool look_goes_on(struct runner *r, int error, const char *said)
+{
+    struct look *l = &r->look;
+    if (!error && l->take)
+        error = ask(r->alerts, &r->asking, l->broker, &l->request, on_answer, r);
+    if (!error && l->take)
+        return true;
+    if (error)
+        look_failed(r, error, said);
+    else
+        watch_looked(l->watch, l->broker, alerts_now(r->alerts));
+    look_end(l);
+    return false;
+}
+
+/* Goes on with the round from this broker, until there is a question to wait for. */
+static void round_from(struct runner *r, size_t broker)
+{
+    struct alerts *a = r->alerts;
+    struct look *l = &r->look;
+    uint64_t now_ms = alerts_now(a);
+    for (l->broker = broker; l->broker < a->broker_count; l->broker++) {
+        const struct broker *b = &a->brokers[l->broker];
+        const struct pulse pulse = {a->endpoints[l->broker],
+                                    b->stats ? buf_slice(&b->stats->body) : SLICE_EMPTY,
+                                    b->silent_ms, b->why};
+        bool known = b->stats || (b->down && l->watch->rule->on == ON_BROKER_DOWN);
+        if (!known || !watch_look(l->watch, l->broker, now_ms))
+            continue;
+        look_begin(l, &pulse, now_ms);
+        if (look_goes_on(r, 0, ""))
+            return;
+    }
+    uint64_t rest_ms = (now_ms - r->began_ms) * REST_FACTOR;
+    bool paced = triggers[l->watch->rule->on].condition && rest_ms < CONDITION_MS;
+    if (r->failed || paced)
+        rest_ms = CONDITION_MS;
+    if (!r->failed && r->asking.asked_ms >= r->began_ms)
+        r->logged = 0;
+    r->next_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);
+}
+
+static void on_answer(void *user, int error, muster_reply_t *reply)
+{
+    struct runner *r = user;
+    r->asking.question = NULL;
+    if (!error)
+        error = r->look.take(&r->look, &reply, alerts_now(r->alerts));
+    bool goes_on = look_goes_on(r, error, reply ? reply->text : "");
+    muster_reply_destroy(&reply);
+    if (!goes_on)
+        round_from(r, r->look.broker + 1);
+}
+
+/* ---- deliveries ---- */
+
+static void on_delivered(void *user, const char *why)
+{
+    struct runner *r = user;
+    struct watch *w = r->look.watch;
+    uint64_t now_ms = alerts_now(r->alerts), count = w->message.count;
+    watch_delivered(w, !why, now_ms);
+    if (why)
+        log_line("warn", "rule %s: %s was not delivered: %s; next attempt in %" PRIu64 " s",
+                 w->rule->name, w->id, why, w->backoff_ms / 1000);
+    else
+        log_line("info", "rule %s: %s was delivered, count=%" PRIu64, w->rule->name, w->id, count);
+    r->delivered += !why;
+    r->failures += why != NULL;
+    metrics_save(r->alerts, now_ms);
+}
+
+static void runner_tick(struct runner *r, uint64_t now_ms)
+{
+    struct alerts *a = r->alerts;
+    struct watch *w = r->look.watch;
+    if (r->asking.question && now_ms >= r->asking.asked_ms + a->options->timeout_ms)
+        on_answer(r, give_up(a, &r->asking), NULL);
+    const struct message *m = r->asking.question ? NULL : watch_message(w, now_ms);
+    if (w->unsaved)
+        state_save(a);
+    int error = m ? sender_start(a->sender, m, on_delivered, r) : 0;
+    if (error)
+        on_delivered(r, err_text(error));
+    if (!r->asking.question && now_ms >= r->next_ms) {
+        r->began_ms = alerts_now(a);
+        r->failed = false;
+        round_from(r, 0);
+    }
+}
+
+/* ---- the loop ---- */
+
+static bool told_to_stop(int signal_fd)
+{
+    struct signalfd_siginfo info;
+    return read(signal_fd, &info, sizeof info) == (ssize_t)sizeof info && info.ssi_signo != SIGHUP;
+}
+
+static void run(struct alerts *a, int signal_fd)
+{
+    struct pollfd fds[] = {{signal_fd, POLLIN, 0},
+                           {muster_client_fd(a->client), POLLIN, 0},
+                           {sender_fd(a->sender), POLLIN, 0}};
+    uint64_t metrics_ms = 0;
+    while (!fds[0].revents || !told_to_stop(signal_fd)) {
+        (void)muster_client_process(a->client);
+        sender_process(a->sender);
+        uint64_t now_ms = alerts_now(a);
+        for (size_t i = 0; i < a->broker_count; i++)
+            broker_tick(&a->brokers[i], now_ms);
+        for (size_t i = 0; i < a->rules->count; i++)
+            runner_tick(&a->runners[i], alerts_now(a));
+        if (now_ms >= metrics_ms) {
+            metrics_save(a, alerts_now(a));
+            metrics_ms = now_ms + METRICS_MS;
+        }
+        notify_alive(clock_ms());
+        (void)poll(fds, sizeof fds / sizeof fds[0], TICK_MS);
+    }
+    notify_state("STOPPING=1");
+    state_save(a);
+}
+
+static int begin(struct alerts *a, char *why, size_t why_size)
+{
+    a->clock_offset_ms = clock_wall_ms() - clock_ms();
+    for (size_t i = 0; i < CLIENT_ROUTES_MAX && (a->endpoints[i] = brokers_at(a->client, i)); i++)
+        a->brokers[a->broker_count++] = (struct broker){.alerts = a, .index = i};
+    for (size_t i = 0; i < a->rules->count; i++) {
+        struct watch *w = &a->watches[i];
+        a->runners[i] = (struct runner){.alerts = a, .look = {.rules = a->rules, .watch = w}};
+        if (watch_init(w, &a->rules->list[i], a->broker_count, alerts_now(a)))
+            return MUSTER_ENOMEM;
+    }
+    return state_open(a, alerts_now(a), why, why_size);
+}
+
+static void end(struct alerts *a)
+{
+    for (size_t i = 0; i < a->broker_count; i++) {
+        (void)give_up(a, &a->brokers[i].asking);
+        muster_reply_destroy(&a->brokers[i].stats);
+    }
+    for (size_t i = 0; i < a->rules->count; i++) {
+        (void)give_up(a, &a->runners[i].asking);
+        look_end(&a->runners[i].look);
+        watch_fini(&a->watches[i]);
+    }
+    if (a->lock_fd >= 0)
+        (void)close(a->lock_fd);
+    free(a);
+}
 
 int alerts_run(const struct options *o, const struct rules *rules, muster_client_t *client,
                struct sender *sender, int signal_fd, char *why, size_t why_size)
 {
-    (void)o, (void)rules, (void)client, (void)sender, (void)signal_fd;
-    (void)snprintf(why, why_size, "this build has only `check` and `test`");
-    return MUSTER_EINVAL;
+    struct alerts *a = calloc(1, sizeof *a);
+    (void)snprintf(why, why_size, "%s", err_text(MUSTER_ENOMEM));
+    if (!a)
+        return MUSTER_ENOMEM;
+    a->options = o;
+    a->rules = rules;
+    a->client = client;
+    a->sender = sender;
+    a->lock_fd = -1;
+    int error = begin(a, why, why_size);
+    if (!error) {
+        printf("muster alerts: ready rules=%zu\n", rules->count);
+        (void)fflush(stdout);
+        notify_state("READY=1");
+        run(a, signal_fd);
+    }
+    end(a);
+    return error;
 }

@@ -1,0 +1,135 @@
+/* files.c: writes the state and the metrics. */
+#include "client/alerts/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/alerts/watch/saved.h"
+#include "proto/base/os/file.h"
+#include "proto/base/os/log_line.h"
+
+#define STATE_FILE "%s/alerts.state"
+
+/* Returns false with errno set. If a crash undoes the rename, alerts are only told again. */
+static bool replace(const char *path, const struct buf *content, bool durable)
+{
+    char fresh[PATH_MAX + sizeof ".new"];
+    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+    errno = ENOMEM;
+    FILE *file = content->error ? NULL : fopen(fresh, "we");
+    if (!file)
+        return false;
+    bool written = fwrite(content->data, 1, content->len, file) == content->len &&
+                   fflush(file) == 0 && (!durable || fdatasync(fileno(file)) == 0);
+    return fclose(file) == 0 && written && rename(fresh, path) == 0;
+}
+
+/* Frees the content. */
+static void save(const char *path, struct buf *content, bool durable, bool *failed)
+{
+    bool saved = replace(path, content, durable);
+    if (!saved && !*failed)
+        log_line("error", "cannot write %s: %s", path, file_error_text(MUSTER_EIO));
+    *failed = !saved;
+    buf_fini(content);
+}
+
+void state_save(struct alerts *a)
+{
+    char path[PATH_MAX];
+    struct buf state;
+    for (size_t i = 0; i < a->rules->count; i++)
+        a->watches[i].unsaved = false;
+    if (!a->options->data)
+        return;
+    (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
+    buf_init(&state, SAVED_MAX);
+    saved_write(&state, a->watches, a->rules->count, a->endpoints);
+    save(path, &state, true, &a->state_failed);
+}
+
+static void state_load(struct alerts *a, uint64_t now_ms)
+{
+    char path[PATH_MAX];
+    struct buf state;
+    (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
+    buf_init(&state, SAVED_MAX);
+    int error = file_read(path, &state);
+    const char *why = !error || errno == ENOENT ? NULL : file_error_text(error);
+    for (size_t i = 0; i < a->rules->count && !error && !why; i++)
+        if (!saved_read(buf_slice(&state), &a->watches[i], a->endpoints, now_ms))
+            why = "it is damaged";
+    if (why)
+        log_line("error", "cannot read %s: %s; what happened before now is not told", path, why);
+    buf_fini(&state);
+}
+
+int state_open(struct alerts *a, uint64_t now_ms, char *why, size_t why_size)
+{
+    const char *data = a->options->data;
+    if (!data) {
+        log_line("warn", "without --data, what happens while this program is down is not told");
+        return 0;
+    }
+    if (mkdir(data, 0700) == 0 || errno == EEXIST)
+        a->lock_fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (a->lock_fd < 0 || access(data, W_OK) || flock(a->lock_fd, LOCK_EX | LOCK_NB)) {
+        (void)snprintf(why, why_size, "cannot use the directory %s: %s", data,
+                       errno == EWOULDBLOCK ? "another muster alerts has it; give each its own"
+                                            : file_error_text(MUSTER_EIO));
+        return MUSTER_EIO;
+    }
+    state_load(a, now_ms);
+    state_save(a);
+    return 0;
+}
+
+/* ---- metrics ---- */
+
+static void put_head(struct buf *out, const char *name, const char *type, const char *help)
+{
+    (void)buf_printf(out, "# HELP muster_alerts_%s %s\n# TYPE muster_alerts_%s %s\n", name, help,
+                     name, type);
+}
+
+static void put_sample(struct buf *out, const char *name, const char *label, const char *text,
+                       uint64_t value)
+{
+    (void)buf_printf(out, "muster_alerts_%s{%s=\"", name, label);
+    for (; *text; text++)
+        (void)buf_printf(out, "%s%c", strchr("\"\\\n", *text) ? "\\" : "",
+                         *text == '\n' ? 'n' : *text);
+    (void)buf_printf(out, "\"} %" PRIu64 "\n", value);
+}
+
+void metrics_save(struct alerts *a, uint64_t now_ms)
+{
+    static const char *const per_rule[][3] = {
+        {"delivered_total", "counter", "Messages that were delivered."},
+        {"failed_total", "counter", "Attempts to deliver a message that failed."},
+        {"undelivered_seconds", "gauge", "Age of the message that is not yet delivered, or 0."},
+    };
+    struct buf out;
+    if (!a->options->metrics)
+        return;
+    buf_init(&out, SAVED_MAX);
+    for (size_t m = 0; m < sizeof per_rule / sizeof per_rule[0]; m++) {
+        put_head(&out, per_rule[m][0], per_rule[m][1], per_rule[m][2]);
+        for (size_t i = 0; i < a->rules->count; i++) {
+            const struct watch *w = &a->watches[i];
+            const uint64_t values[] = {a->runners[i].delivered, a->runners[i].failures,
+                                       w->message.rule ? (now_ms - w->made_ms) / 1000 : 0};
+            put_sample(&out, per_rule[m][0], "rule", w->rule->name, values[m]);
+        }
+    }
+    put_head(&out, "broker_up", "gauge", "Whether the broker answers.");
+    for (size_t i = 0; i < a->broker_count; i++)
+        put_sample(&out, "broker_up", "broker", a->endpoints[i], !a->brokers[i].down);
+    save(a->options->metrics, &out, false, &a->metrics_failed);
+}

@@ -1,0 +1,337 @@
+/* look.c: for each trigger, the broker's record of it. */
+#include "client/alerts/find/look.h"
+
+#include <stdio.h>
+
+#include "client/lib/client.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
+
+#define PAGE_ENTRIES 500
+
+uint64_t field_time_ms(struct slice map, const char *name)
+{
+    char text[TIME_TEXT_BYTES];
+    uint64_t ms;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(map, name)));
+    return time_parse(text, &ms) ? 0 : ms;
+}
+
+static void ask(struct look *l, const struct msg *request, look_fn *take)
+{
+    l->request = *request;
+    l->take = take;
+}
+
+static uint64_t from_ms(const struct look *l)
+{
+    return l->watch->positions[l->broker].read_ms;
+}
+
+/* Whether the rule is about such jobs. The jobs that alerts submit cause no alert. */
+static bool concerns(const struct look *l, const struct message_group *g)
+{
+    return rule_matches(l->watch->rule, g->queue, g->kind) &&
+           !rules_send_as(l->rules, g->queue, g->kind);
+}
+
+static void keep_page(struct look *l, muster_reply_t **reply, struct slice entries)
+{
+    muster_reply_destroy(&l->page);
+    l->page = *reply;
+    *reply = NULL;
+    l->left = field_entries_of(entries);
+    l->next_page = l->request;
+}
+
+/* ---- jobs ---- */
+
+static struct message_group group_of_job(const struct look *l, struct slice job)
+{
+    struct slice error = field_value(job, "error");
+    return (struct message_group){.count = 1,
+                                  .queue = field_text(job, "queue"),
+                                  .kind = field_text(job, "kind"),
+                                  .code = field_text(error, "code"),
+                                  .error = field_text(error, "message"),
+                                  .job = field_id(job),
+                                  .args = l->watch->rule->args ? field_value(job, "args")
+                                                               : SLICE_EMPTY};
+}
+
+static bool has_failed(struct slice attempt)
+{
+    struct slice outcome = field_text(attempt, "outcome");
+    return slice_is(outcome, "failed") || slice_is(outcome, "timeout");
+}
+
+/* When the job failed for the nth time; 0: it has not. This counts from the last attempt, since the
+ * first ones may be forgiven or no longer kept; then the oldest one that is kept stands in. */
+static uint64_t nth_failure_ms(struct slice job, uint64_t n)
+{
+    uint64_t failures = field_number(job, "failures"), kept = 0;
+    struct field_list attempts = field_entries_of(field_value(job, "attempts")), all = attempts;
+    struct slice attempt;
+    if (failures < n)
+        return 0;
+    while (field_list_next(&all, &attempt))
+        kept += has_failed(attempt);
+    while (field_list_next(&attempts, &attempt))
+        if (has_failed(attempt) && --kept <= failures - n)
+            return field_time_ms(attempt, "ended_at");
+    return 0;
+}
+
+static look_fn take_jobs;
+
+static void ask_parked_jobs(struct look *l)
+{
+    const struct msg_list list = {
+        .state = slice_str("parked"), .ended = 1, .since = from_ms(l), .limit = PAGE_ENTRIES};
+    ask(l, &(struct msg){.type = MSG_LIST, .list = list}, take_jobs);
+}
+
+static int take_jobs(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    const struct rule *rule = l->watch->rule;
+    struct field_list jobs = field_list_of(*reply);
+    for (struct slice job; field_list_next(&jobs, &job);) {
+        struct message_group g = group_of_job(l, job);
+        if (rule->on == ON_SCHEDULE_FAILED)
+            g.name = field_text(job, "schedule");
+        if (concerns(l, &g) && (rule->on != ON_SCHEDULE_FAILED || g.name.len))
+            watch_event(l->watch, l->broker, &g,
+                        rule->on == ON_JOB_FAILING ? nth_failure_ms(job, rule->failures)
+                                                   : field_time_ms(job, "finished_at"));
+    }
+    if ((*reply)->more)
+        l->request.list.after = (*reply)->after;
+    else if (l->request.list.failing)
+        ask_parked_jobs(l); /* those that have failed on, for good */
+    else
+        l->take = NULL;
+    return 0;
+}
+
+/* ---- batches ---- */
+
+static look_fn take_batches, take_member;
+
+static void next_batch(struct look *l)
+{
+    while (field_list_next(&l->left, &l->entry)) {
+        char text[JOB_ID_TEXT_BYTES];
+        uint64_t id;
+        (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(l->entry, "failed_job")));
+        if (!watch_covers(l->watch, l->broker, field_time_ms(l->entry, "failed_at")) ||
+            job_id_parse(text, &id))
+            continue;
+        column_put_u64(l->id_column, 0, id);
+        struct slice ids = slice_of(l->id_column, sizeof l->id_column);
+        ask(l, &(struct msg){.type = MSG_GET, .get.ids = ids}, take_member);
+        return;
+    }
+    l->next_page.batches.after = slice_str(l->page->after_name);
+    ask(l, &l->next_page, l->page->more ? take_batches : NULL);
+}
+
+static int take_member(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    struct message_group g = group_of_job(l, field_first(*reply));
+    struct rule any_kind = *l->watch->rule;
+    bool gone = !g.kind.len;
+    any_kind.kinds = (struct access){0};
+    g.name = field_text(l->entry, "name");
+    if (gone)
+        g.queue = field_text(l->entry, "queue");
+    else if (!g.code.len)
+        g.code = field_text(field_first(*reply), "state");
+    if (gone ? rule_matches(&any_kind, g.queue, g.kind) : concerns(l, &g))
+        watch_event(l->watch, l->broker, &g, field_time_ms(l->entry, "failed_at"));
+    next_batch(l);
+    return 0;
+}
+
+static int take_batches(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    keep_page(l, reply, buf_slice(&(*reply)->body));
+    next_batch(l);
+    return 0;
+}
+
+/* ---- schedules ---- */
+
+static look_fn take_schedules, take_ledger;
+
+/* The names of the current schedule; false if the rule is not about it. */
+static bool group_of_schedule(const struct look *l, struct message_group *ret)
+{
+    struct msg_schedule schedule;
+    if (wire_decode_schedule(field_token(l->entry, "definition").bytes, &schedule, NULL, 0))
+        return false;
+    *ret = (struct message_group){
+        .name = schedule.name, .queue = schedule.queue, .kind = schedule.kind};
+    return concerns(l, ret);
+}
+
+static void next_schedule(struct look *l)
+{
+    struct message_group g;
+    while (field_list_next(&l->left, &l->entry)) {
+        if (field_number(field_value(l->entry, "last"), "judged") >= from_ms(l) &&
+            group_of_schedule(l, &g)) {
+            ask(l, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name}, take_ledger);
+            return;
+        }
+    }
+    ask(l, &l->next_page, l->page->more ? take_schedules : NULL);
+}
+
+static int take_ledger(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    struct field_list rows = field_list_of(*reply);
+    struct message_group g;
+    bool recent = false;
+    if (!group_of_schedule(l, &g))
+        return MUSTER_EPROTO;
+    for (struct slice row; field_list_next(&rows, &row);) {
+        uint64_t count = field_number(row, "count"), judged_ms = field_number(row, "judged");
+        g.count = count ? count : 1;
+        g.code = field_text(row, "reason");
+        if (slice_is(field_text(row, "verdict"), "missed"))
+            watch_event(l->watch, l->broker, &g, judged_ms);
+        recent = recent || judged_ms >= from_ms(l);
+        l->request.ledger.before_ms = field_number(row, "nominal");
+    }
+    if (!recent || !(*reply)->more)
+        next_schedule(l);
+    return 0;
+}
+
+static int take_schedules(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    struct slice body = buf_slice(&(*reply)->body);
+    struct msg_schedules *next = &l->next_page.schedules;
+    keep_page(l, reply, field_value(body, "schedules"));
+    next->epoch = field_number(body, "epoch");
+    next->after = field_number(body, "revision");
+    if (!next->since || field_bool(body, "reset", false))
+        next->since = field_number(body, "newest");
+    next_schedule(l);
+    return 0;
+}
+
+/* ---- workers, queues and the broker ---- */
+
+static int take_workers(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    (void)now_ms;
+    struct field_list workers = field_list_of(*reply);
+    for (struct slice worker; field_list_next(&workers, &worker);) {
+        const struct message_group g = {.count = 1, .name = field_text(worker, "name")};
+        watch_event(l->watch, l->broker, &g, field_time_ms(worker, "lost_at"));
+    }
+    l->take = NULL;
+    return 0;
+}
+
+static int take_queues(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+{
+    const struct rule *rule = l->watch->rule;
+    struct field_list queues = field_list_of(*reply);
+    for (struct slice queue; field_list_next(&queues, &queue);) {
+        struct field_list kinds = field_entries_of(field_value(queue, "waiting"));
+        if (!kinds.left.data)
+            return MUSTER_EUNKNOWN_TYPE;
+        for (struct slice kind; field_list_next(&kinds, &kind);) {
+            const struct message_group g = {.queue = field_text(queue, "queue"),
+                                            .kind = field_text(kind, "kind")};
+            double waited_ms = field_real(kind, "oldest_waiting_s", 0) * 1000;
+            if (!concerns(l, &g))
+                continue;
+            if (rule->on == ON_QUEUE_WAITING && waited_ms >= (double)rule->for_ms)
+                (void)watch_holds(l->watch, l->broker, &g, now_ms - rule->for_ms);
+            else if (rule->on == ON_QUEUE_NO_WORKER && field_bool(kind, "no_worker", false))
+                (void)watch_holds(l->watch, l->broker, &g, now_ms);
+        }
+    }
+    l->take = NULL;
+    return 0;
+}
+
+static void look_at_pulse(struct look *l, const struct pulse *pulse, uint64_t now_ms)
+{
+    struct slice health = field_value(pulse->stats, "health"), reason = SLICE_EMPTY;
+    struct field_list reasons = field_entries_of(field_value(health, "reasons"));
+    struct message_group g = {.name = slice_str(pulse->endpoint)};
+    if (l->watch->rule->on == ON_BROKER_DOWN && !pulse->stats.len) {
+        g.error = slice_str(pulse->why_silent);
+        (void)watch_holds(l->watch, l->broker, &g, pulse->silent_ms);
+    } else if (l->watch->rule->on == ON_BROKER_UNHEALTHY && !field_bool(health, "healthy", true)) {
+        (void)field_list_next(&reasons, &reason);
+        g.code = field_text(reason, "code");
+        g.error = field_text(reason, "text");
+        (void)watch_holds(l->watch, l->broker, &g, now_ms);
+    }
+}
+
+void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
+{
+    const struct msg_list failing = {
+        .failing = l->watch->rule->failures, .since = from_ms(l), .limit = PAGE_ENTRIES};
+    l->take = NULL;
+    switch (l->watch->rule->on) {
+    case ON_JOB_PARKED:
+    case ON_SCHEDULE_FAILED:
+        ask_parked_jobs(l);
+        break;
+    case ON_JOB_FAILING:
+        ask(l, &(struct msg){.type = MSG_LIST, .list = failing}, take_jobs);
+        break;
+    case ON_BATCH_FAILED:
+        ask(l, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES}, take_batches);
+        break;
+    case ON_SCHEDULE_MISSED:
+        ask(l, &(struct msg){.type = MSG_SCHEDULES}, take_schedules);
+        break;
+    case ON_WORKER_LOST:
+        ask(l, &(struct msg){.type = MSG_WORKERS, .workers.lost = 1}, take_workers);
+        break;
+    case ON_QUEUE_WAITING:
+    case ON_QUEUE_NO_WORKER:
+        ask(l, &(struct msg){.type = MSG_QUEUES, .queues.metrics = 1}, take_queues);
+        break;
+    case ON_BROKER_UNHEALTHY:
+    case ON_BROKER_DOWN:
+    case TRIGGER_COUNT:
+        look_at_pulse(l, pulse, now_ms);
+        break;
+    }
+}
+
+void look_end(struct look *l)
+{
+    muster_reply_destroy(&l->page);
+    l->take = NULL;
+}
+
+uint64_t look_counter(enum trigger on, struct slice stats)
+{
+    static const char *const figures[TRIGGER_COUNT][4] = {
+        [ON_JOB_PARKED] = {"parked"},
+        [ON_JOB_FAILING] = {"failed"},
+        [ON_BATCH_FAILED] = {"parked", "cancelled", "expired"},
+        [ON_SCHEDULE_MISSED] = {"schedule_missed"},
+        [ON_SCHEDULE_FAILED] = {"parked"},
+        [ON_WORKER_LOST] = {"lapses"},
+    };
+    uint64_t counter = field_number(stats, "epoch") << 40;
+    for (const char *const *name = figures[on]; *name; name++)
+        counter += field_number(stats, *name);
+    return counter;
+}

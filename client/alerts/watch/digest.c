@@ -1,0 +1,85 @@
+/* digest.c: groups events by their names, code and normalized message. */
+#include "client/alerts/watch/digest.h"
+
+#include "proto/base/map.h"
+#include "proto/base/text/error_normalize.h"
+
+#define ERROR_MAX 1024 /* bytes of a message that tell groups apart */
+
+static uint64_t hash_on(uint64_t hash, struct slice text)
+{
+    uint8_t both[16];
+    column_put_u64(both, 0, hash);
+    column_put_u64(both, 1, hash_bytes(text));
+    return hash_bytes(slice_of(both, sizeof both));
+}
+
+uint64_t group_hash(const struct message_group *g, uint64_t seed)
+{
+    return hash_on(hash_on(hash_on(seed, g->queue), g->kind), g->name);
+}
+
+bool group_copy(struct message_group *ret, const struct message_group *from)
+{
+    struct slice *texts[] = {&ret->queue, &ret->kind,  &ret->name,
+                             &ret->code,  &ret->error, &ret->args};
+    bool whole = true;
+    *ret = *from;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        *texts[i] = text_own(*texts[i]);
+        whole = whole && texts[i]->data;
+    }
+    if (!whole)
+        group_free(ret);
+    return whole;
+}
+
+void group_free(struct message_group *g)
+{
+    const struct slice texts[] = {g->queue, g->kind, g->name, g->code, g->error, g->args};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        text_disown(texts[i]);
+}
+
+static uint64_t key_of(const struct message_group *g)
+{
+    char text[ERROR_MAX];
+    struct slice error =
+        slice_of(g->error.data, g->error.len < ERROR_MAX ? g->error.len : ERROR_MAX);
+    return hash_on(hash_on(group_hash(g, 0), g->code),
+                   slice_of(text, error_normalize(error, text)));
+}
+
+void digest_add(struct digest *d, const struct message_group *example, uint64_t count,
+                uint64_t at_ms)
+{
+    uint64_t key = key_of(example);
+    size_t i = 0;
+    d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
+    d->count += count;
+    d->identity += hash_on(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
+    while (i < d->group_count && d->keys[i] != key)
+        i++;
+    if (i < d->group_count)
+        d->groups[i].count += example->count;
+    else if (i < DIGEST_GROUPS && group_copy(&d->groups[i], example))
+        d->keys[d->group_count++] = key;
+}
+
+static int largest_first(const void *left, const void *right)
+{
+    const struct message_group *l = left, *r = right;
+    return (l->count < r->count) - (l->count > r->count);
+}
+
+void digest_sort(struct digest *d)
+{
+    qsort(d->groups, d->group_count, sizeof d->groups[0], largest_first);
+}
+
+void digest_clear(struct digest *d)
+{
+    while (d->group_count)
+        group_free(&d->groups[--d->group_count]);
+    d->count = d->identity = 0;
+}

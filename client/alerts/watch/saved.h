@@ -1,0 +1,18 @@
+/* saved.h: what watches have to remember across a restart, as one msgpack value. Pure.
+ *
+ * Rules are known by their name and trigger, and brokers by their endpoint, so both may be added,
+ * removed and reordered. `endpoints` has an entry for each broker. */
+#ifndef CLIENT_ALERTS_WATCH_SAVED_H
+#define CLIENT_ALERTS_WATCH_SAVED_H
+
+#include "client/alerts/watch/watch.h"
+
+#define SAVED_MAX (256u << 20)
+
+/* Appends to `out`, which keeps the error. */
+void saved_write(struct buf *out, const struct watch *watches, size_t count,
+                 const char *const *endpoints);
+/* Continues a new watch from what was saved. Returns false if that is damaged. */
+bool saved_read(struct slice saved, struct watch *w, const char *const *endpoints, uint64_t now_ms);
+
+#endif
