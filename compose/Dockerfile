@@ -4,7 +4,7 @@ FROM debian:bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
         cmake ninja-build gcc libc6-dev pkg-config \
         libzmq3-dev libmsgpack-dev liblmdb-dev libjansson-dev libyaml-dev libsodium-dev \
-        libmicrohttpd-dev libczmq-dev libpq-dev zlib1g-dev
+        libmicrohttpd-dev libczmq-dev libpq-dev zlib1g-dev libcurl4-openssl-dev
 WORKDIR /src
 # Only what is compiled, so that other changes do not cause a new build.
 COPY CMakeLists.txt .
@@ -24,7 +24,7 @@ RUN cmake -S . -B build -G Ninja -DCMAKE_BUILD_TYPE=$MUSTER_BUILD_TYPE -DMUSTER_
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends \
         libzmq5 liblmdb0 libjansson4 libyaml-0-2 libsodium23 tzdata \
-        libmicrohttpd12 libczmq4 libpq5 zlib1g \
+        libmicrohttpd12 libczmq4 libpq5 zlib1g libcurl4 ca-certificates \
     && rm -rf /var/lib/apt/lists/*
 # New volumes inherit the owner and mode of the directory they are mounted on.
 RUN useradd --system --uid 990 --no-create-home muster \
@@ -33,5 +33,5 @@ RUN useradd --system --uid 990 --no-create-home muster \
 COPY --from=build /src/build/bin/muster* /usr/local/bin/
 # Owned by the user that runs them, so they are readable whatever umask the repository was cloned with.
 COPY --chown=muster docs/examples/package-audit/*.sh compose/keys.sh compose/schedules.yaml \
-     /usr/share/muster/
+     compose/alerts.yaml /usr/share/muster/
 USER muster

@@ -115,9 +115,21 @@ services:
       timeout: 10s
       start_period: 30s
 
+  alerts: # only if asked for: MUSTER_WEBHOOK=URL docker-compose up -d alerts
+    <<: *service
+    profiles: [alerts]
+    command: [muster-alerts, --data=/var/lib/muster, /usr/share/muster/alerts.yaml]
+    depends_on: [broker]
+    environment:
+      MUSTER_WEBHOOK: ${MUSTER_WEBHOOK:-}
+      MUSTER_WEB_PUBLIC_URL: http://127.0.0.1:${MUSTER_WEB_PORT:-7680}
+      <<: *client
+    volumes: ["alerts-data:/var/lib/muster", "monitor-keys:/keys:ro"]
+
 volumes:
   data:
   web-data:
+  alerts-data:
   broker-keys:
   worker-keys:
   scheduler-keys:

@@ -6,6 +6,9 @@ set(CPACK_COMPONENTS_ALL musterd muster-worker muster libmuster0 libmuster-dev)
 if(MUSTER_WEB)
   list(APPEND CPACK_COMPONENTS_ALL muster-web)
 endif()
+if(MUSTER_ALERTS)
+  list(APPEND CPACK_COMPONENTS_ALL muster-alerts)
+endif()
 set(CPACK_INSTALL_PREFIX ${CMAKE_INSTALL_PREFIX})
 set(CPACK_SET_DESTDIR ON) # for files in /etc
 set(CPACK_STRIP_FILES ON)
@@ -88,6 +91,13 @@ jobs and fixing failures, and metrics for Prometheus. Enable its service
 muster-web to use it."
     DEPENDS "${user}" RECOMMENDS muster SUGGESTS musterd)
   service(muster-web client/web/package muster-web.service no muster-web)
+endif()
+if(MUSTER_ALERTS)
+  package(muster-alerts admin "distributed job system: alerts" "${what}
+muster-alerts tells a webhook, Slack or a command when jobs fail or wait. Write
+rules into /etc/muster/alerts.yaml, and enable its service muster-alerts."
+    DEPENDS "${user}, ca-certificates" RECOMMENDS muster SUGGESTS musterd)
+  service(muster-alerts client/alerts/package muster-alerts.service no muster-alerts)
 endif()
 package(libmuster0 libs "distributed job system: the library" "${what}
 With this library, C programs submit jobs to a broker (musterd) or run them.")

@@ -21,7 +21,7 @@ libraries() {
 
 mkdir -p "$folder/bin" "$folder/lib" "$folder/licenses" "$folder/zoneinfo"
 folder=$(cd "$folder" && pwd -P)
-for name in muster musterd muster-worker muster-web; do
+for name in muster musterd muster-worker muster-web muster-alerts; do
     strip -o "$folder/bin/$name" "$programs/$name"
 done
 set --

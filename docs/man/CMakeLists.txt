@@ -69,6 +69,11 @@ if(MUSTER_WEB AND able) # its page is a part of muster(1)
   install(FILES ${PROJECT_BINARY_DIR}/man/muster-web.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
           COMPONENT muster-web)
 endif()
+if(MUSTER_ALERTS AND able) # the same
+  file(WRITE ${PROJECT_BINARY_DIR}/man/muster-alerts.1 ".so man1/muster.1\n")
+  install(FILES ${PROJECT_BINARY_DIR}/man/muster-alerts.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
+          COMPONENT muster-alerts)
+endif()
 
 if(manual)
   add_custom_target(man ALL DEPENDS ${manual})

@@ -23,7 +23,7 @@ function(muster_integration)
   endforeach()
 endfunction()
 
-foreach(folder jobs worker broker schedules security postgres web release docs sdk)
+foreach(folder jobs worker broker schedules security postgres web alerts release docs sdk)
   add_subdirectory(${folder})
 endforeach()
 

@@ -70,6 +70,9 @@ static size_t discard(char *bytes, size_t size, size_t count, void *user)
 
 static bool set_options(CURL *c, struct delivery *d)
 {
+    const char *trusted = getenv("SSL_CERT_FILE"); /* libcurl itself does not look at it */
+    if (trusted && *trusted && curl_easy_setopt(c, CURLOPT_CAINFO, trusted))
+        return false;
 #if LIBCURL_VERSION_NUM >= 0x075700
     /* Otherwise, ending a request waits for a slow name server. */
     (void)curl_easy_setopt(c, CURLOPT_QUICK_EXIT, 1L);

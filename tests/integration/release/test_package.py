@@ -105,7 +105,7 @@ class Package(unittest.TestCase):
             self.assertIn(f"/usr/share/doc/{file}", files)
 
     def by_hand(self):
-        self.sh("for program in musterd muster-worker muster muster-web; do "
+        self.sh("for program in musterd muster-worker muster muster-web muster-alerts; do "
                 "$program --version; done")
         self.sh("cd /tmp && (musterd --data /tmp/data & "
                 "muster-worker --exec 'word.count=wc -w' &) >/tmp/log 2>&1")
@@ -147,11 +147,11 @@ class Package(unittest.TestCase):
     def remove(self):
         """Jobs outlive the packages, also purged ones."""
         self.sh("mkdir -p /var/lib/muster && touch /var/lib/muster/data.mdb")
-        names = "musterd muster-worker muster muster-web libmuster0 libmuster-dev"
+        names = "musterd muster-worker muster muster-web muster-alerts libmuster0 libmuster-dev"
         self.sh(f"dpkg --remove {names}")
         self.assertEqual(self.run_in("grep -s ^muster /proc/[0-9]*/comm").stdout, "")
         self.assertEqual(self.sh("ls /etc/muster").split(),
-                         ["musterd.yaml", "schedules.yaml", "web.yaml", "worker.yaml"])
+                         ["alerts.yaml", "musterd.yaml", "schedules.yaml", "web.yaml", "worker.yaml"])
         self.sh(f"dpkg --purge {names}")
         self.assertEqual(self.sh("find /etc /usr -name '*muster*'"), "")
         self.assertIn("data.mdb", self.sh("ls /var/lib/muster"))

@@ -22,6 +22,10 @@ if(MUSTER_WEB)
     web/request/submit_queue)
 endif()
 
+if(MUSTER_ALERTS)
+  muster_unit(muster_alerts alerts/send/message)
+endif()
+
 # For integration.zones.
 add_executable(zone_dump cron/zone/zone_dump.c)
 target_link_libraries(zone_dump PRIVATE muster_cron)

@@ -1,0 +1,8 @@
+# Rules of the service `alerts`; see docs/alerts.md.
+alerts:
+  failed:
+    on: job.parked
+    webhook: &webhook {env: MUSTER_WEBHOOK}
+  broker-down:
+    on: broker.down
+    webhook: *webhook

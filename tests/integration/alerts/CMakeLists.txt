@@ -1,0 +1,3 @@
+if(MUSTER_ALERTS AND MUSTER_WEB)
+  muster_integration(alerts_actions)
+endif()

@@ -1,0 +1,174 @@
+"""The file of rules, the four actions, the examples of docs/alerts.md, and `muster up`."""
+import base64
+import hmac
+import http.server
+import json
+import pathlib
+import re
+import shlex
+import threading
+from typing import Any
+
+from lib.main import main
+from lib.programs import free_ports, marked, wait_for
+from lib.up import ANY_PORT, APP, COMMAND, UpCase
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+KEY = bytes(range(32))
+SECRET = "whsec_" + base64.b64encode(KEY).decode()
+TOKEN = "T0K3N"  # in every URL
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    """The path says how to answer: with a status, `never`, or `endlessly`."""
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.got.append((self.path, self.headers, body))
+        how = self.path.split("/")[1]
+        if how == "never":
+            self.rfile.read()
+            return
+        self.send_response(int(how) if how.isdigit() else 200)
+        self.send_header("Location", "/200/elsewhere")
+        self.end_headers()
+        try:
+            while how == "endlessly":
+                self.wfile.write(b"x" * 65536)
+        except OSError:
+            pass
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+class Actions(UpCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.got = self.server.got = []
+        threading.Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(self.server.server_close)
+        self.addCleanup(self.server.shutdown)
+        self.cluster.environment.update(no_proxy="*", SECRET=SECRET, SLACK_URL=self.hook("200"))
+        self.broker = f"ipc://{self.folder}/no-broker"
+
+    def hook(self, how: str) -> str:
+        return f"http://127.0.0.1:{self.server.server_port}/{how}/{TOKEN}"
+
+    def alerts(self, *words: str, status: int = 0) -> str:
+        answer = self.muster("--broker", self.broker, "alerts", *words, status=status)
+        self.assertNotRegex(answer.out + answer.err, f"{TOKEN}|{SECRET[6:30]}")
+        return answer.out + answer.err
+
+    def trial(self, status: int = 0, **keys: Any) -> str:
+        self.save("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
+        return self.alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
+
+    def test_mistakes_are_named_with_their_place(self) -> None:
+        url = self.hook("200")
+        mistakes = {
+            "on: job.parkd, command: x": '11: unknown event "job.parkd"; did you mean "job.parked"',
+            "on: job.parked": "3: the rule has no action",
+            "command: x": "3: the rule has no event",
+            "on: job.parked, command: x, job: y": "35: a rule has one action",
+            "on: job.parked, command: x, for: 5m": "35: `for` has no effect with job.parked",
+            "on: broker.down, job: y": "24: a broker that is down takes no job",
+            "on: job.parked, command: x, every: 5": "42: every ",
+            "on: job.parked, command: x, queue: []": "42: queue: a list has",
+            "on: job.parked, slack: {env: UNSET}": "30: slack: this variable is not set",
+            "on: job.parked, slack: {file: none}": "30: slack: this file does not exist",
+            "on: job.parked, slack: {env: SECRET}": "30: slack: a URL begins with",
+            f"on: job.parked, slack: '{url} x'": "30: slack: a URL is one line",
+            f"on: job.parked, 'slack:{url}'": '23: unknown key "..."',
+            f"job: '{url}', on: job.parked": "12: job: a URL belongs under",
+            f"secret: {SECRET}, on: job.parked, webhook: '{url}'": "15: secret: keep it out",
+            f"secret: {{env: SLACK_URL}}, on: job.parked, webhook: '{url}'": "15: secret: a secret",
+        }
+        self.save("a.yaml", "alerts:\n" + "".join(
+            f"  {chr(97 + i)}: {{{rule}}}\n" for i, rule in enumerate(mistakes)))
+        said = self.alerts("check", "a.yaml", status=2)
+        for line, text in enumerate(mistakes.values(), 2):
+            self.assertIn(f"a.yaml:{line}:{text}", said)
+
+    def test_webhook(self) -> None:
+        self.save("url", f"\ufeff{self.hook('204')}\r\n")
+        self.trial(webhook={"file": "url"}, secret={"env": "SECRET"})
+        _, headers, body = self.got.pop()
+        signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
+        self.assertEqual(headers["webhook-signature"],
+                         "v1," + base64.b64encode(hmac.digest(KEY, signed, "sha256")).decode())
+        data = json.loads(body)["data"]
+        self.assertEqual((data["id"], data["url"]), (headers["webhook-id"], "http://page/errors"))
+        self.trial(webhook=self.hook("endlessly"))
+        self.assertNotIn("webhook-signature", self.got.pop()[1])
+        for how, said in (("503", "answered 503"), ("302", "redirects are not followed")):
+            self.assertIn(said, self.trial(1, webhook=self.hook(how)))
+        self.assertEqual(len(self.got), 2)
+        self.assertIn("within 100ms", self.trial(1, webhook=self.hook("never"), timeout="100ms"))
+        closed = f"http://127.0.0.1:{free_ports(1)[0]}/{TOKEN}"
+        self.assertIn("connect", self.trial(1, webhook=closed))
+
+    def test_command(self) -> None:
+        self.trial(command='read -r line && echo "$line" >got')
+        self.assertTrue(json.loads((self.folder / "got").read_text())["data"]["test"])
+        self.assertIn("status 3: no pager", self.trial(1, command="echo no pager >&2; exit 3"))
+        self.assertIn("within 100ms", self.trial(1, command="yes >&2 & sleep 99", timeout="100ms"))
+        wait_for(self.nothing_runs, "the end of the command's children")
+
+    def nothing_runs(self) -> bool:
+        return not marked(self.cluster.marker)
+
+    def test_the_page(self) -> None:
+        page = (ROOT / "docs/alerts.md").read_text()
+        first, second = re.findall(r"```yaml\n(.*?)```", page, re.S)
+        self.save("alerts.yaml", first)
+        for command, output in re.findall(r"^\$ muster alerts (.*)\n([^$`]*)", page, re.M):
+            self.assertEqual(self.alerts(*shlex.split(command)), output)
+        self.assertIn("blocks", json.loads(self.got.pop()[2]))
+        self.save("alerts.yaml", second)
+        self.paste(re.search(r"# (echo .*)", second)[1])
+        self.assertIn("signed webhook", self.alerts("check", "alerts.yaml"))
+
+        shown = json.loads(re.search(r"```json\n(.*?)```", page, re.S)[1])
+        self.trial(webhook=self.hook("200"))
+        sent = json.loads(self.got.pop()[2])
+        for part in (lambda m: m, lambda m: m["data"], lambda m: m["data"]["groups"][0]):
+            self.assertEqual(list(part(shown)), list(part(sent)))
+        rows = (ROOT / "client/alerts/rules/triggers.def").read_text()
+        self.assertEqual(re.findall(r"^\| `(\w+\.\w+)` \|", page, re.M),
+                         re.findall(r'^TRIGGER\(\w+, "(.*?)"', rows, re.M))
+
+    def test_the_files_that_are_shipped(self) -> None:
+        self.cluster.environment["MUSTER_WEBHOOK"] = self.hook("200")
+        self.alerts("check", str(ROOT / "compose/alerts.yaml"))
+        text = (ROOT / "client/alerts/package/etc/muster/alerts.yaml").read_text()
+        self.save("slack.url", self.hook("200"))
+        self.save("a.yaml", re.sub(r"(?m)^#(?=  +[\w-]+:)|/etc/muster/", "", text))
+        self.assertIn("broker-down", self.alerts("check", "a.yaml"))
+
+    def test_up_tells_each_rule_beside_those_that_hang(self) -> None:
+        actions = {"slow": {"webhook": self.hook("never"), "timeout": "10m"},
+                   "loud": {"command": "yes >&2", "timeout": "10m"},
+                   "hook": {"webhook": self.hook("200"), "args": True},
+                   "mail": {"job": "alert.mail", "job-queue": "ops"}}
+        self.save("app.py", APP % 1)
+        self.save("muster.yaml", json.dumps(
+            {"alerts": {name: {"on": "job.parked", **keys} for name, keys in actions.items()}}))
+        up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
+        job = self.send(args={"error": "$(boom)"}, max_attempts=1)
+        body = wait_for(lambda: [body for path, _, body in self.got if "/200/" in path], "an alert")
+        group, = json.loads(body[0])["data"]["groups"]
+        self.assertEqual((group["error"], group["args"], group["url"]),
+                         ("$(boom)", {"error": "$(boom)"}, f"{self.url}/job?id={job}"))
+        mail, = wait_for(lambda: self.http("jobs?queue=ops")["jobs"], "the alert's job")
+        data = self.http(f"jobs/{mail['id']}")["args"]["data"]
+        self.assertEqual((data["rule"], data["groups"][0]["job"]), ("mail", job))
+        self.assertNotIn("args", data["groups"][0])
+        self.assertEqual(up.stop(), 0)
+        self.assertNotIn(TOKEN, up.log())
+        wait_for(self.nothing_runs, "the end of all parts")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,137 @@
+/* test_message.c: the signature of a message, and its forms with the worst that a job can hold. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/alerts/rules/secret.h"
+#include "client/alerts/send/delivery.h"
+#include "proto/json/json.h"
+#include "proto/wire/wire.h"
+
+static char name[] = "failed";
+
+/* The example with which the libraries of Standard Webhooks test themselves. */
+static void signs_as_specified(void **state)
+{
+    (void)state;
+    struct rule rule = {0};
+    struct yaml_tree tree;
+    struct yaml_faults faults;
+    char signature[SIGNATURE_BYTES];
+    yaml_faults_init(&faults, 1);
+    assert_int_equal(setenv("SECRET", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", 1), 0);
+    assert_int_equal(yaml_tree_parse(&tree, slice_str("env: SECRET"), &faults), 0);
+    assert_null(secret_read_key(&tree, yaml_root(&tree), &rule));
+    webhook_sign(&rule, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1614265330,
+                 slice_str("{\"test\": 2432232314}"), signature);
+    assert_string_equal(signature, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
+    yaml_tree_fini(&tree);
+    yaml_faults_fini(&faults);
+}
+
+static json_t *written(const struct rule *rule, const struct message_group *groups, size_t count)
+{
+    const struct message m = {
+        .rule = rule, .id = "x", .count = count, .groups = groups, .group_count = count};
+    struct buf out;
+    buf_init(&out, MESSAGE_MAX);
+    assert_int_equal(message_json(&m, "http://page", &out), 0);
+    json_t *json = json_loadb((const char *)out.data, out.len, 0, NULL);
+    assert_non_null(json);
+    buf_fini(&out);
+    return json;
+}
+
+static const json_t *block(const json_t *slack, size_t index)
+{
+    return json_object_get(json_array_get(json_object_get(slack, "blocks"), index), "text");
+}
+
+static const json_t *groups_of(const json_t *message)
+{
+    return json_object_get(json_object_get(message, "data"), "groups");
+}
+
+static void text_stays_text_in_slack(void **state)
+{
+    (void)state;
+    const struct rule rule = {.name = name, .action = ACTION_SLACK};
+    const struct message_group group = {.count = 1,
+                                        .queue = slice_str("mail"),
+                                        .kind = slice_str("send"),
+                                        .error = slice_str("<!channel> *a* & \x1b[31mb\xff"),
+                                        .job = 1};
+    json_t *slack = written(&rule, &group, 1);
+    assert_string_equal(json_text(slack, "text"), "A job failed for good");
+    assert_string_equal(
+        json_text(block(slack, 0), "text"),
+        "*A job failed for good* · rule `failed` · <http://page/job?id=0000000000001|Show>");
+    assert_string_equal(json_text(block(slack, 1), "type"), "plain_text");
+    assert_string_equal(json_text(block(slack, 1), "text"),
+                        "send in mail\n&lt;!channel&gt; *a* &amp; b\xef\xbf\xbd");
+    json_decref(slack);
+}
+
+static void the_largest_message_is_within_limits(void **state)
+{
+    (void)state;
+    static char text[100000];
+    struct message_group groups[60];
+    const struct slice huge = slice_of(memset(text, '&', sizeof text), sizeof text);
+    const struct rule rule = {.name = name, .action = ACTION_SLACK};
+    for (size_t i = 0; i < 60; i++)
+        groups[i] = (struct message_group){1, huge, huge, huge, huge, huge, 1, SLICE_EMPTY};
+    json_t *slack = written(&rule, groups, 60);
+    assert_int_equal(json_array_size(json_object_get(slack, "blocks")), 21);
+    assert_in_range(strlen(json_text(block(slack, 20), "text")), 2000, 3000);
+    json_decref(slack);
+    memset(text, 1, sizeof text); /* six bytes each as JSON */
+    json_t *message = written(&(struct rule){.name = name}, groups, 60);
+    assert_int_equal(json_array_size(groups_of(message)), 20);
+    json_decref(message);
+}
+
+static bool has_args(bool wanted, struct slice args)
+{
+    const struct rule rule = {.name = name, .args = wanted};
+    json_t *message = written(&rule, &(struct message_group){.args = args}, 1);
+    bool has = json_object_get(json_array_get(groups_of(message), 0), "args") != NULL;
+    json_decref(message);
+    return has;
+}
+
+/* Args that made the message invalid would block their rule for ever. */
+static void args_only_if_wanted_and_harmless(void **state)
+{
+    (void)state;
+    static const uint8_t zeros[5000];
+    struct buf args;
+    buf_init(&args, 10000);
+    assert_true(has_args(true, slice_str("\x80")));
+    assert_false(has_args(false, slice_str("\x80")));
+    assert_false(has_args(true, slice_str("\x92\x01")));
+    wire_bin(&args, slice_of(zeros, sizeof zeros));
+    assert_false(has_args(true, buf_slice(&args)));
+    for (size_t depth = 1; depth < 70; depth++) {
+        buf_reset(&args);
+        for (size_t i = 0; i < depth; i++)
+            wire_array(&args, 1);
+        wire_nil(&args);
+        assert_true(has_args(true, buf_slice(&args)) || depth > 28);
+    }
+    buf_fini(&args);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(signs_as_specified),
+        cmocka_unit_test(text_stays_text_in_slack),
+        cmocka_unit_test(the_largest_message_is_within_limits),
+        cmocka_unit_test(args_only_if_wanted_and_harmless),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
