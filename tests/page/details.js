@@ -31,6 +31,8 @@ export async function fields(page) {
     await find(page, "worker:worker userId:17", "1 job with worker:worker and userid:17");
     assert.deepEqual(await marks(), ["worker: worker", "userId: 17"]);
     await find(page, "group:acme", "1 job of group acme");
+    await page.getByRole("link", { name: "Look in args and errors, too" }).click();
+    await heading(page, "2 jobs with group:acme");
     await find(page, "batch:march", "1 job of batch march");
     await find(page, "state:failed", "4 failed jobs");
 

@@ -15,6 +15,8 @@ const KEYS = /** @type {const} */ (
     ["state", "queue", "kind", "group", "batch", "since", "until", "ended"]);
 /** A group's name is any text, so it may be written as a string of JSON. */
 const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
+/** In quotes, these are words like any other. */
+const QUOTED = /^"((?:group|batch):\S+)"$/;
 
 const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted since",
     ended: "ended since", worker: "worker" };
@@ -43,7 +45,7 @@ export function parse(text) {
         if (key) filter[key] = unquoted(word.slice(key.length + 1));
         else if (STATES.includes(word)) filter.state = word;
         else if (word === "failed") filter.state = "failed";
-        else filter.words.push(word.toLowerCase());
+        else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
     }
     return filter;
 }
@@ -51,7 +53,12 @@ export function parse(text) {
 /** @param {Filter} filter */
 export const write = filter =>
     [...KEYS.filter(key => filter[key]).map(key => `${key}:${asWord(filter[key])}`),
-        ...filter.words].join(" ");
+        ...filter.words.map(word => QUOTED.test(`"${word}"`) ? `"${word}"` : word)].join(" ");
+
+/** With group and batch as words, which are also found in args and errors.
+ * @param {Filter} filter */
+export const widened = ({ group, batch, ...filter }) => write({ ...filter, words: [...filter.words,
+    ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
 
 /** With its keys spelled as they are: "stat:parked" means "state:parked". @param {string} text */
 export const corrected = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>
@@ -142,7 +149,7 @@ export function Find() {
     };
     return html`<form class="find" role="search" onSubmit=${submit}>
         <input type="search" name="q" value=${text} aria-label="Find jobs" autocomplete="off"
-            placeholder="/  Find a job: ID, kind, queue, state, words, or a field such as userId:17"
+            placeholder="/  Find a job: ID, kind, queue, state, words, userId:17"
             role="combobox" aria-controls="hints" aria-expanded=${active}
             aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
             onInput=${write} onKeyDown=${press} onFocus=${() => setActive(true)} onBlur=${leave} />

@@ -3,7 +3,7 @@
 
 import { newest, post } from "./api.js";
 import { Details, Marked } from "./details.js";
-import { corrected, STATES, write } from "./find.js";
+import { corrected, STATES, widened, write } from "./find.js";
 import { NewJob } from "./new.js";
 import { DONE, order } from "./orders.js";
 import { Act, Confirm, Copy, Head, html, Took, visible, Waiting, warning } from "./parts.js";
@@ -200,12 +200,15 @@ function Selected({ jobs, clear, whole, renew }) {
  *          stop: () => void}} $ */
 function Back({ filter, page, looking, look, stop }) {
     const typed = write(filter), meant = page.jobs.length ? typed : corrected(typed);
+    const wider = widened(filter);
     const far = page.looked_to && (looking || page.jobs.length < 100 || isSought(filter));
     return html`<p>${far && html`<small>Looked back to ${when(page.looked_to ?? "")}.</small> `}
         ${looking ? html`<button onClick=${stop}>Stop</button>` : page.next &&
             html`<button onClick=${look}>${far ? "Look further back" : "Show older"}</button>`}
         ${!page.next && filter.words.length > 0 && html`<small>All jobs were searched. Finished
             jobs keep their args only if the broker has <code>retain-args</code>.</small>`}</p>
+        ${wider !== typed && !/\s/.test(filter.group ?? "") && html`<p><a
+            href=${link("jobs", { q: wider })}>Look in args and errors, too</a></p>`}
         ${meant !== typed && html`<p>Did you mean${" "}
             <a href=${link("jobs", { q: meant })}>${meant}</a>?</p>`}`;
 }

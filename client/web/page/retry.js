@@ -52,7 +52,8 @@ function Export({ ids, name }) {
         save(ids, name).then(setTold, error => setTold(error.message));
     };
     return html`<button onClick=${press} disabled=${told === "…"}
-        data-room="${count(ids.length)} exported">${told || `Export ${count(ids.length)}`}</button>`;
+        data-room="${count(ids.length)} exported">${
+        told || `Export ${count(ids.length)}`}</button>`;
 }
 
 /** Where they go, and who is before them. @param {Opened} opened @param {Queue[] | null} queues */

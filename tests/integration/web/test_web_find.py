@@ -54,7 +54,7 @@ class Field(PageCase):
 
     def more(self):
         twice = ("--max-attempts", "2", "--backoff", "fixed:1ms")
-        other = self.submit("bad", '"see region:eu-west"', *twice)
+        other = self.submit("bad", '"region:eu-west group:acme"', *twice)
         ada = self.submit("bad", '{"userId": 17}', *twice)
         hay = "hay " * 50
         done = self.submit("mail.send", json.dumps({"userId": 170, "note": f"{hay}needle {hay}"}),
