@@ -176,7 +176,9 @@ static void check_keys_apply(struct reader *r, const struct yaml_node *map)
                              (r->given & KEY_JOB ? KEY_JOB_QUEUE : 0);
     for (struct yaml_pair pair = {0}; yaml_next_pair(r->tree, map, &pair);) {
         const struct setting *row = settings_find(&table, yaml_text(r->tree, pair.key));
-        const unsigned key = row ? 1u << (row - keys) : 0;
+        if (!row)
+            continue;
+        const unsigned key = 1u << (row - keys);
         if (key & ~allowed)
             FAULT(r, pair.key, "`%s` has no effect with %s; remove it", row->key,
                   key & (KEY_SECRET | KEY_JOB_QUEUE) ? rule_action_name(r->rule) : on->name);

@@ -41,7 +41,7 @@ static const char *link_to(const char *page, const char *view, struct slice valu
                            char ret[LINK_BYTES])
 {
     size_t at = (size_t)snprintf(ret, LINK_BYTES, "%.*s/%s", PAGE_URL_MAX, page, view);
-    for (size_t i = 0; i < min_u64(value.len, NAME_MAX_BYTES); i++)
+    for (size_t i = 0; i < value.len && i < NAME_MAX_BYTES; i++)
         at += (size_t)snprintf(ret + at, LINK_BYTES - at, isalnum(value.data[i]) ? "%c" : "%%%02X",
                                value.data[i]);
     return ret;

@@ -151,7 +151,8 @@ class Package(unittest.TestCase):
         self.sh(f"dpkg --remove {names}")
         self.assertEqual(self.run_in("grep -s ^muster /proc/[0-9]*/comm").stdout, "")
         self.assertEqual(self.sh("ls /etc/muster").split(),
-                         ["alerts.yaml", "musterd.yaml", "schedules.yaml", "web.yaml", "worker.yaml"])
+                         ["alerts.yaml", "musterd.yaml", "schedules.yaml", "web.yaml",
+                          "worker.yaml"])
         self.sh(f"dpkg --purge {names}")
         self.assertEqual(self.sh("find /etc /usr -name '*muster*'"), "")
         self.assertIn("data.mdb", self.sh("ls /var/lib/muster"))
