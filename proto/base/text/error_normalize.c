@@ -1,14 +1,19 @@
 /* error_normalize.c: removes numbers, IDs and quoted words from messages.
  *
  * If it removes too little, one fault becomes two groups; if it removes too much, one fault hides
- * another. So words that merely contain digits ("sha256sum") are kept. */
+ * another. So words that merely contain digits ("sha256sum") are kept, and so are status and
+ * error codes. */
 #include "proto/base/text/error_normalize.h"
 
 #include <stdbool.h>
+#include <strings.h>
 
-#define HEX_LEAST  8  /* shorter ones may be words: "added" */
-#define ID_LEAST   12 /* minimum letters and digits */
-#define ID_NUMBERS 3  /* minimum digits in it */
+#define HEX_LEAST   8  /* shorter ones may be words: "added" */
+#define ID_LEAST    12 /* minimum letters and digits */
+#define ID_NUMBERS  3  /* minimum digits in it */
+#define CODE_MAX    40 /* bytes of a code such as 'ECONNRESET' */
+#define CODE_DIGITS 6  /* bytes of one with digits: longer ones are IDs */
+#define GAP_MAX     4  /* bytes between a code and the word that announces it */
 
 static const struct quote {
     const char *open, *close;
@@ -91,6 +96,56 @@ static size_t number(struct slice s, size_t at)
     return end - at;
 }
 
+static bool is_one_of(struct slice word, const char *const *words)
+{
+    for (; *words; words++)
+        if (strlen(*words) == word.len && !strncasecmp(*words, (const char *)word.data, word.len))
+            return true;
+    return false;
+}
+
+/* The word before this place, across punctuation and the version in "HTTP/1.1". */
+static struct slice word_before(struct slice s, size_t at)
+{
+    size_t end = at;
+    while (end > 0 && at - end < GAP_MAX && strchr(" :=-\"'([", s.data[end - 1]))
+        end--;
+    for (size_t i = end; i > 0 && end - i <= strlen("1.1") && !is_letter(s.data[i - 1]); i--)
+        if (s.data[i - 1] == '/' && i >= 5 && begins(s, i - 5, "HTTP"))
+            return slice_of(s.data + i - 5, 4);
+    size_t begin = end;
+    while (begin > 0 && end - begin < CODE_MAX && is_letter(s.data[begin - 1]))
+        begin--;
+    return slice_of(s.data + begin, end - begin);
+}
+
+/* Returns the length of the status or error code that starts here, at the start of a word, or 0.
+ * Only its surroundings tell "answered 503" from "user 503". */
+static size_t code(struct slice s, size_t at)
+{
+    static const char *const names[] = {"code",  "status",   "statuscode", "errorcode",
+                                        "errno", "sqlstate", "ora",        NULL};
+    static const char *const verbs[] = {"http",     "error", "answered", "returned", "responded",
+                                        "response", "got",   "received", "with",     NULL};
+    size_t quote = s.data[at] == '\'' || s.data[at] == '"', end = at + quote, digits = 0;
+    while (end < s.len && end - at <= CODE_MAX && (is_word(s.data[end]) || s.data[end] == '_'))
+        digits += is_digit(s.data[end++]);
+    size_t len = end - at - quote;
+    if (!len || len > (digits ? CODE_DIGITS : CODE_MAX - 1) || (!quote && !digits) ||
+        (!quote && number(s, at) > len))
+        return 0;
+    struct slice before = word_before(s, at);
+    bool failure = len == 3 && digits == 3 && (s.data[at] == '4' || s.data[at] == '5');
+    bool phrase = end + 1 < s.len && s.data[end] == ' ' && s.data[end + 1] >= 'A' &&
+                  s.data[end + 1] <= 'Z'; /* "503 Service Unavailable" */
+    bool error_number =
+        digits == len && len >= 3 && is_one_of(before, (const char *[]){"error", NULL});
+    bool bracketed = at > 0 && s.data[at - 1] == '(' && begins(s, end, ")");
+    if (failure && (at == 0 || phrase || bracketed || is_one_of(before, verbs)))
+        return len;
+    return error_number || is_one_of(before, names) ? end - at : 0;
+}
+
 size_t error_normalize(struct slice message, char *out)
 {
     /* in JSON, all words are quoted */
@@ -98,7 +153,14 @@ size_t error_normalize(struct slice message, char *out)
     size_t used = 0;
     for (size_t at = 0; at < message.len;) {
         bool begin = at == 0 || !is_word(message.data[at - 1]);
-        size_t len = json ? 0 : quoted(message, at);
+        size_t len = begin ? code(message, at) : 0;
+        if (len) {
+            memcpy(out + used, message.data + at, len);
+            used += len;
+            at += len;
+            continue;
+        }
+        len = json ? 0 : quoted(message, at);
         if (!len && begin)
             len = id(message, at);
         if (!len)

@@ -65,13 +65,28 @@ static void test_quoted(void **state)
     check("[\"a\"]", "[\"a\"]");
 }
 
+static void test_codes(void **state)
+{
+    (void)state;
+    check("CRM answered 401 for user 503", "CRM answered 401 for user #");
+    check("Request failed with status code 429", "Request failed with status code 429");
+    check("GET /users/404: 502 Bad Gateway", "GET /users/#: 502 Bad Gateway");
+    check("HTTP/1.1 500 after 450 ms", "HTTP/# 500 after # ms");
+    check("550 no mailbox 17", "550 no mailbox #");
+    check("refused (403)", "refused (403)");
+    check("{\"status_code\": 404, \"id\": 404}", "{\"status_code\": 404, \"id\": #}");
+    check("[Errno 111] SQLSTATE[42P01] ORA-00942", "[Errno 111] SQLSTATE[42P01] ORA-00942");
+    check("ERROR 1062: key 'a', code: 'ER_DUP'", "ERROR 1062: key #, code: 'ER_DUP'");
+    check("error: 17 rows, got 4500, code 123456789", "error: # rows, got #, code #");
+    check("with 450.5 MB, error 192.168.0.1", "with # MB, error #");
+    check("code '", "code '");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers),
-        cmocka_unit_test(test_ids),
-        cmocka_unit_test(test_words),
-        cmocka_unit_test(test_quoted),
+        cmocka_unit_test(test_numbers), cmocka_unit_test(test_ids),   cmocka_unit_test(test_words),
+        cmocka_unit_test(test_quoted),  cmocka_unit_test(test_codes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
