@@ -193,6 +193,7 @@ struct action {
             struct slice queue, kind, worker, code;
             struct slice schedule, text; /* for schedule.error: its source and text */
             uint64_t nominal_ms;         /* 0: none */
+            bool idle;                   /* for worker.lost: it held no job */
             struct progress progress;
         } event;
         struct {

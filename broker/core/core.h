@@ -145,6 +145,9 @@ enum waits_reason {
 };
 const char *waits_name(enum waits_reason reason);
 const char *waits_text(enum waits_reason reason); /* a sentence for people */
+/* A stored job's state in one word: "failing", "paused" or "no_worker" if that keeps it from
+ * completing, otherwise as in job_state_name(). */
+const char *core_job_state(const struct core *core, const struct job_head *head);
 const char *topic_name(enum topic topic);
 bool topic_has_queue(enum topic topic);
 

@@ -454,6 +454,7 @@ struct op {
             uint32_t limit;
             struct slice queue;      /* where a run is to be submitted; may be empty */
             struct ledger_row *rows; /* out, newest first */
+            struct job_head *jobs;   /* out: the job that each has fired; ID 0: none, or gone */
             uint32_t count;
             bool more;
             bool full; /* out: that queue accepts no jobs, because of its parked ones */

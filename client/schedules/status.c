@@ -157,6 +157,7 @@ json_t *schedule_json(const struct schedule_status *seen, unsigned count)
 json_t *schedule_ledger_json(struct slice row)
 {
     json_t *object = verdict_json(row);
+    (void)json_object_set_new(object, "job_state", schedule_value_of(row, "job_state"));
     (void)json_object_set_new(object, "first_time", schedule_time_of(row, "first"));
     (void)json_object_set_new(object, "count", schedule_value_of(row, "count"));
     return object;

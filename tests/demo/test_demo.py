@@ -23,7 +23,7 @@ NOBODY = 65534
 BIN = None
 SCHEDULE = re.compile(r"""
 the schedule recheck: fired (?P<fired>\d+) times, (?P<others>\d+) skipped or missed; the latest:
-  NOMINAL +VERDICT +REASON +JOB +JUDGED
+  NOMINAL +VERDICT +REASON +JOB +JUDGED +STATE
 (?P<rows>(?:  \S+Z +(?:fired +due|skipped +overlap|missed +superseded) .*
 ){1,3})
 """)

@@ -84,6 +84,19 @@ void view_overlay(struct core *core, struct job_view *view)
     view->waits = (uint8_t)waits_of(core, view, job);
 }
 
+const char *core_job_state(const struct core *core, const struct job_head *head)
+{
+    const struct job *job = job_find(core, head->id);
+    enum waits_reason waits = waits_of(core, &(struct job_view){.head = *head}, job);
+    if (job_is_failing(head))
+        return "failing";
+    if (job && job->place == PLACE_OUT && head->state == JOB_READY)
+        return job_state_name(JOB_RUNNING);
+    return waits == WAITS_PAUSED || waits == WAITS_NO_WORKER
+               ? waits_name(waits)
+               : job_state_name((enum job_state)head->state);
+}
+
 bool view_ended(const struct job_view *view)
 {
     return view->error != 0 || view->head.state == JOB_COMPLETED ||

@@ -218,6 +218,7 @@ void session_set_lapsed(struct core *core, struct session *s)
 /* The lease has expired, so its jobs are released. */
 static void session_lapse(struct core *core, struct session *s)
 {
+    bool idle = list_empty(&s->jobs);
     core->stats.lapses++;
     session_drop_held(core, s);
     s->hello_pending = 0;
@@ -233,7 +234,7 @@ static void session_lapse(struct core *core, struct session *s)
     }
     s->lost_ms = core->wall_ms;
     session_write(core, s, true);
-    publish_worker(core, TOPIC_WORKER_LOST, s->batch, s->name);
+    publish_worker(core, TOPIC_WORKER_LOST, s->batch, s->name)->event.idle = idle;
 }
 
 static uint64_t session_suspect_ms(const struct core *core)

@@ -7,8 +7,11 @@ static void answer_ledger(struct broker *b, const struct action *a)
 {
     const struct op *read = a->answer.read;
     struct msg msg = {.type = MSG_REPLY, .reply = {.more = read->ledger.more}};
+    const char *states[LEDGER_PAGE];
+    for (uint32_t i = 0; i < read->ledger.count; i++)
+        states[i] = read->ledger.jobs[i].id ? core_job_state(b->core, &read->ledger.jobs[i]) : NULL;
     buf_reset(&b->body);
-    reply_ledger(&b->body, read->ledger.rows, read->ledger.count);
+    reply_ledger(&b->body, read->ledger.rows, states, read->ledger.count);
     apply_body(b, a->route, a->request, &msg);
 }
 

@@ -467,7 +467,7 @@ void apply_publish(struct broker *b, const struct action *a)
                                      .queue = a->event.queue,
                                      .job_kind = a->event.kind,
                                      .worker = a->event.worker,
-                                     .code = a->event.code,
+                                     .code = a->event.idle ? slice_str("idle") : a->event.code,
                                      .schedule = a->event.schedule,
                                      .text = a->event.text,
                                      .nominal_ms = a->event.nominal_ms};

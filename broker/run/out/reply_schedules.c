@@ -111,12 +111,14 @@ void reply_fire(struct buf *out, uint64_t now_ms, const struct fire_answers *ans
     wire_map_end(&map);
 }
 
-void reply_ledger(struct buf *out, const struct ledger_row *rows, uint32_t count)
+void reply_ledger(struct buf *out, const struct ledger_row *rows, const char *const *job_states,
+                  uint32_t count)
 {
     wire_array(out, count);
     for (uint32_t i = 0; i < count; i++) {
         struct map_writer map = wire_map_begin(out);
         put_verdict(&map, &rows[i]);
+        put_cstr(&map, "job_state", job_states[i]);
         put_some(&map, "first", rows[i].first_ms);
         put_some(&map, "count", rows[i].count);
         wire_map_end(&map);

@@ -30,6 +30,7 @@ struct fire_answers {
 void reply_fire(struct buf *out, uint64_t now_ms, const struct fire_answers *answers);
 
 /* [{nominal, judged, verdict, reason, job, first, count}] */
-void reply_ledger(struct buf *out, const struct ledger_row *rows, uint32_t count);
+void reply_ledger(struct buf *out, const struct ledger_row *rows, const char *const *job_states,
+                  uint32_t count);
 
 #endif

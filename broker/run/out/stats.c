@@ -51,7 +51,8 @@ static const struct figure core_figures[] = {
 
 /* Sums over all queues. */
 struct totals {
-    uint64_t queues, ready, scheduled, blocked, parked, completed, failed, lost, cancelled, expired;
+    uint64_t queues, ready, scheduled, blocked, failing, parked;
+    uint64_t completed, failed, lost, cancelled, expired;
     const struct queue_view *oldest; /* the queue whose first job has waited for longest, or NULL */
 };
 
@@ -63,6 +64,7 @@ static struct totals sum(const struct queue_view *queues, uint32_t count)
         t.ready += c->ready;
         t.scheduled += c->scheduled;
         t.blocked += c->blocked;
+        t.failing += c->failing;
         t.parked += c->parked;
         t.completed += c->completed;
         t.failed += c->failed;
@@ -80,8 +82,9 @@ static const struct figure total_figures[] = {
     {                                                                                              \
 #field, offsetof(struct totals, field)                                                     \
     }
-    FIGURE(queues),    FIGURE(ready),  FIGURE(scheduled), FIGURE(blocked),   FIGURE(parked),
-    FIGURE(completed), FIGURE(failed), FIGURE(lost),      FIGURE(cancelled), FIGURE(expired),
+    FIGURE(queues),  FIGURE(ready),     FIGURE(scheduled), FIGURE(blocked),
+    FIGURE(failing), FIGURE(parked),    FIGURE(completed), FIGURE(failed),
+    FIGURE(lost),    FIGURE(cancelled), FIGURE(expired),
 #undef FIGURE
 };
 #define TOTAL_FIGURES (sizeof total_figures / sizeof total_figures[0])

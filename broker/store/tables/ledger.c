@@ -133,6 +133,26 @@ int ledger_sweep(struct store *s)
     return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
 }
 
+/* Of a job that has ended, only ID and state are filled in. */
+static int read_run(struct store *s, const struct ledger_row *row, struct job_head *ret)
+{
+    struct record r;
+    struct history_entry entry;
+    struct history_peek ended;
+    *ret = (struct job_head){0};
+    int error = row->verdict == VERDICT_FIRED ? job_get(s, row->job, &r) : MUSTER_ENOTFOUND;
+    if (!error)
+        *ret = r.head;
+    if (error != MUSTER_ENOTFOUND)
+        return error;
+    if (row->verdict != VERDICT_FIRED || !history_find(s, row->job, &entry))
+        return 0;
+    error = history_peek(s, &entry, &ended);
+    if (!error)
+        *ret = (struct job_head){.id = row->job, .state = ended.state};
+    return error;
+}
+
 static int read_back(struct store *s, struct op *op, struct cursor *c)
 {
     struct key k;
@@ -150,7 +170,9 @@ static int read_back(struct store *s, struct op *op, struct cursor *c)
         op->ledger.more = op->ledger.count == limit;
         if (op->ledger.more)
             return 0;
-        error = read_at(s, c, &op->ledger.rows[op->ledger.count]);
+        struct ledger_row *row = &op->ledger.rows[op->ledger.count];
+        error = read_at(s, c, row);
+        error = error ? error : read_run(s, row, &op->ledger.jobs[op->ledger.count]);
         if (error)
             return error;
         op->ledger.count++;
@@ -166,7 +188,8 @@ static int read_ledger(struct store *s, struct op *op, struct page *page)
     op->ledger.count = 0;
     op->ledger.more = false;
     op->ledger.rows = page_alloc(page, (limit + 1) * sizeof(*op->ledger.rows));
-    if (!op->ledger.rows)
+    op->ledger.jobs = page_alloc(page, (limit + 1) * sizeof(*op->ledger.jobs));
+    if (!op->ledger.rows || !op->ledger.jobs)
         return store_nomem(s);
     int error = schedule_state_get(s, op->ledger.schedule, &state);
     if (error)
@@ -183,6 +206,7 @@ int op_ledger(struct store *s, struct batch *b, struct op *op)
     struct page *page = page_new();
     const struct queue *queue = strmap_get(&s->queues, op->ledger.queue);
     op->ledger.full = queue && queue_is_full(s, queue);
-    int error = page ? read_ledger(s, op, page) : store_nomem(s);
+    int error = page ? history_flush(s) : store_nomem(s);
+    error = error ? error : read_ledger(s, op, page);
     return page_answer(page, op, error);
 }

@@ -35,13 +35,21 @@ static int ask(struct cli *cli, ask_fn *question, bool of_one, json_t **ret_tree
 static void print_queues(const struct cli *cli, json_t *rows)
 {
     struct table_column columns[] = {
-        {"QUEUE", "queue", TABLE_TEXT},           {"PAUSED", "paused", TABLE_TEXT},
-        {"READY", "ready", TABLE_NUMBER},         {"RUNNING", "running", TABLE_NUMBER},
-        {"SCHEDULED", "scheduled", TABLE_NUMBER}, {"BLOCKED", "blocked", TABLE_NUMBER},
-        {"PARKED", "parked", TABLE_NUMBER},       {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
-        {"IN/S", "submitted_per_s", TABLE_RATE},  {"OUT/S", "completed_per_s", TABLE_RATE},
-        {"FAIL/S", "failed_per_s", TABLE_RATE},   {"WAIT", "wait_ms.p95", TABLE_MS},
-        {"RUN", "run_ms.p95", TABLE_MS},          {0},
+        {"QUEUE", "queue", TABLE_TEXT},
+        {"PAUSED", "paused", TABLE_TEXT},
+        {"READY", "ready", TABLE_NUMBER},
+        {"RUNNING", "running", TABLE_NUMBER},
+        {"SCHEDULED", "scheduled", TABLE_NUMBER},
+        {"BLOCKED", "blocked", TABLE_NUMBER},
+        {"FAILING", "failing", TABLE_NUMBER},
+        {"PARKED", "parked", TABLE_NUMBER},
+        {"OLDEST", "oldest_ready_s", TABLE_SECONDS},
+        {"IN/S", "submitted_per_s", TABLE_RATE},
+        {"OUT/S", "completed_per_s", TABLE_RATE},
+        {"FAIL/S", "failed_per_s", TABLE_RATE},
+        {"WAIT", "wait_ms.p95", TABLE_MS},
+        {"RUN", "run_ms.p95", TABLE_MS},
+        {0},
     };
     size_t i;
     json_t *row;
@@ -54,7 +62,7 @@ static void print_queues(const struct cli *cli, json_t *rows)
     }
     if (json_array_size(rows) == 0)
         cli_note(cli, "no queues: a queue is created when its first job is submitted");
-    table_drop_unused(columns, rows, (const char *[]){"blocked", NULL});
+    table_drop_unused(columns, rows, (const char *[]){"blocked", "failing", NULL});
     table_print(cli, columns, rows);
 }
 
@@ -151,7 +159,8 @@ const struct cli_command cmd_queues = {
     .of_all = true,
     .details =
         "READY, RUNNING, SCHEDULED, BLOCKED and PARKED count jobs; BLOCKED ones wait in their\n"
-        "group's line. OLDEST is how long the oldest job has been ready, or waiting for its turn.\n"
+        "group's line. FAILING ones, also counted in their state, will be tried again.\n"
+        "OLDEST is how long the oldest job has been ready, or waiting for its turn.\n"
         "IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per second\n"
         "over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and ran,\n"
         "no longer than this. --json has more.",

@@ -10,7 +10,7 @@
 
 struct list_values {
     const char *state, *queue, *kind, *after, *before;
-    bool newest, ended;
+    bool newest, ended, failing;
     struct search_values found;
     struct option_number limit;
 };
@@ -19,6 +19,8 @@ static const struct option_row list_rows[] = {
     {"state", OPTION_TEXT, "STATE",
      "scheduled, ready, running, completed, cancelled, expired, parked or failed",
      offsetof(struct list_values, state), 0, 0},
+    {"failing", OPTION_FLAG, NULL, "only jobs that have failed and will be tried again",
+     offsetof(struct list_values, failing), 0, 0},
     {"queue", OPTION_NAME, "QUEUE", "only this queue", offsetof(struct list_values, queue), 0, 0},
     {"kind", OPTION_NAME, "KIND", "only this kind", offsetof(struct list_values, kind), 0, 0},
     SEARCH_ROWS(struct list_values, found),
@@ -79,6 +81,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
         return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
     struct client_search search = search_of(&v->found);
     search.ended = v->ended;
+    search.failing = v->failing;
     uint64_t before = v->newest ? UINT64_MAX : 0;
     if (v->before && muster_id_parse(v->before, &before))
         return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);
@@ -116,7 +119,7 @@ static int run_parked_list(struct cli *cli, const void *values, char **args, int
 
 const struct cli_command cmd_list = {
     .rows = list_rows, .values_size = sizeof(struct list_values), .run = run_list, .of_all = true};
-const struct cli_command cmd_parked_list = {.rows = list_rows + 1, /* without --state */
+const struct cli_command cmd_parked_list = {.rows = list_rows + 2, /* no --state or --failing */
                                             .values_size = sizeof(struct list_values),
                                             .run = run_parked_list,
                                             .of_all = true};

@@ -38,10 +38,11 @@ static json_t *job_cell(struct slice row)
 
 static json_t *table_row(struct slice row)
 {
-    return json_pack("{s:o, s:o, s:o, s:o?, s:o}", "time",
+    return json_pack("{s:o, s:o, s:o, s:o?, s:o, s:o}", "time",
                      schedule_seconds(field_number(row, "nominal")), "verdict",
                      schedule_value_of(row, "verdict"), "reason", schedule_value_of(row, "reason"),
-                     "job", job_cell(row), "judged", schedule_seconds(field_number(row, "judged")));
+                     "job", job_cell(row), "state", schedule_value_of(row, "job_state"), "judged",
+                     schedule_seconds(field_number(row, "judged")));
 }
 
 /* ---- all ---- */
@@ -65,15 +66,17 @@ static int take(void *history, struct slice row)
 
 static void print_table(const struct cli *cli, const json_t *table, const char *name)
 {
-    static const struct table_column wide[] = {
+    static const struct table_column wide[] = {{"NOMINAL", "time", TABLE_TEXT},
+                                               {"VERDICT", "verdict", TABLE_TEXT},
+                                               {"REASON", "reason", TABLE_TEXT},
+                                               {"JOB", "job", TABLE_TEXT},
+                                               {"JUDGED", "judged", TABLE_TEXT},
+                                               {"STATE", "state", TABLE_TEXT},
+                                               {0}};
+    static const struct table_column narrow[] = {
         {"NOMINAL", "time", TABLE_TEXT},  {"VERDICT", "verdict", TABLE_TEXT},
         {"REASON", "reason", TABLE_TEXT}, {"JOB", "job", TABLE_TEXT},
-        {"JUDGED", "judged", TABLE_TEXT}, {0}};
-    static const struct table_column narrow[] = {{"NOMINAL", "time", TABLE_TEXT},
-                                                 {"VERDICT", "verdict", TABLE_TEXT},
-                                                 {"REASON", "reason", TABLE_TEXT},
-                                                 {"JOB", "job", TABLE_TEXT},
-                                                 {0}};
+        {"STATE", "state", TABLE_TEXT},   {0}};
     static const struct table_column *const layouts[] = {wide, narrow};
     table_print(cli, table_fit(cli, layouts, 2, table), table);
     if (json_array_size(table) == 0)
@@ -111,5 +114,6 @@ const struct cli_command cmd_schedule_history = {
     .details =
         "Newest first. JOB is the run, or the one that it would have overlapped. A line that\n"
         "stands for many times says how many, and since when. The history is kept for the\n"
-        "schedule's catch_up_window and one day. Manual runs have the reason trigger.",
+        "schedule's catch_up_window and one day. Manual runs have the reason trigger.\n"
+        "STATE is that of the run's job, or failing, paused or no_worker.",
 };

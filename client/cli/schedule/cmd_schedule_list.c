@@ -6,7 +6,10 @@
 #include "client/cli/term/table.h"
 #include "client/cron/occurrence.h"
 #include "client/cron/zone/zones.h"
+#include "client/lib/reply_fields.h"
 #include "proto/base/text/text.h"
+
+#define RUNS_AT_ONCE 100
 
 struct list_values {
     const char *source;
@@ -23,6 +26,7 @@ struct line {
     char *name;
     uint64_t revision;
     uint64_t overdue_ms; /* how long it has been overdue; 0: it is not */
+    uint64_t job;        /* of its last run; 0: none */
     json_t *row;         /* for people; NULL: deleted */
     char *json;          /* for programs; the same */
 };
@@ -97,6 +101,9 @@ static int fill(const struct listing *l, struct line *line, const struct schedul
 {
     json_t *told = schedule_json(seen, 1);
     line->overdue_ms = schedule_overdue(seen);
+    const char *job = json_string_value(json_object_get(json_object_get(told, "last"), "job"));
+    if (job && muster_id_parse(job, &line->job))
+        line->job = 0;
     if (told && l->cli->json)
         line->json = table_json(told);
     else if (told)
@@ -234,6 +241,41 @@ static void tell_overdue(const struct listing *l)
     schedule_tell_overdue(l->cli, count, longest);
 }
 
+static void tell_run(const struct cli *cli, struct slice job)
+{
+    enum job_state state = field_job_state(job);
+    bool lives = state == JOB_SCHEDULED || state == JOB_READY || state == JOB_RUNNING;
+    bool paused = slice_is(field_text(field_value(job, "waits"), "reason"), "paused");
+    const char *what = state == JOB_PARKED                      ? "is parked"
+                       : lives && field_number(job, "failures") ? "is failing"
+                       : paused                                 ? "waits in a paused queue"
+                                                                : NULL;
+    if (what)
+        cli_note(cli, "the last run of %.*s %s: muster show %.*s",
+                 SLICE_FMT(field_text(job, "schedule")), what, SLICE_FMT(field_text(job, "id")));
+}
+
+/* The verdict of a run says nothing about its job. */
+static void tell_runs(const struct listing *l)
+{
+    uint64_t ids[RUNS_AT_ONCE];
+    for (size_t i = 0, count = 0; i < l->count; i++) {
+        if (counts(l, i) && l->lines[i].job)
+            ids[count++] = l->lines[i].job;
+        if (!count || (count < RUNS_AT_ONCE && i + 1 < l->count))
+            continue;
+        muster_reply_t *reply = NULL;
+        int error = muster_get(l->cli->client, ids, count, cli_timeout_ms(l->cli), &reply);
+        struct field_list jobs = error ? (struct field_list){0} : field_list_of(reply);
+        for (struct slice job; field_list_next(&jobs, &job);)
+            tell_run(l->cli, job);
+        muster_reply_destroy(&reply);
+        if (error)
+            return;
+        count = 0;
+    }
+}
+
 static int run(struct cli *cli, const void *values, char **args, int count)
 {
     const struct list_values *v = values;
@@ -253,6 +295,8 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         print_json(&l);
     else if (!status)
         print_table(&l);
+    if (!status && !cli->json && cli->terminal)
+        tell_runs(&l);
     if (!status)
         tell_overdue(&l);
     forget(&l);

@@ -21,9 +21,9 @@ const char *table_state_colour(const struct cli *cli, const char *state)
         {"expired", "yellow"},  {"suspect", "yellow"}, {"draining", "yellow"},
         {"parked", "red"},      {"failed", "red"},     {"lost", "red"},
         {"timeout", "red"},     {"snoozed", "blue"},   {"released", "yellow"},
-        {"paused", "yellow"},   {"fired", "green"},    {"skipped", "yellow"},
+        {"paused", "yellow"},   {"failing", "yellow"}, {"skipped", "yellow"},
         {"missed", "red"},      {"error", "red"},      {"owed", "red"},
-        {"blocked", "blue"},
+        {"blocked", "blue"},    {"no_worker", "red"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(rows[i].state, state) == 0)

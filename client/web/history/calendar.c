@@ -69,7 +69,13 @@ static uint32_t place_of(const struct calendar_entry *e, uint64_t slot)
 
 void calendar_cut(struct calendar_entry *e, uint64_t from_ms)
 {
-    e->count = place_of(e, from_ms / SLOT_MS);
+    uint32_t kept = place_of(e, from_ms / SLOT_MS);
+    for (uint32_t at = kept; from_ms && at < e->count; at++)
+        if (e->cells[at].completed)
+            e->cells[kept++] = (struct calendar_cell){.slot = e->cells[at].slot,
+                                                      .completed = e->cells[at].completed};
+    e->count = kept;
+    e->slot = 0;
 }
 
 void calendar_trim(struct calendar_entry *e, uint64_t now_ms)
@@ -146,6 +152,11 @@ static int add_single(struct calendar_entry *e, struct slice row, enum fire_verd
     add(&cell->counts[verdict], many ? many : 1);
     if (cell->together && slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)))
         cell->together--;
+    if (!slice_is(field_text(row, "job_state"), "completed"))
+        return 0;
+    e->completed = e->slot == cell->slot ? e->completed + 1 : 1;
+    e->slot = cell->slot;
+    add(&cell->completed, e->completed > cell->completed);
     return 0;
 }
 
@@ -190,9 +201,10 @@ static json_t *date_json(int64_t day)
     return json_sprintf("%04d-%02d-%02d", (int)date.year, date.month, date.day);
 }
 
-static json_t *day_json(int64_t day, const uint64_t counts[VERDICT_STORED_COUNT])
+static json_t *day_json(int64_t day, const uint64_t counts[VERDICT_STORED_COUNT],
+                        json_int_t completed)
 {
-    json_t *told = json_pack("{s:o}", "date", date_json(day));
+    json_t *told = json_pack("{s:o, s:I}", "date", date_json(day), "completed", completed);
     for (int i = 0; i < VERDICT_STORED_COUNT; i++)
         (void)json_object_set_new(told, fire_verdict_name((enum fire_verdict)i),
                                   json_integer((json_int_t)counts[i]));
@@ -242,6 +254,7 @@ json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, u
     time_format(e->since_ms, since);
     for (uint32_t at = 0; at < e->count;) {
         uint64_t counts[VERDICT_STORED_COUNT] = {0};
+        json_int_t completed = 0;
         int64_t day = day_of((int64_t)e->cells[at].slot * CALENDAR_SLOT_S, zone);
         for (; at < e->count; at++) {
             const struct calendar_cell *cell = &e->cells[at];
@@ -250,8 +263,9 @@ json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, u
             for (int i = 0; i < VERDICT_STORED_COUNT; i++)
                 counts[i] += cell->counts[i];
             counts[VERDICT_MISSED] += cell->together;
+            completed += cell->completed;
         }
-        (void)json_array_append_new(days, day_json(day, counts));
+        (void)json_array_append_new(days, day_json(day, counts, completed));
     }
     return json_pack("{s:s, s:s, s:o, s:o}", "name", e->name, "known_since", since, "days", days,
                      "due", due_json(e, zone, (int64_t)(now_ms / 1000)));

@@ -21,7 +21,8 @@
 struct calendar_cell {
     uint32_t slot; /* counted from 1970 */
     uint16_t counts[VERDICT_STORED_COUNT];
-    uint16_t together; /* missed ones that share a row, even if runs made up for them */
+    uint16_t together;  /* missed ones that share a row, even if runs made up for them */
+    uint16_t completed; /* of the fired ones; never falls, since the broker forgets jobs */
 };
 
 struct calendar_entry {
@@ -31,6 +32,7 @@ struct calendar_entry {
     uint64_t since_ms;           /* complete from this time on; 0: it was never read */
     struct calendar_cell *cells; /* in ascending order; cells without any count are left out */
     uint32_t count, room;
+    uint32_t slot, completed; /* the cell whose completed runs are being counted, and how many */
 
     /* For the code that reads ledgers: */
     uint64_t told;       /* a hash of the broker's latest information about it */
@@ -53,7 +55,8 @@ void calendar_forget(struct calendar *c, struct calendar_entry *e);
 
 /* Adds cells that were saved. Returns 0 or MUSTER_ENOMEM. */
 int calendar_take(struct calendar_entry *e, const void *cells, uint32_t count) MUSTER_MUSTCHECK;
-/* Drops all counts from this time on, which must be the start of a slot, to count them again. */
+/* Clears the counts from this time on, which must be the start of a slot, to count them again.
+ * 0: forgets everything. */
 void calendar_cut(struct calendar_entry *e, uint64_t from_ms);
 /* Drops everything older than CALENDAR_DAYS. */
 void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
@@ -61,8 +64,9 @@ void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
  * at each time when a run was due, unless that was already counted. Returns 0 or MUSTER_ENOMEM. */
 int calendar_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCHECK;
 
-/* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting"}],
- * "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left out. */
+/* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting",
+ * "completed"}], "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left
+ * out. */
 json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, uint64_t now_ms);
 
 #endif

@@ -10,7 +10,8 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/os/log_line.h"
 
-#define MAGIC     "muster calendar 1\n"
+#define MAGIC     "muster calendar 2\n"
+#define MAGIC_1   "muster calendar 1\n" /* its cells have padding in place of `completed` */
 #define MAGIC_LEN (sizeof MAGIC - 1)
 #define FILE_MAX  ((size_t)256 << 20)
 
@@ -78,7 +79,7 @@ static bool read_all(const char *path, struct buf *ret)
     return whole;
 }
 
-static bool take(struct calendar *c, struct slice *left)
+static bool take(struct calendar *c, struct slice *left, bool first_format)
 {
     struct record record;
     if (left->len < sizeof record)
@@ -93,6 +94,8 @@ static bool take(struct calendar *c, struct slice *left)
     if (e && calendar_take(e, left->data, record.count) == 0) {
         e->since_ms = record.since_ms;
         e->read_ms = record.read_ms;
+        for (uint32_t i = 0; first_format && i < e->count; i++)
+            e->cells[i].completed = 0;
     }
     slice_skip(left, bytes);
     return true;
@@ -105,12 +108,14 @@ void calendar_load(struct calendar *c, const char *path)
     buf_init(&text, FILE_MAX);
     if (read_all(path, &text)) {
         struct slice all = buf_slice(&text);
-        bool whole = all.len >= MAGIC_LEN + sizeof check && !memcmp(all.data, MAGIC, MAGIC_LEN);
+        bool whole = all.len >= MAGIC_LEN + sizeof check;
+        bool first_format = whole && !memcmp(all.data, MAGIC_1, MAGIC_LEN);
+        whole = first_format || (whole && !memcmp(all.data, MAGIC, MAGIC_LEN));
         if (whole)
             memcpy(&check, all.data + all.len - sizeof check, sizeof check);
         if (whole && check == crc32c(0, all.data, all.len - sizeof check)) {
             all = slice_of(all.data + MAGIC_LEN, all.len - MAGIC_LEN - sizeof check);
-            while (all.len && take(c, &all))
+            while (all.len && take(c, &all, first_format))
                 ;
         } else {
             log_line("warn", "%s is damaged, or of another version: a new one begins", path);

@@ -156,14 +156,28 @@ static void ledger_read(struct calendar_sampler *s)
     next_ledger(s);
 }
 
+/* A run that may yet complete is read again next time if it is on the first page, and otherwise
+ * with the whole ledger. */
+static void note_unfinished(struct calendar_sampler *s, struct slice row)
+{
+    struct slice state = field_text(row, "job_state");
+    uint64_t nominal_ms = field_number(row, "nominal");
+    bool over = !state.len || slice_is(state, "completed") || slice_is(state, "cancelled") ||
+                slice_is(state, "expired");
+    if (!over && s->pages == PAGES_MAX && nominal_ms < s->entry->changed_ms)
+        s->entry->changed_ms = nominal_ms;
+}
+
 static void on_ledger(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
     struct field_list rows = {0};
     error = error ? error : ledger_page(reply_body(reply), &s->before_ms, &rows);
     bool more = rows.count && muster_reply_more(reply, NULL);
-    for (struct slice row; !error && field_list_next(&rows, &row);)
+    for (struct slice row; !error && field_list_next(&rows, &row);) {
+        note_unfinished(s, row);
         error = calendar_row(s->entry, row);
+    }
     if (error && error != MUSTER_ENOTFOUND) { /* deleted in the meantime */
         s->entry->whole_ms = 0;
         failed(s, error);

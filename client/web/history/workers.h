@@ -34,7 +34,7 @@ struct worker_history_entry {
 struct worker_history_event {
     uint64_t time_ms; /* Unix */
     char topic[24];   /* "worker.lost" */
-    char worker[NAME_MAX_BYTES + 1], text[MESSAGE_MAX_BYTES + 1];
+    char worker[NAME_MAX_BYTES + 1], code[NAME_MAX_BYTES + 1], text[MESSAGE_MAX_BYTES + 1];
 };
 
 struct worker_history {

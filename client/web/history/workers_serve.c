@@ -72,6 +72,7 @@ static void on_event(struct subscriber *e, const json_t *event)
     struct worker_history_event told = {0};
     copy(told.topic, sizeof told.topic, event, "topic");
     copy(told.worker, sizeof told.worker, event, "worker");
+    copy(told.code, sizeof told.code, event, "code");
     copy(told.text, sizeof told.text, event, "text");
     if (time && *told.worker && !time_parse(time, &told.time_ms))
         worker_history_add_event(&s->history, &told);
@@ -132,9 +133,9 @@ static json_t *events_json(const struct worker_history *r)
         r->event_count > WORKER_HISTORY_EVENTS ? r->event_count - WORKER_HISTORY_EVENTS : 0;
     for (; at < r->event_count; at++) {
         const struct worker_history_event *e = &r->events[at % WORKER_HISTORY_EVENTS];
-        (void)json_array_append_new(events, json_pack("{s:o, s:s, s:s, s:s}", "time",
-                                                      time_json(e->time_ms), "topic", e->topic,
-                                                      "worker", e->worker, "text", e->text));
+        (void)json_array_append_new(
+            events, json_pack("{s:o, s:s, s:s, s:s, s:s}", "time", time_json(e->time_ms), "topic",
+                              e->topic, "worker", e->worker, "code", e->code, "text", e->text));
     }
     return events;
 }

@@ -233,6 +233,7 @@ static void queues(void **state)
                                              .counters = {.ready = 1,
                                                           .scheduled = 3,
                                                           .blocked = 10,
+                                                          .failing = 11,
                                                           .parked = 4,
                                                           .completed = 5,
                                                           .failed = 6,
@@ -248,7 +249,8 @@ static void queues(void **state)
                                                 .latency = {[LATENCY_RUN] = {9, 1500, 2500, 1}}}};
     reply_queues(&out, &view, 1);
     expect_json("[{\"queue\":\"mail\",\"paused\":true,\"ready\":1,\"running\":2,\"scheduled\":3,"
-                "\"blocked\":10,\"parked\":4,\"completed\":5,\"failed\":6,\"lost\":7,\"cancelled\":"
+                "\"blocked\":10,\"failing\":11,\"parked\":4,\"completed\":5,\"failed\":6,\"lost\":"
+                "7,\"cancelled\":"
                 "8,\"expired\":9,"
                 "\"oldest_ready_s\":1.5,\"oldest_waiting_s\":0.5,\"holds\":11,\"submitted_per_s\":"
                 "10.5,\"completed_per_s\":11.5,"

@@ -167,11 +167,13 @@ static void rows_of_the_ledger(void **state)
          .verdict = VERDICT_MISSED,
          .reason = REASON_WINDOW},
     };
-    reply_ledger(&out, rows, 2);
+    reply_ledger(&out, rows, (const char *[]){"failing", NULL}, 2);
     expect_json("[{\"nominal\":1700000000000,\"judged\":1700000000007,\"verdict\":\"fired\","
-                "\"reason\":\"backfill\",\"job\":\"0000000000080\",\"first\":null,\"count\":null},"
+                "\"reason\":\"backfill\",\"job\":\"0000000000080\",\"job_state\":\"failing\","
+                "\"first\":null,\"count\":null},"
                 "{\"nominal\":1600000000001,\"judged\":1700000000007,\"verdict\":\"missed\","
-                "\"reason\":\"window\",\"job\":null,\"first\":1500000000000,\"count\":12}]");
+                "\"reason\":\"window\",\"job\":null,\"job_state\":null,\"first\":1500000000000,"
+                "\"count\":12}]");
 }
 
 int main(void)

@@ -169,6 +169,7 @@ static void failing_jobs_by_failures_and_time(void **state)
 {
     struct fixture *fx = *state;
     uint64_t ids[4];
+    fx_lane(fx, 1, "default", "mail");
     for (int i = 0; i < 4; i++)
         ids[i] = submit(fx, 1, ARGS("\xa1", "a"));
     expect(fx, &(struct job_search){.failing = 1}, NULL, 0);

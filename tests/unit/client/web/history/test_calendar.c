@@ -17,6 +17,7 @@
 
 static struct calendar calendar;
 static struct calendar_entry *entry;
+static const char *job_state; /* of the next rows */
 
 static int setup(void **state)
 {
@@ -43,6 +44,7 @@ static void row(const char *verdict, const char *reason, int64_t at, int64_t fir
     struct map_writer map = wire_map_begin(&one);
     put_cstr(&map, "verdict", verdict);
     put_cstr(&map, "reason", reason);
+    put_cstr(&map, "job_state", job_state);
     put_number(&map, "nominal", (uint64_t)(MIDNIGHT + at) * 1000 + (count != 0));
     put_number(&map, "judged", (uint64_t)(MIDNIGHT + 100 * HOUR) * 1000);
     put_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
@@ -52,14 +54,23 @@ static void row(const char *verdict, const char *reason, int64_t at, int64_t fir
     buf_fini(&one);
 }
 
-static void assert_days(const char *days, const char *due)
+/* Compares the verdicts; returns the number of completed runs. */
+static json_int_t assert_days(const char *days, const char *due)
 {
-    json_t *told = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000);
+    json_t *told = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000), *day;
+    json_int_t completed = 0;
+    size_t i;
+    json_array_foreach(json_object_get(told, "days"), i, day)
+    {
+        completed += json_integer_value(json_object_get(day, "completed"));
+        assert_int_equal(json_object_del(day, "completed"), 0);
+    }
     json_t *expected = json_loads(days, 0, NULL);
     assert_true(json_equal(json_object_get(told, "days"), expected));
     assert_string_equal(json_string_value(json_array_get(json_object_get(told, "due"), 0)), due);
     json_decref(expected);
     json_decref(told);
+    return completed;
 }
 
 static void test_a_row_for_many(void **state)
@@ -92,6 +103,25 @@ static void test_counted_anew(void **state)
     calendar_trim(entry, (uint64_t)(MIDNIGHT + (CALENDAR_DAYS * 24 + 30) * HOUR) * 1000);
     assert_days("[{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":1,\"waiting\":0}]",
                 "2026-03-28");
+}
+
+static void test_completed_runs_outlast_their_jobs(void **state)
+{
+    static const char *const readings[][2] = {{"failing", "completed"},
+                                              {"completed", "completed"},
+                                              {"completed", "completed"},
+                                              {NULL, NULL}};
+    static const char days[] =
+        "[{\"date\":\"2026-03-28\",\"fired\":2,\"skipped\":0,\"missed\":0,\"waiting\":0}]";
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        calendar_cut(entry, (uint64_t)MIDNIGHT * 1000);
+        for (int run = 0; run < 2; run++) {
+            job_state = readings[i][run];
+            row("fired", "due", 12 * HOUR + 1 - run, 0, 0);
+        }
+        assert_int_equal(assert_days(days, "2026-03-28"), i ? 2 : 1);
+    }
 }
 
 static void test_over_a_restart(void **state)
@@ -129,6 +159,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_row_for_many, setup, teardown),
         cmocka_unit_test_setup_teardown(test_counted_anew, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_completed_runs_outlast_their_jobs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_over_a_restart, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
