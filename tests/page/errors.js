@@ -1,7 +1,7 @@
 // Compares errors, tries one of a group, retries the rest, deletes another: node errors.js URL
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { browse, faults } from "./browser.js";
+import { ask, browse, end, faults } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -49,4 +49,36 @@ await browse(`${address}/errors`, async page => {
     await button("Delete 2").click();
     await page.getByText("2 deleted").waitFor();
     await heading("No failed jobs");
+
+    // Jobs with attempts left are here too. A status keeps groups apart, a user's number does not.
+    await ask("fail");
+    await heading("6 failed jobs, 2 different errors");
+    await row("CRM answered 401").getByText("will be tried again").waitFor();
+    await row("CRM answered 503").getByText("2 variants").waitFor();
+    await button("Close").click();
+    await button("Retry 4 now…").click();
+    const variants = page.getByRole("table", { name: "Variants" });
+    await variants.getByRole("row", { name: "3 × CRM answered 503 for user 2" }).waitFor();
+    await variants.getByRole("row", { name: "1 × CRM answered 503 for user 1" }).waitFor();
+    await button("Retry 4 now").click();
+    await page.getByText("4 retried").waitFor();
+
+    const hour = page.waitForRequest(/errors\?.*since=.*failing=true/);
+    await button("1 hour").click();
+    const since = new URL((await hour).url()).searchParams.get("since");
+    assert.ok(Math.abs(Date.now() - Date.parse(since) - 3600000) < 120000, since);
+    await heading("6 failed jobs, 2 different errors, since");
+
+    // They are on Home and in their queue, and have a tab with error and next time.
+    await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Home" })
+        .click();
+    await row("4 crm.sync jobs are failing").getByText("CRM answered 503").waitFor();
+    await page.getByRole("link", { name: "import", exact: true }).click();
+    await heading("6 jobs are failing in import");
+    await page.locator("dt:text-is('Failing') + dd a").click();
+    await heading("6 failing jobs in import");
+    await page.getByRole("navigation", { name: "States" }).getByText("6 failing").waitFor();
+    await page.getByRole("row", { name: /retry .*\d\d:\d\d.*answered 401 for user 2.*1 of 25/ })
+        .waitFor();
 }, { expected: /status of 503/ });
+end();

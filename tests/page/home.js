@@ -1,11 +1,13 @@
 // Home with several things that need attention, and how each is settled there: node home.js URL
 import assert from "node:assert/strict";
-import { browse, open } from "./browser.js";
+import { ask, browse, end, open } from "./browser.js";
 
 await browse(process.argv[2], async (page, more) => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const row = text => page.getByRole("row", { name: text });
 
+    await row(/^The only slot is taken .* By 1 long job \(.*\)\. 1 job is waiting in low/).waitFor();
+    await ask("cancel");
     await heading("3 things need attention");
     await row("No worker for nobody").waitFor();
     const bad = row("1 bad job failed"), again = bad.getByRole("button", { name: "Retry" });
@@ -23,9 +25,12 @@ await browse(process.argv[2], async (page, more) => {
 
     const queues = page.getByRole("table").last();
     assert.match(await queues.getByRole("row", { name: /^idle\b/ }).textContent(), /empty/);
+    const columns = await queues.locator("thead tr > *").allTextContents();
+    assert.equal(await queues.getByRole("row", { name: /^idle\b/ }).locator("> *")
+        .nth(columns.indexOf("Scheduled")).textContent(), "1");
     await page.getByRole("button", { name: "3 days" }).click();
     await page.getByRole("button", { name: "Done" }).click();
-    assert.equal(await queues.locator("tbody svg").count(), 3);
+    assert.equal(await queues.locator("tbody svg").count(), 4);
 
     // Many queues that are backed up are told as one thing.
     const names = [1, 2, 3, 4].map(number => `full-${number}`);
@@ -64,8 +69,10 @@ await browse(process.argv[2], async (page, more) => {
 
     // Nothing is said of workers before it is known who asks: then all is said at once.
     const slow = await more();
+    const harmless = [{ ...event, worker: "w-idle", code: "idle" },
+        { ...event, worker: "w-old", time: new Date(Date.now() - 20 * 60000) }];
     await slow.route("**/v1/workers/history", route =>
-        route.fulfill({ json: { workers: [], events: [event] } }));
+        route.fulfill({ json: { workers: [], events: [...harmless, event] } }));
     await slow.route("**/v1/session", async route => {
         await slow.waitForTimeout(1000);
         await route.continue();
@@ -73,6 +80,7 @@ await browse(process.argv[2], async (page, more) => {
     await open(slow, process.argv[2]);
     await slow.getByRole("heading", { level: 1, name: /need attention/ }).waitFor();
     assert.equal(await slow.getByRole("row", { name: /^w-9 was lost/ }).count(), 1);
+    assert.equal(await slow.getByRole("row", { name: /^w-(idle|old) was lost/ }).count(), 0);
 
     // Of several brokers, each tells what is wrong with it.
     const both = await more();
@@ -87,3 +95,4 @@ await browse(process.argv[2], async (page, more) => {
     await both.getByRole("row", { name: /clock jumped.*host-b: look at it/ }).waitFor();
     await both.getByRole("row", { name: /standby is gone.*host-b: start one/ }).waitFor();
 }, { expected: /ERR_FAILED/ });
+end();

@@ -1,7 +1,7 @@
 // Runs a schedule, looks what a backfill would run and runs it, drains a worker:
 // node recurring.js URL
 import assert from "node:assert/strict";
-import { browse, open } from "./browser.js";
+import { ask, browse, end, open } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -73,4 +73,19 @@ await browse(address, async (page, more) => {
         route.fulfill({ status: 404, json: { code: "not_found", detail: "no such schedule" } }));
     await open(late, new URL("schedules", address).href);
     await late.getByRole("heading", { level: 1, name: "1 schedule missed runs today" }).waitFor();
+    await late.close();
+
+    // A run's mark is the state of its job.
+    await ask("trouble");
+    await go("Schedules");
+    const mark = (name, state) => page.getByRole("row", { name: new RegExp(`^${name}`) })
+        .locator(`.day [data-state=${state}]`).waitFor();
+    await page.getByRole("heading", { name: "2 schedules have runs failing or stuck" }).waitFor();
+    await mark("sync", "failing");
+    await mark("report", "paused");
+    await button("sync").click();
+    await page.locator("li [data-state=failing]").waitFor();
+    await ask("resume");
+    await mark("report", "completed");
 }, { expected: /status of 404/ });
+end();

@@ -13,6 +13,7 @@
 #include "proto/wire/map_writer.h"
 
 #define NAMES_MAX 100 /* of a group's kinds, queues or workers */
+#define VARIANTS  10  /* different messages of a group */
 #define NEWEST    10  /* listed per group */
 #define PARTS     120 /* maximum bars of a time chart */
 #define TEXT_MAX  4096
@@ -31,7 +32,7 @@ struct group {
     uint32_t count, index;
     uint64_t first_ms, last_ms;
     uint64_t ids[NEWEST];
-    struct tally kinds, queues, workers;
+    struct tally kinds, queues, workers, variants;
 };
 
 struct seen {
@@ -73,6 +74,7 @@ void error_groups_free(struct error_groups **g)
         free(one->kinds.rows);
         free(one->queues.rows);
         free(one->workers.rows);
+        free(one->variants.rows);
         free(one->code);
         free(one->message);
         free(one);
@@ -103,14 +105,27 @@ static uint64_t time_in(struct slice job, const char *name)
     return time_parse(text, &ms) ? 0 : ms;
 }
 
+/* A job that will be tried again may have been snoozed or lost since; empty if none is kept. */
+static struct slice last_failure(struct slice job)
+{
+    struct field_list attempts = field_entries_of(field_value(job, "attempts"));
+    struct slice found = SLICE_EMPTY;
+    for (struct slice one; field_list_next(&attempts, &one);)
+        if (slice_is(field_text(one, "outcome"), "failed") ||
+            slice_is(field_text(one, "outcome"), "timeout"))
+            found = one;
+    return found;
+}
+
 static struct said said_by(struct slice job)
 {
-    struct slice error = field_value(job, "error");
-    uint64_t finished_ms = time_in(job, "finished_at");
+    struct slice failure = field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failure(job);
+    struct slice error = failure.len ? failure : field_value(job, "error");
+    uint64_t finished_ms = failure.len ? time_in(failure, "ended_at") : time_in(job, "finished_at");
     return (struct said){
         .kind = field_text(job, "kind"),
         .queue = field_text(job, "queue"),
-        .worker = field_text(job, "worker"),
+        .worker = field_text(failure.len ? failure : job, "worker"),
         .code = field_text(error, "code"),
         .message = field_text(error, "message"),
         .id = field_id(job),
@@ -175,19 +190,20 @@ static const struct slice *name_of(struct error_groups *g, struct slice text)
     return name;
 }
 
-static int count_name(struct error_groups *g, struct tally *t, struct slice text)
+static int count_name(struct error_groups *g, struct tally *t, struct slice text, uint32_t most)
 {
-    const struct slice *name = text.len ? name_of(g, text) : NULL;
-    if (!name)
-        return text.len ? MUSTER_ENOMEM : 0;
+    const struct slice *name = text.len ? strmap_get(&g->names, text) : NULL;
     for (uint32_t i = 0; i < t->count; i++) {
         if (t->rows[i].name == name) {
             t->rows[i].count++;
             return 0;
         }
     }
-    if (t->count == NAMES_MAX)
+    if (!text.len || t->count == most)
         return 0;
+    name = name_of(g, text);
+    if (!name)
+        return MUSTER_ENOMEM;
     if ((t->count & (t->count - 1)) == 0) { /* the table is full */
         void *more = realloc(t->rows, (t->count ? t->count * 2 : 1) * sizeof *t->rows);
         if (!more)
@@ -254,9 +270,10 @@ int error_groups_add(struct error_groups *g, struct slice job)
     if (g->only && one->count < NEWEST)
         wire_raw(&g->jobs, job);
     int error = g->jobs.error;
-    error = error ? error : count_name(g, &one->kinds, said.kind);
-    error = error ? error : count_name(g, &one->queues, said.queue);
-    error = error ? error : count_name(g, &one->workers, said.worker);
+    error = error ? error : count_name(g, &one->kinds, said.kind, NAMES_MAX);
+    error = error ? error : count_name(g, &one->queues, said.queue, NAMES_MAX);
+    error = error ? error : count_name(g, &one->workers, said.worker, NAMES_MAX);
+    error = error ? error : count_name(g, &one->variants, said.message, VARIANTS);
     return error ? error : remember(g, &said, one);
 }
 
@@ -336,6 +353,7 @@ static void write_group(const struct error_groups *g, const struct group *one,
     write_tally(&map, "kinds", &one->kinds);
     write_tally(&map, "queues", &one->queues);
     write_tally(&map, "workers", &one->workers);
+    write_tally(&map, "variants", &one->variants);
     wire_array(put_key(&map, "times"), t->parts);
     for (uint32_t i = 0; i < t->parts; i++)
         wire_uint(out, counts[one->index * t->parts + i]);

@@ -1,4 +1,4 @@
-/* error_groups.h: groups parked jobs by their error messages. */
+/* error_groups.h: groups failed jobs by their error messages. */
 #ifndef CLIENT_WEB_API_ERROR_GROUPS_H
 #define CLIENT_WEB_API_ERROR_GROUPS_H
 

@@ -1,5 +1,5 @@
-/* error_summary.c: groups the newest parked jobs by their reasons. Reads them page by page, so that
- * the brokers and this server can do other work in between. */
+/* error_summary.c: groups the newest parked or failing jobs by their reasons. Reads them page by
+ * page, so that the brokers and this server can do other work in between. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -117,10 +117,10 @@ void web_errors(struct request *r)
     uint64_t group = 0;
     if (!param_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
         !param_group(r, &group) || !param_number(r, "look", 1, LOOK_MAX, &l.left) ||
-        !param_before(r, &l.before))
+        !param_before(r, &l.before) || !param_failing(r, &l.search.failing))
         return;
-    l.filter.state = "parked";
-    l.search.ended = l.search.since_ms > 0; /* when they were parked */
+    l.filter.state = l.search.failing ? NULL : "parked";
+    l.search.ended = !l.search.failing && l.search.since_ms > 0; /* when they were parked */
     l.pages = (uint32_t)(l.left / PAGE_JOBS) + PAGES_MORE;
     if (!grant_is_whole(&r->grant))
         l.search.within = &r->grant.token->queues;

@@ -116,6 +116,14 @@ bool param_group_key(struct request *r, const char *name, const char **ret)
     return !fault;
 }
 
+bool param_failing(struct request *r, uint32_t *ret)
+{
+    bool failing = false;
+    bool valid = param_flag(r, "failing", &failing);
+    *ret = failing;
+    return valid;
+}
+
 bool param_filter(struct request *r, struct muster_filter *ret)
 {
     enum job_state state;

@@ -31,5 +31,7 @@ bool param_batch(struct request *r, const char *name, const char **ret);
 bool param_group_key(struct request *r, const char *name, const char **ret);
 /* `state`, `queue` and `kind`. */
 bool param_filter(struct request *r, struct muster_filter *ret);
+/* failing=true, as the least number of failures for LIST. */
+bool param_failing(struct request *r, uint32_t *ret);
 
 #endif

@@ -2,7 +2,7 @@
 // old.
 
 import { get, oldestReady, path } from "./api.js";
-import { LOOKED, parked } from "./groups.js";
+import { failed, LOOKED } from "./groups.js";
 import { link } from "./router.js";
 import { kinds, met, seesAll, store } from "./store.js";
 import { count, counted, DAY, now, rate, span } from "./text.js";
@@ -11,7 +11,9 @@ const MINUTE = 60000;
 const SLOW_S = 5;         // a queue whose oldest job waits so long is asked why
 const WAITS_S = 300;      // so long is too long
 const GROWS_READY = 100;  // fewer come and go
+const LOST_MS = 10 * MINUTE;  // by then its jobs have run elsewhere, or show as waiting
 const ASKED = 10;         // queues at once
+const RUNNING = 200;      // jobs that tell what holds the slots
 const GROUPS = 5;
 const OWNERS = 20;        // parked jobs of a queue that are checked for blocking their group
 const FEW = 3;            // queues without a worker that are told one by one
@@ -114,6 +116,7 @@ export function outlook(queue, items) {
         item.queues?.includes(queue.queue));
     if (queue.paused) return { state: "paused", text: "paused" };
     if (stuck) return { state: "no_worker", text: "no worker" };
+    if (!queued(queue) && queue.failing) return { state: "failing", text: "failing" };
     if (!queued(queue)) return { text: "empty", dim: true, ms: 0 };
     if (isGrowing(queue)) return { state: "grows", text: `growing ${rate(-shrinks)}/s` };
     const ms = queued(queue) / shrinks * 1000;
@@ -173,6 +176,43 @@ function backedUp(queues) {
         text: `${listed(most)}. The oldest job has waited for ${span(oldest)}.` };
 }
 
+/** "3 report jobs (2.1 min), 1 export job (40 s)": the most first, each with its longest run.
+ * @param {Job[]} jobs */
+function holders(jobs) {
+    const byKind = [...new Set(jobs.map(job => job.kind))].map(kind =>
+        jobs.filter(job => job.kind === kind)).sort((a, b) => b.length - a.length);
+    return listed(byKind.map(some => `${counted(some.length, `${some[0].kind} job`)} (${
+        span(Math.max(...some.map(ranFor)))})`));
+}
+
+/** @param {Job} job */
+const ranFor = job => now() - Date.parse(job.started_at ?? "");
+
+/** Queues whose workers have no free slot, mostly because of long jobs. Short ones make room by
+ * themselves.
+ * @param {Queue[]} queues whose jobs wait for a worker @param {Worker[]} workers
+ * @returns {Promise<Item[]>} */
+async function slotsTaken(queues, workers) {
+    const of = (/** @type {Queue} */ { queue }) =>
+        workers.filter(one => one.state === "alive" && one.queues.includes(queue));
+    const stuck = queues.filter(queue =>
+        of(queue).length && of(queue).every(one => one.running >= one.slots));
+    if (!stuck.length) return [];
+    const busy = [...new Set(stuck.flatMap(of))], held = new Set(busy.flatMap(one => one.jobs));
+    const { jobs: running } = /** @type {Jobs} */ (
+        await get("jobs", { state: "running", after: "0".repeat(13), limit: RUNNING }));
+    const jobs = running.filter(job => held.has(job.id));
+    const long = jobs.filter(job => ranFor(job) >= SLOW_S * 1000);
+    if (long.length * 2 <= jobs.length) return [];
+    const slots = busy.reduce((all, one) => all + one.slots, 0);
+    const names = stuck.map(one => one.queue);
+    return [{ key: "slots", state: "grows", since: now() - waited(stuck[0]) * 1000, queues: names,
+        title: slots === 1 ? "The only slot is taken" : `All ${count(slots)} slots are taken`,
+        text: `By ${holders(long)}. ${
+            waits(stuck.reduce((all, one) => all + queued(one), 0))} in ${listed(names)}.`,
+        to: link("jobs", { q: "state:running" }), see: "View running" }];
+}
+
 /** Those whose jobs wait longest are asked why, each by a call; the others are counted.
  * @param {Queue[]} queues
  * @param {Worker[] | null} workers null: they may not be seen
@@ -189,8 +229,9 @@ async function ofQueues(queues, workers) {
     const paused = slow.filter(one => one.paused && late(one));
     const stuck = (await Promise.all(open.slice(0, ASKED).map(whyWaits))).flatMap(waiting)
         .filter(item => item.state === "no_worker");
-    const full = open.filter(one => (late(one) || isGrowing(one)) &&
-        !stuck.some(item => item.queues?.includes(one.queue)));
+    const untold = () => open.filter(one => !stuck.some(item => item.queues?.includes(one.queue)));
+    stuck.push(...await slotsTaken(untold(), workers ?? []));
+    const full = untold().filter(one => late(one) || isGrowing(one));
     return [...unserved(alone), ...stuck, ...full.length > FEW ? [backedUp(full)]
         : full.flatMap(queue => waiting({ queue, job: undefined })),
     ...paused.slice(0, ASKED).map(forgotten)];
@@ -245,6 +286,7 @@ async function arrivals() {
 function ofWorkers(workers, events) {
     const to = link("workers"), see = "View", there = new Set(workers.map(one => one.name));
     const lost = new Map(events.filter(event => event.topic === "worker.lost" &&
+        event.code !== "idle" && Date.parse(event.time) > now() - LOST_MS &&
         !there.has(event.worker ?? "")).map(event => [event.worker ?? "", event.time]));
     return [
         ...folded([...lost].map(([name, time]) => ({ key: `lost ${name}`, state: "lost", name, to,
@@ -293,9 +335,10 @@ function ofSchedules(schedules) {
 
 /** @param {import("./groups.js").Group} group @returns {Item} */
 const ofGroup = group => ({
-    key: `group ${group.group}`, state: "parked", since: group.first, group,
+    key: `group ${group.key}`, state: group.failing ? "failing" : "parked", since: group.first, group,
     to: group.count === 1 ? link("job", { id: group.ids[0] }) : link("errors"),
-    title: `${counted(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} failed`,
+    title: `${counted(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} ${
+        !group.failing ? "failed" : group.count === 1 ? "is failing" : "are failing"}`,
     text: group.message || group.code,
 });
 
@@ -307,8 +350,8 @@ const orNone = answer => answer.catch(error => {
 
 /** Of so many jobs that their number is that of most groups. */
 async function errorsOfMany() {
-    const few = await parked();
-    return few.next ? parked({ look: LOOKED }) : few;
+    const few = await failed();
+    return few.next ? failed({ look: LOOKED }) : few;
 }
 
 export async function attention() {
@@ -321,7 +364,9 @@ export async function attention() {
     for (const worker of workers)
         worker.kinds.forEach(one => kinds.add(one));
     for (const { kind } of groups) kinds.add(kind);
-    const recent = groups.filter(group => group.last > now() - DAY).slice(0, GROUPS);
+    const recent = [
+        ...groups.filter(group => !group.failing && group.last > now() - DAY).slice(0, GROUPS),
+        ...groups.filter(group => group.failing).slice(0, FEW)];
     const stopped = await Promise.all(joined(queues).filter(one => one.blocked && one.parked)
         .slice(0, FEW).map(stoppedGroups));
     const items = [

@@ -1,13 +1,15 @@
-// Parked jobs in groups: what they said, on which workers, and when.
+// Parked and failing jobs in groups: what they said, on which workers, and when.
 
-import { FIRST, FURTHER, LOOKED, parked } from "./groups.js";
-import { brief, Head, html, Waiting } from "./parts.js";
-import { RetryGroup } from "./retry.js";
+import { failed, FIRST, FURTHER, LOOKED } from "./groups.js";
+import { brief, Choice, Head, html, Waiting } from "./parts.js";
+import { opener, RetryGroup } from "./retry.js";
 import { link, route } from "./router.js";
 import { may, useGet, useRead, useStore } from "./store.js";
-import { axis, count, counted, now, when } from "./text.js";
+import { axis, count, counted, DAY, now, when } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
+const SPANS = /** @type {Record<string, number>} */ (
+    { "1 hour": DAY / 24, "24 hours": DAY, "7 days": 7 * DAY, All: 0 });
 const BARS = 48;
 const ROWS = 50;     // at first
 const WORKERS = 24;  // more do not fit into the picture
@@ -39,7 +41,8 @@ function where(group, workers) {
 }
 
 /** The picture's colour: grey for what is over. @param {Group} group */
-const urgent = group => group.count && group.last > now() - OLD_MS ? "parked" : "none";
+const urgent = group => !group.count ? "none" : group.failing ? "failing"
+    : group.last > now() - OLD_MS ? "parked" : "none";
 
 /** @param {{group: Group, names: string[]}} $ */
 function ByWorker({ group, names }) {
@@ -53,11 +56,11 @@ function ByWorker({ group, names }) {
     })}</svg>`;
 }
 
-/** @param {{group: Group, found: Found, time: ReturnType<typeof axis>}} $ */
-function ByTime({ group, found, time }) {
+/** @param {{group: Group, time: ReturnType<typeof axis>}} $ */
+function ByTime({ group, time }) {
     const bars = new Array(BARS).fill(0);
     group.times.forEach((number, i) => {
-        const x = time.x(found.from + (i + .5) * found.step);
+        const x = time.x(group.from + (i + .5) * group.step);
         bars[Math.min(Math.floor(x / 100 * BARS), BARS - 1)] += number;
     });
     const most = Math.max(...bars);
@@ -80,20 +83,23 @@ function during({ first, last, count: number }) {
 const ofKinds = ([one, ...others]) => html`<b>${one?.name}</b>${
     others.length > 0 && ` and ${counted(others.length, "other kind")}`}`;
 
-/** @param {{group: Group, found: Found, names: string[], workers: Worker[],
+/** @param {{group: Group, names: string[], workers: Worker[],
  *          time: ReturnType<typeof axis>, filter: Record<string, any>}} $ */
-function Row({ group, found, names, workers, time, filter }) {
+function Row({ group, names, workers, time, filter }) {
     const [open, setOpen] = useState(false);
-    const retry = group.count > 1 ? `Retry ${count(group.count)}…` : "Retry…";
-    const label = !group.count ? "" : may("operate") ? retry : "Details";
+    const label = !group.count ? "" : may("operate") ? opener(group) : "Details";
+    const { variants } = group, more = variants.reduce((all, one) => all - one.count, group.count);
     const turn = () => (open || label) && setOpen(!open);
     return html`<tr onClick=${turn}>
         <td class="n mid ${group.count ? "" : "no"}"><b>${count(group.count)}</b></td>
         <td class="said"><b class="narrow">${count(group.count)} </b>${ofKinds(group.kinds)}${" "}
-            <small>${group.code}</small><br />${brief(group.message)}</td>
+            <small>${group.code}</small>${" "}${group.failing &&
+                html`<small data-state="failing">will be tried again</small>`}
+            <br />${brief(group.message)}${" "}${variants.length > 1 && html`<small>(${
+                variants.length}${more > 0 ? "+" : ""} variants)</small>`}</td>
         <td><p>${where(group, workers)}</p><${ByWorker} group=${group} names=${names} /></td>
         <td class="time"><p>${during(group)}</p>
-            <${ByTime} group=${group} found=${found} time=${time} /></td>
+            <${ByTime} group=${group} time=${time} /></td>
         <td class="acts">${(open || label) && html`<button class=${open ? "quiet" : ""}
             aria-expanded=${open}>${open ? "Close" : label}</button>`}</td></tr>
         ${open && html`<tr class="more"><td class="mid"></td>
@@ -109,7 +115,7 @@ function useRows(found, key) {
     if (kept.current.key !== key) kept.current = { key, found, rows: new Map() };
     const { rows } = kept.current;
     if (found) {
-        const fresh = new Map(found.jobs.map(group => [group.group, group]));
+        const fresh = new Map(found.jobs.map(group => [group.key, group]));
         for (const [name, group] of rows)
             if (!fresh.has(name)) rows.set(name, { ...group, count: 0, times: [] });
         for (const [name, group] of fresh) rows.set(name, group);
@@ -123,7 +129,8 @@ function title(found, kind, all) {
     const seen = found.jobs.reduce((sum, group) => sum + group.count, found.others);
     const number = found.next && all ? Math.max(all, seen) : seen;
     if (!number) return `No failed ${kind}jobs`;
-    const errors = found.jobs.length, said = counted(number, `failed ${kind}job`);
+    const errors = new Set(found.jobs.map(one => one.group)).size;
+    const said = counted(number, `failed ${kind}job`);
     if (found.next) return said;  // older ones may have other errors
     return errors > 1 ? `${said}, ${count(errors)} different errors`
         : number > 1 ? `${said} with the same error` : said;
@@ -140,30 +147,36 @@ export function Errors() {
     const { queue, kind } = Object.fromEntries(route().params);
     const [look, setLook] = useState(FIRST);
     const [most, setMost] = useState(ROWS);
-    const filter = { queue, kind, look }, key = JSON.stringify(filter);
-    const { data: found, error } = useRead(`errors ${key}`, () => parked(filter), 2000);
+    const [time, setTime] = useState({ length: "All", since: /** @type {string | null} */ (null) });
+    const choice = html`<${Choice} label="Failed in the last" words=${Object.keys(SPANS)}
+        value=${time.length} set=${(/** @type {string} */ length) => setTime({ length,
+            since: SPANS[length] ? new Date(now() - SPANS[length]).toISOString() : null })} />`;
+    const filter = { queue, kind, look, since: time.since }, key = JSON.stringify(filter);
+    const { data: found, error } = useRead(`errors ${key}`, () => failed(filter), 2000);
     const { data: workers } = useGet("workers", {}, 5000);
-    const all = useStore(from => from.stats?.parked ?? null);
+    const all = useStore(from =>
+        from.stats && (from.stats.parked ?? 0) + (from.stats.failing ?? 0));
     useEffect(() => { if (found?.next && look === FIRST) setLook(LOOKED); }, [found, look]);
-    const { shown, rows } = useRows(found, `${queue} ${kind}`);
+    const { shown, rows } = useRows(found, `${queue} ${kind} ${time.since}`);
     if (!shown) return html`<${Waiting} title="Errors" error=${error} />`;
-    const said = title(shown, kind ? `${kind} ` : "", queue || kind ? null : all) +
-        (queue ? `, in ${queue}` : "");
-    if (!rows.length) return html`<${Head} title=${said} tab="No errors" /><p><small>Jobs that
-        have used up their attempts are parked here until you retry or delete them.</small></p>`;
+    const said = title(shown, kind ? `${kind} ` : "", queue || kind || time.since ? null : all) +
+        (queue ? `, in ${queue}` : "") + (time.since ? `, since ${when(time.since, true)}` : "");
+    if (!rows.length) return html`<${Head} title=${said} tab="No errors">${choice}<//>
+        <p><small>Jobs that fail are here while they are tried again. When they have used up their
+        attempts, they are parked until you retry or delete them.</small></p>`;
     const live = /** @type {Worker[]} */ (workers ?? []);
     const names = [...new Set([...rows.flatMap(group => group.workers.map(one => one.name)),
         ...rows.flatMap(group => able(group, live))])].slice(0, WORKERS).sort(byName);
-    const since = Math.min(...rows.map(group => group.first)), time = axis(now() - since);
+    const since = Math.min(...rows.map(group => group.first)), scale = axis(now() - since);
     return html`<${Head} title=${said}>
             ${(kind || queue) && html`<a href=${link("errors")}>All errors</a>`}
-            <small>since ${when(since, true)}</small><//>
+            ${!time.since && html`<small>since ${when(since, true)}</small>`}${choice}<//>
         <table class="stack tall errors"><thead><tr><th class="n mid">Jobs</th>
             <th>Error</th><th>Workers</th>
-            <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
+            <th class="time"><ol>${scale.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <td></td></tr></thead>
-        <tbody>${rows.slice(0, most).map(group => html`<${Row} key=${group.group}
-            group=${group} found=${shown} names=${names} workers=${live} time=${time}
+        <tbody>${rows.slice(0, most).map(group => html`<${Row} key=${group.key}
+            group=${group} names=${names} workers=${live} time=${scale}
             filter=${filter} />`)}</tbody></table>
         ${rows.length > most && html`<p><button onClick=${() => setMost(Infinity)}>Show ${
             counted(rows.length - most, "smaller group")}</button></p>`}

@@ -7,8 +7,8 @@ import { kinds, store, useGet } from "./store.js";
 import { minutes, now } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
-export const STATES =
-    ["parked", "running", "ready", "blocked", "scheduled", "completed", "cancelled", "expired"];
+export const STATES = ["parked", "failing", "running", "ready", "blocked", "scheduled",
+    "completed", "cancelled", "expired"];
 const HINTS = 8;
 const ID = /^[0-9a-hjkmnp-tv-z]{13}$/i;
 const KEYS = /** @type {const} */ (

@@ -1,9 +1,9 @@
-// Why jobs are parked, in the groups that /v1/errors makes of them.
+// Why jobs are parked or failing, in the groups that /v1/errors makes of them.
 
 import { get } from "./api.js";
 import { store } from "./store.js";
 
-/** How many of the newest parked jobs are grouped: at first, for a closer look, and on request. */
+/** How many of the newest failed jobs are grouped: at first, for a closer look, and on request. */
 export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
 
 /** @typedef {{name: string, count: number}[]} Counted the largest first */
@@ -17,9 +17,14 @@ export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
  * @property {Counted} kinds
  * @property {Counted} queues
  * @property {Counted} workers on which they failed last
- * @property {number[]} times how many came in each part of Errors.step, from Errors.from on
+ * @property {Counted} variants of the message
+ * @property {boolean} failing they will be tried again; otherwise they are parked
+ * @property {string} key differs between parked and failing jobs with the same error
+ * @property {number[]} times how many came in each `step`, starting at `from`
+ * @property {number} from
+ * @property {number} step in ms
  * @property {string[]} ids the newest
- * @property {number} first when the first of them was parked
+ * @property {number} first when the first of them failed last
  * @property {number} last
  * @property {string} kind most of them are of it
  */
@@ -31,23 +36,28 @@ export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
  * @property {number} looked at so many jobs
  * @property {string | null} looked_to
  * @property {string | null} next there are older ones
- * @property {number} from
- * @property {number} step in ms
  */
 
-/** @param {any} group @returns {Group} */
-function read(group) {
-    for (const names of [group.kinds, group.queues, group.workers])
+/** @param {any} group @param {any} all the answer @param {boolean} failing @returns {Group} */
+function read(group, all, failing) {
+    for (const names of [group.kinds, group.queues, group.workers, group.variants])
         names.sort((/** @type {any} */ a, /** @type {any} */ b) => b.count - a.count);
     return { ...group, first: Date.parse(group.first_at), last: Date.parse(group.last_at),
-        kind: group.kinds[0]?.name ?? "" };
+        kind: group.kinds[0]?.name ?? "", failing, key: `${failing} ${group.group}`,
+        from: Date.parse(all.times_from), step: all.times_step_s * 1000 };
 }
 
-/** @param {Record<string, any>} filter @returns {Promise<Errors>} */
+/** Parked jobs come first. Failing ones are asked for only if a queue has some: older brokers
+ * neither count nor list them.
+ * @param {Record<string, any>} filter @returns {Promise<Errors>} */
 async function errors(filter) {
-    const all = await get("errors", filter);
-    return { ...all, jobs: all.groups.map(read), from: Date.parse(all.times_from),
-        step: all.times_step_s * 1000 };
+    const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
+    const answers = await Promise.all([get("errors", filter),
+        ...some ? [get("errors", { ...filter, failing: true })] : []]);
+    const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
+    return { ...answers.find(one => one.next) ?? answers[0], others: sum("others"),
+        looked: Math.max(...answers.map(one => one.looked)), jobs: answers.flatMap((all, i) =>
+            all.groups.map((/** @type {any} */ group) => read(group, all, i > 0))) };
 }
 
 /** What was read last, the figures that it belongs to, and until when it will do.
@@ -55,13 +65,14 @@ async function errors(filter) {
 const known = new Map();
 
 /**
- * Read again only when the number of parked jobs or of failures is another one, and, where that
- * takes long, less often.
+ * Read again only when the number of parked or failing jobs or of failures is another one, and,
+ * where that takes long, less often.
  * @param {Record<string, any>} [filter] as /v1/errors takes it
  */
-export function parked(filter = { look: FIRST }) {
+export function failed(filter = { look: FIRST }) {
     const key = JSON.stringify(filter), old = known.get(key), begin = Date.now();
-    const figures = store.stats ? `${store.stats.parked} ${store.stats.failed}` : "";
+    const { stats } = store;
+    const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";
     if (old && (begin < old.until || (figures && old.figures === figures))) return old.answer;
     const one = { figures, until: Infinity, answer: errors(filter) };
     known.set(key, one);

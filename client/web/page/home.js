@@ -3,7 +3,7 @@
 import { path, post } from "./api.js";
 import { attention, joined, outlook, queued } from "./attention.js";
 import { LOOKED } from "./groups.js";
-import { RetryGroup } from "./retry.js";
+import { opener, RetryGroup } from "./retry.js";
 import { Act, Choice, Command, Figure, Head, html, Took, visible, Waiting } from "./parts.js";
 import { FIGURES, Picture, SPANS, usePast } from "./past.js";
 import { link } from "./router.js";
@@ -27,13 +27,12 @@ function Item({ item, open, setOpen }) {
         <td><small>${item.since && when(item.since, true)}</small></td>
         <td class="fill">${visible(item.text)}</td>
         <td class="acts">
-            ${group && !open && html`<${Act} key=${group.last} done="1 retried"
+            ${group && !group.failing && !open && html`<${Act} key=${group.last} done="1 retried"
                 label=${group.count > 1 ? "Retry one" : "Retry"}
                 run=${() => post(path("jobs", group.ids[0], "retry"))} />`}${" "}
-            ${group && group.count > 1 && may("operate") && html`<button aria-expanded=${open}
-                onClick=${() => setOpen(!open)}>
-                    ${open ? "Close" : `Retry ${count(group.count)}…`}
-                </button>`}
+            ${group && (group.count > 1 || group.failing) && may("operate") && html`<button
+                aria-expanded=${open} onClick=${() => setOpen(!open)}>
+                ${open ? "Close" : opener(group)}</button>`}
             ${trigger && html`<${Act} need="submit" label="Run now" done="Started"
                 run=${() => post(path("schedules", trigger, "trigger"))} />`}
             ${resume && html`<${Act} label=${`Resume ${resume}`} done="Resumed"
@@ -100,6 +99,8 @@ function Row({ queue, line, time, items, blocked }) {
         <${Figure} class="wide" of=${queue.failed_per_s} text=${rate(queue.failed_per_s)} />
         <${Took} class="wide" ms=${queue.wait_ms?.p50} />
         <${Took} class="wide" ms=${queue.run_ms?.p50} />
+        <${Figure} class="mid" of=${queue.scheduled} />
+        <${Figure} class="mid" of=${queue.failing ?? 0} />
         <${Figure} class="mid" of=${queue.parked} />
         <td class="acts mid"><${Act} class="quiet" key=${act}
             label=${queue.paused ? "Resume" : "Pause"}
@@ -145,6 +146,8 @@ function Sum({ queues, line, time, events, blocked }) {
         <td></td><td class="mid"></td><${Figure} class="mid" of=${sum(one => one.running)} />
         ${rates.map(one => html`<${Figure} class="wide" of=${one} text=${rate(one)} />`)}
         <td class="wide"></td><td class="wide"></td>
+        <${Figure} class="mid" of=${sum(one => one.scheduled)} />
+        <${Figure} class="mid" of=${sum(one => one.failing ?? 0)} />
         <${Figure} class="mid" of=${sum(one => one.parked)} />
         <td class="mid"></td></tr>
         <${Events} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
@@ -185,7 +188,9 @@ function Queues({ queues, found: { items, events } }) {
             <th>Empty in</th><th class="n mid">Oldest</th><th class="n mid">Running</th>
             <th class="n wide">In /s</th><th class="n wide">Done /s</th>
             <th class="n wide">Failed /s</th>
-            <th class="n wide">Wait</th><th class="n wide">Run</th><th class="n mid">Parked</th>
+            <th class="n wide">Wait</th><th class="n wide">Run</th>
+            <th class="n mid">Scheduled</th><th class="n mid">Failing</th>
+            <th class="n mid">Parked</th>
             <td class="mid"></td></tr></thead>
         <tbody>${shown.map(queue => html`<${Row} key=${queue.queue} queue=${queue}
             line=${of(queue)} time=${time} items=${items} blocked=${blocked} />`)}</tbody>

@@ -14,7 +14,8 @@ import { count, counted, now, when } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { stateOf } from "./waits.js";
 
-const COUNTED = ["parked", "running", "ready", "blocked", "scheduled"];
+const OPEN = ["scheduled", "ready", "running"];
+const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
 const COUNT_MOST = 10000;  // jobs that are read to tell how many an order will touch
 
 // ---- words ----
@@ -37,6 +38,7 @@ const named = ({ state, kind, queue, group, batch, words, since, until, ended },
 /** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
 function title(filter, page, all) {
     const number = page.jobs.filter(job => !filter.state || filter.state === "failed" ||
+        (filter.state === "failing" && job.failures && OPEN.includes(job.state)) ||
         (job.blocked ? "blocked" : job.state) === filter.state).length;
     if (!number) return page.next ? `No ${named(filter)} so far` : `No ${named(filter)}`;
     if (!page.next) return `${count(number)} ${named(filter, number === 1)}`;
@@ -91,8 +93,9 @@ function States({ filter, queues }) {
     };
     const to = (/** @type {string | undefined} */ state) =>
         link("jobs", { q: write({ ...filter, state }) });
-    const states = STATES.filter(state => state !== "blocked" || filter.state === state ||
-        queues?.some(one => one.blocked));
+    const absent = [!queues?.some(one => one.blocked) && "blocked",
+        queues?.some(one => one.failing === undefined) && "failing"];  // with an older broker
+    const states = STATES.filter(state => filter.state === state || !absent.includes(state));
     return html`<nav aria-label="States">
         <a href=${to(undefined)} aria-current=${filter.state ? undefined : "true"}>all</a>${" "}
         ${states.map(state => html`<a href=${to(state)} data-state=${state}
@@ -162,7 +165,7 @@ function Whole({ filter, all, clear, restart }) {
 function Selected({ jobs, clear, whole, renew }) {
     const failed = jobs.filter(job => job.state === "parked" || stateOf(job) === "retry");
     const parked = jobs.filter(job => job.state === "parked");
-    const open = jobs.filter(job => ["scheduled", "ready", "running"].includes(job.state));
+    const open = jobs.filter(job => OPEN.includes(job.state));
     const ids = (/** @type {Job[]} */ some) => some.map(job => job.id);
     const [told, setTold] = useState("");
     const [known, setKnown] = useState(true);  // what can be done with them now

@@ -58,6 +58,10 @@ function title(queue, groups) {
     if (queue.paused) return `${name} is paused`;
     if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
     if (isGrowing(queue)) return `${name} is growing by ${rate(growth(queue))} a second`;
+    if (!queued(queue) && queue.failing)
+        return `${counted(queue.failing, "job is", "jobs are")} failing in ${name}`;
+    if (!queued(queue) && !queue.running && queue.scheduled)
+        return `${counted(queue.scheduled, "job is", "jobs are")} scheduled in ${name}`;
     if (!queued(queue)) return queue.running ? `${name} is keeping up` : `${name} is empty`;
     return ms ? `${name} will be empty in ${span(ms)}`
         : `${counted(queued(queue), "job is", "jobs are")} ${
@@ -80,14 +84,15 @@ function Facts({ queue }) {
     const { data: workers } = useGet("workers", {}, 5000);  // null: they may not be seen
     const serve = /** @type {Worker[] | null} */ (workers)
         ?.filter(one => one.queues.includes(queue.queue)).length;
-    const list = (/** @type {"ready" | "running" | "blocked" | "scheduled" | "parked"} */ state) =>
+    /** @param {"ready" | "running" | "blocked" | "scheduled" | "failing" | "parked"} state */
+    const list = state =>
         html`<${Fact} name=${state[0].toUpperCase() + state.slice(1)}
             to=${queue[state] ? link("jobs", { q: `state:${state} queue:${queue.queue}` }) : ""}>
             ${count(queue[state] ?? 0)}<//>`;
     return html`<dl class="facts">${list("ready")}
         <${Fact} name="Oldest">${took(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
         ${list("running")}${queue.blocked ? list("blocked") : ""}
-        ${list("scheduled")}${list("parked")}
+        ${list("scheduled")}${queue.failing ? list("failing") : ""}${list("parked")}
         <${Fact} name="In /s">${rate(queue.submitted_per_s)}<//>
         <${Fact} name="Done /s">${rate(queue.completed_per_s)}<//>
         <${Fact} name="Failed /s">${rate(queue.failed_per_s)}<//>

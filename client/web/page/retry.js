@@ -1,4 +1,4 @@
-// A group of parked jobs, opened: what the newest said, and what can be done. The buttons touch the
+// A group of failed jobs, opened: what the newest said, and what can be done. The buttons touch the
 // jobs that were there when it was opened, not those that came since.
 
 import { get } from "./api.js";
@@ -13,8 +13,8 @@ import { useEffect, useState } from "./vendor/hooks.js";
 const SHOWN = 5;  // jobs
 
 /** @typedef {import("./groups.js").Group} Group */
-/** @typedef {{ids: string[], jobs: Job[], queues: {name: string}[], kinds: {name: string}[]}}
- *     Opened */
+/** @typedef {{ids: string[], jobs: Job[], queues: {name: string}[], kinds: {name: string}[],
+ *     variants: Group["variants"]}} Opened */
 
 /** What has become of the one that was tried. @param {{id: string}} $ */
 function Tried({ id }) {
@@ -30,16 +30,19 @@ function Tried({ id }) {
 }
 
 /** A search that finds them all: by the words that do not differ. @param {Group} group */
-const search = ({ kinds, message }) => [
+const search = ({ kinds, message, failing }) => [
     ...message.split(/[\s.,:;]+/).filter(word => /^[a-z]{3,}$/i.test(word)).slice(0, 4),
-    kinds.length === 1 && `kind:${kinds[0].name}`, "state:parked"].filter(Boolean).join(" ");
+    kinds.length === 1 && `kind:${kinds[0].name}`, failing ? "state:failing" : "state:parked",
+].filter(Boolean).join(" ");
 
 /** @param {{jobs: Job[], more: number, group: Group}} $ */
 const Newest = ({ jobs, more, group }) => html`
     <div class="under"><table><tbody>${jobs.map(job => html`<tr>
         <td><a href=${link("job", { id: job.id })}>${
-            when(job.finished_at ?? job.created_at)}</a></td>
-        <td class="mid">${job.worker}</td>
+            when(job.finished_at ?? job.attempts.at(-1)?.ended_at ?? job.created_at)}</a></td>
+        <td class="mid">${job.worker ?? job.attempts.at(-1)?.worker}</td>
+        ${group.failing && html`<td>${job.failures} of ${job.max_attempts} attempts failed${
+            job.state === "scheduled" && job.run_at && `, next ${when(job.run_at, true)}`}</td>`}
         <td class="cut fill">${brief(job.args)}</td></tr>`)}</tbody></table></div>
     ${more > 0 && html`<p><a href=${link("jobs", { q: search(group) })}>
         ${count(more)} more</a></p>`}`;
@@ -104,6 +107,29 @@ function Acts({ opened, group, over, children }) {
         ${far > 0 && html`<p class="ask"><small>${count(far)} of ${number}</small></p>`}`;
 }
 
+/** They need no retry, but need not wait once the cause is gone.
+ * @param {{opened: Opened, group: Group}} $ */
+const Hasten = ({ opened: { ids }, group }) => html`<div class="head under">
+    <${Act} class="go" label="Retry ${count(ids.length)} now" run=${() => order("retry", ids)}
+        done=${(/** @type {string} */ told) => told} />
+    <a href=${link("jobs", { q: search(group) })}>View them</a>
+    <small>Each is tried again by itself until its attempts are used up.</small></div>`;
+
+/** @param {{opened: Opened}} $ */
+function Variants({ opened: { variants, ids } }) {
+    const others = variants.reduce((left, one) => left - one.count, ids.length);
+    return variants.length > 1 && html`<div class="under"><table aria-label="Variants"><tbody>
+        ${[...variants].sort((a, b) => b.count - a.count).map(one => html`<tr>
+            <td class="n">${count(one.count)} ×</td>
+            <td class="cut fill">${brief(one.name)}</td></tr>`)}
+        ${others > 0 && html`<tr><td class="n">${count(others)} ×</td>
+            <td><small>other variants</small></td></tr>`}</tbody></table></div>`;
+}
+
+/** The button that opens a group. @param {Group} group */
+export const opener = group =>
+    `Retry${group.count > 1 ? ` ${count(group.count)}` : ""}${group.failing ? " now" : ""}…`;
+
 /** @param {{group: Group, filter?: Record<string, any>, children?: any}} $ */
 export function RetryGroup({ group, filter = { look: FIRST }, children }) {
     const [opened, setOpened] = useState(/** @type {Opened | null} */ (null));
@@ -111,15 +137,19 @@ export function RetryGroup({ group, filter = { look: FIRST }, children }) {
     const [over, setOver] = useState(false);
     const [tries, setTries] = useState(1);
     useEffect(() => {
-        get("errors", { ...filter, group: group.group }).then(({ groups }) => groups.length
-            ? setOpened(groups[0]) : setWrong("These jobs have been retried or deleted."),
+        const asked = { ...filter, group: group.group, failing: group.failing || null };
+        get("errors", asked).then(({ groups }) => groups.length ? setOpened(groups[0])
+            : setWrong(group.failing ? "These jobs are no longer failing."
+                : "These jobs have been retried or deleted."),
         error => error.away ? setTimeout(setTries, 1000, tries + 1) : setWrong(error.message));
     }, [group.group, tries]);
     if (!opened) return html`<p role="status">${wrong || "…"}</p>`;
     const { jobs, ids } = opened, long = group.message.length > 200 && group.message;
     const said = jobs[0]?.attempts.at(-1)?.log?.trimEnd() || long;
     return html`${said && html`<pre tabindex="0">${visible(said)}</pre>`}
-        <${Acts} opened=${opened} group=${group} over=${() => setOver(true)}>${children}<//>
+        <${Variants} opened=${opened} />
+        ${group.failing ? html`<${Hasten} opened=${opened} group=${group} />` : html`<${Acts}
+            opened=${opened} group=${group} over=${() => setOver(true)}>${children}<//>`}
         ${!over && html`<${Newest} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN}
             group=${group} />`}`;
 }

@@ -13,28 +13,44 @@ import { useState } from "./vendor/hooks.js";
 const COLUMNS = 14, AHEAD = 4;
 const SHOWN = 100;     // schedules at once
 const MANY = 10;       // then there is a field that finds them
-const LOOKED = 20;     // schedules whose gaps are told
+const LOOKED = 20;     // schedules whose gaps and unfinished runs are told
 const RUNS = 8;        // of one, when somebody looks closer
 
 /** @typedef {{schedule: Schedule, days: Map<string, CalendarDay>, due: Set<string>, since: string,
  *             runs: Run[]}} Past */
-/** @typedef {{days: Map<string, number>, jobs: Set<string>}} Failed runs by day, and which */
+/** @typedef {Map<string, {date: string, state: string}>} Outcomes of runs, by their job's ID */
+
+/** What a day may have, the worst first. "fired": what became of its job is no longer known. */
+const MARKS = ["missed", "parked", "no_worker", "failing", "paused", "skipped", "expired",
+    "cancelled", "running", "waiting", "ready", "scheduled", "fired", "completed"];
+const STUCK = ["no_worker", "failing", "paused"];
 
 // ---- what is known of them ----
 
-/** Parked runs by schedule and day: the ledger calls them fired. */
-async function parked() {
-    const { jobs } = await newest({ state: "parked" }, 1000);
-    const found = /** @type {Map<string, Failed>} */ (new Map());
-    for (const { id, schedule, nominal_time: time } of jobs) {
-        if (!schedule || !time) continue;
-        const one = found.get(schedule) ?? { days: new Map(), jobs: new Set() };
-        one.days.set(day(time), (one.days.get(day(time)) ?? 0) + 1);
-        one.jobs.add(id);
-        found.set(schedule, one);
-    }
+/** Parked and failing runs by schedule: they may be older than what the ledger keeps. */
+async function failures() {
+    const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
+    const lists = await Promise.all([newest({ state: "parked" }, 1000),
+        ...some ? [newest({ failing: true }, 1000)] : []]);
+    const found = /** @type {Map<string, Outcomes>} */ (new Map());
+    for (const { id, schedule, nominal_time: time, state } of lists.flatMap(list => list.jobs))
+        if (schedule && time)
+            found.set(schedule, (found.get(schedule) ?? new Map())
+                .set(id, { date: day(time), state: state === "parked" ? state : "failing" }));
     return found;
 }
+
+/** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
+function outcomes({ runs, days }, failed) {
+    const all = new Map([...failed ?? []].filter(([, { date }]) =>
+        !days.has(date) || !isComplete(days.get(date))));
+    for (const { job, job_state: state, nominal_time: time } of runs)
+        if (job && state) all.set(job, { date: day(time), state });
+    return all;
+}
+
+/** Whether all of its jobs completed. @param {CalendarDay | undefined} one */
+const isComplete = one => Boolean(one && one.completed >= one.fired);
 
 /** By the clocks that are shown, if the server knows them. @returns {Promise<Calendar>} */
 const calendar = () => get("calendar", { timezone: usesUtc() ? "UTC" : ownZone() })
@@ -50,12 +66,15 @@ async function read() {
             days: new Map(days.map(one => [one.date, one])) });
     });
     const recent = [day(now()), day(now() - DAY)];
-    const gaps = past.filter(({ days }) => recent.some(date =>
-        days.get(date)?.missed || days.get(date)?.skipped)).slice(0, LOOKED);
+    const begin = (/** @type {Schedule} */ { last }) =>
+        Math.min(now() - 2 * DAY, last?.job ? Date.parse(last.nominal_time) : Infinity);
+    const gaps = past.filter(({ schedule, days }) => [...days.values()].some(one =>
+        one.date >= day(begin(schedule)) && !isComplete(one) ||
+        recent.includes(one.date) && (one.missed || one.skipped))).slice(0, LOOKED);
     for (let i = 0; i < gaps.length; i += 4)
         await Promise.all(gaps.slice(i, i + 4).map(async one => {
             const { runs } = await get(path("schedules", one.schedule.name, "runs"),
-                { from: new Date(now() - 2 * DAY).toISOString(), limit: 1000 })
+                { from: new Date(begin(one.schedule)).toISOString(), limit: 1000 })
                 .catch(error => error.gone ? { runs: [] } : Promise.reject(error));
             one.runs = runs;
         }));
@@ -97,6 +116,10 @@ const REASONS = /** @type {Record<string, string>} */ ({
     trigger: "manual", backfill: "backfilled", due: "",
 });
 
+/** @param {string} state */
+const spoken = state =>
+    ({ paused: "in a paused queue", no_worker: "without a worker" })[state] ?? state;
+
 /** @param {Run} run */
 const reason = run => REASONS[run.reason] ?? run.reason;
 
@@ -124,24 +147,28 @@ function columns(past) {
 }
 
 /** The worst that happened that day, and how often.
- * @param {Past} past @param {Failed | undefined} failed @param {string} date */
-function verdict({ days, due, since }, failed, date) {
-    const { missed = 0, skipped = 0, waiting = 0, fired = 0 } = days.get(date) ?? {};
-    const all = /** @type {[string, number][]} */ ([["missed", missed],
-        ["parked", failed?.days.get(date) ?? 0], ["skipped", skipped], ["waiting", waiting],
-        ["fired", fired]]);
-    const [state, number] = all.find(([, one]) => one > 0) ?? ["", 0];
-    if (state) return { state, number, said: all.filter(([, one]) => one > 0)
-        .map(([word, one]) => `${count(one)} ${word}`).join(", ") };
+ * @param {Past} past @param {Outcomes} jobs @param {string} date */
+function verdict({ days, due, since }, jobs, date) {
+    const counts = /** @type {Record<string, any>} */ ({ ...days.get(date) });
+    counts.fired -= counts.completed;
+    for (const job of jobs.values()) {
+        if (job.date !== date || job.state === "completed") continue;
+        counts[job.state] = (counts[job.state] ?? 0) + 1;
+        counts.fired--;
+    }
+    const all = MARKS.filter(mark => counts[mark] > 0), [state] = all;
+    if (state) return { state, number: counts[state],
+        said: all.map(mark => `${count(counts[mark])} ${spoken(mark)}`).join(", ") };
     if (due.has(date)) return { state: "due", number: 0, said: "due" };
     return { state: "", number: 0, said: since && date < day(since) ? "not known" : "" };
 }
 
-/** @param {{past: Past, failed?: Failed, column: Column}} $ */
-function Day({ past, failed, column }) {
-    const { state, number, said } = verdict(past, failed, column.date);
+/** @param {{past: Past, jobs: Outcomes, column: Column}} $ */
+function Day({ past, jobs, column }) {
+    const { state, number, said } = verdict(past, jobs, column.date);
+    const usual = state === "fired" || state === "completed";
     return html`<td class=${column.class} title=${said}>${state && html`<i data-state=${state}
-        role="img" aria-label=${said}></i>`}${state !== "fired" && number > 1 && html`${" "}
+        role="img" aria-label=${said}></i>`}${!usual && number > 1 && html`${" "}
         ${number < 100 ? number : "99+"}`}</td>`;
 }
 
@@ -158,8 +185,9 @@ function Acts({ schedule: { name, paused } }) {
 
 /** @param {{run: Run}} $ */
 const Ran = ({ run }) => html`<li>
-    <span data-state=${run.verdict}>${run.count && run.first_time
-        ? `${when(run.first_time)} to ` : ""}${when(run.nominal_time)} ${run.verdict}${
+    <span data-state=${run.job_state ?? run.verdict}>${run.count && run.first_time
+        ? `${when(run.first_time)} to ` : ""}${when(run.nominal_time)} ${
+        spoken(run.job_state ?? run.verdict)}${
         run.count ? ` ${counted(run.count, "time")}` : ""}</span>${" "}
     <small>${reason(run)}</small>${" "}
     ${run.job && html`<a href=${link("job", { id: run.job })}><code>${run.job}</code></a>`}</li>`;
@@ -192,11 +220,17 @@ function Details({ name }) {
         ${filling && html`<${Backfill} name=${name} zone=${zone} now=${now()} />`}`;
 }
 
-/** What became of the last one. @param {{run: Run | null, failed?: Failed}} $ */
-const Last = ({ run, failed }) => run && html`<span
-    data-state=${run.job && failed?.jobs.has(run.job) ? "parked" : run.verdict}>${run.job
-        ? html`<a href=${link("job", { id: run.job })}>${when(run.nominal_time, true)}</a>`
-        : when(run.nominal_time, true)}</span>`;
+/** What became of the last one, or of the job that kept it from running.
+ * @param {{past: Past, jobs: Outcomes}} $ */
+function Last({ past: { schedule: { last: run }, days }, jobs }) {
+    if (!run) return null;
+    const time = when(run.nominal_time, true), job = jobs.get(run.job ?? "")?.state;
+    const completed = run.verdict === "fired" && isComplete(days.get(day(run.nominal_time)));
+    const state = completed ? "completed"
+        : job && (run.verdict === "fired" || STUCK.includes(job)) ? job : run.verdict;
+    return html`<span data-state=${state} title=${spoken(state)}>${run.job
+        ? html`<a href=${link("job", { id: run.job })}>${time}</a>` : time}</span>`;
+}
 
 /** When it runs next, or why it does not. @param {Schedule} schedule */
 function nextOf(schedule) {
@@ -207,17 +241,17 @@ function nextOf(schedule) {
         : { state: schedule.state, text: schedule.state };
 }
 
-/** @param {{past: Past, failed?: Failed, days: Column[]}} $ */
+/** @param {{past: Past, failed?: Outcomes, days: Column[]}} $ */
 function Row({ past, failed, days }) {
     const [open, setOpen] = useState(false);
-    const { schedule } = past, next = nextOf(schedule);
+    const { schedule } = past, next = nextOf(schedule), jobs = outcomes(past, failed);
     return html`<tr>
         <th scope="row"><button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>
         ${schedule.name}</button><small class="narrow"><br />${next.text}</small></th>
         <td class="wide"><small>${rhythm(schedule)}</small></td>
-        ${days.map(one => html`<${Day} key=${one.date} past=${past} failed=${failed}
+        ${days.map(one => html`<${Day} key=${one.date} past=${past} jobs=${jobs}
             column=${one} />`)}
-        <td class="wide"><${Last} run=${schedule.last} failed=${failed} /></td>
+        <td class="wide"><${Last} past=${past} jobs=${jobs} /></td>
         <td class="mid" data-state=${next.state}>${next.text}</td>
         <td class="acts mid"><${Acts} schedule=${schedule} /></td></tr>
         ${open && html`<tr class="more"><td class="fill" colspan=${days.length + 5}>
@@ -288,7 +322,7 @@ const missing = (past, date) => past.filter(({ days }) => days.get(date)?.missed
 
 export function Schedules() {
     const { data: past, error } = useRead(`calendar ${usesUtc()}`, read, 5000);
-    const { data: failed } = useRead(`parked runs ${usesUtc()}`, parked, 30000);
+    const { data: failed } = useRead(`failed runs ${usesUtc()}`, failures, 30000);
     const [most, setMost] = useState(SHOWN);
     const typed = route().params.get("q") ?? "", words = typed.trim();
     if (!past) return html`<${Waiting} title="Schedules" error=${error} />`;
@@ -301,8 +335,12 @@ export function Schedules() {
     const found = past.filter(one => fits(one, words)), many = past.length > MANY;
     const number = counted(past.length, "schedule");
     const paused = past.filter(({ schedule }) => schedule.paused).length;
+    const stuck = past.filter(one => [...outcomes(one, failed?.get(one.schedule.name)).values()]
+        .some(job => STUCK.includes(job.state))).length;
     const wrong = late ? `${counted(late, "schedule is", "schedules are")} late`
-        : missed ? `${counted(missed, "schedule")} missed runs today` : "";
+        : missed ? `${counted(missed, "schedule")} missed runs today`
+            : stuck ? `${counted(stuck, "schedule has a run", "schedules have runs")
+            } failing or stuck` : "";
     return html`<${Head} title=${wrong || `${number}, no missed runs today`}
             tab=${wrong || "Schedules"}>
             <small>${[wrong && number, paused && `${count(paused)} paused`].filter(Boolean)

@@ -35,10 +35,10 @@ export function timeOf(text) {
 /** One request. To the broker, a blocked job is a scheduled one.
  * @param {import("./find.js").Filter} filter @param {string | null} [before] */
 async function read({ words, since, until, ended, group, state, ...filter }, before) {
-    const blocked = state === "blocked";
+    const blocked = state === "blocked", failing = state === "failing" || null;
     /** @type {Jobs} */
     const page = await get("jobs", { ...filter, text: words.join(" "), ended: ended && "true",
-        state: blocked ? "scheduled" : state, group_key: group,
+        state: blocked ? "scheduled" : failing ? null : state, failing, group_key: group,
         since: timeOf(ended ?? since), until: timeOf(until), before, limit: PAGE });
     for (const { kind } of page.jobs) kinds.add(kind);
     return !blocked && state !== "scheduled" ? page

@@ -165,7 +165,8 @@ function together(newest) {
         warnings: all.flatMap(({ host, health }) =>
             (health.warnings ?? []).map(one => ({ ...one, host }))),
     } };
-    for (const key of /** @type {const} */ (["ready", "running", "scheduled", "parked", "failed"]))
+    for (const key of /** @type {const} */ (
+        ["ready", "running", "scheduled", "failing", "parked", "failed"]))
         sum[key] = all.some(one => one[key] === null) ? /** @type {any} */ (null)
             : all.reduce((total, one) => total + (one[key] ?? 0), 0);
     return sum;

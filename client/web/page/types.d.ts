@@ -104,6 +104,7 @@ interface Queue {
     scheduled: number;
     parked: number;
     blocked?: number;
+    failing?: number;
     oldest_ready_s: number;
     oldest_waiting_s?: number;
     submitted_per_s: number;
@@ -177,6 +178,7 @@ interface Stats {
     scheduled: number | null;
     parked: number | null;
     failed?: number;
+    failing?: number | null;
     workers: number;
     commits?: number;
 }
@@ -186,6 +188,7 @@ interface Run {
     verdict: "fired" | "skipped" | "missed" | "waiting";
     reason: string;
     job: string | null;
+    job_state?: string | null;
     judged_at: string | null;
     first_time: string | null;
     count: number | null;
@@ -195,6 +198,7 @@ interface Run {
 interface CalendarDay {
     date: string;
     fired: number;
+    completed: number;
     skipped: number;
     missed: number;
     waiting: number;

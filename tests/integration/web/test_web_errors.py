@@ -204,7 +204,21 @@ class Page(PageCase, Case):
             "mail.send": "cat", "image.resize": "echo vips: not found >&2; exit 65"})
         self.muster("workers", "drain", "worker")
         self.parked("image.resize", 1, 2)
-        self.browse("errors.js")
+        self.browse("errors.js", steps={"fail": self.fail_for_an_hour})
+        self.assertEqual(self.get("/v1/stats")["failing"], 6)
+        listed = self.muster("list", "--failing", "--json").out
+        self.assertEqual(listed.count('"crm.sync"'), 6)
+        self.assertRegex(self.muster("queues").out, r"FAILING +PARKED")
+
+    def fail_for_an_hour(self):
+        """Four 503s and two 401s, with attempts left."""
+        self.cluster.start_worker(name="worker-3", queues=["import"], kinds={
+            "crm.sync": 'read -r n; echo "CRM answered $((n / 10)) for user $((n % 10))" >&2; '
+                        "exit 1"})
+        for args in (5031, 5032, 5032, 5032, 4011, 4012):
+            self.post("/v1/jobs", {"kind": "crm.sync", "queue": "import", "args": args,
+                                   "backoff": "fixed:1h"}, 201)
+        wait_for(lambda: len(self.get("/v1/jobs?failing=true")["jobs"]) == 6, "all have failed")
 
 
 if __name__ == "__main__":

@@ -146,10 +146,14 @@ class Home(PageCase):
         for job in jobs:
             self.wait_state(job, "parked")
         self.submit("good", "--queue", "idle", "--delay", "1h")
+        self.cluster.start_worker(name="small", queues=["low"], slots=1,
+                                  kinds={"long": "exec sleep 600"})
+        self.wait_state(self.submit("long", "--queue", "low"), "running")
+        self.submit("long", "--queue", "low")
         self.submit("nobody", "--queue", "lonely")
-        wait_for(lambda: any(one["oldest_ready_s"] > 5 for one in self.get("/v1/queues")),
-                 "it waits for long enough to be asked why")
-        self.browse("home.js")
+        wait_for(lambda: sum(one["oldest_ready_s"] > 5 for one in self.get("/v1/queues")) == 2,
+                 "they wait for long enough to be asked why")
+        self.browse("home.js", steps={"cancel": lambda: self.post("/v1/jobs/cancel?queue=low")})
 
 
 if __name__ == "__main__":

@@ -216,16 +216,36 @@ class Workers(WebCase):
             return next((one for one in events if one["topic"] == "worker.failing"), None)
         self.assertIn(f"{missing}: not found", wait_for(failing, "its reason")["text"])
 
+        self.cluster.start_worker(name="spare", kinds={"rare": "true"}).kill()
+
+        def codes():
+            events = self.get("/v1/workers/history")["events"]
+            found = {one["worker"]: one["code"] for one in events if one["topic"] == "worker.lost"}
+            return "spare" in found and found
+        self.assertEqual(wait_for(codes, "the spare one is lost"), {"worker": "", "spare": "idle"})
+
 
 class Page(PageCase):
     def test_an_operator(self):
         """Runs a schedule, fills a gap with the change to summer time in it, drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",
                     "--timezone", "Europe/Berlin")
-        self.browse("recurring.js")
+        self.browse("recurring.js", steps={"trouble": self.run_into_trouble,
+                                           "resume": lambda: self.muster("resume", "reports")})
+        self.assertRegex(self.muster("schedule", "history", "sync").out, r"fired .* failing\n")
         runs = self.get("/v1/schedules/nightly/runs")["runs"]
         self.assertEqual([run["reason"] for run in runs], ["trigger"] + ["backfill"] * 3)
         self.assertFalse(self.get("/v1/workers")[0]["drained"])
+
+    def run_into_trouble(self):
+        self.cluster.start_worker(name="other", queues=["reports", "crm"],
+                                  kinds={"report": "true", "sync": "exit 1"})
+        self.submit("report", "--queue", "reports")
+        self.muster("pause", "reports")
+        for name, queue in (("report", "reports"), ("sync", "crm")):
+            self.muster("schedule", "put", name, "--kind", name, "--queue", queue,
+                        "--cron", "0 0 1 1 *", "--backoff", "fixed:1h")
+            self.muster("schedule", "trigger", name)
 
 
 if __name__ == "__main__":
