@@ -308,8 +308,9 @@ static bool schedule_check(const struct core *core, const struct schedule *s, bo
          "schedule %.*s is not found", SLICE_FMT(s->name));
     MUST(s->kept_ms <= s->through_ms, "schedule %.*s: %llu is stored, and judged is %llu",
          SLICE_FMT(s->name), ull(s->kept_ms), ull(s->through_ms));
-    MUST(in_list(&s->waiting_link) == could_run, "schedule %.*s: its run could start %d, listed %d",
-         SLICE_FMT(s->name), could_run, in_list(&s->waiting_link));
+    /* The list may have more: fire_waiting() looks again, and drops them. */
+    MUST(!could_run || in_list(&s->waiting_link), "schedule %.*s: nothing will start its run",
+         SLICE_FMT(s->name));
     MUST(!idle || (list_empty(&s->notes) && !s->waiting_sent && s->kept_ms == s->through_ms),
          "schedule %.*s waits for the store, but nothing is on its way", SLICE_FMT(s->name));
     return true;
