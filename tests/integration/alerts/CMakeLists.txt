@@ -1,3 +1,6 @@
+if(MUSTER_ALERTS)
+  muster_integration(alerts_watch)
+endif()
 if(MUSTER_ALERTS AND MUSTER_WEB)
   muster_integration(alerts_actions)
 endif()

@@ -1,14 +1,16 @@
 """Two brokers of one shard, each at addresses of its own: programs that are told both find the one
 that serves, with what they had at the other."""
 import re
+import signal
 import socket
 
 from test_postgres import STANDBY, WORK, Shared
 
 from lib import wire
+from lib.alerts import Alerts, park
 from lib.cluster import READY
 from lib.main import main
-from lib.programs import quiet_time, wait_for
+from lib.programs import bin_folder, quiet_time, wait_for
 from lib.web import WebCase
 
 SCHEDULES = """
@@ -68,6 +70,21 @@ class Pair(PairCase):
         self.assertEqual(submit.wait(), 0, submit.log())
         seen = len(monitor.out())
         wait_for(lambda: "job.completed" in monitor.out()[seen:], monitor.log)
+
+    def test_alerts_go_on_where_they_were(self):
+        if not (bin_folder() / "muster-alerts").exists():
+            self.skipTest("built without muster-alerts")
+        self.cluster.endpoints, both = self.first_at, self.cluster.endpoints
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"})
+        program = alerts.start(broker=both["frontend"])
+        program.signal(signal.SIGSTOP)
+        park(self.cluster, kind="before")
+        self.take_over()
+        program.signal(signal.SIGCONT)
+        self.assertEqual(alerts.wait("parked")["groups"][0]["kind"], "before")
+        self.cluster.endpoints = self.second_at
+        park(self.cluster, kind="after")
+        self.assertEqual(alerts.wait("parked", 2)["groups"][0]["kind"], "after")
 
     def test_handover(self):
         """For maintenance; and back again."""

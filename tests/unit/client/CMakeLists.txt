@@ -23,7 +23,7 @@ if(MUSTER_WEB)
 endif()
 
 if(MUSTER_ALERTS)
-  muster_unit(muster_alerts alerts/send/message)
+  muster_unit(muster_alerts alerts/send/message alerts/watch/watch)
 endif()
 
 # For integration.zones.

@@ -1,0 +1,218 @@
+"""What muster-alerts finds, and that it neither storms nor keeps silent. MUSTER_STORM sets the
+number of failures in the storm."""
+import os
+import statistics
+import time
+from typing import Any
+
+from lib import ledger, wall_clock, wire
+from lib.alerts import Alerts, park
+from lib.cluster import Case, Cluster
+from lib.kills import KILLS, Kills
+from lib.main import main
+from lib.programs import wait_for
+from lib.schedule_broker import FIRED, MISSED
+
+STORM = int(os.environ.get("MUSTER_STORM") or 2000)
+AT_ONCE = {"for": "0s"}
+
+
+def groups(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
+    return [tuple(group[key] for key in keys) for group in message["groups"]]
+
+
+class Events(Case):
+    settings = {"lease": "1s"}
+
+    def make_events(self) -> None:
+        """One of each, and others that no rule is about."""
+        client = self.cluster.client()
+        tick = wire.nested("SCHEDULE", name="often", every_s=1, queue="default", kind="tick")
+        client.ask("SCHEDULE_PUT", source="test", count=1, lengths=[len(tick)], schedules=tick)
+        known, now = ledger.schedules(client)
+        first = now // 1000 * 1000 + 1000
+        park(self.cluster, queue="other")
+        park(self.cluster, kind="mailer")
+        park(self.cluster, 2, kind="member", batch="import")
+        cancelled = client.submit("later", batch="dropped", delay_ms=3600000)
+        client.ask("CANCEL", ids=cancelled)
+        client.submit("flaky", backoff_kind=2, backoff_base_ms=1, max_attempts=9)
+        worker = self.cluster.raw_worker(kinds=["flaky"], slots=1, credit=1, name="mortal")
+        for number in (1, 2, 3):
+            detail = wire.nested("DETAIL", code="e", delay_ms=3600000 if number == 3 else 1)
+            worker.results(number, worker.jobs(1), wire.FAILED, detail_lengths=[len(detail)],
+                           details=detail)
+        wait_for(lambda: ledger.schedules(client)[1] > first + 1000, "two nominal times")
+        epoch = client.ask("SCHEDULES")[0]["epoch"]
+        fired, _ = client.ask("FIRE", epoch=epoch, count=2, asks=[1, 0],
+                              revisions=[known["often"]["revision"]] * 2,
+                              nominals_ms=[first, first + 1000],
+                              previous_ms=[known["often"]["through"], first])
+        self.assertEqual(fired["verdicts"], bytes([MISSED, FIRED]))
+        worker = self.cluster.raw_worker(kinds=["tick"], credit=1)
+        worker.results(1, worker.jobs(1), wire.PARKED)
+        worker.expect("RESULTS_ACK")
+        worker.send("GOODBYE")
+        wait_for(lambda: client.stats()["lapses"], "the end of the worker's lease")
+
+    def test_each_event_is_told_at_once_and_after_an_outage(self) -> None:
+        expected = {
+            "job.parked": {("member", None): 2, ("tick", None): 1},
+            "job.failing": {("flaky", None): 1},
+            "batch.failed": {("member", "import"): 1, ("later", "dropped"): 1},
+            "schedule.missed": {("tick", "often"): 1},
+            "schedule.failed": {("tick", "often"): 1},
+            "worker.lost": {(None, "mortal"): 1},
+        }
+        rules = {on: {"on": on} for on in expected}
+        rules["job.parked"]["queue"] = "def*"
+        alerts = Alerts(self.cluster, **rules, patient={"on": "job.failing", "failures": 4},
+                        mail={"on": "job.parked", "kind": "none", "job": "mailer"})
+        park(self.cluster, kind="old")
+        alerts.start(name="late").kill()
+        running = alerts.start()
+        self.make_events()
+
+        def told(rule: str, start: int) -> dict[tuple[str, str], int]:
+            counts: dict[tuple[str, str], int] = {}
+            for message in alerts.messages(rule)[start:]:
+                for kind, name, count in groups(message, "kind", "name", "count"):
+                    counts[kind, name] = counts.get((kind, name), 0) + count
+            return counts
+
+        def check(starts: dict[str, int]) -> None:
+            wait_for(lambda: {on: told(on, starts.get(on, 0)) for on in expected} == expected,
+                     lambda: str({on: told(on, starts.get(on, 0)) for on in expected}))
+        check({})
+        self.assertEqual(running.stop(), 0)
+        starts = {on: len(alerts.messages(on)) for on in expected}
+        self.cluster.restart_broker()
+        alerts.start(name="late")
+        check(starts)
+        first, second = alerts.messages("worker.lost")
+        self.assertEqual(first["id"], second["id"])
+        self.assertEqual(alerts.messages("patient"), [])
+
+    def test_a_storm_makes_two_messages(self) -> None:
+        alerts = Alerts(self.cluster, storm={"on": "job.parked", "every": "5m"},
+                        each={"on": "job.parked"})
+        alerts.start()
+        park(self.cluster, error="the first")
+        self.assertEqual(groups(alerts.wait("storm"), "count", "error"), [(1, "the first")])
+        for n in range(STORM // 500):
+            park(self.cluster, 500, error=f"no user {n + 1000}" if n else "a rare one")
+        wait_for(lambda: sum(one["count"] for one in alerts.messages("each")) > STORM, "all")
+        self.assertEqual(len(alerts.messages("storm")), 1)
+        alerts.program.kill()  # a restart does not end the five minutes; a shorter `every` does
+        rules = self.cluster.folder / "alerts.yaml"
+        rules.write_text(rules.read_text().replace("5m", "100ms"))
+        alerts.start()
+        self.assertEqual(groups(alerts.wait("storm", 2), "count", "error"),
+                         [(STORM - 500, "no user 1001"), (500, "a rare one")])
+
+    def test_a_parked_job_is_told_within_a_second(self) -> None:
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"})
+        alerts.start()
+        took = []
+        for n in range(1, max(5, KILLS // 2) + 1):
+            began = time.time()
+            park(self.cluster)
+            took.append(alerts.wait("parked", n)["arrived"] - began)
+        print(f"median {statistics.median(took):.3f} s, longest {max(took):.3f} s", flush=True)
+        self.assertLess(statistics.median(took), 1)
+
+    def test_a_failed_delivery_shows_and_is_retried(self) -> None:
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"})
+        refuse, metrics = self.cluster.folder / "refuse", self.cluster.folder / "alerts.prom"
+        refuse.touch()
+        (self.cluster.folder / "alerts.data").mkdir()
+        (self.cluster.folder / "alerts.data" / "alerts.state").write_text("damaged")
+        program = alerts.start(f"--metrics-file={metrics}")
+        park(self.cluster)
+        wait_for(lambda: 'muster_alerts_failed_total{rule="parked"} 1' in metrics.read_text(),
+                 "the failure in the metrics")
+        refuse.unlink()
+        self.assertEqual(alerts.wait("parked")["id"], alerts.wait("parked", how="refused")["id"])
+        self.assertRegex(program.log(), r"(?s)it is damaged.*not delivered: .*503.*attempt in 1 s")
+
+
+class Conditions(Case):
+    broker_first = False
+
+    def test_queues_and_a_job_as_the_alert(self) -> None:
+        self.cluster.start_broker()
+        alerts = Alerts(self.cluster, waiting={"on": "queue.waiting", "for": "200ms", "kind": "a*"},
+                        none={"on": "queue.no_worker", **AT_ONCE},
+                        long={"on": "queue.waiting", "for": "1h"},
+                        mail={"on": "queue.no_worker", "job": "mailer", **AT_ONCE})
+        client = self.cluster.client()
+        client.submit("absent", queue="paused")
+        client.ask("PAUSE", queue="paused", paused=1)
+        client.submit("absent")
+        alerts.start()
+        for rule in ("waiting", "none"):
+            self.assertEqual(groups(alerts.wait(rule), "queue", "kind"), [("default", "absent")])
+        wait_for(lambda: client.all_jobs(kind="mailer"), "the alert as a job")
+        self.assertEqual(alerts.program.stop(), 0)
+        alerts.start()  # it remembers what it has told
+        self.cluster.start_worker(kinds={"absent": "true"})
+        self.assertTrue(alerts.wait("waiting", 2)["over"] and alerts.wait("none", 2)["over"])
+        wait_for(lambda: len(client.all_jobs(kind="mailer")) == 2, "its end as a job")
+        self.assertEqual([len(alerts.messages(rule)) for rule in ("none", "long")], [2, 0])
+
+    def test_two_brokers_that_stop_or_whose_clock_jumps(self) -> None:
+        other = Cluster()
+        self.addCleanup(lambda: (self.assertFalse(other.close()), other.remove()))
+        clock = wall_clock.Clock(other.folder / "clock", time.time())
+        other.environment.update(clock.environment())
+        other.start_broker(shard=1)
+        self.cluster.start_broker().kill()
+        alerts = Alerts(self.cluster, down={"on": "broker.down", **AT_ONCE},
+                        sick={"on": "broker.unhealthy", **AT_ONCE}, parked={"on": "job.parked"})
+        alerts.start(f"--broker={other.endpoints['frontend']}", "--timeout=1s")
+        self.assertEqual(groups(alerts.wait("down"), "name"),
+                         [(self.cluster.endpoints["frontend"],)])
+        clock.set(time.time() - 3600)
+        park(other, kind="there")
+        self.assertEqual(groups(alerts.wait("parked"), "kind"), [("there",)])
+        self.assertEqual(groups(alerts.wait("sick"), "code"), [("clock_jumped",)])
+        self.cluster.start_broker()
+        park(self.cluster, kind="here")
+        other.restart_broker(shard=1)
+        self.assertEqual(groups(alerts.wait("parked", 2), "kind"), [("here",)])
+        for rule in ("down", "sick"):
+            wait_for(lambda rule=rule: alerts.messages(rule)[-1]["over"], f"the end of {rule}")
+
+
+class Killed(Kills, Case):
+    def test_no_alert_is_lost(self) -> None:
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"})
+        alerts.start()
+        for _ in range(KILLS):
+            park(self.cluster, -(-1000 // KILLS))
+            moment = time.monotonic() + self.chance.uniform(0, 0.3)
+            victim = self.chance.choice(["alerts", "broker", "receiver"])
+            if victim == "receiver":
+                alerts.receiver.kill()
+            wait_for(lambda moment=moment: time.monotonic() > moment, "the moment of the kill")
+            if victim == "alerts":
+                alerts.program.kill()
+            {"alerts": alerts.start, "broker": self.kill_broker,
+             "receiver": alerts.start_receiver}[victim]()
+        times = sorted(job["finished_at"] for job in self.client.all_jobs(state="parked"))
+        self.assertGreaterEqual(len(times), 1000)
+
+        def untold() -> set[int]:
+            """A message is about `count` jobs in a row, from its timestamp on."""
+            left = set(range(len(times)))
+            for message in alerts.messages("parked"):
+                first = times.index(message["timestamp"])
+                left -= set(range(first, first + message["count"]))
+            return left
+        wait_for(lambda: not untold(), lambda: f"told: {untold()}", timeout=120)
+        told = alerts.messages("parked")
+        print(f"{len(told)} messages count {sum(one['count'] for one in told)} jobs", flush=True)
+
+
+if __name__ == "__main__":
+    main()

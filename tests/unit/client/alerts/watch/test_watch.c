@@ -1,0 +1,247 @@
+/* No storm, no silence: a watch among random events, outages, failed deliveries and crashes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "client/alerts/watch/saved.h"
+#include "proto/base/rng.h"
+
+#define SEEDS    40
+#define STEPS    1500
+#define CALM     600 /* further steps without faults or news */
+#define BROKERS  2
+#define THINGS   3 /* that a condition can hold for, at each broker */
+#define EVERY_MS 20000
+#define FOR_MS   3000
+#define START_MS 1000000000
+
+static const char *const endpoints[BROKERS] = {"tcp://a:1", "tcp://b:1"};
+
+struct world {
+    struct rng rng;
+    struct rule rule;
+    struct watch watch;
+    struct buf saved;
+    uint64_t now_ms;
+    bool calm, faults;
+    const struct message *sending;
+    uint64_t delivered_ms[2], failed_ms; /* the last ones */
+    struct {
+        size_t broker;
+        uint64_t at_ms;
+        unsigned told;
+    } events[STEPS];
+    size_t event_count;
+    struct thing {
+        bool holds, believed; /* by the receiver */
+        uint64_t seen_ms;     /* since when looks have seen it hold; 0: the last one did not */
+        bool lasted, owed;    /* long enough, ever; and the receiver has not heard of it since */
+    } things[BROKERS * THINGS];
+};
+
+static bool chance(struct world *x, uint64_t one_in)
+{
+    return rng_below(&x->rng, one_in) == 0;
+}
+
+static bool fault(struct world *x, uint64_t one_in)
+{
+    return x->faults && !x->calm && chance(x, one_in);
+}
+
+static void save(struct world *x)
+{
+    buf_reset(&x->saved);
+    saved_write(&x->saved, &x->watch, 1, endpoints);
+    x->watch.unsaved = false;
+}
+
+static void start(struct world *x)
+{
+    watch_fini(&x->watch);
+    assert_int_equal(watch_init(&x->watch, &x->rule, BROKERS, x->now_ms), 0);
+    assert_true(!x->saved.len || saved_read(buf_slice(&x->saved), &x->watch, endpoints, x->now_ms));
+    save(x);
+    x->sending = NULL;
+    x->failed_ms = 0;
+    for (size_t i = 0; i < sizeof x->things / sizeof x->things[0]; i++)
+        x->things[i].seen_ms = 0;
+}
+
+/* The name of a group is the index of its event or thing. */
+static struct message_group named(char name[16], size_t index)
+{
+    (void)snprintf(name, 16, "%zu", index);
+    return (struct message_group){.count = 1, .name = slice_str(name), .job = index + 1};
+}
+
+static void look_at_things(struct world *x, size_t broker)
+{
+    char name[16];
+    for (size_t i = broker * THINGS; i < (broker + 1) * THINGS; i++) {
+        struct thing *t = &x->things[i];
+        const struct message_group g = named(name, i);
+        if (t->holds)
+            assert_non_null(watch_holds(&x->watch, broker, &g, x->now_ms));
+        t->seen_ms = !t->holds ? 0 : t->seen_ms ? t->seen_ms : x->now_ms;
+        bool lasts = t->holds && x->now_ms >= t->seen_ms + FOR_MS;
+        t->lasted = t->lasted || lasts;
+        t->owed = t->owed || (lasts && !t->believed && !x->watch.message.over);
+    }
+}
+
+static void look(struct world *x, size_t broker)
+{
+    char name[16];
+    /* With faults, the counter may miss events. */
+    watch_clock(&x->watch, broker, x->now_ms, x->faults ? x->event_count / 4 : x->event_count);
+    if (!watch_look(&x->watch, broker, x->now_ms))
+        return;
+    if (triggers[x->rule.on].condition)
+        look_at_things(x, broker);
+    for (size_t i = 0; i < x->event_count; i++) {
+        if (x->events[i].broker != broker || !watch_covers(&x->watch, broker, x->events[i].at_ms))
+            continue;
+        if (fault(x, 40))
+            return;
+        const struct message_group g = named(name, i);
+        watch_event(&x->watch, broker, &g, x->events[i].at_ms);
+    }
+    watch_looked(&x->watch, broker, x->now_ms);
+}
+
+static void receive(struct world *x, const struct message *m)
+{
+    assert_int_equal(m->count, m->group_count);
+    for (size_t i = 0; i < m->group_count; i++) {
+        size_t index = strtoul((const char *)m->groups[i].name.data, NULL, 10);
+        if (!triggers[x->rule.on].condition) {
+            x->events[index].told++;
+            continue;
+        }
+        struct thing *t = &x->things[index];
+        assert_true(t->lasted && (x->faults || t->believed == m->over));
+        t->believed = !m->over;
+        t->owed = t->owed && m->over;
+    }
+}
+
+static void finish_delivery(struct world *x)
+{
+    bool arrives = !fault(x, 4), over = x->sending->over;
+    if (arrives)
+        receive(x, x->sending);
+    if (fault(x, 10)) {
+        start(x);
+        return;
+    }
+    bool success = arrives && !fault(x, 10);
+    if (success) {
+        assert_true(x->now_ms >= x->delivered_ms[over] + EVERY_MS);
+        x->delivered_ms[over] = x->now_ms;
+    }
+    x->failed_ms = success ? 0 : x->now_ms;
+    x->sending = NULL;
+    watch_delivered(&x->watch, success, x->now_ms);
+}
+
+static void step(struct world *x)
+{
+    x->now_ms += 1 + rng_below(&x->rng, 1000);
+    if (fault(x, 100))
+        start(x);
+    bool news = x->event_count && x->events[x->event_count - 1].told == 0;
+    bool at_once = !x->faults && news && !x->sending && x->now_ms >= x->delivered_ms[0] + EVERY_MS;
+    for (size_t broker = 0; broker < BROKERS; broker++)
+        if (!fault(x, 5))
+            look(x, broker);
+    const struct message *m = watch_message(&x->watch, x->now_ms);
+    assert_true(m || !at_once);
+    assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
+    x->sending = m ? m : x->sending;
+    if (x->watch.unsaved)
+        save(x);
+    if (x->sending && chance(x, 2))
+        finish_delivery(x);
+    if (x->watch.unsaved)
+        save(x);
+    if (x->calm || !chance(x, 8))
+        return;
+    if (triggers[x->rule.on].condition) {
+        x->things[rng_below(&x->rng, sizeof x->things / sizeof x->things[0])].holds ^= true;
+    } else { /* in the millisecond that was just looked at */
+        x->events[x->event_count].broker = rng_below(&x->rng, BROKERS);
+        x->events[x->event_count++].at_ms = x->now_ms;
+    }
+}
+
+static void simulate(enum trigger on, uint64_t seed)
+{
+    static struct world x;
+    static char name[] = "rule";
+    x = (struct world){.rng = {seed},
+                       .rule = {.name = name, .on = on, .every_ms = EVERY_MS, .for_ms = FOR_MS},
+                       .now_ms = START_MS,
+                       .faults = seed % 4 != 0};
+    buf_init(&x.saved, SAVED_MAX);
+    start(&x);
+    for (int i = 0; i < STEPS + CALM; i++) {
+        x.calm = i >= STEPS;
+        step(&x);
+    }
+    for (size_t i = 0; i < x.event_count; i++)
+        if (x.faults ? x.events[i].told == 0 : x.events[i].told != 1)
+            fail_msg("seed %d: event %zu was told %u times", (int)seed, i, x.events[i].told);
+    for (size_t i = 0; i < sizeof x.things / sizeof x.things[0]; i++)
+        if (x.things[i].believed != x.things[i].holds || x.things[i].owed)
+            fail_msg("seed %d: the receiver is wrong about thing %zu", (int)seed, i);
+    watch_fini(&x.watch);
+    buf_fini(&x.saved);
+}
+
+static void every_event_is_told(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < SEEDS; seed++)
+        simulate(ON_JOB_PARKED, seed);
+}
+
+static void the_receiver_learns_what_holds(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < SEEDS; seed++)
+        simulate(ON_QUEUE_NO_WORKER, seed);
+}
+
+static void a_digest_is_bounded_and_knows_its_events(void **state)
+{
+    (void)state;
+    static struct digest forward, backward;
+    char name[16];
+    for (size_t i = 0; i < 1000; i++) {
+        struct message_group g = named(name, i);
+        digest_add(&forward, &g, 1, START_MS + i);
+        g = named(name, 999 - i);
+        digest_add(&backward, &g, 1, START_MS + 999 - i);
+    }
+    assert_int_equal(forward.count, 1000);
+    assert_int_equal(forward.group_count, DIGEST_GROUPS);
+    assert_int_equal(backward.first_ms, START_MS);
+    assert_int_equal(forward.identity, backward.identity);
+    digest_add(&forward, &forward.groups[0], 1, START_MS + 1); /* the same job, parked again */
+    assert_int_not_equal(forward.identity, backward.identity);
+    digest_clear(&forward);
+    digest_clear(&backward);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_event_is_told),
+        cmocka_unit_test(the_receiver_learns_what_holds),
+        cmocka_unit_test(a_digest_is_bounded_and_knows_its_events),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
