@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 #include <zlib.h>
@@ -11,13 +12,24 @@
 #include "proto/base/text/encoding_detect.h"
 
 #define READ_BYTES  ((size_t)131072)
-#define UTF8_GROWTH 4  /* bytes of UTF-8 for a byte of any encoding */
-#define SHOWN_BYTES 80 /* of a line in a message */
+#define GZIP_WINDOW (16 + MAX_WBITS) /* how zlib is told the format */
+#define UTF8_GROWTH 4                /* bytes of UTF-8 for a byte of any encoding */
+#define SHOWN_BYTES 80               /* of a line in a message */
 
 #define BYTES(text)                                                                                \
     {                                                                                              \
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
+
+/* gzread() would do, if it did not silently drop what follows the gzip data. */
+struct unpacker {
+    int fd;
+    bool gzip;
+    bool inside; /* of a gzip member, of which there may be several */
+    bool eof;
+    z_stream z;
+    uint8_t bytes[READ_BYTES];
+};
 
 /* Longer ones first. */
 static const struct {
@@ -54,6 +66,52 @@ static void drop(struct buf *b, size_t bytes)
     b->len -= bytes;
 }
 
+/* Reads until there are enough bytes to recognize gzip, or the file ends. */
+static int fill(struct decoder *d)
+{
+    struct unpacker *u = d->file;
+    while (u->z.avail_in < 2 && !u->eof) {
+        u->z.next_in = memmove(u->bytes, u->z.next_in, u->z.avail_in);
+        ssize_t got = read(u->fd, u->bytes + u->z.avail_in, sizeof u->bytes - u->z.avail_in);
+        if (got < 0 && errno != EINTR)
+            return decoder_fail(d, MUSTER_EIO, "%s", strerror(errno));
+        u->z.avail_in += got > 0 ? (uInt)got : 0;
+        u->eof = got == 0;
+    }
+    return 0;
+}
+
+static bool at_gzip(const z_stream *z)
+{
+    return z->avail_in >= 2 && z->next_in[0] == 0x1f && z->next_in[1] == 0x8b;
+}
+
+/* Takes some of what fill() has read. Tapes and some tools pad gzip data with zeros. */
+static int unpack(struct decoder *d)
+{
+    struct unpacker *u = d->file;
+    z_stream *z = &u->z;
+    uInt taken = 0;
+    if (!u->gzip) {
+        taken = z->avail_in < z->avail_out ? z->avail_in : z->avail_out;
+        z->next_out = mempcpy(z->next_out, z->next_in, taken);
+        z->avail_out -= taken;
+    } else if (u->inside || at_gzip(z)) {
+        int code = inflate(z, Z_NO_FLUSH);
+        u->inside = code != Z_STREAM_END;
+        if ((u->inside ? code : inflateReset(z)) != Z_OK)
+            return decoder_fail(d, MUSTER_EIO, "its gzip data is cut or damaged");
+    } else if (*z->next_in == 0) {
+        taken = 1;
+    } else {
+        return decoder_fail(d, MUSTER_EIO,
+                            "other data follows its gzip data; remove that, or compress it, too");
+    }
+    z->next_in += taken;
+    z->avail_in -= taken;
+    return 0;
+}
+
 /* The steps grow with a long row, since that is scanned again after each. */
 static int read_into(struct decoder *d, struct buf *out)
 {
@@ -61,14 +119,18 @@ static int read_into(struct decoder *d, struct buf *out)
     uint8_t *to = buf_reserve(out, wanted);
     if (!to)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
-    int code, got = gzread(d->file, to, (unsigned)wanted);
-    (void)gzerror(d->file, &code);
-    if (got < 0 || code != Z_OK)
-        return decoder_fail(d, MUSTER_EIO, "%s",
-                            code == Z_ERRNO ? strerror(errno) : "its gzip data is cut or damaged");
-    out->len += (size_t)got;
-    d->end = (size_t)got < wanted;
-    return 0;
+    struct unpacker *u = d->file;
+    u->z.next_out = to;
+    u->z.avail_out = (uInt)wanted;
+    int error = 0;
+    while (!error && u->z.avail_out && !d->end) {
+        error = fill(d);
+        d->end = !u->z.avail_in && !u->inside;
+        if (!error && !d->end)
+            error = unpack(d);
+    }
+    out->len += wanted - u->z.avail_out;
+    return error;
 }
 
 /* Converts what is complete, and puts the newline behind the text. */
@@ -129,12 +191,16 @@ static int read_mark(struct decoder *d, const char **encoding)
 
 int decoder_open(struct decoder *d, int fd, const char *encoding)
 {
-    *d = (struct decoder){.file = gzdopen(dup(fd), "rb")};
+    *d = (struct decoder){.file = calloc(1, sizeof *d->file)};
     buf_init(&d->raw, INT32_MAX);
     buf_init(&d->text, INT32_MAX);
-    if (!d->file)
-        return decoder_fail(d, MUSTER_EIO, "%s", strerror(errno));
-    int error = read_into(d, &d->raw);
+    if (!d->file || inflateInit2(&d->file->z, GZIP_WINDOW) != Z_OK)
+        return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
+    d->file->fd = fd;
+    d->file->z.next_in = d->file->bytes;
+    int error = fill(d);
+    d->file->gzip = at_gzip(&d->file->z);
+    error = error ? error : read_into(d, &d->raw);
     error = error ? error : read_mark(d, &encoding);
     if (error)
         return error;
@@ -154,7 +220,8 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
 void decoder_close(struct decoder *d)
 {
     if (d->file)
-        (void)gzclose(d->file);
+        (void)inflateEnd(&d->file->z);
+    free(d->file);
     if (d->encoding)
         (void)iconv_close(d->converter);
     buf_fini(&d->raw);

@@ -10,7 +10,7 @@
 #define DECODER_WHY_BYTES 600
 
 struct decoder {
-    struct gzFile_s *file;
+    struct unpacker *file;
     const char *encoding; /* NULL: UTF-8, which is not checked here */
     iconv_t converter;    /* with an encoding */
     size_t unit;          /* bytes of its shortest character */

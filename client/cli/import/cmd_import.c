@@ -153,6 +153,8 @@ static int import(struct import *im, int fd, const char *path)
         int collected = status == EXIT_DONE || status == EXIT_JOBS ? import_reject_results(im) : 0;
         status = status ? status : collected;
     }
+    if (!im->rejected && (status == EXIT_DONE || status == EXIT_JOBS))
+        import_rejected_none(im);
     tell_sum(im);
     return status;
 }

@@ -52,6 +52,8 @@ int import_print(struct import *im);
 int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text);
 /* Adds those that the handlers' results name. */
 int import_reject_results(struct import *im);
+/* Deletes the file that an earlier run has left. */
+void import_rejected_none(struct import *im);
 /* Closes that file. */
 int import_rejected_end(struct import *im);
 

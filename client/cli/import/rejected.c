@@ -1,10 +1,14 @@
 /* rejected.c: the file of rejected rows: CSV with the columns line, error and row. */
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "client/cli/import/import.h"
 #include "client/cli/jobs/batch_wait.h"
 #include "client/lib/reply_fields.h"
+
+#define HEADER "\xef\xbb\xbfline%cerror%crow\n"
 
 static int refuse_file(struct import *im)
 {
@@ -37,7 +41,7 @@ int import_reject(struct import *im, uint64_t line, struct slice reason, struct 
         im->rejected_file = fopen(im->rejected_path, "we");
         if (!im->rejected_file)
             return refuse_file(im);
-        fprintf(im->rejected_file, "\xef\xbb\xbfline%cerror%crow\n", delimiter, delimiter);
+        fprintf(im->rejected_file, HEADER, delimiter, delimiter);
     }
     if (line)
         fprintf(im->rejected_file, "%" PRIu64, line);
@@ -48,6 +52,23 @@ int import_reject(struct import *im, uint64_t line, struct slice reason, struct 
         return refuse_file(im);
     im->rejected++;
     return 0;
+}
+
+/* --rejected may also name a device, or by mistake a file that is not ours. */
+void import_rejected_none(struct import *im)
+{
+    struct stat file;
+    char delimiter;
+    int length = 0;
+    bool regular = !lstat(im->rejected_path, &file) && S_ISREG(file.st_mode);
+    FILE *old = regular ? fopen(im->rejected_path, "re") : NULL;
+    if (!old)
+        return;
+    (void)!fscanf(old, HEADER "%n", &delimiter, &delimiter, &length);
+    (void)fclose(old);
+    if (length && unlink(im->rejected_path))
+        cli_remark(im->cli, "cannot delete %s, which is from an earlier run: %s", im->rejected_path,
+                   strerror(errno));
 }
 
 int import_rejected_end(struct import *im)

@@ -36,6 +36,33 @@ class Import(Case):
         with open(self.cluster.folder / name, encoding="utf-8-sig", newline="") as file:
             return list(csv.reader(file, delimiter=delimiter))[1:]
 
+    def test_what_follows_gzip_data(self) -> None:
+        first, second = gzip.compress(table(2).encode()), gzip.compress(b"2,third\n")
+        far = first + bytes((128 << 10) - 1 - len(first))  # a read ends within the next magic
+        for content in (first + second, first + second + bytes(512), far + second):
+            words = (*IMPORT, self.write(content), "--dry-run")
+            self.assertIn("3 rows in 1 job", self.muster(*words).err)
+        for content in (first + b"2,third\n", first + b"\x1f", far + bytes(9) + b"x"):
+            self.assertIn("other data follows its gzip data",
+                          self.muster(*IMPORT, self.write(content), status=2).err)
+        self.assertIn("cut or damaged",
+                      self.muster(*IMPORT, self.write(first + second[:-1]), status=2).err)
+        self.assertEqual(self.jobs(), [])
+
+    def test_a_clean_run_leaves_no_rejected_rows(self) -> None:
+        words = (*IMPORT, "a.csv", "--max-rejected=1")
+        file = self.cluster.folder / "a.csv.rejected.csv"
+        self.write(table(3) + "short\n")
+        self.muster(*words)
+        self.write(table(3) + '"never closed\n')
+        self.muster(*words, status=2)
+        self.assertEqual(len(self.rejected(file.name)), 1)
+        self.write(table(4))
+        self.muster(*words)
+        self.assertFalse(file.exists())
+        self.muster(*words, "--rejected", self.write("notes", "other.txt"))
+        self.assertEqual((self.cluster.folder / "other.txt").read_text(), "notes")
+
     def test_slices_and_repeats(self) -> None:
         name = self.write(gzip.compress(table(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
         words = (*IMPORT, name, "--priority=2", "--then=report")
