@@ -205,9 +205,12 @@ uint64_t room_needed(struct store *s, struct batch *const *batches, size_t count
     return need_of(s, batches, count).bytes;
 }
 
-/* The maximum size of ended jobs' args that history may keep. */
-static uint64_t args_at_most(const struct store *s, const struct need *n)
+/* The maximum size of ended jobs' args that history may keep. Copying them takes time, which
+ * is wasted if they are gone before anybody can look. */
+static uint64_t args_at_most(const struct store *s, const struct need *n, uint64_t now_ms)
 {
+    if (s->options.speed_before_args && history_turns_over(&s->history, now_ms))
+        return 0;
     uint64_t most = n->ends * s->options.retain_args;
     return most < s->options.retain_bytes ? most : s->options.retain_bytes;
 }
@@ -222,7 +225,7 @@ static bool has_room(struct store *s, uint64_t need, struct room *ret)
 int room_check(struct store *s, struct batch *const *batches, size_t count, struct room *ret)
 {
     struct need n = need_of(s, batches, count);
-    s->args_room = args_at_most(s, &n);
+    s->args_room = count ? args_at_most(s, &n, batches[count - 1]->wall_ms) : 0;
     bool fits = has_room(s, n.bytes + 2 * s->args_room, ret);
     if (!fits && s->args_room) {
         s->args_room = 0;

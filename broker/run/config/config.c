@@ -36,6 +36,8 @@ int config_take(void *config, const struct setting *row, const char *value, char
 {
     if (row->kind == SETTING_ENDPOINT && endpoint_to_bind(value, why, why_size))
         return MUSTER_EINVAL;
+    if (row->offset == offsetof(struct config, retain_args))
+        ((struct config *)config)->retain_args_given = true;
     return setting_set(config, row, value, why, why_size);
 }
 

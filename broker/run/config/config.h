@@ -3,6 +3,7 @@
 #ifndef BROKER_RUN_CONFIG_CONFIG_H
 #define BROKER_RUN_CONFIG_CONFIG_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "broker/run/log.h"
@@ -17,6 +18,7 @@ struct config {
 #define SETTING(field, key, kind, def, least, most, said, about) config_##kind field;
 #include "broker/run/config/config.def"
     const char *restore; /* not a setting: the source given with --restore; borrowed from argv */
+    bool retain_args_given;
 };
 
 /* Whether --restore names a database, and not a directory. */

@@ -11,7 +11,8 @@ struct store_options {
     uint64_t retain_age_ms; /* history */
     uint64_t retain_jobs;
     uint64_t retain_bytes;
-    uint64_t retain_args; /* per job; larger args are deleted when it ends */
+    uint64_t retain_args;   /* per job; larger args are deleted when it ends */
+    bool speed_before_args; /* keep none while history_turns_over() */
     uint64_t parked_age_ms;
     uint64_t parked_bytes; /* 0: a quarter of the filesystem */
     uint64_t disk_reserve; /* bytes kept free for completions */
@@ -21,7 +22,7 @@ struct store_options {
 };
 
 #define STORE_OPTIONS_DEFAULT                                                                      \
-    ((struct store_options){.retain_age_ms = 3600000,                                              \
+    ((struct store_options){.retain_age_ms = 7ull * 86400000,                                      \
                             .retain_jobs = 100000,                                                 \
                             .retain_bytes = 256u << 20,                                            \
                             .parked_age_ms = 180ull * 86400000,                                    \

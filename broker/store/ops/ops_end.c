@@ -71,7 +71,7 @@ static int end_plain(struct store *s, struct ending *x)
     uint8_t kind = row_kind(value);
     if (kind == ROW_REF)
         return MUSTER_ENOTFOUND;
-    if (kind != ROW_JOB || r->flags & JOB_NOTIFY || s->options.retain_args) {
+    if (kind != ROW_JOB || r->flags & JOB_NOTIFY || s->args_room) {
         struct record job;
         bool ref;
         error = ready_decode(s, key, value, &job, &ref);

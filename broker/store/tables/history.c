@@ -15,6 +15,7 @@
  * to find in a fragmented file. */
 #define ROW_TARGET  1900
 #define BUF_MAX     (256u << 20)
+#define TURNOVER_MS 60000
 #define TRIM_ROWS   64  /* deleted in one commit, besides as many as it writes */
 #define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
 #define PLAIN_USUAL 64
@@ -329,11 +330,19 @@ int history_trim(struct store *s)
         int error = row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new));
         if (error)
             return error;
+        if (s->now_ms - info->newest_ms < TURNOVER_MS)
+            h->turned_ms = s->now_ms;
         h->jobs_new -= info->jobs;
         h->bytes_new -= info->bytes;
         h->first_new++;
     }
     return 0;
+}
+
+/* It is over a second after the burst, or when the clock goes back. */
+bool history_turns_over(const struct history *h, uint64_t now_ms)
+{
+    return h->turned_ms && now_ms - h->turned_ms < 1000;
 }
 
 static void forget_packed(struct history *h)

@@ -54,6 +54,7 @@ struct history {
     struct history_row *infos;
     size_t info_cap;
     uint64_t jobs, bytes;
+    uint64_t turned_ms; /* when a row that was less than a minute old was last trimmed */
     struct history_index index;
 
     /* for the current transaction */
@@ -98,6 +99,8 @@ int history_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Deletes the oldest rows that exceed the limits of age, count or size, but only a limited number
  * more per call than this transaction has added. */
 int history_trim(struct store *s) MUSTER_MUSTCHECK;
+/* Whether jobs finish so fast that they are kept for less than a minute. */
+bool history_turns_over(const struct history *h, uint64_t now_ms);
 /* Call after the transaction. */
 void history_committed(struct store *s);
 void history_aborted(struct store *s);

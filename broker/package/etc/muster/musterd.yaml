@@ -39,11 +39,12 @@
 #max-payload: 256KiB
 
 # How long and how many finished jobs are kept. The oldest are deleted when any limit is reached.
-#retain-age: 1h
+#retain-age: 7d
 #retain-jobs: 100000
 #retain-bytes: 256MiB
-# Keep the args of finished jobs up to this size; 0: none.
-#retain-args: 0
+# Keep the args of finished jobs up to this size; 0: none. Unless this is set, they are left out
+# while jobs finish so fast that they are kept for less than a minute.
+#retain-args: 4KiB
 # The same limits for parked jobs. Default of parked-bytes: a quarter of the filesystem.
 #parked-age: 180d
 #parked-bytes: 4GiB

@@ -64,7 +64,9 @@ static void defaults_are_those_of_the_table(void **state)
     assert_int_equal(config.lease, 10000);
     assert_int_equal(config.restart_grace, 30000);
     assert_int_equal(config.max_payload, 262144);
-    assert_int_equal(config.retain_age, 3600000);
+    assert_int_equal(config.retain_age, 7ull * 86400000);
+    assert_int_equal(config.retain_args, 4096);
+    assert_false(config.retain_args_given);
     assert_int_equal(config.retain_jobs, 100000);
     assert_int_equal(config.retain_bytes, 256u << 20);
     assert_int_equal(config.parked_age, 180ull * 86400000);
@@ -85,6 +87,9 @@ static void values_are_read_by_their_kind(void **state)
     assert_int_equal(config.max_payload, 1u << 20);
     assert_int_equal(set("retain-jobs", "0"), 0);
     assert_int_equal(config.retain_jobs, 0);
+    assert_false(config.retain_args_given);
+    assert_int_equal(set("retain-args", "4KiB"), 0);
+    assert_true(config.retain_args_given);
     assert_int_equal(set("log-format", "json"), 0);
     assert_int_equal(config.log_format, LOG_AS_JSON);
     assert_int_equal(set("log-level", "debug"), 0);

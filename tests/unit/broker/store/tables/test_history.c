@@ -195,6 +195,40 @@ static void trimming_keeps_up_with_many_rows(void **state)
     fx_verify(fx);
 }
 
+/* Whether a job that finishes after this time keeps its args. */
+static bool keeps_args(struct fixture *fx, uint64_t after_ms)
+{
+    fx->wall_ms += after_ms;
+    struct op show = fx_jobs(fx, finish(fx, 1));
+    assert_int_equal(show.jobs.views[0].error, 0);
+    bool kept = show.jobs.views[0].args.len > 0;
+    blob_unref(show.memory);
+    return kept;
+}
+
+static void args_are_left_out_only_at_speed(void **state)
+{
+    struct fixture *fx = *state;
+    fx->options.retain_jobs = 300;
+    fx->options.retain_args = 100;
+    fx_lane(fx, 1, "default", "mail");
+    fx_commit(fx);
+    for (int speed = 0; speed < 2; speed++) {
+        fx->options.speed_before_args = speed;
+        fx_reopen(fx);
+        for (int i = 0; i < 4; i++) { /* full, but slowly */
+            fx->wall_ms += 60000;
+            finish(fx, 200);
+            assert_true(keeps_args(fx, 0));
+        }
+        fx->wall_ms += 59999;
+        finish(fx, 200);
+        assert_int_equal(keeps_args(fx, 999), !speed);
+        assert_true(keeps_args(fx, 1));
+    }
+    fx_verify(fx);
+}
+
 static void trimmed_by_age_and_bytes(void **state)
 {
     struct fixture *fx = *state;
@@ -323,6 +357,7 @@ int main(void)
         BOTH(trimmed_by_count),
         BOTH(trimming_keeps_up_with_many_rows),
         BOTH(trimmed_by_age_and_bytes),
+        BOTH(args_are_left_out_only_at_speed),
         BOTH(a_log_comes_after_the_end),
         BOTH(an_aborted_commit_leaves_history_as_it_was),
         BOTH(an_aborted_trim_leaves_no_row_behind),
