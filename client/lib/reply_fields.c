@@ -163,3 +163,10 @@ enum job_state field_job_state(struct slice entry)
     enum job_state state;
     return job_state_parse(field_text(entry, "state"), &state) ? JOB_STATE_COUNT : state;
 }
+
+bool field_job_lacks_args(struct slice job)
+{
+    enum job_state state = field_job_state(job);
+    return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
+           field_token(job, "args").kind == WIRE_NIL;
+}

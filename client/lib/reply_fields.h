@@ -42,6 +42,8 @@ bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_e
 bool field_job_gone(struct slice entry, const muster_reply_t *reply);
 /* The state; JOB_STATE_COUNT if this program does not know it. */
 enum job_state field_job_state(struct slice entry);
+/* Whether the broker may have dropped the job's args when it ended. */
+bool field_job_lacks_args(struct slice job);
 
 /* A key, and where to store its value. An array or a map is stored whole, as `bytes`. */
 struct field {

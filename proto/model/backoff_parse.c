@@ -59,6 +59,9 @@ int backoff_read(const char *text, struct backoff *ret, char why[BACKOFF_WHY_SIZ
 {
     struct backoff b = BACKOFF_DEFAULT;
     const char *rest = text;
+    if (*text == '{')
+        return refuse(why, "write it as text, not as an object: \"fixed:30s\", or with the first "
+                           "and the longest delay, \"exponential:2s:1h\"");
     int error = take_kind(cut(&rest), &b.kind, why);
     struct part base = cut(&rest);
     bool capped = base.text[base.len] == ':';

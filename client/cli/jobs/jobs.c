@@ -174,6 +174,9 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     table_print_field(cli, TABLE_FIELD_WIDTH, "", json_object_get(error, "message"));
     print_set_by(cli, json_object_get(job, "set_by"));
     print_value(cli, entry, "args");
+    if (field_job_lacks_args(entry))
+        printf("%s%-*s%s not kept (see the broker's retain-args)\n", cli_colour(cli, "dim"),
+               TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
     print_value(cli, entry, "checkpoint");
     print_value(cli, entry, "result");
     print_attempts(cli, json_object_get(job, "attempts"));
@@ -193,7 +196,7 @@ void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigne
 const char *jobs_error_text(int error)
 {
     if (error == MUSTER_EGONE) /* the broker does not know which */
-        return "it has finished and is no longer kept, or was never submitted";
+        return "it was deleted, finished too long ago to be kept, or was never submitted";
     return error == MUSTER_ENOTFOUND ? "there is no such job" : err_text(error);
 }
 

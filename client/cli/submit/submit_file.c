@@ -212,9 +212,8 @@ static int take_line(struct bulk *b, struct slice text)
     struct new_job *job = &b->line.job;
     if (!error && job->args.len > b->broker.max_payload) {
         error = MUSTER_ETOOBIG;
-        (void)snprintf(why, sizeof why,
-                       "args: %zu bytes are over the broker's limit of %u (max-payload)",
-                       job->args.len, b->broker.max_payload);
+        (void)snprintf(why, sizeof why, "args: " ARGS_TOO_BIG, job->args.len,
+                       b->broker.max_payload);
     }
     if (error) {
         skip_job(b, number, error, why);

@@ -9,6 +9,7 @@
 #include "client/cli/submit/args_input.h"
 #include "client/cli/submit/duplicate_key.h"
 #include "client/cli/submit/submit.h"
+#include "client/input/ndjson.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/limits.h"
@@ -129,9 +130,8 @@ static int check_size(const struct cli *cli, size_t bytes, bool least)
     if (error)
         return cli_reply_error(cli, error, NULL, "");
     if (bytes > broker.max_payload)
-        return cli_error(cli, MUSTER_ETOOBIG,
-                         "args: %s%zu bytes are over the broker's limit of %u (max-payload)",
-                         least ? "at least " : "", bytes, broker.max_payload);
+        return cli_error(cli, MUSTER_ETOOBIG, "args: %s" ARGS_TOO_BIG, least ? "at least " : "",
+                         bytes, broker.max_payload);
     return 0;
 }
 

@@ -256,7 +256,7 @@ static int take_job(struct bulk *b, struct slice text)
         line->job.temporary_key = b->temporary_keys;
         line->job.on_ack = on_ack;
         line->job.user = e;
-        error = submit_send(b->web, &line->job);
+        error = submit_send(b->web, &line->job, why, sizeof why);
         b->open += !error;
     }
     if (!error && b->watch_tokens)

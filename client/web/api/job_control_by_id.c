@@ -277,14 +277,6 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
         out->error = out->error ? out->error : MUSTER_EPROTO;
 }
 
-/* Whether the broker may have dropped the job's args when it ended. */
-static bool lacks_args(struct slice job)
-{
-    enum job_state state = field_job_state(job);
-    return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
-           field_token(job, "args").kind == WIRE_NIL;
-}
-
 static void tell_lines(struct request *r, int error, muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
@@ -300,7 +292,7 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     while (field_list_next(&jobs, &job)) {
         if (!is_there(r, job, reply, &error))
             continue;
-        if (lacks_args(job))
+        if (field_job_lacks_args(job))
             lacking = field_text(job, "id");
         write_line(job, &map, &lines);
     }

@@ -41,12 +41,6 @@ static void add_location(struct request *r, uint64_t job)
 
 static void tell_refused(struct request *r, const struct muster_ack *ack)
 {
-    struct muster_broker_info broker;
-    if (ack->error == MUSTER_ETOOBIG && !muster_client_ready(r->web->client, 0, &broker)) {
-        problem(r, ack->error, "args may have %u bytes as msgpack (the broker's max-payload)",
-                broker.max_payload);
-        return;
-    }
     problem(r, ack->error, "%s", ack->text ? ack->text : "");
     if (ack->error == MUSTER_ECONFLICT && ack->id)
         add_location(r, ack->id);
@@ -114,14 +108,19 @@ static void late(struct pending *p, int error)
     submit_free(s);
 }
 
-int submit_send(struct web *w, struct new_job *job)
+int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size)
 {
+    struct muster_broker_info broker;
     struct muster_client_status status;
     int error = muster_client_status(w->client, &status);
     if (error)
         return error;
     job->nonblocking = true;
-    return status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
+    error = status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
+    if (error == MUSTER_ETOOBIG && !muster_client_ready(w->client, 0, &broker) &&
+        job->args.len > broker.max_payload)
+        (void)snprintf(why, why_size, "args: " ARGS_TOO_BIG, job->args.len, broker.max_payload);
+    return error;
 }
 
 int submit_trouble(const struct web *w)
@@ -204,7 +203,7 @@ static bool send_job(struct submit *s, struct new_job *job)
     job->user = s;
     s->batch = submit_batch_number(r, job);
     int error = batch_scope_check(&s->scope, r, job, why, sizeof why);
-    error = error ? error : submit_send(r->web, job);
+    error = error ? error : submit_send(r->web, job, why, sizeof why);
     if (error == MUSTER_EFULL) {
         submit_queue_wait(r->web, &s->queued);
         return false;

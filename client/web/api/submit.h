@@ -16,8 +16,9 @@ struct web;
     "the job may have been stored; with an idempotency key it is safe to repeat the request"
 
 /* Like client_submit(), but does not wait. Without an available broker, returns MUSTER_EFULL:
- * otherwise, the job might be stored long after its client was told that it failed. */
-int submit_send(struct web *w, struct new_job *job) MUSTER_MUSTCHECK;
+ * otherwise, the job might be stored long after its client was told that it failed. Args that are
+ * too large are explained in `why`. */
+int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Returns why jobs are not acknowledged in time. */
 int submit_trouble(const struct web *w);
 /* Reads the header Idempotency-Key; "" if there is none. It should be a quoted string

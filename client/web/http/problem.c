@@ -53,6 +53,8 @@ const char *problem_text(int error)
 {
     if (error == MUSTER_ESHUTDOWN)
         return "this server is stopping";
+    if (error == MUSTER_EGONE) /* the broker does not know which */
+        return "it was deleted, finished too long ago to be kept, or was never submitted";
     return error == MUSTER_EPROTO ? "the broker's answer cannot be read" : err_text(error);
 }
 

@@ -190,8 +190,7 @@ void pending_problem(struct request *r, int error, const muster_reply_t *reply, 
 void tell_no_job(struct request *r, int error)
 {
     if (error == MUSTER_EGONE)
-        problem(r, error, "job %s has finished and is no longer kept, or was never submitted",
-                r->name);
+        problem(r, error, "job %s: %s", r->name, problem_text(error));
     else if (error == MUSTER_ENOTFOUND)
         problem(r, error, "no such job: %s", r->name);
     else

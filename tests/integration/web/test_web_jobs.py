@@ -26,7 +26,8 @@ class Submit(WebCase):
             with self.subTest(body=body):
                 self.refused(self.ask("POST", "/v1/jobs", body), 400, "invalid", *words)
         large = json.dumps({"kind": "good", "args": "x" * 300_000})
-        self.refused(self.ask("POST", "/v1/jobs", large), 413, "too_big", "262144 bytes")
+        self.refused(self.ask("POST", "/v1/jobs", large), 413, "too_big",
+                     "bytes are over the broker's limit of 262144", "pass a reference")
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_idempotency_key(self):

@@ -143,8 +143,8 @@ static void test_bad_lines(void **state)
         {"{\"kind\":\"k\",\"max_attempts\":0}", "max_attempts: \"0\" is not a number from 1"},
         {"{\"kind\":\"k\",\"backoff\":\"soon\"}", "backoff: \"soon\" is not a kind of backoff"},
         {"{\"kind\":\"k\",\"backoff\":{\"type\":\"fixed\",\"delay\":1000}}",
-         "is not a kind of backoff; write exponential, linear or fixed, and a delay, as in "
-         "fixed:30s"},
+         "backoff: write it as text, not as an object: \"fixed:30s\", or with the first and the "
+         "longest delay, \"exponential:2s:1h\""},
         {"{\"kind\":\"k\",\"delay\":[5]}", "delay: \"[5]\" is not a duration"},
         {"{\"kind\":\"k\",\"priority\":1.5}", "priority: \"1.5\" is not a number from 0 to 9"},
         {"{\"kind\":\"k\",\"queue\":true}", "queue: not a string"},
