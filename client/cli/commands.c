@@ -76,6 +76,7 @@ static const struct synonym first_words[] = {
     {"replay", "retry"},
     {"requeue", "retry"},
     {"rerun", "retry"},
+    {"promote", "run-now"},
     {"events", "monitor"},
     {"follow", "monitor"},
     {"tail", "monitor"},

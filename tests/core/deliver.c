@@ -192,6 +192,12 @@ static struct event request(struct world *w, const struct message *m)
         e.parked.batch = batch_choose_filter(w);
         return e;
     }
+    if (m->type == EV_PARKED && !m->flag && m->hello % 3 == 2) {
+        run = PARKED_RUN_DELAYED;
+        for (uint32_t i = 0; i < m->count; i++)
+            if (model_job(&w->model, ids[i]))
+                model_job(&w->model, ids[i])->hurried = true;
+    }
     if (m->type == EV_PARKED)
         return event_parked(m->route, m->flag ? PARKED_DELETE : run, ids, m->count);
     if (m->type == EV_GET || m->type == EV_WAIT || m->type == EV_CANCEL) {

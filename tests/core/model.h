@@ -46,6 +46,7 @@ struct known_job {
     bool ordered, skip_parked, blocked;
     bool owns; /* ordered, and has had its turn: the others wait for its end */
     bool was_parked, may_have_started, expires;
+    bool hurried;    /* somebody has asked to run it now */
     bool owed;       /* a submit was merged into it since its last start */
     bool lease_over; /* of the granted run */
     uint32_t attempts;

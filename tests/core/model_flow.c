@@ -51,7 +51,7 @@ static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t 
     bool admitted = state == JOB_READY && j->state != JOB_READY;
     if (admitted && j->ordered)
         judge_order(m, j);
-    if (admitted && !m->clock_set && m->batch_wall_ms < j->not_before_ms)
+    if (admitted && !m->clock_set && !j->hurried && m->batch_wall_ms < j->not_before_ms)
         model_broken("job %s is ready %llu ms before its debounce is over", j->args,
                      ull(j->not_before_ms - m->batch_wall_ms));
     if (admitted) {

@@ -146,13 +146,8 @@ static uint64_t wait_of(const struct job *job, uint64_t clock_ms)
 
 static void ready_now(struct core *core, struct heap *heap, uint64_t clock_ms)
 {
-    for (uint32_t i = 0; i < DUE_SLICE && wait_of(top_of(heap), clock_ms) == 0; i++) {
-        struct job *job = top_of(heap);
-        if (is_overdue(core, &job->head, job->spec))
-            change_overdue(core, job);
-        else
-            change_due(core, job);
-    }
+    for (uint32_t i = 0; i < DUE_SLICE && wait_of(top_of(heap), clock_ms) == 0; i++)
+        change_due(core, top_of(heap));
 }
 
 void due_tick(struct core *core)

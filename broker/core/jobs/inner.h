@@ -121,6 +121,8 @@ void change_due(struct core *core, struct job *job);
 /* A person wants it to run: a parked job starts afresh, one that waits for its next attempt keeps
  * its failures, and neither expires any more. `from_start`: deletes its checkpoint. */
 void change_revive(struct core *core, struct job *job, bool from_start);
+/* Its time has come early: all else that holds a job back still does. */
+void change_end_delay(struct core *core, struct job *job);
 void change_run_now(struct core *core, struct job *job, bool from_start);
 /* It is waiting, and its time is up: it expires, or is parked because of its total_timeout. */
 void change_overdue(struct core *core, struct job *job);

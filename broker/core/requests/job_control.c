@@ -1,16 +1,20 @@
 /* job_control.c: what people can do to jobs: cancel, retry, run now, delete. */
 #include "broker/core/requests/inner.h"
 
-/* An order for failed jobs; others are not changed. */
-static void order_failed(struct core *core, struct job *job, enum parked_action action)
+/* An order for failed or delayed jobs; others are not changed. */
+static void order_waiting(struct core *core, struct job *job, enum parked_action action)
 {
-    bool retries = job->head.state == JOB_SCHEDULED && job_has_failed(&job->head);
+    bool delayed = job->head.state == JOB_SCHEDULED && !(job->head.flags & JOB_BLOCKED);
     bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
     if (job->changes > 0 && job->place == PLACE_NONE)
         ignore(core, WHY_CHANGING, job->head.id, 0);
+    else if (action == PARKED_RUN_DELAYED && delayed)
+        change_end_delay(core, job);
+    else if (action == PARKED_RUN_DELAYED)
+        ignore(core, WHY_NOT_DELAYED, job->head.id, 0);
     else if (action == PARKED_DELETE)
         change_delete(core, job);
-    else if (parked_runs_now(action) && retries)
+    else if (parked_runs_now(action) && delayed && job_has_failed(&job->head))
         change_run_now(core, job, from_start);
     else
         change_revive(core, job, from_start);
@@ -31,7 +35,7 @@ bool order_job(struct core *core, const struct request *r, const struct job_view
     if (r->type == EV_CANCEL)
         cancel_job(core, job);
     else
-        order_failed(core, job, r->action);
+        order_waiting(core, job, r->action);
     bool changed = job->changes != before;
     job_seen(core, job);
     return changed;

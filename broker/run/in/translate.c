@@ -179,6 +179,8 @@ int take_parked(struct request *r)
                parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))
         return refuse(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
+    if (parked->all && parked->action == PARKED_RUN_DELAYED)
+        return refuse(r, MUSTER_EINVAL, "delayed jobs are run now by their ids, not by a filter");
     r->event->parked.action = (uint8_t)parked->action;
     r->event->parked.all = parked->all != 0;
     r->event->parked.ids = parked->ids;

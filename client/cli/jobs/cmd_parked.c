@@ -1,4 +1,4 @@
-/* cmd_parked.c: orders for failed jobs: retry, parked retry and parked delete. */
+/* cmd_parked.c: orders for failed and delayed jobs: retry, run-now, parked retry and delete. */
 #include <stdlib.h>
 
 #include "client/cli/commands.h"
@@ -45,6 +45,8 @@ static const struct order parked_retry = {
 static const struct order parked_retry_from_start = {
     MUSTER_PARKED_RETRY_FROM_START, "parked retry",
     "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
+static const struct order run_now = {MUSTER_PARKED_RUN_DELAYED, "run-now",
+                                     "it does not wait for a time (muster show says more)", NULL};
 static const struct order parked_delete = {MUSTER_PARKED_DELETE, "parked delete",
                                            "nothing to delete", "no parked jobs"};
 
@@ -259,6 +261,12 @@ static int run_retry(struct cli *cli, const void *values, char **args, int count
     return run(cli, v->from_start ? &retry_from_start : &retry, values, args, count);
 }
 
+static int run_run_now(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    return run(cli, &run_now, &(struct parked_values){0}, args, count);
+}
+
 static int run_parked_retry(struct cli *cli, const void *values, char **args, int count)
 {
     const struct parked_values *v = values;
@@ -280,6 +288,16 @@ const struct cli_command cmd_retry = {
         "parked job starts with no failures or losses counted. In both cases the job no longer\n"
         "expires, and it resumes from its last checkpoint if it has one. Exit status 5: a job has\n"
         "not failed, and was left unchanged.",
+};
+const struct cli_command cmd_run_now = {
+    .min_args = 1,
+    .max_args = -1,
+    .run = run_run_now,
+    .details =
+        "Ends the delay, backoff or debounce of each job. It still waits for limits, for earlier\n"
+        "jobs of its group and for its batches. Exit status 5: a job does not wait for a time, "
+        "and\n"
+        "was left unchanged.",
 };
 const struct cli_command cmd_parked_retry = {
     .rows = retry_rows,

@@ -299,7 +299,10 @@ enum muster_parked_action {
     /* The same, but start over: their checkpoints are deleted. */
     MUSTER_PARKED_FROM_START = 4,
     /* Like MUSTER_PARKED_RETRY, but start over. */
-    MUSTER_PARKED_RETRY_FROM_START = 5
+    MUSTER_PARKED_RETRY_FROM_START = 5,
+    /* Jobs that wait for a time become due now; limits, groups and batches still apply. Not for
+     * muster_parked_all(). Older brokers return MUSTER_EUNKNOWN_TYPE. */
+    MUSTER_PARKED_RUN_DELAYED = 6
 };
 
 /* Retries or deletes parked jobs. Replies like muster_get(), but each job also has `changed`:

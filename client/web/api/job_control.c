@@ -47,12 +47,30 @@ void web_cancel(struct request *r)
     pending_ask(r, &a, cancelled);
 }
 
-static void retried(struct request *r, int error, muster_reply_t *reply)
+/* The states of a job that an order has sent on its way. */
+static unsigned on_its_way(const muster_reply_t *reply)
 {
     bool changed = field_bool(field_first(reply), "changed", true);
-    tell_ordered(r, error, reply,
-                 changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0,
-                 "it has not failed, or it has expired");
+    return changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0;
+}
+
+static void made_due(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_ordered(r, error, reply, on_its_way(reply), "it does not wait for a time");
+}
+
+void web_run_now(struct request *r)
+{
+    uint64_t id;
+    if (!param_path_id(r, &id))
+        return;
+    struct ask a = ask_parked(MUSTER_PARKED_RUN_DELAYED, &id, 1);
+    pending_ask(r, &a, made_due);
+}
+
+static void retried(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_ordered(r, error, reply, on_its_way(reply), "it has not failed, or it has expired");
 }
 
 /* Returns false after answering. */

@@ -394,6 +394,7 @@ static void parked(struct trace *t, const struct command *c)
     char first = c->words[0][0];
     enum parked_action action = first == 'd'   ? PARKED_DELETE
                                 : first == 'n' ? PARKED_RUN_NOW
+                                : first == 'h' ? PARKED_RUN_DELAYED
                                 : first == 'f' ? PARKED_FROM_START
                                                : PARKED_RETRY;
     bool all = command_has(c, "all");
@@ -497,38 +498,17 @@ bool trace_peer_command(struct trace *t, const struct command *c)
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"key", key},
-        {"revoke", revoke},
-        {"hello", hello},
-        {"credit", credit},
-        {"results", results},
-        {"progress", report},
-        {"checkpoint", report},
-        {"beat", beat},
-        {"client", client},
-        {"goodbye", goodbye},
-        {"submit", submit},
-        {"get", by_ids},
-        {"wait", by_ids},
-        {"cancel", by_ids},
-        {"cancel_all", cancel_all},
-        {"retry", parked},
-        {"delete", parked},
-        {"now", parked},
-        {"from_start", parked},
-        {"list", list},
-        {"pause", pause_queue},
-        {"resume", pause_queue},
-        {"defaults", defaults},
-        {"drain", drain},
-        {"undrain", drain},
-        {"queues", ask},
-        {"workers", ask},
-        {"stats", ask},
-        {"snapshot", ask},
-        {"kept", kept},
-        {"done_ack", done_ack},
-        {"log", read_log},
+        {"key", key},           {"revoke", revoke},      {"hello", hello},
+        {"credit", credit},     {"results", results},    {"progress", report},
+        {"checkpoint", report}, {"beat", beat},          {"client", client},
+        {"goodbye", goodbye},   {"submit", submit},      {"get", by_ids},
+        {"wait", by_ids},       {"cancel", by_ids},      {"cancel_all", cancel_all},
+        {"retry", parked},      {"delete", parked},      {"now", parked},
+        {"hurry", parked},      {"from_start", parked},  {"list", list},
+        {"pause", pause_queue}, {"resume", pause_queue}, {"defaults", defaults},
+        {"drain", drain},       {"undrain", drain},      {"queues", ask},
+        {"workers", ask},       {"stats", ask},          {"snapshot", ask},
+        {"kept", kept},         {"done_ack", done_ack},  {"log", read_log},
         {"shows", shows},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)

@@ -45,6 +45,48 @@ class Orders(Case):
         return answer.out.splitlines(), answer.err.splitlines()
 
 
+class RunNow(Orders):
+    def waits(self, job: str) -> str:
+        return self.show(job)["waits"]["reason"]
+
+    def test_only_the_delay_ends(self) -> None:
+        delayed, failed = self.submit("bad", "--delay=1h", "--max-attempts=1"), self.failed_once()
+        self.muster("retry", delayed, status=5)
+        self.muster("run-now", delayed, failed)
+        self.attempts(delayed, 1, failures=1)
+        self.attempts(failed, 2, failures=2)
+        self.assertIn("is parked: it does not wait for a time",
+                      self.muster("run-now", delayed, status=5).err)
+
+        self.muster("limit", "set", "--queue=one", "--concurrency=1")
+        first = self.submit("hold", "--queue=one", "--batch=b")
+        self.cluster.start_worker(kinds=BAD, name="of-one", queue="one", slots=2)
+        ahead = self.submit("hold", "--group=g", "--ordered")
+        self.wait_state(first, "running")
+        self.wait_state(ahead, "running")
+        held = {"limit": self.submit("hold", "--delay=1h", "--queue=one"),
+                "group": self.submit("hold", "--delay=1h", "--group=g", "--ordered"),
+                "batch": self.submit("hold", "--delay=1h", "--after=b")}
+        for reason, job in held.items():
+            self.muster("run-now", job)
+            self.muster("run-now", job, status=5)
+            self.assertEqual(self.waits(job), reason)
+        self.cluster.open_gate()
+        for job in held.values():
+            self.wait_state(job, "completed")
+
+    def test_a_debounce_ends_with_the_newest_args(self) -> None:
+        words = ("--unique=u", "--debounce=1h")
+        job = self.submit("nobody", "1", *words)
+        self.muster("submit", "nobody", "2", *words)
+        self.muster("run-now", job)
+        self.muster("submit", "nobody", "3", *words)
+        self.cluster.broker.kill()
+        self.cluster.start_broker()
+        shown = self.show(job)
+        self.assertEqual((shown["state"], shown["args"]), ("ready", 3))
+
+
 class Retry(Orders):
     def test_in_a_terminal(self):
         """How many there were, as muster cancel says it, instead of a line for each."""

@@ -122,6 +122,10 @@ class Api(WebCase):
         later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
         self.assertEqual(self.call("cancel", 200, ID=later)["state"], "cancelled")
         self.call("cancel", 409, ID=job)
+        self.call("run_now", 409, ID=later)
+        later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertTrue(self.call("run_now", 200, ID=later)["changed"])
+        self.assertEqual(self.call("job", 200, ID=later, query="?wait=30s")["state"], "completed")
         bad = self.call("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
         self.assertEqual(self.call("job", 200, ID=bad, query="?wait=30s")["state"], "parked")
         group = self.call("errors", 200)["groups"][0]["group"]
