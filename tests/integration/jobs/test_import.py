@@ -44,9 +44,9 @@ class Import(Case):
             self.assertIn("3 rows in 1 job", self.muster(*words).err)
         for content in (first + b"2,third\n", first + b"\x1f", far + bytes(9) + b"x"):
             self.assertIn("other data follows its gzip data",
-                          self.muster(*IMPORT, self.write(content), status=2).err)
+                          self.muster(*IMPORT, self.write(content), status=1).err)
         self.assertIn("cut or damaged",
-                      self.muster(*IMPORT, self.write(first + second[:-1]), status=2).err)
+                      self.muster(*IMPORT, self.write(first + second[:-1]), status=1).err)
         self.assertEqual(self.jobs(), [])
 
     def test_a_clean_run_leaves_no_rejected_rows(self) -> None:
@@ -55,7 +55,7 @@ class Import(Case):
         self.write(table(3) + "short\n")
         self.muster(*words)
         self.write(table(3) + '"never closed\n')
-        self.muster(*words, status=2)
+        self.muster(*words, status=1)
         self.assertEqual(len(self.rejected(file.name)), 1)
         self.write(table(4))
         self.muster(*words)

@@ -60,7 +60,7 @@ class RunNow(Orders):
 
         self.muster("limit", "set", "--queue=one", "--concurrency=1")
         first = self.submit("hold", "--queue=one", "--batch=b")
-        self.cluster.start_worker(kinds=BAD, name="of-one", queue="one", slots=2)
+        self.cluster.start_worker("--queue=one", kinds=BAD, name="of-one")
         ahead = self.submit("hold", "--group=g", "--ordered")
         self.wait_state(first, "running")
         self.wait_state(ahead, "running")
