@@ -1,8 +1,8 @@
-// A job once more, with other args: node again.js URL PARKED COMPLETED
+// A job once more, with other args: node again.js URL PARKED LARGE DELAYED
 import assert from "node:assert/strict";
 import { browse, faults, open } from "./browser.js";
 
-const [, , address, parked, completed] = process.argv;
+const [, , address, parked, completed, delayed] = process.argv;
 
 await browse(address, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
@@ -23,7 +23,22 @@ await browse(address, async page => {
     const result = page.getByRole("region", { name: "Result" });
     assert.match(await result.textContent(), /1234567890123456789/);
 
-    // Of this one they were not kept, and the button says so.
+    // A job that has finished still has them.
+    await page.getByRole("button", { name: "Run again…" }).click();
+    assert.match(await field.inputValue(), /"number": 1234567890123456789,/);
+
+    // A delayed one is run now, but waits for all else.
+    await open(page, new URL(`job?id=${delayed}`, address).href);
+    await page.getByRole("button", { name: "Run now" }).click();
+    await heading("echo is waiting: queue reports is paused");
+    await page.getByRole("row", { name: "An active queue reports is paused" }).waitFor();
+    await page.getByRole("button", { name: "Resume reports" }).click();
+    await heading("echo is waiting: no worker of queue reports handles it");
+    await open(page, address);
+    await page.getByText("1 job is waiting in reports. worker handles echo, but only in default.")
+        .waitFor();
+
+    // Of this one they were too large to be kept, and the button says so.
     await open(page, new URL(`job?id=${completed}`, address).href);
     await page.getByText("Not kept after the job finished").waitFor();
     const again = page.getByRole("button", { name: "Run again with new args…" });
@@ -36,6 +51,8 @@ await browse(address, async page => {
     await page.keyboard.press("Escape");
     await field.waitFor({ state: "detached" });
     await page.keyboard.press("Enter");  // on the button that had opened it
+    await page.getByRole("button", { name: "Run echo with these args" }).click();
+    await page.getByRole("alert").filter({ hasText: "Enter the args first" }).waitFor();
     await field.fill('"once more"');
     await page.getByRole("button", { name: "Run echo with these args" }).click();
     await page.getByText("once more").first().waitFor();

@@ -23,6 +23,9 @@ const options = job => ({ queue: job.queue, ...Object.fromEntries([
     ...OPTIONS.filter(name => job.set_by?.[name] === "submit" && job[name] !== null),
     ...FLOW.filter(name => job[name])].map(name => [name, job[name]])) });
 
+export const NOT_KEPT = "Not kept after the job finished: they were larger than the broker's " +
+    "retain-args, or it was very busy or short of disk space.";
+
 /** Finished jobs keep their args up to a size alone: retain-args of the broker. @param {Job} job */
 export const keptArgs = job => job.args !== null ||
     !["completed", "cancelled", "expired"].includes(job.state);
@@ -52,12 +55,13 @@ export function readArgs(text) {
 /** @param {{job: Job, close: () => void}} $ */
 export function Again({ job, close }) {
     const kept = keptArgs(job);
-    const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "{}");
+    const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "");
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
     const hidden = countHidden(text);
     const edited = kept && text !== JSON.stringify(job.args, null, 2);
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
+        if (!text.trim()) throw new Error("Enter the args first, or {} for none");
         const args = readArgs(text);
         if (hidden)
             throw new Error(`Fill in the hidden values first: there ${
@@ -68,6 +72,7 @@ export function Again({ job, close }) {
     return html`<div class="ask" onKeyDown=${onEscape(close)}>
         <textarea aria-label="Args" rows=${Math.min(text.split("\n").length + 1, 16)}
             spellcheck="false" dir="auto" ref=${field} value=${text}
+            placeholder=${kept ? "" : "The old args were not kept. Enter them as JSON."}
             onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
         <div class="head under"><div><${Act} class="go" need="submit" run=${submit}
                 label=${edited || !kept ? `Run ${job.kind} with these args`

@@ -127,16 +127,21 @@ export function outlook(queue, items) {
 /** @param {number} ready */
 const waits = ready => counted(ready, "job is waiting", "jobs are waiting");
 
-/** @param {{queue: Queue, job: Job | undefined}} $ @returns {Item[]} */
-function waiting({ queue, job }) {
+/** Often the job is only in the wrong queue. @param {string} kind @param {Worker[]} workers */
+function elsewhere(kind, workers) {
+    const one = workers.find(worker => worker.kinds.includes(kind));
+    return one ? ` ${one.name} handles ${kind}, but only in ${listed(one.queues)}.` : "";
+}
+
+/** @param {{queue: Queue, job: Job | undefined}} $ @param {Worker[]} [workers]
+ * @returns {Item[]} */
+function waiting({ queue, job }, workers = []) {
     const name = queue.queue, to = link("queue", { name });
     const since = now() - waited(queue) * 1000, see = "See why", key = `queue ${name}`;
     const wait = waits(queued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: queued(queue) === 1 ? "A job waits for one."
-                : `The oldest job waits for one, and ${
-                    counted(queued(queue) - 1, "other is", "others are")} queued.`,
+            since, text: `${wait} in ${name}.${elsewhere(job.kind, workers)}`,
             to: link("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
     if (!grows && waited(queue) < WAITS_S) return [];
@@ -227,7 +232,8 @@ async function ofQueues(queues, workers) {
     const open = slow.filter(one => !one.paused && !alone.includes(one));
     const late = (/** @type {Queue} */ one) => age(one) >= WAITS_S;
     const paused = slow.filter(one => one.paused && late(one));
-    const stuck = (await Promise.all(open.slice(0, ASKED).map(whyWaits))).flatMap(waiting)
+    const stuck = (await Promise.all(open.slice(0, ASKED).map(whyWaits)))
+        .flatMap(asked => waiting(asked, workers ?? []))
         .filter(item => item.state === "no_worker");
     const untold = () => open.filter(one => !stuck.some(item => item.queues?.includes(one.queue)));
     stuck.push(...await slotsTaken(untold(), workers ?? []));

@@ -1,7 +1,7 @@
 // One job: what happens to it at the left, what it is at the right.
 
 import { get, path, post } from "./api.js";
-import { Again, asCommand, keptArgs } from "./again.js";
+import { Again, asCommand, keptArgs, NOT_KEPT } from "./again.js";
 import { Attempts, Log } from "./attempts.js";
 import { BatchLink } from "./batches.js";
 import { useFollowed } from "./follow.js";
@@ -110,8 +110,10 @@ function Acts({ job, open, turn }) {
     const opens = (/** @type {string} */ what, /** @type {string} */ label) =>
         html`<button key=${what} aria-expanded=${open === what} onClick=${() => turn(what)}>${
             label}…</button> `;
-    const retries = job.state === "parked" || stateOf(job) === "retry";
+    const retries = job.state === "parked" || (stateOf(job) === "retry" && job.failures > 0);
+    const delayed = !retries && job.state === "scheduled" && job.run_at !== null;
     return html`<div>
+        ${delayed && html`<${Act} key="now" run=${act("run-now")} label="Run now" /> `}
         ${retries && html`<${Act} key="retry" class="go" run=${act("retry")}
             label=${job.state === "parked" ? "Retry" : "Run now"} /> `}
         ${ended(job) && may("submit") &&
@@ -218,7 +220,7 @@ function One({ id }) {
                 <${Log} job=${job} lines=${lines} />
             </section>
             <section><${Value} title="Args" value=${job.args} none=${keptArgs(job) ? "null"
-                : "Not kept after the job finished (see the broker's retain-args)."} />
+                : NOT_KEPT} />
             <${Facts} job=${job} /></section>
         </div>`;
 }

@@ -209,7 +209,7 @@ function Back({ filter, page, looking, look, stop }) {
         ${looking ? html`<button onClick=${stop}>Stop</button>` : page.next &&
             html`<button onClick=${look}>${far ? "Look further back" : "Show older"}</button>`}
         ${!page.next && filter.words.length > 0 && html`<small>All jobs were searched. Finished
-            jobs keep their args only if the broker has <code>retain-args</code>.</small>`}</p>
+            jobs may have lost their args (<code>retain-args</code>).</small>`}</p>
         ${wider !== typed && !/\s/.test(filter.group ?? "") && html`<p><a
             href=${link("jobs", { q: wider })}>Look in args and errors, too</a></p>`}
         ${meant !== typed && html`<p>Did you mean${" "}

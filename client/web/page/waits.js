@@ -38,7 +38,7 @@ export function waitsFor(job) {
 /** In the order in which the broker looks; what comes after the first that fails is not known. */
 const ORDER = /** @type {[string, string[]][]} */ ([
     ["Due", ["scheduled", "retry"]],
-    ["Queue not paused", ["paused"]],
+    ["An active queue", ["paused"]],
     ["A worker for this kind", ["no_worker", "drained", "cannot_start"]],
     ["A free slot", ["no_credit", "restart"]],
     ["Its turn", ["behind"]],
@@ -65,7 +65,7 @@ function said(job, workers) {
     const due = when(job.run_at ?? job.created_at);
     return [
         reason === "scheduled" || reason === "retry" ? `at ${due}` : `since ${due}`,
-        reason === "paused" ? `${job.queue} is paused` : `${job.queue} is not paused`,
+        reason === "paused" ? `${job.queue} is paused` : job.queue,
         fits.length ? names(fits) : none,
         reason === "no_credit" ? `${fits.reduce((sum, one) => sum + one.running, 0)} of ${
             fits.reduce((sum, one) => sum + one.slots, 0)} are busy` : waitsFor(job),
@@ -85,6 +85,9 @@ function ToDo({ job, workers }) {
     case "retry": return html`<${Advice} title="What happens next"><p>It retries by itself, with ${
         counted(job.max_attempts - job.failures, "attempt")} left.${may("operate") && html` If you
         have fixed the problem, press <b>Run now</b>.`}</p><//>`;
+    case "scheduled": return html`<${Advice} title="What happens next"><p>It starts by itself.${
+        may("operate") && html` <b>Run now</b> ends its delay; limits, the order of its group and
+        its batches still apply.`}</p><//>`;
     case "paused": return html`<${Advice}>
         <p><${Act} class="go" label="Resume ${job.queue}"
             run=${() => post(path("queues", job.queue, "resume"))} />${" "}

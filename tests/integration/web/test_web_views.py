@@ -76,10 +76,13 @@ class Views(PageCase):
 
     def test_run_again(self):
         parked = self.submit("echo", '{"number": 1234567890123456789, "bad": true}')
-        completed = self.submit("echo", '{"bad": false}')
+        completed = self.submit("echo", json.dumps("x" * 4096))
+        delayed = self.submit("echo", "--delay=1h", "--queue=reports")
+        self.muster("pause", "reports")
         self.wait_state(parked, "parked")
         self.wait_state(completed, "completed")
-        self.browse("again.js", parked, completed)
+        self.assertRegex(self.muster("show", completed).out, "args +not kept")
+        self.browse("again.js", parked, completed, delayed)
 
     def test_log(self):
         job = self.submit("twice", "--backoff", "fixed:10ms")
