@@ -188,11 +188,13 @@ class Names(Case):
         runs = self.submit("gate", '"ada runs"')
         bad = self.submit("bad", "--max-attempts", "1")
         good = self.submit("good", '"ada"', "--meta", "customer 12")
-        for job, state in ((runs, "running"), (bad, "parked"), (good, "completed")):
+        large = self.submit("good", f'"ada {"x" * 4096}"')
+        for job, state in ((runs, "running"), (bad, "parked"), (good, "completed"),
+                           (large, "completed")):
             self.wait_state(job, state)
-        self.assertEqual(self.found("--text", "ADA"), [waits, runs, bad])
+        self.assertEqual(self.found("--text", "ADA"), [waits, runs, bad, good])
         self.assertEqual(self.found("--text", "ada refused"), [bad])
-        self.assertEqual(self.found("--text", "4711", "--newest"), [good, waits])
+        self.assertEqual(self.found("--text", "4711", "--newest"), [large, good, waits])
         self.assertEqual(self.found("--text", "customer"), [good])
         self.assertEqual(self.found("--text", "ada", "--state", "running"), [runs])
         self.assertEqual(self.found("--text", "bob", "--state", "running"), [])

@@ -143,7 +143,7 @@ class Newer(Case):
         self.cluster.old = frozenset(["musterd"])
         self.cluster.start_broker()
         for order in ("retry", "--all"), ("workers", "drain", "w"), ("list", "--newest"), \
-                ("list", "--text", "x"), ("list", "--ended"):
+                ("list", "--text", "x"), ("list", "--ended"), ("run-now", "0000000000001"):
             answer = self.cluster.muster("--json", *order)
             self.assertEqual((answer.status, answer.error()["code"]), (5, "unknown_type"))
             self.assertIn("too old", answer.error()["error"])

@@ -160,7 +160,7 @@ class Orders(Case):
             {"kind": "mail.send", "queue": "default", "args": 7, "priority": 3, "meta": "of ann",
              "max_attempts": 2},
             {"kind": "image.resize", "queue": "default", "args": {"a": [1.5, None, "\u202e"]}}])
-        done = self.submit("image.resize", "--queue=done")
+        done = self.submit("image.resize", f'"{"x" * 4096}"', "--queue=done")
         self.post(f"/v1/jobs/{done}/cancel")
         self.refused(self.ask("POST", "/v1/jobs/export", {"ids": [*ids, done]}), 409,
                      "wrong_state", done, "retain-args")

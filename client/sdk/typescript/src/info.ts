@@ -30,7 +30,7 @@ export interface JobInfo<Result = unknown> {
   /** The batches that it waits, or has waited for. */
   after: string[] | null;
   state: JobState;
-  /** Null after the job has ended, unless the broker has `retain-args`. */
+  /** Null if the job has ended and the broker has not kept them (`retain-args`). */
   args: unknown;
   result: Result | null;
   error: { code: string; message: string | null } | null;
