@@ -6,7 +6,8 @@ await browse(process.argv[2], async (page, more) => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const row = text => page.getByRole("row", { name: text });
 
-    await row(/^The only slot is taken .* By 1 long job \(.*\)\. 1 job is waiting in low/).waitFor();
+    await row(/^The only slot is taken .* By 1 long job \(.*\)\. 1 job is waiting in low/)
+        .waitFor();
     await ask("cancel");
     await heading("3 things need attention");
     await row("No worker for nobody").waitFor();

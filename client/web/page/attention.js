@@ -341,7 +341,8 @@ function ofSchedules(schedules) {
 
 /** @param {import("./groups.js").Group} group @returns {Item} */
 const ofGroup = group => ({
-    key: `group ${group.key}`, state: group.failing ? "failing" : "parked", since: group.first, group,
+    key: `group ${group.key}`, state: group.failing ? "failing" : "parked",
+    since: group.first, group,
     to: group.count === 1 ? link("job", { id: group.ids[0] }) : link("errors"),
     title: `${counted(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} ${
         !group.failing ? "failed" : group.count === 1 ? "is failing" : "are failing"}`,

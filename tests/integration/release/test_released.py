@@ -244,6 +244,23 @@ class Data(Case):
             self.submit("work", "--queue=held")  # what one writes, the other reads
             before = self.state()
 
+    def test_failing_jobs_are_counted(self):
+        """The release does not keep this count, also when it runs in between."""
+        cluster = self.cluster
+        for number, old in enumerate([("musterd",), (), ("musterd",), ()], 1):
+            cluster.old = frozenset(old)
+            cluster.start_broker()
+            if number == 1:
+                cluster.start_worker(kinds=KINDS)
+            job = self.submit("fail", "--backoff=fixed:1h")
+            wait_for(lambda job=job: self.json("show", job)["failures"], "it has failed")
+            if old:
+                self.assertIn("too old", self.muster("list", "--failing", status=5).err)
+            else:
+                self.assertEqual(self.json("queues")[0]["failing"], number)
+                self.assertEqual(len(self.json("list", "--failing")), number)
+            cluster.broker.stop()
+
     def test_defaults(self):
         """The first one that is set makes the data today's: the released broker would forget it."""
         cluster = self.cluster

@@ -156,11 +156,11 @@ static void fail_once(struct fixture *fx, uint64_t id, uint8_t state, uint32_t f
                       uint64_t at_ms)
 {
     struct job_head head = fx_failed_head(fx, id, state);
-    struct attempt *a = batch_alloc(fx->b, sizeof *a);
-    *a = (struct attempt){.number = 1, .run = 1, .outcome = ATTEMPT_FAILED, .ended_ms = at_ms};
     head.failures = failures;
     head.attempts = 1;
     struct op *op = fx_update(fx, &head);
+    struct attempt *a = batch_alloc(fx->b, sizeof *a);
+    *a = (struct attempt){.number = 1, .run = 1, .outcome = ATTEMPT_FAILED, .ended_ms = at_ms};
     op->update.attempt = a;
     op->update.cause = CAUSE_FAILED;
 }
