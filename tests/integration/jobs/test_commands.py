@@ -21,10 +21,11 @@ JOB = ["id", "kind", "queue", "state", "priority", "args", "progress", "checkpoi
        "result", "error", "blocked", "waits", "stopping", "worker", "attempts"]
 ATTEMPT = ["attempt", "worker", "started_at", "ended_at", "outcome", "code", "message",
            "exit_status", "signal", "log", "progress"]
-QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "parked", "completed",
-         "failed", "lost", "cancelled", "expired", "oldest_ready_s", "oldest_waiting_s", "holds",
-         "submitted_per_s", "completed_per_s", "failed_per_s", "submitted_per_s_1m",
-         "completed_per_s_1m", "failed_per_s_1m", "wait_ms", "run_ms", "total_ms"]
+QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "failing", "parked",
+         "completed", "failed", "lost", "cancelled", "expired", "oldest_ready_s",
+         "oldest_waiting_s", "holds", "submitted_per_s", "completed_per_s", "failed_per_s",
+         "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m", "wait_ms", "run_ms",
+         "total_ms"]
 WORKER = ["name", "session", "state", "host", "pid", "queues", "kinds", "slots", "running",
           "drained", "jobs", "progress", "failing"]
 ID = re.compile(r"^[0-9a-hjkmnp-tv-z]{13}$")

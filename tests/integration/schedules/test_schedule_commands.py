@@ -5,6 +5,7 @@ test_schedule_commands.py BIN_FOLDER"""
 import json
 import re
 import signal
+import subprocess
 import time
 
 from lib import schedule_broker, wire
@@ -219,6 +220,10 @@ class Told(Schedules):
                          ("fired", "skipped", "overlap"))
         self.assertRegex(self.muster("schedule", "list").out,
                          rf"(?m)^tick +every 1s +{UTC} +{UTC} +skipped +work +default +cli$")
+        self.muster("pause", "default")
+        self.assertIn(f"last run of tick waits in a paused queue: muster show {last['job']}",
+                      seen(self.cluster, 100, "schedule", "list", stderr=subprocess.STDOUT)[0])
+        self.muster("resume", "default")
         self.assertRegex(self.muster("schedule", "show", "tick").out,
                          rf"(?m)^last +\S+ skipped \(overlap\) job {last['job']}$")
 
@@ -330,7 +335,7 @@ class History(Schedules):
         self.assertEqual((row["nominal_time"], row["first_time"]),
                          (at(last)[:-1] + ".001Z", at(last - 36)[:-1] + ".000Z"))
         self.assertRegex(self.muster("schedule", "history", "tick").out,
-                         rf"(?m)^{at(last)} +missed +superseded +37 from {at(last - 36)} +{UTC}$")
+                         rf"(?m)^{at(last)} +missed +superseded +37 from {at(last - 36)} +{UTC} +-$")
 
     def test_pages(self):
         self.put("tick", "--every", "1s")
@@ -345,7 +350,7 @@ class History(Schedules):
         self.assertEqual(len(rows), 10)
         lines = self.muster("schedule", "history", "tick", "--limit", "1001").out.splitlines()
         self.assertEqual(len(lines), 1002)
-        self.assertRegex(lines[1], rf"^{UTC} +fired +backfill +[0-9a-z]{{13}} +{UTC}$")
+        self.assertRegex(lines[1], rf"^{UTC} +fired +backfill +[0-9a-z]{{13}} +{UTC} +no_worker$")
         self.put("quiet")
         self.assertEqual(self.muster("schedule", "history", "quiet").out, "")
         self.assertEqual(self.history("quiet"), [])
@@ -482,7 +487,7 @@ class Terminal(Schedules):
         self.muster("schedule", "trigger", "cleanup")
         coloured, lines = seen(self.cluster, 80, "schedule", "history", "cleanup")
         self.assertLessEqual(max(map(len, lines)), 80)
-        self.assertIn("\x1b[32mfired\x1b[0m", coloured)
+        self.assertIn("\x1b[31mno_worker\x1b[0m", coloured)
         self.assertNotIn("\x1b[", seen(self.cluster, 80, "--no-color", "schedule", "list")[0])
 
 

@@ -19,6 +19,7 @@ class Pictures(PageCase):
                      'echo "connect smtp.example.com:25: connection refused" >&2; exit 1',
         "report.daily": 'echo "{\\"rows\\": 1200}"',
         "crm.sync": 'echo "progress 420/1000 contacts" >&3; exec sh "$HANDLERS/gate.sh" gate',
+        "invoice.send": 'echo "billing answered 503 for customer $(cat)" >&2; exit 1',
         "image.resize": "exec true"}
 
     def work(self):
@@ -30,6 +31,8 @@ class Pictures(PageCase):
         self.submit("crm.sync", '{"account": "north"}')
         self.submit("video.cut", '{"path": "party.mp4"}')  # no worker has it
         self.submit("report.daily", "--delay", "1h")
+        for customer in ("17", "58"):
+            self.submit("invoice.send", customer, "--backoff", "fixed:10m")
         failed = [self.submit("mail.send", f'{{"to": "{name}@example.com", "template": "welcome"}}',
                               "--max-attempts", "2", "--backoff", "fixed:10ms")
                   for name in ("ada", "grace", "edsger")]
