@@ -335,7 +335,8 @@ class History(Schedules):
         self.assertEqual((row["nominal_time"], row["first_time"]),
                          (at(last)[:-1] + ".001Z", at(last - 36)[:-1] + ".000Z"))
         self.assertRegex(self.muster("schedule", "history", "tick").out,
-                         rf"(?m)^{at(last)} +missed +superseded +37 from {at(last - 36)} +{UTC} +-$")
+                         rf"(?m)^{at(last)} +missed +superseded "
+                         rf"+37 from {at(last - 36)} +{UTC} +-$")
 
     def test_pages(self):
         self.put("tick", "--every", "1s")
