@@ -84,10 +84,16 @@ static uint64_t nth_failure_ms(struct slice job, uint64_t n)
 
 static look_fn take_jobs;
 
-static void ask_parked_jobs(struct look *l)
+/* Those with so many failures that will be retried, or with 0 the parked ones. Newest first, since
+ * in a storm the list grows at that end while it is read. */
+static void ask_jobs(struct look *l, uint64_t failures)
 {
-    const struct msg_list list = {
-        .state = slice_str("parked"), .ended = 1, .since = from_ms(l), .limit = PAGE_ENTRIES};
+    const struct msg_list list = {.failing = failures,
+                                  .state = slice_str(failures ? NULL : "parked"),
+                                  .ended = !failures,
+                                  .since = from_ms(l),
+                                  .before = UINT64_MAX,
+                                  .limit = PAGE_ENTRIES};
     ask(l, &(struct msg){.type = MSG_LIST, .list = list}, take_jobs);
 }
 
@@ -106,9 +112,9 @@ static int take_jobs(struct look *l, muster_reply_t **reply, uint64_t now_ms)
                                                    : field_time_ms(job, "finished_at"));
     }
     if ((*reply)->more)
-        l->request.list.after = (*reply)->after;
+        l->request.list.before = (*reply)->after;
     else if (l->request.list.failing)
-        ask_parked_jobs(l); /* those that have failed on, for good */
+        ask_jobs(l, 0); /* some may have been parked since */
     else
         l->take = NULL;
     return 0;
@@ -282,16 +288,14 @@ static void look_at_pulse(struct look *l, const struct pulse *pulse, uint64_t no
 
 void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
 {
-    const struct msg_list failing = {
-        .failing = l->watch->rule->failures, .since = from_ms(l), .limit = PAGE_ENTRIES};
     l->take = NULL;
     switch (l->watch->rule->on) {
     case ON_JOB_PARKED:
     case ON_SCHEDULE_FAILED:
-        ask_parked_jobs(l);
+        ask_jobs(l, 0);
         break;
     case ON_JOB_FAILING:
-        ask(l, &(struct msg){.type = MSG_LIST, .list = failing}, take_jobs);
+        ask_jobs(l, l->watch->rule->failures);
         break;
     case ON_BATCH_FAILED:
         ask(l, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES}, take_batches);

@@ -108,7 +108,7 @@ class Events(Case):
         rules.write_text(rules.read_text().replace("5m", "100ms"))
         alerts.start()
         self.assertEqual(groups(alerts.wait("storm", 2), "count", "error"),
-                         [(STORM - 500, "no user 1001"), (500, "a rare one")])
+                         [(STORM - 500, f"no user {STORM // 500 + 999}"), (500, "a rare one")])
 
     def test_a_parked_job_is_told_within_a_second(self) -> None:
         alerts = Alerts(self.cluster, parked={"on": "job.parked"})
@@ -152,7 +152,8 @@ class Conditions(Case):
         alerts.start()
         for rule in ("waiting", "none"):
             self.assertEqual(groups(alerts.wait(rule), "queue", "kind"), [("default", "absent")])
-        wait_for(lambda: client.all_jobs(kind="mailer"), "the alert as a job")
+        wait_for(lambda: alerts.program.log().count("was delivered") == 3, alerts.program.log)
+        self.assertEqual(len(client.all_jobs(kind="mailer")), 1)
         self.assertEqual(alerts.program.stop(), 0)
         alerts.start()  # it remembers what it has told
         self.cluster.start_worker(kinds={"absent": "true"})
