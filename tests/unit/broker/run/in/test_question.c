@@ -81,6 +81,7 @@ static void a_ledger_is_asked_for(void **state)
     buf_init(&broker.body, 1u << 16);
     buf_init(&json, 1u << 16);
     harness_start(&h, &options, &hooks, NULL);
+    broker.core = h.core;
     hello.client_hello.session = (const uint8_t *)"0123456789abcdef";
     hello.client_hello.number = 1;
     harness_step(&h, &hello);
@@ -90,6 +91,7 @@ static void a_ledger_is_asked_for(void **state)
     assert_int_equal(buf_append(&json, "", 1), 0);
     assert_non_null(
         strstr((const char *)json.data, "\"verdict\":\"fired\",\"reason\":\"trigger\""));
+    assert_non_null(strstr((const char *)json.data, "\"job_state\":\"no_worker\""));
     harness_stop(&h);
     buf_fini(&broker.body);
     buf_fini(&json);
