@@ -34,7 +34,7 @@ _muster_commands()
         case $line in
         Commands:) inside=1 ;;
         '') inside='' ;;
-        *) [[ $inside && $line =~ ^\ \ ([a-z]+( [a-z]+)?)\ {2,} ]] && echo "${BASH_REMATCH[1]}" ;;
+        *) [[ $inside && $line =~ ^\ \ ([a-z][a-z-]*( [a-z]+)?)\ {2,} ]] && echo "${BASH_REMATCH[1]}" ;;
         esac
     done < <("$1" --help 2>/dev/null)
 }

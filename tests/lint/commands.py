@@ -33,7 +33,7 @@ def code(text):
 class Help:
     def __init__(self, tree):
         self.folder = tree.build / "bin"
-        self.commands = set(re.findall(r'^COMMAND\(\w+, "([a-z ]+)"', tree.text(TABLE), re.M))
+        self.commands = set(re.findall(r'^COMMAND\(\w+, "([a-z -]+)"', tree.text(TABLE), re.M))
 
     @functools.lru_cache(maxsize=None)
     def options(self, program, command):

@@ -35,7 +35,7 @@ await browse(address, async page => {
     await page.getByRole("button", { name: "Resume reports" }).click();
     await heading("echo is waiting: no worker of queue reports handles it");
     await open(page, address);
-    await page.getByText("1 job is waiting in reports. worker handles echo, but only in default.")
+    await page.getByText("1 job is waiting. Worker worker handles echo, but only in default.")
         .waitFor();
 
     // Of this one they were too large to be kept, and the button says so.

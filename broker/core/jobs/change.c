@@ -324,17 +324,7 @@ void change_overdue(struct core *core, struct job *job)
 
 void change_due(struct core *core, struct job *job)
 {
-    if (is_overdue(core, &job->head, job->spec))
-        change_overdue(core, job);
-    else
-        become_due(core, job, false);
-}
-
-/* The due time must change: that tells the store to end a debounce, too. */
-void change_end_delay(struct core *core, struct job *job)
-{
-    job->head.due_ms = core->wall_ms - (job->head.due_ms == core->wall_ms);
-    change_due(core, job);
+    become_due(core, job, false);
 }
 
 static void lift_deadline(struct core *core, struct job *job)

@@ -144,10 +144,25 @@ static uint64_t wait_of(const struct job *job, uint64_t clock_ms)
     return job->head.due_ms > clock_ms ? job->head.due_ms - clock_ms : 0;
 }
 
+static void time_has_come(struct core *core, struct job *job)
+{
+    if (is_overdue(core, &job->head, job->spec))
+        change_overdue(core, job);
+    else
+        change_due(core, job);
+}
+
+/* The due time must change: that tells the store to end a debounce, too. */
+void due_early(struct core *core, struct job *job)
+{
+    job->head.due_ms = core->wall_ms - (job->head.due_ms == core->wall_ms);
+    time_has_come(core, job);
+}
+
 static void ready_now(struct core *core, struct heap *heap, uint64_t clock_ms)
 {
     for (uint32_t i = 0; i < DUE_SLICE && wait_of(top_of(heap), clock_ms) == 0; i++)
-        change_due(core, top_of(heap));
+        time_has_come(core, top_of(heap));
 }
 
 void due_tick(struct core *core)

@@ -121,8 +121,6 @@ void change_due(struct core *core, struct job *job);
 /* A person wants it to run: a parked job starts afresh, one that waits for its next attempt keeps
  * its failures, and neither expires any more. `from_start`: deletes its checkpoint. */
 void change_revive(struct core *core, struct job *job, bool from_start);
-/* Its time has come early: all else that holds a job back still does. */
-void change_end_delay(struct core *core, struct job *job);
 void change_run_now(struct core *core, struct job *job, bool from_start);
 /* It is waiting, and its time is up: it expires, or is parked because of its total_timeout. */
 void change_overdue(struct core *core, struct job *job);
@@ -143,6 +141,8 @@ void cancel_job(struct core *core, struct job *job);
 /* ---- due.c ---- */
 void due_place(struct core *core, struct job *job); /* a stored scheduled job */
 void due_leave(struct core *core, struct job *job);
+/* Ends a scheduled job's delay; all else that holds it back still does. */
+void due_early(struct core *core, struct job *job);
 void due_tick(struct core *core);
 uint64_t due_deadline(const struct core *core);
 bool due_less(const struct heap_node *a, const struct heap_node *b);

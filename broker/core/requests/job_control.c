@@ -9,7 +9,7 @@ static void order_waiting(struct core *core, struct job *job, enum parked_action
     if (job->changes > 0 && job->place == PLACE_NONE)
         ignore(core, WHY_CHANGING, job->head.id, 0);
     else if (action == PARKED_RUN_DELAYED && delayed)
-        change_end_delay(core, job);
+        due_early(core, job);
     else if (action == PARKED_RUN_DELAYED)
         ignore(core, WHY_NOT_DELAYED, job->head.id, 0);
     else if (action == PARKED_DELETE)

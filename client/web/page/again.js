@@ -72,7 +72,7 @@ export function Again({ job, close }) {
     return html`<div class="ask" onKeyDown=${onEscape(close)}>
         <textarea aria-label="Args" rows=${Math.min(text.split("\n").length + 1, 16)}
             spellcheck="false" dir="auto" ref=${field} value=${text}
-            placeholder=${kept ? "" : "The old args were not kept. Enter them as JSON."}
+            placeholder="Args as JSON"
             onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
         <div class="head under"><div><${Act} class="go" need="submit" run=${submit}
                 label=${edited || !kept ? `Run ${job.kind} with these args`

@@ -130,7 +130,7 @@ const waits = ready => counted(ready, "job is waiting", "jobs are waiting");
 /** Often the job is only in the wrong queue. @param {string} kind @param {Worker[]} workers */
 function elsewhere(kind, workers) {
     const one = workers.find(worker => worker.kinds.includes(kind));
-    return one ? ` ${one.name} handles ${kind}, but only in ${listed(one.queues)}.` : "";
+    return one ? ` Worker ${one.name} handles ${kind}, but only in ${listed(one.queues)}.` : "";
 }
 
 /** @param {{queue: Queue, job: Job | undefined}} $ @param {Worker[]} [workers]
@@ -141,7 +141,7 @@ function waiting({ queue, job }, workers = []) {
     const wait = waits(queued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: `${wait} in ${name}.${elsewhere(job.kind, workers)}`,
+            since, text: `${wait}.${elsewhere(job.kind, workers)}`,
             to: link("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
     if (!grows && waited(queue) < WAITS_S) return [];

@@ -57,7 +57,7 @@ class WithoutBroker(Completion):
         self.cluster.endpoints["frontend"] = f"ipc://{self.cluster.folder}/nobody"
 
     def test_every_command_and_option(self):
-        commands = re.findall(r"^  ([a-z]+(?: [a-z]+)?) {2,}",
+        commands = re.findall(r"^  ([a-z][a-z-]*(?: [a-z]+)?) {2,}",
                               self.help("muster").partition("Options")[0], re.M)
         self.assertIn("parked retry", commands)
         self.assertEqual(set(self.offered("muster ")),
@@ -85,6 +85,7 @@ class WithoutBroker(Completion):
         (folder / "job files").mkdir()
         self.check({
             "muster sub": "submit",
+            "muster run": "run-now",
             "muster help sub": "submit",
             "muster parked r": "retry",
             "muster workers ": "drain resume",
