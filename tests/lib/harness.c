@@ -47,6 +47,7 @@ void harness_start(struct harness *h, const struct core_options *options,
                    const struct harness_hooks *hooks, void *ctx)
 {
     struct store_options store = STORE_OPTIONS_DEFAULT;
+    store.retain_age_ms = 3600000; /* so that tests see finished jobs go */
     *h = (struct harness){.options = *options, .hooks = hooks, .ctx = ctx};
     h->options.ignored = hooks->ignored;
     h->options.ctx = ctx;
