@@ -86,13 +86,6 @@ static bool ack_lost(struct world *w, const struct action *a)
     return lost;
 }
 
-/* The checkpoint's run has ended in a batch that is not committed yet. */
-static bool is_replaced(const struct world *w, const struct action *a)
-{
-    const struct job *job = job_find(w->h.core, slice_u64_at(a->checkpoint.ids, 0));
-    return job && job->head.run > slice_u32_at(a->checkpoint.runs, 0);
-}
-
 static void on_action(void *ctx, const struct action *a)
 {
     struct world *w = ctx;
@@ -106,7 +99,7 @@ static void on_action(void *ctx, const struct action *a)
         model_abandoned(w, a);
     if (a->type == ACT_SUBMIT_ACK && c)
         model_submit_acked(&w->model, c->session, a);
-    if (a->type == ACT_CHECKPOINT_ACK && k && !is_replaced(w, a))
+    if (a->type == ACT_CHECKPOINT_ACK && k)
         model_checkpoint_acked(&w->model, a, k->key);
     if (a->type == ACT_JOBS || ack_lost(w, a))
         return;

@@ -89,15 +89,17 @@ void core_on_progress(struct core *core, const struct event *e)
 /* ---- checkpoints ---- */
 
 /* A parked job may have been lost while its run continued; the store knows. */
-static bool take_checkpoint(struct core *core, const struct session *s, struct checkpoint *c)
+static bool take_checkpoint(struct core *core, struct session *s, struct checkpoint *c)
 {
     struct job *job = job_find(core, c->id);
     c->known = job && job->head.state != JOB_PARKED;
     enum ignore_reason why = c->known ? run_refused(core, job, c->run, s) : WHY_NONE;
-    if (why)
+    if (why) {
         ignore(core, why, c->id, c->run);
-    else if (c->known)
+        session_after(s, job); /* a crash could undo what has made it useless */
+    } else if (c->known) {
         job->head.flags |= JOB_ADVANCED;
+    }
     return !why;
 }
 
@@ -134,7 +136,7 @@ void core_on_checkpoint(struct core *core, const struct event *e)
         value += len;
     }
     if (count == 0) {
-        acknowledge(core, e, 0);
+        acknowledge(core, e, s->batch);
         return;
     }
     const struct access *access = access_for_store(core, s->access);
