@@ -147,6 +147,19 @@ static void finish_delivery(struct world *x)
     watch_delivered(&x->watch, success, x->now_ms);
 }
 
+/* Before and after a look, in the same millisecond. */
+static void happen(struct world *x)
+{
+    if (x->calm || !chance(x, 16))
+        return;
+    if (triggers[x->rule.on].condition) {
+        x->things[rng_below(&x->rng, sizeof x->things / sizeof x->things[0])].holds ^= true;
+    } else {
+        x->events[x->event_count].broker = rng_below(&x->rng, BROKERS);
+        x->events[x->event_count++].at_ms = x->now_ms;
+    }
+}
+
 static void step(struct world *x)
 {
     x->now_ms += 1 + rng_below(&x->rng, 1000);
@@ -154,6 +167,7 @@ static void step(struct world *x)
         start(x);
     bool news = x->event_count && x->events[x->event_count - 1].told == 0;
     bool at_once = !x->faults && news && !x->sending && x->now_ms >= x->delivered_ms[0] + EVERY_MS;
+    happen(x);
     for (size_t broker = 0; broker < BROKERS; broker++)
         if (!fault(x, 5))
             look(x, broker);
@@ -161,20 +175,13 @@ static void step(struct world *x)
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
     x->sending = m ? m : x->sending;
-    if (x->watch.unsaved)
+    if (x->watch.unsaved || chance(x, 4)) /* another rule may want to */
         save(x);
     if (x->sending && chance(x, 2))
         finish_delivery(x);
     if (x->watch.unsaved)
         save(x);
-    if (x->calm || !chance(x, 8))
-        return;
-    if (triggers[x->rule.on].condition) {
-        x->things[rng_below(&x->rng, sizeof x->things / sizeof x->things[0])].holds ^= true;
-    } else { /* in the millisecond that was just looked at */
-        x->events[x->event_count].broker = rng_below(&x->rng, BROKERS);
-        x->events[x->event_count++].at_ms = x->now_ms;
-    }
+    happen(x);
 }
 
 static void simulate(enum trigger on, uint64_t seed)
