@@ -4,12 +4,13 @@ Exit status: 0 when no run failed; 1 when one did, or lost or doubled a job; 2 f
 peer that cannot be had here is left out, and the table says why.
 """
 import argparse
+import functools
 import os
 import pathlib
 import signal
 import sys
 
-import on_node
+import on_library
 import packages
 import report
 import runs
@@ -37,8 +38,8 @@ def options():
     group = parser.add_mutually_exclusive_group()
     group.add_argument("--store", choices=["postgres"],
                        help="compare queues whose jobs are in one PostgreSQL")
-    group.add_argument("--language", choices=["node"],
-                       help="compare muster's TypeScript library with BullMQ")
+    group.add_argument("--language", choices=list(runs.LIBRARY_RUNS),
+                       help="compare a library with BullMQ, Sidekiq or Celery")
     group.add_argument("--flow", action="store_const", const="flow",
                        help="measure limits, groups and batches")
     group.add_argument("--import", action="store_const", const="import", dest="imports",
@@ -92,8 +93,9 @@ def versions(bench, chosen, skipped):
     found = {"muster": report.output(str(bench.programs / "muster"), "--version").split(" ")[-1],
              "libzmq": report.output("pkg-config", "--modversion", "libzmq"),
              "LMDB": report.output("pkg-config", "--modversion", "lmdb")}
-    if any(run.on_node and run.name not in skipped for run in chosen):
-        found.update(on_node.versions(bench))
+    for language in {run.on_library.language for run in chosen
+                     if run.on_library and run.name not in skipped}:
+        found.update(on_library.LANGUAGES[language].versions(bench))
     for run in chosen:
         if run.server and run.name not in skipped and run.server not in found:
             found[run.server] = servers.version(bench.packages, run.server)
@@ -123,9 +125,10 @@ def main():
                for run in args.runs]
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
-             "references": report.add_ratios(results), "results": results}
-    table = {"node": report.node_table, "flow": report.flow_table,
-             "import": report.flow_table}.get(args.group, report.table)
+             "references": report.add_ratios(results, args.runs), "results": results}
+    table = report.flow_table if args.flow or args.imports else report.table
+    if args.language:
+        table = functools.partial(report.library_table, language=args.language)
     print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0
 

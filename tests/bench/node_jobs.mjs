@@ -1,5 +1,5 @@
 // Both sides of `./run bench --language node`, for muster's library and for BullMQ:
-// node node_jobs.mjs submit|work SETTINGS, the JSON that on_node.py writes.
+// node node_jobs.mjs submit|work SETTINGS, the JSON that on_library.py writes.
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { get } from "node:http";

@@ -7,6 +7,7 @@ import re
 import statistics
 import subprocess
 
+import on_library
 import runs
 
 # of a result, by its unit
@@ -55,16 +56,16 @@ def summarize(run, jobs, rates, skipped, failed, remark=None):
         result[KEYS[run.unit]] = {"median": round(statistics.median(rates)),
                                   "min": round(min(rates)), "max": round(max(rates)),
                                   "rounds": [round(rate) for rate in rates]}
-        if run.on_node and run.on_node.sleep_ms and run.unit != "MB":
-            ideal = run.on_node.slots * 1000 / run.on_node.sleep_ms
+        if run.on_library and run.on_library.sleep_ms and run.unit != "MB":
+            ideal = run.on_library.slots * 1000 / run.on_library.sleep_ms
             result["to_ideal"] = round(statistics.median(rates) / ideal, 4)
     return result
 
 
-def add_ratios(results):
+def add_ratios(results, chosen=runs.RUNS):
     """Each median over that of the fastest Redis with fsync always, and over the bare limit's; what
     is encrypted also over muster without. Processes are compared with xargs alone."""
-    add_beside(results)
+    add_beside(results, chosen)
     references = {"to_redis_always": best(results, runs.REDIS_ALWAYS),
                   "to_limit": best(results, runs.LIMIT)}
     plain = {"to_plain": best([one for one in results if one["name"] == runs.MUSTER], "")}
@@ -79,11 +80,11 @@ def add_ratios(results):
     return {key: reference["name"] for key, reference in references.items() if reference}
 
 
-def add_beside(results):
+def add_beside(results, chosen):
     """The median of the rounds' ratios: the machine may change from round to round."""
     rounds = {one["name"]: one[key]["rounds"] for one in results
               for key in ("jobs_per_s", "rows_per_s") if key in one}
-    for run in runs.RUNS + runs.NODE_RUNS + runs.FLOW_RUNS + runs.IMPORT_RUNS:
+    for run in chosen:
         if run.beside in rounds and run.name in rounds:
             ratios = [ours / theirs for ours, theirs in zip(rounds[run.name], rounds[run.beside])]
             [result] = [one for one in results if one["name"] == run.name]
@@ -136,18 +137,19 @@ def troubles(result):
             for key, word in (("skipped", "left out"), ("failed", "failed")) if key in result]
 
 
-def node_row(result):
-    [run] = [run for run in runs.NODE_RUNS if run.name == result["name"]]
-    cells, figure = [run.on_node.what, run.on_node.system], result.get(KEYS[run.unit])
+def library_row(result, language):
+    [run] = [run for run in runs.LIBRARY_RUNS[language] if run.name == result["name"]]
+    cells, figure = [run.on_library.what, run.on_library.system], result.get(KEYS[run.unit])
     if not figure:
         return cells + ["failed" if "failed" in result else "left out", "", "", ""]
     return cells + [f"{figure['median']:,} {run.unit}", f"{figure['min']:,} to {figure['max']:,}",
                     times(result.get("to_beside")), percent(result.get("to_ideal"))]
 
 
-def node_table(report):
-    rows = [["work", "system", "median", "min to max", "x bullmq", "of the ideal"],
-            *map(node_row, report["results"])]
+def library_table(report, language):
+    peer = on_library.LANGUAGES[language].peer
+    rows = [["work", "system", "median", "min to max", f"x {peer}", "of the ideal"],
+            *(library_row(result, language) for result in report["results"])]
     return "\n".join([*heading(report), *markdown(rows), "",
                       "Redis has appendfsync always. A ratio is the median of the rounds' ratios.",
                       *(line for result in report["results"] for line in troubles(result))])

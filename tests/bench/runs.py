@@ -6,7 +6,7 @@ import json
 import commands
 import flow
 import imports
-import on_node
+import on_library
 import on_postgres
 import packages
 import servers
@@ -36,7 +36,7 @@ class Run:
     xargs: tuple = ()  # the words that xargs executes
     beside: str = ""  # the run that it is compared with, round by round
     on_postgres: tuple = ()  # a row of on_postgres.QUEUES, and the rest
-    on_node: object = None  # an on_node.Load
+    on_library: object = None  # an on_library.Load
     flow: object = None  # a workload of flow.py
     unit: str = "jobs/s"  # a key of report.KEYS
 
@@ -101,24 +101,32 @@ POSTGRES_RUNS = (
 )
 
 
-def node_pair(name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s"):
-    """muster and BullMQ with the same load; `jobs` has a number for each."""
+def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s"):
+    """muster and the language's peer with the same load; `jobs` has a number for each."""
     def run(system, count, **more):
+        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms)
         return Run(f"{name}-{system}", count, "synced",
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
-                   on_node=on_node.Load(system, what, callers, batch, slots, sleep_ms), **more)
-    return (run("muster", jobs[0], beside=f"{name}-bullmq"),
-            run("bullmq", jobs[1], server="redis-server"))
+                   on_library=load, **more)
+    peer = on_library.LANGUAGES[language].peer
+    return (run("muster", jobs[0], beside=f"{name}-{peer}"),
+            run(peer, jobs[1], server="redis-server"))
 
 
-NODE_RUNS = (
-    *node_pair("bulk", "empty jobs, 1,000 in a call", (150_000, 15_000), 2, 1000),
-    *node_pair("callers", "empty jobs, 50 callers", (50_000, 12_000), 50, 1),
-    *node_pair("lone", "empty jobs, one caller", (2_000, 2_000), 1, 1),
-    *node_pair("sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
-    *node_pair("memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500, 500,
-               "MB"),
-)
+LIBRARY_RUNS = {
+    "node": (
+        *pair("node", "bulk", "empty jobs, 1,000 in a call", (150_000, 15_000), 2, 1000),
+        *pair("node", "callers", "empty jobs, 50 callers", (50_000, 12_000), 50, 1),
+        *pair("node", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1),
+        *pair("node", "sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
+        *pair("node", "memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500,
+              500, "MB"),
+    ),
+    "python": (
+        *pair("python", "bulk", "empty jobs, 1,000 in a call", (60_000, 3_000), 1, 1000, 10),
+        *pair("python", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
+    ),
+}
 
 
 def flow_run(name, jobs, what, workload, beside="", unit="jobs/s", **more):
@@ -168,7 +176,7 @@ IMPORT_RUNS = (
     flow_run("mlr", 10_000_000, "Miller, to JSON", imports.convert, unit="rows/s"),
 )
 # by --store, --language, --flow or --import
-GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, "node": NODE_RUNS, "flow": FLOW_RUNS,
+GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, **LIBRARY_RUNS, "flow": FLOW_RUNS,
           "import": IMPORT_RUNS}
 
 
@@ -202,8 +210,8 @@ class Bench:
     def measure(self, run):
         """The figure, in the run's unit. Raises servers.Failed or packages.Unavailable."""
         with servers.data_folder(self.data) as folder:
-            if run.on_node:
-                return on_node.measure(self, run, folder, PAYLOAD)
+            if run.on_library:
+                return on_library.measure(self, run, folder, PAYLOAD)
             if run.flow:
                 return flow.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:

@@ -1,7 +1,7 @@
-"""muster's TypeScript library beside BullMQ: one Node process submits, and another one works.
+"""muster's libraries beside BullMQ and its kin: one process submits, and another one works.
 
 The time runs from the first submit until the server has stored the end of the last job. A tenth as
-many jobs go first and do not count, so that Node has compiled its code.
+many jobs go first and do not count, so that code is loaded and compiled.
 """
 import contextlib
 import dataclasses
@@ -10,8 +10,10 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import sys
+from collections.abc import Callable
 from typing import Any
 
 import packages
@@ -21,15 +23,15 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 from lib.programs import Program, marked  # noqa: E402
 
-LIBRARY = HERE.parents[1] / "client/sdk/typescript"
-SCRIPT = str(HERE / "node_jobs.mjs")
-WORK = 'exec node "$SCRIPT" work "$SETTINGS"'
+SDK = HERE.parents[1] / "client/sdk"
+PYTHON = "/usr/bin/python3"  # the one that has Debian's Celery
 RUN_S = 300
 
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    system: str  # a row of SYSTEMS
+    language: str  # a row of LANGUAGES
+    system: str  # muster, or the language's peer
     what: str
     callers: int
     batch: int  # jobs in a call
@@ -38,11 +40,11 @@ class Load:
 
 
 @functools.cache
-def build_library(folder: pathlib.Path) -> str:
+def build_typescript(folder: pathlib.Path) -> str:
     """Returns the folder of its ES modules."""
-    if not (LIBRARY / "node_modules/typescript").exists():
+    if not (SDK / "typescript/node_modules/typescript").exists():
         raise packages.Unavailable("npm ci --prefix client/sdk/typescript has not been done")
-    servers.call(["node", str(LIBRARY / "scripts/build.js"), str(folder)], RUN_S)
+    servers.call(["node", str(SDK / "typescript/scripts/build.js"), str(folder)], RUN_S)
     (folder / "package.json").write_text('{"type": "module"}\n')
     return str(folder / "esm")
 
@@ -61,8 +63,7 @@ class Stage(contextlib.ExitStack):
         return program
 
     def start_worker(self, *command: Any) -> None:
-        worker = self.start("worker", *command, SCRIPT=SCRIPT, SETTINGS=json.dumps(self.settings),
-                            WORKS_IN=str(self.folder))
+        worker = self.start("worker", *command, WORKS_IN=str(self.folder))
         worker.wait_ready("^working$")
 
     def worker_megabytes(self) -> float:
@@ -72,40 +73,84 @@ class Stage(contextlib.ExitStack):
         return sum(map(int, re.findall(r"^VmHWM:\s*(\d+)", status, re.M))) * 1024 / 1e6
 
 
-def muster(stage: Stage) -> None:
+@dataclasses.dataclass(frozen=True)
+class Language:
+    script: tuple[str, ...]  # the command of both sides, before `submit|work SETTINGS`
+    peer: str
+    prepare: Callable[[Stage], None]  # adds to the stage what its system needs
+    versions: Callable[[Any], dict[str, str]]
+
+    def command(self, role: str, stage: Stage) -> list[str]:
+        return [*self.script, role, json.dumps(stage.settings)]
+
+
+def prepare_node(stage: Stage) -> None:
+    found = stage.bench.packages
+    if stage.settings["system"] == "muster":
+        stage.settings["library"] = build_typescript(found.folder / "muster-jobs")
+    else:
+        stage.settings["modules"] = str(found.npm("bullmq", "ioredis"))
+
+
+def node_versions(bench: Any) -> dict[str, str]:
+    found = {"Node": packages.run("node", "--version")[1].strip().lstrip("v")}
+    manifest = bench.packages.folder / "node_modules/bullmq/package.json"
+    if manifest.exists():
+        found["BullMQ"] = json.loads(manifest.read_text())["version"]
+    return found
+
+
+def prepare_python(stage: Stage) -> None:
+    stage.environment["PYTHONPATH"] = str(SDK / "python/src")
+    if stage.settings["system"] == "celery" and \
+            packages.run(PYTHON, "-c", "import celery, redis")[0]:
+        raise packages.Unavailable("apt-get install python3-celery python3-redis has not been done")
+
+
+def python_versions(_bench: Any) -> dict[str, str]:
+    celery = packages.run(PYTHON, "-c", "import celery; print(celery.__version__)")[1]
+    return {"Python": packages.run(PYTHON, "--version")[1].split()[-1], "Celery": celery.strip()}
+
+
+LANGUAGES = {
+    "node": Language(("node", str(HERE / "node_jobs.mjs")), "bullmq", prepare_node, node_versions),
+    "python": Language((PYTHON, "-B", str(HERE / "python_jobs.py")), "celery", prepare_python,
+                       python_versions),
+}
+
+
+def start_muster(stage: Stage, language: Language) -> None:
     programs = stage.bench.programs
-    stage.settings["library"] = build_library(stage.bench.packages.folder / "muster-jobs")
     broker = stage.start("musterd", programs / "musterd", "--data=data", *(
         f"--{socket}=tcp://127.0.0.1:*" for socket in ("frontend", "backend", "feed")))
     frontend, backend = broker.wait_ready(r"ready frontend=(\S+) backend=(\S+)").groups()
     web = stage.start("web", programs / "muster-web", "--listen=127.0.0.1:*",
                       f"--broker={frontend}")
     stage.environment["MUSTER_URL"] = web.wait_ready(r"ready url=(\S+)")[1]
-    stage.start_worker(programs / "muster-worker", f"--broker={backend}", f"--app={WORK}")
+    stage.start_worker(programs / "muster-worker", f"--broker={backend}",
+                       "--app=exec " + shlex.join(language.command("work", stage)))
 
 
-def bullmq(stage: Stage) -> None:
-    stage.settings["modules"] = str(stage.bench.packages.npm("bullmq", "ioredis"))
+def start_peer(stage: Stage, language: Language) -> None:
     stage.settings["redis"] = stage.enter_context(
         servers.serving(stage.bench.packages, "redis-server", stage.folder, "always"))
-    stage.start_worker("sh", "-c", WORK)
-
-
-SYSTEMS = {"muster": muster, "bullmq": bullmq}
+    stage.start_worker(*language.command("work", stage))
 
 
 def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
     """Jobs a second, or megabytes if that is the run's unit."""
-    load, jobs = run.on_node, bench.jobs(run)
+    load, jobs = run.on_library, bench.jobs(run)
+    language = LANGUAGES[load.language]
     settings = {"system": load.system, "jobs": jobs, "warmUp": max(1, jobs // 10),
                 "payload": payload, "callers": load.callers, "batch": load.batch,
                 "slots": load.slots, "sleepMs": load.sleep_ms}
-    if not shutil.which("node"):
-        raise packages.Unavailable("node is not installed")
+    if not shutil.which(language.script[0]):
+        raise packages.Unavailable(f"{language.script[0]} is not installed")
     try:
         with Stage(bench, folder, settings) as stage:
-            SYSTEMS[load.system](stage)
-            printed = servers.call(["node", SCRIPT, "submit", json.dumps(settings)], RUN_S,
+            language.prepare(stage)
+            (start_muster if load.system == "muster" else start_peer)(stage, language)
+            printed = servers.call(language.command("submit", stage), RUN_S,
                                    {**os.environ, **stage.environment})
             megabytes = stage.worker_megabytes()
         tally = json.loads((folder / "tally.json").read_text())
@@ -116,11 +161,3 @@ def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
     if run.unit == "MB" and tally["at_once"] < min(load.slots, jobs):
         raise servers.Failed(f"only {tally['at_once']} jobs ran at once")
     return megabytes if run.unit == "MB" else float(bench.rate(run, printed))
-
-
-def versions(bench: Any) -> dict[str, str]:
-    found = {"Node": packages.run("node", "--version")[1].strip().lstrip("v")}
-    manifest = bench.packages.folder / "node_modules/bullmq/package.json"
-    if manifest.exists():
-        found["BullMQ"] = json.loads(manifest.read_text())["version"]
-    return found
