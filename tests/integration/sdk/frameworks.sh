@@ -1,0 +1,56 @@
+#!/bin/sh
+# Gets the frameworks that Debian 12 is too old for; their tests are skipped without them.
+# It installs nothing and needs no rights. A download that fails is reported, and is no error.
+#   build/frameworks/python/   Django 6 and Pydantic 2 with their Python, from conda-forge
+#   build/frameworks/rails/    Active Job 7.2: Debian 13's packages, unpacked
+# usage: frameworks.sh
+set -u
+unset CDPATH
+top=$(cd "$(dirname "$0")/../../.." && pwd)
+frameworks=$top/build/frameworks
+RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid'
+DOWNLOAD_S=240
+
+get_python() {
+    timeout $DOWNLOAD_S micromamba create --quiet --yes --no-pyc --prefix "$1" \
+        --override-channels --channel conda-forge django=6 pydantic=2
+}
+
+# apt_13 ARGUMENT...: apt-get with lists of its own, in the current folder
+apt_13() {
+    timeout $DOWNLOAD_S apt-get -qq -o Acquire::Retries=3 -o Acquire::Languages=none \
+        -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- \
+        -o Dir::State::Lists="$PWD/lists" -o Dir::State::Status=/dev/null -o Dir::Cache="$PWD" \
+        -o APT::Sandbox::User="$(id -un)" "$@"
+}
+
+get_rails() (
+    # shellcheck disable=SC2016  # apt's variable
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' |
+        sed -n 's/ \(bookworm\|trixie\)$//p' | head -n 1)
+    [ -n "$mirror" ] || { echo "apt knows no mirror of Debian" && return 1; }
+    mkdir -p "$1/apt/lists/partial" && cd "$1/apt" || return
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" \
+        >sources.list
+    # shellcheck disable=SC2086  # a list of words
+    apt_13 update && apt_13 download $RAILS || return
+    for archive in *.deb; do dpkg -x "$archive" "$1" || return; done
+    rm -r "$1/apt"
+)
+
+# provide FOLDER NAME: anew if this script has changed
+provide() {
+    folder=$frameworks/$1
+    ! cmp -s "$0" "$folder/made-by" || return 0
+    rm -rf "$folder"
+    if said=$("get_$1" "$folder" 2>&1 </dev/null); then
+        cp "$0" "$folder/made-by"
+    else
+        rm -rf "$folder"
+        printf 'frameworks: the tests of %s will be skipped:\n%s\n' "$2" "$said" >&2
+    fi
+}
+
+mkdir -p "$frameworks"
+provide rails "Active Job 7.2"
+provide python "Django 6"
