@@ -2,13 +2,15 @@
 # Gets the frameworks that Debian 12 is too old for; their tests are skipped without them.
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
 #   build/frameworks/python/   Django 6 and Pydantic 2 with their Python, from conda-forge
-#   build/frameworks/rails/    Active Job 7.2: Debian 13's packages, unpacked
+#   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 # usage: frameworks.sh
 set -u
 unset CDPATH
 top=$(cd "$(dirname "$0")/../../.." && pwd)
 frameworks=$top/build/frameworks
-RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid'
+RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid
+    ruby-concurrent ruby-i18n ruby-sidekiq ruby-redis-client ruby-connection-pool ruby-railties
+    ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
 DOWNLOAD_S=240
 
 get_python() {
