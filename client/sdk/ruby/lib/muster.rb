@@ -1,0 +1,130 @@
+# frozen_string_literal: true
+
+require_relative "muster/version"
+require_relative "muster/errors"
+require_relative "muster/values"
+require_relative "muster/options"
+require_relative "muster/submission"
+require_relative "muster/config"
+require_relative "muster/client"
+require_relative "muster/sql"
+require_relative "muster/run"
+require_relative "muster/job"
+
+# Submits and runs jobs. All methods may be called from any thread, and after a fork.
+module Muster
+  autoload :Fake, "#{__dir__}/muster/fake"
+  autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
+  autoload :Worker, "#{__dir__}/muster/worker"
+
+  Handler = Struct.new(:queues, :block)
+
+  @config = Config.new
+  @handlers = {}
+  @before_work = []
+
+  class << self
+    attr_reader :config, :handlers
+
+    def configure = yield(config)
+
+    # Returns when the job is stored, or raises SubmitError. Within `bulk` it returns nil; the
+    # block gets the stored job in either case.
+    def submit(kind, args = {}, **options, &on_stored)
+      submission = Submission.new(kind, args, options)
+      submission.on_stored = on_stored
+      submit_all([submission]).first.tap { raise _1 if _1.is_a?(SubmitError) }
+    end
+
+    # Submits a job for each element, or raises SubmitManyError.
+    def submit_many(kind, list, **options)
+      submissions = list.each_with_index.map { |args, i| Submission.new(kind, args, options, i) }
+      SubmitManyError.check(submit_all(submissions))
+    end
+
+    # Returns a Submitted or a SubmitError for each submission.
+    def submit_all(submissions)
+      config.around(:submit, submissions) do
+        submissions.each(&:seal)
+        collected = Thread.current[:muster_bulk]
+        collected&.concat(submissions) ? [] : store(submissions)
+      end
+    end
+
+    # Sends the block's submits together when it ends, and none of them if it raises.
+    def bulk
+      outer = Thread.current[:muster_bulk]
+      collected = Thread.current[:muster_bulk] = []
+      yield
+      Thread.current[:muster_bulk] = outer
+      outer&.concat(collected) ? [] : SubmitManyError.check(store(collected))
+    ensure
+      Thread.current[:muster_bulk] = outer
+    end
+
+    def find(id) = backend.find(id)
+    def cancel(id) = backend.cancel(id)
+    def batch(name) = backend.batch(name)
+
+    # An Enumerator of the results that the batch has kept, which reads them page by page.
+    def batch_results(name) = backend.to_enum(:each_result, name)
+
+    # Returns the job when it has ended or is parked. After `timeout`, it raises; the job goes on.
+    def wait(id, timeout: nil)
+      job = backend.wait(id, timeout ? Options.seconds(timeout, "timeout") : Float::INFINITY)
+      job.ended? ? job : raise(Error.new("job #{id} is still #{job.state}", code: "timeout"))
+    end
+
+    def result(id, timeout: nil) = wait(id, timeout:).result!
+
+    # Lets this process run a kind of job. The block gets the args and the Run.
+    def register(kind, queue: "default", &block)
+      handlers[kind.to_s] = Handler.new(Array(queue).map(&:to_s), block)
+    end
+
+    # The block runs in a worker, before it says which kinds it has.
+    def before_work(&block) = @before_work << block
+
+    # Runs jobs as a child of muster-worker, and returns when that has no more use for it.
+    def work
+      @before_work.each(&:call)
+      Worker.new.work
+    end
+
+    def current_run = Thread.current.thread_variable_get(:muster_run)
+
+    # Writes to the log of the current job, and outside of jobs to standard error.
+    def logger
+      require "logger" unless @logger
+      @logger ||= Logger.new(Run::LogDevice)
+    end
+
+    # Keeps submits in memory: during the block, or without one until Fake#restore.
+    def fake
+      previous = @fake
+      @fake = fake = Fake.new { @fake = previous }
+      block_given? ? yield(fake) : fake
+    ensure
+      fake&.restore if block_given?
+    end
+
+    private
+
+    def backend
+      return @fake if @fake
+
+      @client = Client.new(config) unless @client&.pid == Process.pid
+      @client
+    end
+
+    def store(submissions)
+      outcomes = submissions.chunk_while { |a, b| a.sql.equal?(b.sql) }.flat_map do |part|
+        part.first.sql && !@fake ? SQL.submit(part) : backend.submit(part)
+      end
+      submissions.zip(outcomes) { |job, told| job.on_stored&.call(told) if told.is_a?(Submitted) }
+      outcomes
+    end
+  end
+end
+
+require "muster/railtie" if defined?(Rails::Railtie)

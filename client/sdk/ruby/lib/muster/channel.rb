@@ -1,0 +1,65 @@
+# frozen_string_literal: true
+
+require "socket"
+
+module Muster
+  # The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+  class Channel
+    def initialize(hello)
+      # Programs that a job starts must not take the channel for theirs.
+      address = ENV.delete("MUSTER_CHANNEL")
+      @socket = connect(address, ENV.delete("MUSTER_CHANNEL_SOCKET")).binmode
+      @socket.close_on_exec = true
+      @lock = Mutex.new
+      token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if address.start_with?("tcp:")
+      write({ **hello, token: }.compact)
+      @unsent = Queue.new
+      Thread.new { loop { send_unsent } }.abort_on_exception = true
+    end
+
+    # Yields each message until the channel closes.
+    def each
+      @socket.each_line do |line|
+        next if !line.end_with?("\n") || line.strip.empty?
+
+        yield JSON.parse(line.force_encoding(Encoding::UTF_8))
+      end
+    rescue Errno::ECONNRESET
+      nil
+    end
+
+    # Sends at once, since the job may go on to block or crash the process.
+    def write(message) = transmit("#{JSON.generate(message)}\n")
+
+    # Messages that are ready together share a system call.
+    def write_soon(message) = @unsent << "#{JSON.generate(message)}\n"
+
+    private
+
+    def connect(address, socket_name)
+      case address
+      when /\A\d+\z/
+        inherited = socket_name.nil? || File.socket?("/proc/self/fd/#{address}")
+        inherited ? UNIXSocket.for_fd(address.to_i) : UNIXSocket.new("\0#{socket_name}")
+      when %r{\Atcp://\[?(.+?)\]?:(\d+)\z}
+        TCPSocket.new(*Regexp.last_match.captures).tap { _1.setsockopt(:TCP, :NODELAY, true) }
+      when nil then raise Error, "there is no worker; start this with `muster work FILE`"
+      else raise Error, "MUSTER_CHANNEL is #{address.inspect}; use tcp://HOST:PORT"
+      end
+    rescue SystemCallError, SocketError => e
+      raise Error.new("no connection to the worker: #{e.message}", code: "unreachable")
+    end
+
+    def send_unsent
+      lines = [@unsent.pop]
+      lines << @unsent.pop until @unsent.empty?
+      transmit(lines.join)
+    end
+
+    def transmit(text)
+      @lock.synchronize { @socket.write(text) }
+    rescue Errno::EPIPE, Errno::ECONNRESET
+      nil # the reader sees it too, and ends the process
+    end
+  end
+end

@@ -1,0 +1,90 @@
+# frozen_string_literal: true
+
+require "rbconfig"
+require "shellwords"
+require_relative "errors"
+
+module Muster
+  # The gem's `muster`: dev, up and work for an application. The rest is the C program's.
+  # It loads no more of the library, so that the application decides when that happens.
+  module CLI
+    ROOT = File.expand_path("../..", __dir__)
+    RAILS = "config/environment.rb"
+    USAGE = <<~TEXT.freeze
+      With a Ruby file that loads the jobs (#{RAILS}, unless one is named):
+        muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
+        muster up [FILE] [options]     run everything, in production
+        muster work [FILE] [options]   run only a worker, with the options of muster-worker
+
+    TEXT
+
+    class << self
+      def start(words)
+        case words
+        in ["handle", file] then handle(file)
+        in [] | ["help" | "--help"] | ["dev" | "up", "--help"] then help("muster", *words)
+        in ["work", "--help"] then help("muster-worker", "--help")
+        in ["dev" | "up" | "work" => command, *rest] unless rest.include?("--")
+          supervise(command, rest)
+        else run("muster", *words)
+        end
+      rescue Error => e
+        abort "muster: #{e.message}"
+      end
+
+      private
+
+      def help(...)
+        $stdout.write(USAGE)
+        $stdout.flush
+        run(...)
+      end
+
+      # This is what muster-worker starts.
+      def handle(file)
+        $stdout.sync = true
+        require File.expand_path(file)
+        require_relative "../muster"
+        Muster.work
+      end
+
+      def supervise(command, words)
+        file = words.find { _1.end_with?(".rb") } || RAILS
+        options = words - [file]
+        raise Error, "there is no #{file}; name the file that loads your jobs" unless File.file?(file)
+        return handle(file) if ENV.fetch("MUSTER_CHANNEL", "").start_with?("tcp://")
+
+        app = [RbConfig.ruby, "#{ROOT}/exe/muster", "handle", file]
+        return run("muster", command, *options, "--", *app) unless command == "work"
+
+        run("muster-worker", *options, "--app", "exec #{app.shelljoin}")
+      end
+
+      def run(name, *args)
+        zones = "#{ROOT}/programs/zoneinfo"
+        ENV["TZDIR"] ||= zones if File.directory?(zones) && !File.exist?("/usr/share/zoneinfo/UTC")
+        path = find(name)
+        exec([path, path], *args)
+      rescue SystemCallError => e
+        raise Error, "cannot start #{name}, which needs Linux with glibc: #{e.message}"
+      end
+
+      def find(name)
+        own = ENV.fetch("MUSTER_BIN", "")
+        folders = own.empty? ? ["#{ROOT}/programs/bin", *ENV.fetch("PATH", "").split(":")] : [own]
+        found = folders.map { File.expand_path(name, _1) }.find { compiled?(_1) }
+        return found if found
+        raise Error, "MUSTER_BIN is #{own}, which lacks the program #{name}" unless own.empty?
+
+        raise Error, "muster's programs are not installed. Install the gem for Linux, which " \
+                     "`./run package` builds in muster's source, or set MUSTER_BIN to their folder"
+      end
+
+      # This command is on PATH too: as a script, or as a link to a version manager.
+      def compiled?(path)
+        File.file?(path) && File.executable?(path) && File.binread(path, 4) == "\x7FELF" &&
+          File.basename(File.realpath(path)) == File.basename(path)
+      end
+    end
+  end
+end

@@ -1,0 +1,99 @@
+# frozen_string_literal: true
+
+require "securerandom"
+require "time"
+require_relative "http"
+require_relative "outbox"
+
+module Muster
+  # The jobs in muster, for one process: a fork needs connections and keys of its own.
+  class Client
+    POLL = 30 # seconds
+
+    attr_reader :pid
+
+    def initialize(config)
+      @config = config
+      @pid = Process.pid
+      @http = HTTP.new(config)
+      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, temporary: _1)] }
+      @prefix = SecureRandom.urlsafe_base64(16)
+      @count = 0
+      @lock = Mutex.new
+    end
+
+    def submit(submissions)
+      failure = nil
+      submissions.chunk { _1.options[:idempotency_key].nil? }.flat_map do |temporary, part|
+        entries = part.map { entry_for(_1) }
+        failure ||= @outboxes[temporary].deliver(entries, @config.timeout)
+        entries.map { _1.outcome || _1.give_up(failure) }
+      end
+    end
+
+    def find(id) = job(ask("GET", job_path(id), "attempts"))
+    def cancel(id) = job(ask("POST", "#{job_path(id)}/cancel", "attempts"))
+    def batch(name) = build(BatchInfo, ask("GET", batch_path(name), "members"))
+
+    def wait(id, seconds)
+      deadline = HTTP::Deadline.new(seconds)
+      loop do
+        wait = [deadline.left, POLL].min
+        limit = [wait + @config.timeout, deadline.left + 1].min
+        job = job(ask("GET", job_path(id), "attempts", wait:, limit:))
+        return job if job.ended? || deadline.left.zero?
+      end
+    end
+
+    def each_result(name)
+      query = ""
+      while query
+        page = ask("GET", "#{batch_path(name)}/results#{query}", "results")
+        page["results"].each { yield build(BatchResult, _1) }
+        query = page["next"] && "?after=#{page["next"]}"
+      end
+    end
+
+    private
+
+    def entry_for(submission)
+      key = submission.options[:idempotency_key] || next_key
+      line = submission.line(idempotency_key: key)
+      Outbox::Entry.new(key, line, submission.options.key?(:unique_key), 0)
+    end
+
+    # Keys that follow each other are cheaper for the broker than random ones.
+    def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
+
+    # Returns the answer, which is muster's if it has the `expected` key.
+    def ask(method, path, expected, wait: 0, limit: @config.timeout)
+      deadline ||= HTTP::Deadline.new(limit)
+      query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
+      @http.request(method, "#{path}#{query}", deadline, body: ("" if method == "POST"), wait:) do
+        JSON.parse(_1).then { |answer| answer if answer.is_a?(Hash) && answer[expected] }
+      end
+    rescue HTTP::Failure => e
+      wait = 0 # or the call would run out of time although muster is back
+      retry if e.temporary && deadline.retry?(@http.urls.size)
+      raise Error.new(e.message, code: e.code), cause: e.cause
+    end
+
+    # IDs often come from an application's users, and must not lead to another route.
+    def job_path(id)
+      return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
+
+      raise Error, "#{id.inspect} is not the ID of a job, which has 13 letters and digits"
+    end
+
+    def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"
+    def build(struct, json) = struct.new(**struct.members.to_h { [_1, json[_1.name]] })
+
+    def job(json)
+      build(JobInfo, json).tap do |job|
+        %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
+        %i[created_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
+        job.attempts.each { _1.transform_keys!(&:to_sym) }
+      end
+    end
+  end
+end

@@ -1,0 +1,45 @@
+# frozen_string_literal: true
+
+module Muster
+  # The settings of the library. docs/ruby.md explains them.
+  class Config
+    DEFAULT_URL = "http://127.0.0.1:7680"
+    TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
+
+    attr_accessor :slots, :queues, :hooks
+    attr_reader :timeout
+    attr_writer :url, :token
+
+    def initialize
+      @timeout = 10
+      @slots = 10
+      @hooks = []
+    end
+
+    def url = @url || variable("MUSTER_URL") || DEFAULT_URL
+    def token = @token || variable("MUSTER_TOKEN")
+    def inspect = "#<#{self.class}>" # without the token
+
+    def timeout=(duration)
+      seconds = Options.seconds(duration, "timeout")
+      raise Error, "timeout must be from 1 ms to 5 minutes" unless TIMEOUTS.cover?(seconds)
+
+      @timeout = seconds
+    end
+
+    # Calls the block within the hooks that have this method; the first is the outermost.
+    def around(method, subject, &action)
+      hooks.select { _1.respond_to?(method) }.reverse.reduce(action) do |inner, hook|
+        proc do
+          result = nil
+          hook.public_send(method, subject) { result = inner.call }
+          result
+        end
+      end.call
+    end
+
+    private
+
+    def variable(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
+  end
+end

@@ -1,0 +1,98 @@
+# frozen_string_literal: true
+
+module Muster
+  # Something was refused or did not work. `code` is one of muster's error codes.
+  class Error < StandardError
+    attr_reader :code
+
+    def initialize(message = nil, code: "invalid")
+      super(message)
+      @code = code
+    end
+  end
+
+  # A submit was not confirmed. If the job exists, it has this idempotency key.
+  class SubmitError < Error
+    attr_reader :idempotency_key
+
+    def initialize(reason, idempotency_key:, may_exist: false)
+      fate = may_exist ? "may have been stored" : "was not stored"
+      super("the job #{fate}: #{reason.message}", code: reason.code)
+      @idempotency_key = idempotency_key
+      @may_exist = may_exist
+    end
+
+    def may_exist? = @may_exist
+  end
+
+  # Some of many submits were not confirmed. `results` has a Submitted or a SubmitError for each.
+  class SubmitManyError < Error
+    attr_reader :results
+
+    def self.check(results) = results.any?(SubmitError) ? raise(new(results)) : results
+
+    def initialize(results)
+      errors = results.grep(SubmitError)
+      super("#{errors.size} of #{results.size} submits failed, the first at index " \
+            "#{results.index(errors.first)}: #{errors.first.message}", code: errors.first.code)
+      @results = results
+    end
+  end
+
+  # A job has no result. `code` is its state: parked, cancelled or expired.
+  class JobFailed < Error
+    attr_reader :job
+
+    def initialize(job)
+      reason = job.error&.fetch(:message, nil)
+      super(["job #{job.id} (#{job.kind}) is #{job.state}", *reason].join(": "), code: job.state)
+      @job = job
+    end
+  end
+
+  # Raised by a job to end its attempt in a certain way. A plain `rescue` lets it pass.
+  class Outcome < Exception; end # rubocop:disable Lint/InheritException
+
+  # The worker has asked the job to stop.
+  class Stopped < Outcome; end
+
+  # The job is no longer wanted, and ends as cancelled.
+  class Discard < Outcome
+    def answer = { discard: true }
+  end
+
+  # Retrying cannot help: the job is kept until somebody retries or deletes it.
+  class Park < Outcome
+    attr_reader :code
+
+    def initialize(message = "parked by the job", code: "parked")
+      super(message)
+      @code = code
+    end
+  end
+
+  # Run again after the delay, or the base delay of the backoff. This is no failure.
+  class Snooze < Outcome
+    attr_reader :answer
+
+    def initialize(delay = nil)
+      @answer = { snooze: delay ? Options.duration(delay, "the delay of Snooze") : true }
+      super("run again later")
+    end
+  end
+
+  # Snooze, and for as long start no job of the group (without one: of the kind), or of the scope.
+  class Hold < Outcome
+    attr_reader :answer
+
+    def initialize(delay, scope: :group)
+      unless %w[group kind queue].include?(scope.to_s)
+        raise Error, "the scope of Hold is #{scope.inspect}; use :group, :kind or :queue"
+      end
+
+      @answer = { hold: Options.duration(delay, "the delay of Hold") }
+      @answer[:scope] = scope unless scope.to_s == "group"
+      super("start no jobs like this one for #{@answer[:hold]}")
+    end
+  end
+end

@@ -1,0 +1,132 @@
+# frozen_string_literal: true
+
+require "monitor"
+require_relative "fake/job"
+require_relative "fake/batch"
+
+module Muster
+  # Stands in for muster in tests: jobs stay in memory, and run when the test says so.
+  class Fake
+    MAX_RUNS = 10_000
+
+    def initialize(&restore)
+      @restore = restore
+      @jobs = {}
+      @keys = {}
+      @batches = Hash.new { |batches, name| batches[name] = Batch.new(name) }
+      @lock = Monitor.new
+    end
+
+    # Sends submits to muster again.
+    def restore = @restore.call
+
+    # Every job that was submitted, in order, with its options.
+    def all = settle.values
+
+    # The args of the jobs of a class or kind, as they are after JSON.
+    def of(kind)
+      kind = kind.respond_to?(:muster_kind) ? kind.muster_kind : kind.to_s
+      all.select { _1.kind == kind }.map(&:args)
+    end
+
+    # Gives each waiting job one attempt, whatever its delay, and also the jobs that these submit.
+    # Returns those that ran. A failure shows in the job, and does not raise.
+    def run
+      ran = {}.compare_by_identity
+      until_none(-> { all.find { !ran.key?(_1) && runnable?(_1) } }) { ran[_1] = _1.attempt }
+      ran.keys
+    end
+
+    # The other public methods are those of Client.
+
+    def submit(submissions)
+      submissions.map do |submission|
+        key = submission.options[:idempotency_key]
+        @lock.synchronize { store(Job.build(format("%013d", @jobs.size + 1), submission), key) }
+      rescue Error => e
+        SubmitError.new(e, idempotency_key: key)
+      end
+    end
+
+    def find(id) = settle.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
+    def cancel(id) = find(id).tap(&:cancel)
+
+    # Runs the job and those that it waits for, since nobody else would.
+    def wait(id, _seconds)
+      until_none(-> { next_for(find(id)) }, &:attempt)
+      find(id)
+    end
+
+    def batch(name) = settle.then { known_batch(name).info }
+
+    def each_result(name)
+      known_batch(name).members.each do |job|
+        next unless job.options[:keep_result] && job.state == "completed"
+
+        yield BatchResult.new(id: job.id, queue: job.queue, result: job.result)
+      end
+    end
+
+    private
+
+    def store(job, key)
+      known, request = @keys[[job.queue, key]]
+      if known && request != [job.kind, job.args]
+        raise Error.new("the idempotency key has another kind or other args", code: "key_conflict")
+      end
+
+      stored = known || merge(job) || add(job)
+      @keys[[job.queue, key]] = [stored, [job.kind, job.args]] if key
+      Submitted.new(id: stored.id, idempotency_key: key, duplicate: !stored.equal?(job),
+                    watch_token: "fake", batch_watch_token: job.batch && "fake")
+    end
+
+    def merge(job)
+      other = job.unique_key && all.find { _1.absorbs?(job) }
+      other.args = job.args if other && job.options[:debounce] && !other.started_at
+      other
+    end
+
+    def add(job)
+      settle if job.batch
+      @batches[job.batch].check_open if job.batch
+      job.after&.each { @batches[_1].check_size(job.options.fetch(:expect, 1)) }
+      @batches[job.batch].members << job if job.batch
+      job.after&.each { @batches[_1].seal }
+      @jobs[job.id] = job
+    end
+
+    def known_batch(name)
+      return @batches[name] if @batches[name].exists?
+
+      raise Error.new("there is no batch #{name}", code: "not_found")
+    end
+
+    # Lets jobs go, or cancels them, as their batches say. Returns all jobs by ID.
+    def settle
+      @lock.synchronize do
+        nil while @jobs.each_value.any? { _1.waiting && _1.judge(batches_of(_1).map(&:info)) }
+        @jobs
+      end
+    end
+
+    def batches_of(job) = job.after.map { @batches[_1] }
+    def first_of(job) = (job.line && @jobs.values.find { _1.holds_up?(job.line) }) || job
+    def runnable?(job) = job.idle? && !job.waiting && first_of(job).equal?(job)
+
+    # A job that can run now and brings this one nearer to its end.
+    def next_for(job, seen = {}.compare_by_identity)
+      return job if runnable?(job)
+      return if job.ended? || seen.key?(job)
+
+      seen[job] = true
+      ahead = job.waiting ? batches_of(job).flat_map(&:members) : [first_of(job)]
+      ahead.lazy.filter_map { next_for(_1, seen) }.first
+    end
+
+    def until_none(finder)
+      (@jobs.size + MAX_RUNS).times { yield(finder.call || (return nil)) }
+      raise Error, "the jobs run, or submit more jobs, without end"
+    end
+  end
+end

@@ -1,0 +1,45 @@
+# frozen_string_literal: true
+
+module Muster
+  class Fake
+    # Nothing is counted along the way: the states of the members say it all.
+    class Batch
+      attr_reader :members
+
+      def initialize(name)
+        @name = name
+        @members = []
+        @sealed = false
+      end
+
+      def seal = @sealed = true
+      def exists? = @sealed || members.any?
+
+      def info
+        counts = { pending: 0, parked: 0, completed: 0, lost: 0, **members.map(&:standing).tally }
+        BatchInfo.new(name: @name, state: state(counts), members: members.size, **counts)
+      end
+
+      def check_open
+        return unless @sealed && members.all?(&:ended?)
+
+        raise Error.new("batch #{@name} has ended, and takes no more members", code: "batch_ended")
+      end
+
+      def check_size(least)
+        return if members.size >= least
+
+        raise Error.new("batch #{@name} has fewer members than #{least}", code: "too_few_members")
+      end
+
+      private
+
+      def state(counts)
+        return "open" unless @sealed
+
+        { pending: "running", lost: "failed", parked: "parked" }
+          .find { |standing, _| counts[standing].positive? }&.last || "completed"
+      end
+    end
+  end
+end

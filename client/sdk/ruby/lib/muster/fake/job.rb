@@ -1,0 +1,126 @@
+# frozen_string_literal: true
+
+module Muster
+  class Fake
+    # A job in the fake. It is `waiting` until its batches let it go.
+    class Job < JobInfo
+      MAX_ATTEMPTS = 25
+      # By the answer of a run: the outcome of the attempt, and the state of the job.
+      OUTCOMES = { ok: %w[completed completed], error: %w[failed scheduled],
+                   park: %w[failed parked], snooze: %w[snoozed scheduled],
+                   hold: %w[snoozed scheduled], discard: %w[cancelled cancelled] }.freeze
+
+      attr_accessor :options, :waiting
+
+      def self.build(id, submission)
+        options = submission.options
+        later = options.slice(:delay, :at, :debounce, :after).any?
+        job = new(id:, kind: submission.kind, args: JSON.parse(submission.json), failures: 0,
+                  state: later ? "scheduled" : "ready", attempts: [], created_at: Time.now,
+                  queue: "default", group_key: options[:unique_key], **options.slice(*members))
+        job.options = options
+        job.waiting = job.after&.any?
+        job
+      end
+
+      def idle? = !ended? && !@run
+
+      # The jobs of a line run in order. A unique key without a group is a line of its own.
+      def line = ([queue, group_key] if options[:ordered] || own_group?)
+
+      def holds_up?(other_line)
+        return false if waiting || line != other_line
+
+        state == "parked" ? !(options[:skip_parked] || own_group?) : !ended?
+      end
+
+      def absorbs?(other)
+        [queue, kind, unique_key] == [other.queue, other.kind, other.unique_key] && !ended? &&
+          (!started_at || options[:unique_until] == "ended")
+      end
+
+      # How it counts in its batch.
+      def standing
+        return :pending unless ended?
+        return :completed if error in { code: "not_needed" }
+
+        state == "cancelled" ? :lost : state.to_sym
+      end
+
+      # Returns whether it has stopped waiting for these batches.
+      def judge(batches)
+        code = verdict(batches) or return false
+        self.waiting = false
+        self.state = code == "go" ? "ready" : "cancelled"
+        self.error = { code:, message: nil } unless code == "go"
+        true
+      end
+
+      def cancel
+        raise Error.new("job #{id} is completed", code: "wrong_state") if state == "completed"
+
+        self.waiting = false
+        @run ? @run.stop("cancel") : self.state = "cancelled"
+      end
+
+      def attempt
+        raise Error, "there is no job #{kind}; load its class" unless Muster.handlers.key?(kind)
+
+        self.state = "running"
+        self.started_at ||= Time.now
+        @log = nil
+        @run = Run.new(copy(job_line)) { take_report(_1) }
+        answer = @run.perform
+        take_answer(*(@run.stop_reason && !answer.key?(:ok) ? [:discard] : answer.first))
+        @run = nil
+      end
+
+      private
+
+      def own_group? = unique_key && !options[:group_key]
+      def copy(value) = JSON.parse(JSON.generate(value))
+
+      def job_line
+        { **options, **to_h.slice(:id, :kind, :queue, :args, :group_key, :checkpoint),
+          attempt: failures + 1, token: "#{id}.#{attempts.size + 1}" }
+      end
+
+      def verdict(batches)
+        completed = batches.all? { _1.state == "completed" }
+        pending, parked, lost = %i[pending parked lost].map { batches.sum(&_1).positive? }
+        case options[:run_if]
+        when "ended" then "go" unless pending
+        when "failed" then parked || lost ? "go" : ("not_needed" if completed)
+        else lost ? "batch_failed" : ("go" if completed)
+        end
+      end
+
+      def take_report(report)
+        case report
+        in { log: } then @log = "#{@log}#{log}"
+        in { checkpoint: } then self.checkpoint = copy(checkpoint)
+        in { progress: }
+          done, total = progress.values_at(:done, :total)
+          percent = 100.0 * done / total if done && total&.positive?
+          self.progress = { done:, total:, percent:, text: nil, **progress }
+        end
+      end
+
+      def take_answer(type, value = nil)
+        outcome, self.state = OUTCOMES.fetch(type)
+        fault = outcome == "failed" ? value : { code: nil, message: nil }
+        fail_with(fault) if outcome == "failed"
+        self.error = nil if type == :ok
+        self.result = copy(value) if type == :ok
+        self.finished_at = Time.now if ended?
+        attempts << { attempt: attempts.size + 1, outcome:, log: @log, **fault }
+      end
+
+      def fail_with(fault)
+        self.error = fault
+        self.failures += 1
+        self.state = "parked" if failures >= options.fetch(:max_attempts, MAX_ATTEMPTS)
+      end
+    end
+  end
+end

@@ -1,0 +1,109 @@
+# frozen_string_literal: true
+
+module Muster
+  # Makes a class a kind of job. Its name is the kind, and the arguments of `perform` are the args.
+  #
+  #   class WelcomeJob
+  #     include Muster::Job
+  #     muster_options queue: "mail", max_attempts: 5
+  #
+  #     def perform(user_id) = ...
+  #   end
+  module Job
+    # Submits jobs of one class with certain options.
+    class Submitter
+      ALIASES = { wait: :delay, wait_until: :at }.freeze
+
+      def initialize(kind, options)
+        @kind = kind
+        @options = options
+      end
+
+      def set(**options) = Submitter.new(@kind, @options.merge(options.transform_keys(ALIASES)))
+
+      # Returns a Submitted. The `perform_` methods return only IDs.
+      def submit(*args) = Muster.submit(@kind, strict(args, "args"), **@options)
+      def perform_async(*args) = submit(*args)&.id
+
+      def perform_bulk(lists)
+        lists = lists.each_with_index.map { |args, i| strict(args, "args[#{i}]") }
+        Muster.submit_many(@kind, lists, **@options).map(&:id)
+      end
+
+      # As in Sidekiq, both take a time or a delay, and a number from 1e9 on is a Unix time.
+      def perform_in(time, *args)
+        delay = time.is_a?(String) || (time.is_a?(Numeric) && time.to_f < 1e9)
+        time = 0 if time.is_a?(Numeric) && time.to_f.negative?
+        set(delay: nil, at: nil, (delay ? :delay : :at) => time).perform_async(*args)
+      end
+      alias perform_at perform_in
+
+      private
+
+      # `perform` would look for a symbol key in vain.
+      def strict(args, name)
+        raise Error, "#{@kind}: #{name} must be an array of arguments" unless args.is_a?(Array)
+
+        Values.check(args, "#{@kind}: #{name}", symbol_keys: false)
+      end
+    end
+
+    # The methods of a job's class.
+    module ClassMethods
+      # Sets options for this class and its subclasses, and returns all that it has.
+      # `kind` replaces the name of this class.
+      def muster_options(kind: nil, **options)
+        @muster_kind = Options.to_name(kind, "the kind") if kind
+        @muster_options = { **@muster_options.to_h, **Options.check(options) } if options.any?
+        muster_register if kind || options.any?
+        inherited = superclass.include?(Job) ? superclass.muster_options : {}
+        inherited.merge(@muster_options.to_h)
+      end
+
+      def muster_kind = @muster_kind || name
+      def set(**options) = Submitter.new(muster_kind, muster_options).set(**options)
+      def submit(...) = set.submit(...)
+      def perform_async(...) = set.perform_async(...)
+      def perform_bulk(...) = set.perform_bulk(...)
+      def perform_in(...) = set.perform_in(...)
+      def perform_at(...) = set.perform_at(...)
+
+      private
+
+      def inherited(subclass)
+        super
+        subclass.send(:muster_register)
+      end
+
+      def muster_register
+        return unless muster_kind
+
+        Muster.register(muster_kind, queue: muster_options.fetch(:queue, "default")) do |args|
+          result_of(new.perform(*arguments_of(args)))
+        end
+      end
+
+      # Schedules and other languages may send args that are no array.
+      def arguments_of(args)
+        return args if args.is_a?(Array)
+
+        args.nil? || args == {} ? [] : [args]
+      end
+
+      # A method returns its last value whether that is meant or not, such as a mail that was sent.
+      def result_of(value)
+        Values.check(value, "the result")
+      rescue Error => e
+        Muster.current_run.log("no result is stored: #{e.message}")
+      end
+    end
+
+    def self.included(base)
+      base.extend(ClassMethods).send(:muster_register) if base.is_a?(Class)
+    end
+
+    def current_run = Muster.current_run
+    def jid = current_run&.id
+    def logger = Muster.logger
+  end
+end

@@ -1,0 +1,89 @@
+# frozen_string_literal: true
+
+module Muster
+  # Turns Ruby's values into the options of muster's JSON. Ranges, and which options go together,
+  # are left to muster.
+  module Options
+    TYPES = {
+      name: %i[queue batch],
+      names: %i[after],
+      key: %i[idempotency_key group_key unique_key],
+      text: %i[backoff meta traceparent unique_until run_if],
+      number: %i[priority max_attempts expect],
+      flag: %i[ordered skip_parked keep_result],
+      duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
+      time: %i[at]
+    }.flat_map { |type, names| names.product([type]) }.to_h.freeze
+
+    NAME = %r{\A[A-Za-z0-9][\w.:/-]{0,127}\z}
+    DURATION = /\A(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?\z/
+    UNITS = [86_400, 3600, 60, 1, 1/1000r].freeze
+    HINTS = { retry: "use max_attempts, which also counts the first attempt",
+              group: "use group_key", unique: "use unique_key" }.freeze
+
+    class << self
+      # Returns the options that are set. Lambdas stay as they are.
+      def check(options)
+        options.compact.to_h do |option, value|
+          next [option, value] if value.respond_to?(:call) && (option == :sql || key?(option))
+
+          [option, send(:"to_#{type_of(option)}", value, option)]
+        end
+      end
+
+      def key?(option) = TYPES[option] == :key
+
+      def to_name(value, what)
+        return value.to_s if value.to_s.b.match?(NAME)
+
+        refuse(value, what, "up to 128 letters, digits and ._:/-, beginning with a letter or digit")
+      end
+
+      # Takes seconds, an ActiveSupport::Duration, or text such as "1h30m".
+      def seconds(value, what)
+        return value.to_f if value.is_a?(Numeric) && (0...1e12).cover?(value.to_f)
+
+        parts = DURATION.match(value.b) if value.is_a?(String)
+        refuse(value, what, 'seconds, or whole numbers with units such as "1h30m"') unless parts
+        parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
+      end
+
+      def duration(value, what) = "#{(seconds(value, what) * 1000).round}ms"
+      alias to_duration duration
+
+      private
+
+      def type_of(option)
+        TYPES.fetch(option) do
+          hint = HINTS.fetch(option) { "the options are #{TYPES.keys.join(", ")} and a lambda sql" }
+          raise Error, "unknown option #{option.inspect}; #{hint}"
+        end
+      end
+
+      def to_names(value, what) = Array(value).map { to_name(_1, what) }
+      def to_number(value, what) = value.is_a?(Integer) ? value : refuse(value, what, "an Integer")
+      def to_flag(value, what) = value == !!value ? value : refuse(value, what, "true or false")
+
+      def to_text(value, what)
+        refuse(value, what, "a string") unless value in String | Symbol
+        Values.check(value.to_s, what)
+      end
+
+      def to_key(value, what)
+        return to_text(value.to_s, what) if (value in String | Symbol | Integer) && value != ""
+
+        refuse(value, what, "a string or an Integer, such as the ID of a user")
+      end
+
+      def to_time(value, what)
+        return to_text(value, what) if value.is_a?(String)
+
+        value = Time.at(value) if value.is_a?(Numeric)
+        refuse(value, what, "a Time") unless value.respond_to?(:to_time)
+        value.to_time.getutc.strftime("%FT%T.%LZ")
+      end
+
+      def refuse(value, what, use) = raise(Error, "#{what} is #{value.inspect[0, 80]}; use #{use}")
+    end
+  end
+end

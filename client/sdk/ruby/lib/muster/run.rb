@@ -1,0 +1,132 @@
+# frozen_string_literal: true
+
+module Muster
+  # One attempt of a job, as its handler sees it.
+  class Run
+    MAX_TEXT = 65_536 # muster keeps no more of a log
+    MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
+
+    # Where Muster.logger writes.
+    module LogDevice
+      def self.write(text) = (Muster.current_run || $stderr).write(text)
+      def self.close = nil
+    end
+
+    # Why the worker has asked the job to stop: "timeout", "cancel", "abandon", "drain", or nil.
+    attr_reader :stop_reason
+
+    # `line` is the job as the worker sends it. The block gets each report, as a hash.
+    def initialize(line, worker = nil, &report)
+      @line = line
+      @worker = worker
+      @report = report
+      @lock = Mutex.new
+    end
+
+    %w[id kind queue args attempt token group_key batch meta traceparent schedule
+       checkpoint].each { |key| define_method(key) { @line[key] } }
+
+    def after = @line["after"] || []
+    def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
+
+    # The process gets no more jobs, and ends when those that it has are done.
+    def draining? = @worker&.draining? || false
+
+    # A job that has been told so and then returns has not done all its work, and counts as stopped.
+    def stopped? = @told = !stop_reason.nil?
+
+    def check_stop!
+      raise Stopped, "the job was stopped: #{stop_reason}" if stop_reason
+    end
+
+    # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
+    def sleep(duration)
+      deadline = HTTP::Deadline.new(Options.seconds(duration, "the time to sleep"))
+      @lock.synchronize do
+        @wakeup ||= ConditionVariable.new
+        @wakeup.wait(@lock, deadline.left) until stop_reason || deadline.left.zero?
+      end
+      check_stop!
+    end
+
+    def progress(done: nil, total: nil, percent: nil, text: nil)
+      progress = { done:, total:, percent: percent&.to_f, text: text && clip(text) }.compact
+      report(progress: Values.check(progress, "progress"))
+    end
+
+    # Says that everything up to here is done. A later attempt finds the value in `checkpoint`.
+    def save_checkpoint(value)
+      raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
+
+      report(checkpoint: storable(value, "checkpoint", symbol_keys: false))
+    end
+
+    def log(line) = write("#{Values.text(line)}\n")
+
+    def write(text)
+      text = Values.text(text)
+      @report ? report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
+    end
+
+    # For the worker: only sets a flag, since raising in another thread would corrupt its state.
+    def stop(reason)
+      @lock.synchronize do
+        @stop_reason = reason
+        @wakeup&.broadcast
+      end
+    end
+
+    # For the worker: calls the handler, and returns the answer whatever that raises.
+    def perform
+      outer = Muster.current_run
+      Thread.current.thread_variable_set(:muster_run, self)
+      completed(Muster.config.around(:run, self) { call_handler })
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      answer_to(e)
+    ensure
+      Thread.current.thread_variable_set(:muster_run, outer)
+      @report = nil
+    end
+
+    private
+
+    def report(**line)
+      @report&.call(line)
+      nil
+    end
+
+    def call_handler
+      handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
+      handler.block.call(args, self).tap { check_stop! if @told }
+    end
+
+    # The work is done, so a result that cannot be stored must not make it run again.
+    def completed(result)
+      { ok: storable(result, "result") }
+    rescue Error => e
+      { park: fault("invalid_result", e) }
+    end
+
+    def answer_to(error)
+      return error.answer if error in Discard | Snooze | Hold
+      return { release: true } if stop_reason == "drain" && !error.is_a?(Park)
+
+      log(trace(error))
+      error.is_a?(Park) ? { park: fault(error.code, error) } : { error: fault(error.class, error) }
+    end
+
+    def trace(error)
+      lines = Values.text(error.full_message(highlight: false, order: :top)).lines
+      [lines.first, *lines.drop(1).grep_v(/\A\tfrom #{Regexp.escape(__dir__)}/o)].join.chomp
+    end
+
+    def storable(value, name, symbol_keys: true)
+      return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
+
+      raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
+    end
+
+    def fault(code, error) = { code: clip(code, 256), message: clip(error.message) }
+    def clip(text, size = MAX_TEXT) = Values.text(text)[0, size]
+  end
+end

@@ -1,0 +1,39 @@
+# frozen_string_literal: true
+
+module Muster
+  # Submits within the application's PostgreSQL transaction, with muster.submit().
+  module SQL
+    CASTS = { number: "int4", flag: "boolean", duration: "interval", time: "timestamptz" }.freeze
+
+    class << self
+      # Jobs that set the same options share a statement, whose only parameter is their JSON.
+      def submit(submissions)
+        submissions.chunk { _1.options.keys | [:idempotency_key] }.flat_map do |names, part|
+          keys = part.map { _1.options[:idempotency_key] || SecureRandom.uuid }
+          rows = part.zip(keys).map { |job, key| job.line(idempotency_key: key, **intervals(job)) }
+          part.first.sql.call(statement(names), ["[#{rows.join(",")}]"])
+          keys.map { Submitted.new(idempotency_key: _1) }
+        end
+      end
+
+      private
+
+      def intervals(submission)
+        submission.options.select { |name, _| Options::TYPES[name] == :duration }
+                  .transform_values { "#{_1.to_i / 1000.0} s" }
+      end
+
+      def statement(names)
+        options = names.map { "#{_1} => #{parameter(_1)}" }.join(", ")
+        "SELECT muster.submit(job->>'kind', job->'args', #{options}) " \
+          "FROM jsonb_array_elements($1::text::jsonb) AS job"
+      end
+
+      def parameter(name)
+        return "ARRAY(SELECT jsonb_array_elements_text(job->'after'))" if name == :after
+
+        "(job->>'#{name}')::#{CASTS.fetch(Options::TYPES[name], "text")}"
+      end
+    end
+  end
+end

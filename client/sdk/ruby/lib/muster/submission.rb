@@ -1,0 +1,64 @@
+# frozen_string_literal: true
+
+module Muster
+  # A job on its way to muster. Its args are copied at once; hooks may still change its options.
+  class Submission
+    attr_reader :kind, :args, :json, :options, :sql
+    attr_accessor :on_stored
+
+    # `index` is the job's place among many that share these options.
+    def initialize(kind, args, options = {}, index = nil)
+      @kind = Options.to_name(kind, "the kind")
+      @args = args
+      @json = Values.dump(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
+      @options = options.to_h { |name, value| [name, Options.key?(name) ? key(value) : value] }
+      return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
+
+      @options[:idempotency_key] = "#{Options.check(idempotency_key: shared).values[0]}/#{index + 1}"
+    end
+
+    # Checks the options, after which they no longer change.
+    def seal
+      checked = Options.check(options)
+      @sql = checked.delete(:sql)
+      @options = checked.freeze
+    end
+
+    def line(changes) = %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
+
+    private
+
+    def key(value)
+      return value unless value.respond_to?(:call)
+
+      args.is_a?(Array) ? value.call(*args) : value.call(args)
+    end
+  end
+
+  # A job that muster has stored. In a transaction, it has only its idempotency key.
+  Submitted = Struct.new(:id, :idempotency_key, :duplicate, :watch_token, :batch_watch_token,
+                         keyword_init: true) do
+    alias_method :duplicate?, :duplicate
+
+    def result(timeout: nil) = Muster.result(id, timeout:)
+  end
+
+  # What muster tells about a job. `error`, `progress` and each attempt have symbols as keys.
+  JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,
+                       :failures, :attempts, :group_key, :unique_key, :batch, :after,
+                       :created_at, :started_at, :finished_at, keyword_init: true) do
+    # A parked job counts as ended: nothing happens to it until somebody retries it.
+    def ended? = !%w[scheduled ready running].include?(state)
+
+    def result!
+      raise JobFailed, self unless state == "completed"
+      return result unless result.is_a?(String) && result.match?(/\[cut: the \w+ had \d+ bytes\]\z/)
+
+      raise Error.new("the result of job #{id} was cut at max-payload", code: "too_big")
+    end
+  end
+
+  BatchInfo = Struct.new(:name, :state, :members, :pending, :parked, :completed, :lost,
+                         keyword_init: true)
+  BatchResult = Struct.new(:id, :queue, :result, keyword_init: true)
+end

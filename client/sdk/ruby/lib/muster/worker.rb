@@ -1,0 +1,59 @@
+# frozen_string_literal: true
+
+require_relative "channel"
+
+module Muster
+  # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.
+  class Worker
+    def initialize
+      @runs = {}
+      @lock = Mutex.new
+      @ready = Queue.new
+      @threads = 0
+      @draining = false
+    end
+
+    def draining? = @draining
+
+    def work
+      @channel = Channel.new(hello)
+      @channel.each { receive(_1) }
+    end
+
+    private
+
+    def hello
+      handlers = Muster.handlers
+      raise Error, "no job is defined; include Muster::Job in a class" if handlers.empty?
+
+      queues = Array(Muster.config.queues || handlers.values.flat_map(&:queues))
+      { hello: 1, slots: Muster.config.slots, kinds: handlers.keys,
+        queues: queues.map { Options.to_name(_1, "the queue") }.uniq }
+    end
+
+    def receive(message)
+      if message["stop"] then @lock.synchronize { @runs[message["token"]] }&.stop(message["stop"])
+      elsif message["kind"] && message["token"] then start(message)
+      elsif message["draining"] then @draining = true
+      elsif message["refused"] then raise Error, "the worker has refused: #{message["refused"]}"
+      end
+    end
+
+    # Threads start when they are needed, since the worker's --slots may replace our number.
+    def start(line)
+      run = Run.new(line, self) { @channel.write({ token: line["token"], **_1 }) }
+      running = @lock.synchronize { @runs.store(run.token, run) && @runs.size }
+      @ready << run
+      return if running <= @threads
+
+      @threads += 1
+      Thread.new { perform(@ready.pop) until @ready.closed? }.abort_on_exception = true
+    end
+
+    def perform(run)
+      answer = run.perform
+      @lock.synchronize { @runs.delete(run.token) }
+      @channel.write_soon({ token: run.token, **answer })
+    end
+  end
+end
