@@ -77,6 +77,8 @@ class Figures(Page):
 
     def test_as_muster_says(self):
         self.run_some()
+        job = self.submit("bad", "--backoff", "fixed:1h")
+        wait_for(lambda: self.json("show", job)["failures"], "it has failed")
         told, stats = self.samples(), self.json("stats")
         for queue in self.json("queues"):
             name = queue["queue"]
@@ -87,6 +89,7 @@ class Figures(Page):
             for outcome in ("failed", "lost"):
                 self.assertEqual(told["muster_attempts_failed_total", outcome, name],
                                  queue[outcome])
+            self.assertEqual(told["muster_jobs_failing", name], int(name == "default"))
             self.assertEqual(told["muster_queue_paused", name], queue["paused"])
             age = told["muster_queue_oldest_ready_seconds", name]
             self.assertTrue(bool(age) == bool(queue["ready"]) and age <= queue["oldest_ready_s"])
@@ -95,7 +98,7 @@ class Figures(Page):
         self.assertEqual(told["muster_job_run_seconds_count", "a/b"], 3)
         self.assertEqual(told["muster_job_run_seconds_bucket", "+Inf", "a/b"], 3)
         self.assertGreater(told["muster_job_run_seconds_sum", "a/b"], 0)
-        self.assertEqual(told["muster_job_wait_seconds_count", "default"], 1)
+        self.assertEqual(told["muster_job_wait_seconds_count", "default"], 2)
         self.assertEqual((told["muster_worker_slots", "worker"],
                           told["muster_worker_busy_slots", "worker"]), (4, 1))
         self.assertEqual((told["muster_workers", "alive"], told["muster_workers", "draining"]),
