@@ -40,7 +40,7 @@ await browse(address, async page => {
 
     // Of this one they were too large to be kept, and the button says so.
     await open(page, new URL(`job?id=${completed}`, address).href);
-    await page.getByText("Not kept after the job finished").waitFor();
+    await page.getByText("not kept after the job finished").waitFor();
     const again = page.getByRole("button", { name: "Run again with new args…" });
     // The field has the very next key, however busy the browser is.
     assert.equal(await again.evaluate(async button => {

@@ -175,8 +175,8 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     print_set_by(cli, json_object_get(job, "set_by"));
     print_value(cli, entry, "args");
     if (field_job_lacks_args(entry))
-        printf("%s%-*s%s not kept (see the broker's retain-args)\n", cli_colour(cli, "dim"),
-               TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
+        printf("%s%-*s%s null, or not kept (see the broker's retain-args)\n",
+               cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
     print_value(cli, entry, "checkpoint");
     print_value(cli, entry, "result");
     print_attempts(cli, json_object_get(job, "attempts"));

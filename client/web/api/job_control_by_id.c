@@ -298,7 +298,7 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     }
     if (lacking.len)
         problem(r, MUSTER_ESTATE,
-                "job %.*s has ended, and the broker has not kept its args (retain-args)",
+                "job %.*s has ended, and its args were null or not kept (retain-args)",
                 SLICE_FMT(lacking));
     else if (lines.error)
         problem(r, lines.error, "%s", "");

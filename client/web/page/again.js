@@ -23,8 +23,8 @@ const options = job => ({ queue: job.queue, ...Object.fromEntries([
     ...OPTIONS.filter(name => job.set_by?.[name] === "submit" && job[name] !== null),
     ...FLOW.filter(name => job[name])].map(name => [name, job[name]])) });
 
-export const NOT_KEPT = "Not kept after the job finished: they were larger than the broker's " +
-    "retain-args, or it was very busy or short of disk space.";
+export const NOT_KEPT = "They were null, or were not kept after the job finished. The broker " +
+    "drops args larger than retain-args, and any while it is very busy or short of disk space.";
 
 /** Finished jobs keep their args up to a size alone: retain-args of the broker. @param {Job} job */
 export const keptArgs = job => job.args !== null ||
@@ -79,6 +79,6 @@ export function Again({ job, close }) {
                     : `Run ${job.kind} again`} />${" "}
             <button class="quiet" onClick=${close}>Close</button></div>
             <small>This submits a new job to queue ${job.queue}; the old one stays as it is.${" "}
-                ${!kept && "The old args were not kept: enter them. "}
+                ${!kept && "The old args were null or not kept: enter them. "}
                 ${hidden > 0 && `Fill in ${counted(hidden, "hidden value")}.`}</small></div></div>`;
 }

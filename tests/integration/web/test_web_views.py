@@ -81,7 +81,7 @@ class Views(PageCase):
         self.muster("pause", "reports")
         self.wait_state(parked, "parked")
         self.wait_state(completed, "completed")
-        self.assertRegex(self.muster("show", completed).out, "args +not kept")
+        self.assertRegex(self.muster("show", completed).out, "args +null, or not kept")
         self.browse("again.js", parked, completed, delayed)
 
     def test_log(self):
