@@ -33,6 +33,7 @@ await browse(`${process.argv[2]}/batches`, async page => {
     await page.getByRole("link", { name: "View order/pack" }).waitFor();
     await follow("order/ship");
     await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByText(/^This cancels 1 unfinished job for good(?!.*too)/).waitFor();
     await page.getByRole("button", { name: "Cancel order/ship" }).click();
     await heading("order/ship was cancelled");
     await follow("1 job");

@@ -75,10 +75,12 @@ await browse(`${address}/errors`, async page => {
     await row("4 crm.sync jobs are failing").getByText("CRM answered 503").waitFor();
     await page.getByRole("link", { name: "import", exact: true }).click();
     await heading("6 jobs are failing in import");
+    await page.getByRole("row", { name: /^failing .*answered 401 for user 2/ }).waitFor();
     await page.locator("dt:text-is('Failing') + dd a").click();
     await heading("6 failing jobs in import");
     await page.getByRole("navigation", { name: "States" }).getByText("6 failing").waitFor();
     await page.getByRole("row", { name: /retry .*\d\d:\d\d.*answered 401 for user 2.*1 of 25/ })
-        .waitFor();
+        .getByRole("link", { name: "crm.sync" }).click();
+    await page.getByText("Last error: CRM answered 401 for user 2").waitFor();
 }, { expected: /status of 503/ });
 end();

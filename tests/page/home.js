@@ -6,7 +6,7 @@ await browse(process.argv[2], async (page, more) => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const row = text => page.getByRole("row", { name: text });
 
-    await row(/^The only slot is taken .* By 1 long job \(.*\)\. 1 job is waiting in low/)
+    await row(/^No free slot for low .* 1 job is waiting\. The only slot is taken by 1 long job \(/)
         .waitFor();
     await ask("cancel");
     await heading("3 things need attention");
@@ -29,6 +29,8 @@ await browse(process.argv[2], async (page, more) => {
     const columns = await queues.locator("thead tr > *").allTextContents();
     assert.equal(await queues.getByRole("row", { name: /^idle\b/ }).locator("> *")
         .nth(columns.indexOf("Scheduled")).textContent(), "1");
+    await page.setViewportSize({ width: 1200, height: 900 });
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 1200);
     await page.getByRole("button", { name: "3 days" }).click();
     await page.getByRole("button", { name: "Done" }).click();
     assert.equal(await queues.locator("tbody svg").count(), 4);

@@ -212,9 +212,9 @@ async function slotsTaken(queues, workers) {
     const slots = busy.reduce((all, one) => all + one.slots, 0);
     const names = stuck.map(one => one.queue);
     return [{ key: "slots", state: "grows", since: now() - waited(stuck[0]) * 1000, queues: names,
-        title: slots === 1 ? "The only slot is taken" : `All ${count(slots)} slots are taken`,
-        text: `By ${holders(long)}. ${
-            waits(stuck.reduce((all, one) => all + queued(one), 0))} in ${listed(names)}.`,
+        title: `No free slot for ${listed(names)}`,
+        text: `${waits(stuck.reduce((all, one) => all + queued(one), 0))}. ${slots === 1
+            ? "The only slot is" : `All ${count(slots)} slots are`} taken by ${holders(long)}.`,
         to: link("jobs", { q: "state:running" }), see: "View running" }];
 }
 
@@ -297,7 +297,7 @@ function ofWorkers(workers, events) {
     return [
         ...folded([...lost].map(([name, time]) => ({ key: `lost ${name}`, state: "lost", name, to,
             see: "Timeline", title: `${name} was lost`, since: Date.parse(time),
-            text: "Its jobs run again on other workers." })), "workers were lost"),
+            text: "Its jobs were put back in their queues." })), "workers were lost"),
         ...folded(workers.filter(one => one.state === "suspect").map(({ name, session, running }) =>
             ({ key: `suspect ${session}`, state: "suspect", name, to, see, since: null,
                 title: `${name} is not responding`,

@@ -2,7 +2,7 @@
 
 import { path, post } from "./api.js";
 import { Bar, counts, stateOf as stateOfBatch, useLeft } from "./batches.js";
-import { Act, brief, Confirm, Head, html, Terms, Waiting } from "./parts.js";
+import { Act, brief, Confirm, Head, html, Terms, Waiting, warning } from "./parts.js";
 import { link, route } from "./router.js";
 import { Steps } from "./steps.js";
 import { may, seesAll, useGet } from "./store.js";
@@ -85,8 +85,8 @@ function One({ name }) {
             ${batch.pending > 0 && may("operate") && html`<button aria-expanded=${asks}
                 onClick=${() => setAsks(!asks)}>Cancel…</button>`}</div><//>
         ${asks && html`<${Confirm} label="Cancel ${name}" run=${() => order("cancel")}
-            close=${close}>This cancels its ${counted(batch.pending, "unfinished job")}, and those
-            that wait for it to complete.<//>`}
+            close=${close}>${warning("cancel", counted(batch.pending, "unfinished job"))}${
+            batch.waiters ? " Jobs that need the batch to complete are cancelled too." : ""}<//>`}
         <${Bar} batch=${batch} /><p class="under">${counts(batch)}</p>
         <${Steps} name=${name} />
         <div class="two">${batch.held_by?.length ? html`<section><${HeldBy} batch=${batch} />

@@ -182,7 +182,7 @@ function Queues({ queues, found: { items, events } }) {
                 set=${setFigure} />
             <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
-        <table><thead><tr><th>Queue</th><th class="n">Ready</th>
+        <table class="queues"><thead><tr><th>Queue</th><th class="n">Ready</th>
             ${blocked && html`<th class="n mid">Blocked</th>`}
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th>Empty in</th><th class="n mid">Oldest</th><th class="n mid">Running</th>

@@ -210,6 +210,8 @@ function One({ id }) {
         <${Question} key=${open} job=${job} what=${open} close=${() => setOpen("")} />
         <${Far} job=${job} />
         ${job.state === "parked" && html`<${Parked} job=${job} />`}
+        ${waits && job.failures > 0 && job.error &&
+            html`<p>Last error: ${brief(job.error.message || job.error.code)}</p>`}
         ${open === "again" && html`<${Again} job=${job} close=${() => setOpen("")} />`}
         <div class="two">
             <section>
