@@ -73,6 +73,7 @@ services:
   scheduler: {environment: *brokers}
   monitor: {environment: *brokers}
   web: {environment: *brokers}
+  alerts: {environment: *brokers}
 
 volumes:
   postgres:

@@ -33,6 +33,12 @@ class Variables(unittest.TestCase):
         self.assertEqual(self.replicas(""), ["1"])
         self.assertEqual(self.replicas("MUSTER_WORKERS=5\n"), ["5"])
 
+    def test_every_client_knows_the_standby(self):
+        plain, pair = ((FOLDER / name).read_text()
+                       for name in ("docker-compose.yml", "postgres.yml"))
+        clients = re.findall(r"(?m)^  (\w+):.*\n(?:    .*\n)*?    .*\*client", plain)
+        self.assertEqual(clients, ["broker", *re.findall(r"(\w+): {environment: \*brokers}", pair)])
+
 
 if __name__ == "__main__":
     main()
