@@ -160,7 +160,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     struct runner *r = user;
     r->asking.question = NULL;
     if (!error)
-        error = r->look.take(&r->look, &reply, alerts_now(r->alerts));
+        error = r->look.take(&r->look, &reply);
     bool goes_on = look_goes_on(r, error, reply ? reply->text : "");
     muster_reply_destroy(&reply);
     if (!goes_on)

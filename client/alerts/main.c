@@ -8,6 +8,7 @@
 #include "client/alerts/loop.h"
 #include "client/alerts/options.h"
 #include "client/alerts/send/sender.h"
+#include "client/lib/client.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/os/signals.h"
@@ -112,7 +113,10 @@ static int test_rule(const struct options *o, const struct rules *rules, muster_
         return MUSTER_EINVAL;
     }
     int error = rule->action == ACTION_JOB ? muster_client_ready(client, o->timeout_ms, NULL) : 0;
-    error = error ? error : send_sample(rule, client, sender, why);
+    if (error)
+        (void)client_trouble(client, why, WHY_BYTES);
+    else
+        error = send_sample(rule, client, sender, why);
     if (!error)
         printf("%s: delivered by %s\n", rule->name, rule_action_name(rule));
     return error;

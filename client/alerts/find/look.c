@@ -28,11 +28,9 @@ static uint64_t from_ms(const struct look *l)
     return l->watch->positions[l->broker].read_ms;
 }
 
-/* Whether the rule is about such jobs. The jobs that alerts submit cause no alert. */
 static bool concerns(const struct look *l, const struct message_group *g)
 {
-    return rule_matches(l->watch->rule, g->queue, g->kind) &&
-           !rules_send_as(l->rules, g->queue, g->kind);
+    return rule_matches(l->watch->rule, g->queue, g->kind);
 }
 
 static void keep_page(struct look *l, muster_reply_t **reply, struct slice entries)
@@ -97,16 +95,16 @@ static void ask_jobs(struct look *l, uint64_t failures)
     ask(l, &(struct msg){.type = MSG_LIST, .list = list}, take_jobs);
 }
 
-static int take_jobs(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_jobs(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     const struct rule *rule = l->watch->rule;
     struct field_list jobs = field_list_of(*reply);
     for (struct slice job; field_list_next(&jobs, &job);) {
         struct message_group g = group_of_job(l, job);
         if (rule->on == ON_SCHEDULE_FAILED)
             g.name = field_text(job, "schedule");
-        if (concerns(l, &g) && (rule->on != ON_SCHEDULE_FAILED || g.name.len))
+        if (concerns(l, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
+            (rule->on != ON_SCHEDULE_FAILED || g.name.len))
             watch_event(l->watch, l->broker, &g,
                         rule->on == ON_JOB_FAILING ? nth_failure_ms(job, rule->failures)
                                                    : field_time_ms(job, "finished_at"));
@@ -142,27 +140,23 @@ static void next_batch(struct look *l)
     ask(l, &l->next_page, l->page->more ? take_batches : NULL);
 }
 
-static int take_member(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_member(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     struct message_group g = group_of_job(l, field_first(*reply));
-    struct rule any_kind = *l->watch->rule;
     bool gone = !g.kind.len;
-    any_kind.kinds = (struct access){0};
     g.name = field_text(l->entry, "name");
     if (gone)
         g.queue = field_text(l->entry, "queue");
     else if (!g.code.len)
         g.code = field_text(field_first(*reply), "state");
-    if (gone ? rule_matches(&any_kind, g.queue, g.kind) : concerns(l, &g))
+    if (gone ? access_covers(&l->watch->rule->queues, g.queue) : concerns(l, &g))
         watch_event(l->watch, l->broker, &g, field_time_ms(l->entry, "failed_at"));
     next_batch(l);
     return 0;
 }
 
-static int take_batches(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_batches(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     keep_page(l, reply, buf_slice(&(*reply)->body));
     next_batch(l);
     return 0;
@@ -196,9 +190,8 @@ static void next_schedule(struct look *l)
     ask(l, &l->next_page, l->page->more ? take_schedules : NULL);
 }
 
-static int take_ledger(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_ledger(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     struct field_list rows = field_list_of(*reply);
     struct message_group g;
     bool recent = false;
@@ -218,9 +211,8 @@ static int take_ledger(struct look *l, muster_reply_t **reply, uint64_t now_ms)
     return 0;
 }
 
-static int take_schedules(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_schedules(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     struct slice body = buf_slice(&(*reply)->body);
     struct msg_schedules *next = &l->next_page.schedules;
     keep_page(l, reply, field_value(body, "schedules"));
@@ -234,9 +226,8 @@ static int take_schedules(struct look *l, muster_reply_t **reply, uint64_t now_m
 
 /* ---- workers, queues and the broker ---- */
 
-static int take_workers(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_workers(struct look *l, muster_reply_t **reply)
 {
-    (void)now_ms;
     struct field_list workers = field_list_of(*reply);
     for (struct slice worker; field_list_next(&workers, &worker);) {
         const struct message_group g = {.count = 1, .name = field_text(worker, "name")};
@@ -246,7 +237,7 @@ static int take_workers(struct look *l, muster_reply_t **reply, uint64_t now_ms)
     return 0;
 }
 
-static int take_queues(struct look *l, muster_reply_t **reply, uint64_t now_ms)
+static int take_queues(struct look *l, muster_reply_t **reply)
 {
     const struct rule *rule = l->watch->rule;
     struct field_list queues = field_list_of(*reply);
@@ -258,19 +249,19 @@ static int take_queues(struct look *l, muster_reply_t **reply, uint64_t now_ms)
             const struct message_group g = {.queue = field_text(queue, "queue"),
                                             .kind = field_text(kind, "kind")};
             double waited_ms = field_real(kind, "oldest_waiting_s", 0) * 1000;
-            if (!concerns(l, &g))
+            if (!concerns(l, &g) || rules_send_as(l->rules, g.queue, g.kind))
                 continue;
             if (rule->on == ON_QUEUE_WAITING && waited_ms >= (double)rule->for_ms)
-                (void)watch_holds(l->watch, l->broker, &g, now_ms - rule->for_ms);
+                (void)watch_holds(l->watch, l->broker, &g, l->began_ms - rule->for_ms);
             else if (rule->on == ON_QUEUE_NO_WORKER && field_bool(kind, "no_worker", false))
-                (void)watch_holds(l->watch, l->broker, &g, now_ms);
+                (void)watch_holds(l->watch, l->broker, &g, l->began_ms);
         }
     }
     l->take = NULL;
     return 0;
 }
 
-static void look_at_pulse(struct look *l, const struct pulse *pulse, uint64_t now_ms)
+static void look_at_pulse(struct look *l, const struct pulse *pulse)
 {
     struct slice health = field_value(pulse->stats, "health"), reason = SLICE_EMPTY;
     struct field_list reasons = field_entries_of(field_value(health, "reasons"));
@@ -282,12 +273,13 @@ static void look_at_pulse(struct look *l, const struct pulse *pulse, uint64_t no
         (void)field_list_next(&reasons, &reason);
         g.code = field_text(reason, "code");
         g.error = field_text(reason, "text");
-        (void)watch_holds(l->watch, l->broker, &g, now_ms);
+        (void)watch_holds(l->watch, l->broker, &g, l->began_ms);
     }
 }
 
 void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
 {
+    l->began_ms = now_ms;
     l->take = NULL;
     switch (l->watch->rule->on) {
     case ON_JOB_PARKED:
@@ -313,7 +305,7 @@ void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
     case ON_BROKER_UNHEALTHY:
     case ON_BROKER_DOWN:
     case TRIGGER_COUNT:
-        look_at_pulse(l, pulse, now_ms);
+        look_at_pulse(l, pulse);
         break;
     }
 }

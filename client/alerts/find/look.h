@@ -18,12 +18,13 @@ struct pulse {
 struct look;
 /* Takes the answer to look.request, which it may keep by setting *reply to NULL. Returns 0 or an
  * error. */
-typedef int look_fn(struct look *l, muster_reply_t **reply, uint64_t now_ms);
+typedef int look_fn(struct look *l, muster_reply_t **reply);
 
 struct look {
     const struct rules *rules;
     struct watch *watch;
     size_t broker;
+    uint64_t began_ms;
     struct msg request; /* what to ask next; borrows from the look */
     look_fn *take;      /* NULL: everything was read */
     /* A page whose entries need questions of their own. */

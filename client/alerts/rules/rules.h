@@ -59,7 +59,7 @@ void rules_fini(struct rules *r);
 const char *rule_action_name(const struct rule *rule);
 /* Whether the rule's filters let this queue and kind pass. */
 bool rule_matches(const struct rule *rule, struct slice queue, struct slice kind);
-/* Whether some rule sends its alerts as jobs like this one. No alert may be about those. */
+/* Whether some rule sends its alerts as jobs of this queue and kind. */
 bool rules_send_as(const struct rules *r, struct slice queue, struct slice kind);
 
 #endif

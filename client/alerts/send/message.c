@@ -9,7 +9,7 @@
 #include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define GROUPS_MAX     20
 #define TEXT_BYTES     1000
@@ -89,23 +89,10 @@ static struct slice args_text(const struct message *m, const struct message_grou
 
 /* ---- for programs ---- */
 
-static void put_text(struct buf *out, const char *key, struct slice value)
+static void put_clean(struct map_writer *map, const char *key, struct slice value)
 {
     char text[TEXT_BYTES];
-    wire_cstr(out, key);
-    wire_cstr(out, clean_text(value, text, sizeof text) ? text : NULL);
-}
-
-static void put_cstr(struct buf *out, const char *key, const char *value)
-{
-    wire_cstr(out, key);
-    wire_cstr(out, value);
-}
-
-static void put_bool(struct buf *out, const char *key, bool value)
-{
-    wire_cstr(out, key);
-    wire_bool(out, value);
+    put_cstr(map, key, clean_text(value, text, sizeof text) ? text : NULL);
 }
 
 static void put_group(struct buf *out, const struct message *m, const struct message_group *g,
@@ -113,46 +100,42 @@ static void put_group(struct buf *out, const struct message *m, const struct mes
 {
     char id[JOB_ID_TEXT_BYTES], link[LINK_BYTES];
     struct buf room;
-    bool with_args = args_text(m, g, &room).len > 0;
-    buf_fini(&room);
+    struct map_writer map = wire_map_begin(out);
     job_id_format(g->job, id);
-    wire_map(out, with_args ? 9 : 8);
-    wire_cstr(out, "count");
-    wire_uint(out, g->count);
-    put_text(out, "queue", g->queue);
-    put_text(out, "kind", g->kind);
-    put_text(out, "name", g->name);
-    put_text(out, "code", g->code);
-    put_text(out, "error", g->error);
-    put_cstr(out, "job", g->job ? id : NULL);
-    put_cstr(out, "url", link_of(m, g, page, link));
-    if (with_args) {
-        wire_cstr(out, "args");
-        wire_raw(out, g->args);
-    }
+    put_number(&map, "count", g->count);
+    put_clean(&map, "queue", g->queue);
+    put_clean(&map, "kind", g->kind);
+    put_clean(&map, "name", g->name);
+    put_clean(&map, "code", g->code);
+    put_clean(&map, "error", g->error);
+    put_cstr(&map, "job", g->job ? id : NULL);
+    put_cstr(&map, "url", link_of(m, g, page, link));
+    if (args_text(m, g, &room).len)
+        wire_raw(put_key(&map, "args"), g->args);
+    buf_fini(&room);
+    wire_map_end(&map);
 }
 
 int message_pack(const struct message *m, const char *page, struct buf *out)
 {
     char time[TIME_TEXT_BYTES], text[TEXT_BYTES], link[LINK_BYTES];
+    struct map_writer map = wire_map_begin(out);
     time_format(m->at_ms, time);
-    wire_map(out, 3);
-    put_cstr(out, "type", triggers[m->rule->on].name);
-    put_cstr(out, "timestamp", time);
-    wire_cstr(out, "data");
-    wire_map(out, 8);
-    put_cstr(out, "id", m->id);
-    put_cstr(out, "rule", m->rule->name);
-    put_cstr(out, "text", headline(m, text));
-    wire_cstr(out, "count");
-    wire_uint(out, m->count);
-    put_bool(out, "over", m->over);
-    put_bool(out, "test", m->test);
-    put_cstr(out, "url", link_of(m, NULL, page, link));
-    wire_cstr(out, "groups");
-    wire_array(out, groups_shown(m));
+    put_cstr(&map, "type", triggers[m->rule->on].name);
+    put_cstr(&map, "timestamp", time);
+    struct map_writer data = wire_map_begin(put_key(&map, "data"));
+    put_cstr(&data, "id", m->id);
+    put_cstr(&data, "rule", m->rule->name);
+    put_cstr(&data, "text", headline(m, text));
+    put_number(&data, "count", m->count);
+    put_bool(&data, "over", m->over);
+    put_bool(&data, "test", m->test);
+    put_cstr(&data, "url", link_of(m, NULL, page, link));
+    wire_array(put_key(&data, "groups"), groups_shown(m));
     for (uint32_t i = 0; i < groups_shown(m); i++)
         put_group(out, m, &m->groups[i], page);
+    wire_map_end(&data);
+    wire_map_end(&map);
     return out->error;
 }
 
@@ -160,14 +143,14 @@ int message_pack(const struct message *m, const char *page, struct buf *out)
 
 static void put_section(struct buf *out, struct slice text, bool plain)
 {
-    wire_map(out, 2);
-    put_cstr(out, "type", "section");
-    wire_cstr(out, "text");
-    wire_map(out, 3);
-    put_cstr(out, "type", plain ? "plain_text" : "mrkdwn");
-    put_bool(out, plain ? "emoji" : "verbatim", !plain);
-    wire_cstr(out, "text");
-    wire_str(out, text);
+    struct map_writer section = wire_map_begin(out);
+    put_cstr(&section, "type", "section");
+    struct map_writer inner = wire_map_begin(put_key(&section, "text"));
+    put_cstr(&inner, "type", plain ? "plain_text" : "mrkdwn");
+    put_bool(&inner, plain ? "emoji" : "verbatim", !plain);
+    put_text(&inner, "text", text);
+    wire_map_end(&inner);
+    wire_map_end(&section);
 }
 
 /* Appends nothing for an empty value, and no more once the line is full. */
@@ -206,10 +189,9 @@ static int pack_slack(const struct message *m, const char *page, struct buf *out
     char text[TEXT_BYTES], link[LINK_BYTES];
     struct buf line;
     buf_init(&line, MESSAGE_MAX);
-    wire_map(out, 2);
-    put_cstr(out, "text", headline(m, text));
-    wire_cstr(out, "blocks");
-    wire_array(out, 1 + groups_shown(m));
+    struct map_writer map = wire_map_begin(out);
+    put_cstr(&map, "text", headline(m, text));
+    wire_array(put_key(&map, "blocks"), 1 + groups_shown(m));
     (void)buf_printf(&line, "*%s* · rule `%s`", text, m->rule->name);
     if (link_of(m, NULL, page, link))
         (void)buf_printf(&line, " · <%s|Show>", link);
@@ -219,6 +201,7 @@ static int pack_slack(const struct message *m, const char *page, struct buf *out
         describe_group(&line, m, &m->groups[i]);
         put_section(out, buf_slice(&line), true);
     }
+    wire_map_end(&map);
     int error = line.error ? line.error : out->error;
     buf_fini(&line);
     return error;

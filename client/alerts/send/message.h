@@ -8,10 +8,11 @@
 #define MESSAGE_ID_BYTES 64 /* with NUL */
 #define MESSAGE_MAX      (1u << 20)
 #define PAGE_URL_MAX     500
+#define MESSAGE_JOB_META "muster-alerts" /* marks a job that is an alert, and so causes none */
 
 /* Events with the same error, or one thing that a condition holds for. Empty and 0: not known. */
 struct message_group {
-    uint64_t count; /* events; for a condition, the jobs that wait */
+    uint64_t count; /* events; 1 for a condition */
     struct slice queue, kind;
     struct slice name;        /* of the batch, schedule or worker, or the broker's endpoint */
     struct slice code, error; /* of one example; for other than jobs, what is wrong */

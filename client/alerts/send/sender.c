@@ -84,6 +84,8 @@ static void job_start(const struct sender *s, struct delivery *d, const char *id
     job.queue = d->rule->job_queue;
     job.args = d->body.data;
     job.args_bytes = d->body.len;
+    job.meta = MESSAGE_JOB_META;
+    job.meta_bytes = strlen(MESSAGE_JOB_META);
     job.idempotency_key = id;
     job.on_ack = on_job_ack;
     job.user = d;
@@ -140,13 +142,9 @@ void sender_process(struct sender *s)
     if (read(s->timer_fd, &expired, sizeof expired) < 0)
         return;
     webhooks_advance(s->webhooks);
-    /* A callback may append a delivery, which then waits for the next step. */
-    const struct list *last = s->deliveries.prev;
-    bool more = last != &s->deliveries;
-    for (struct list *at = s->deliveries.next; more;) {
+    for (struct list *at = s->deliveries.next; at != &s->deliveries;) {
         struct delivery *d = CONTAINER_OF(at, struct delivery, link);
         advance(s, d);
-        more = at != last;
         at = at->next;
         busy = busy || d->done || d->pid;
         if (!d->done && !d->pid && !d->submitted)

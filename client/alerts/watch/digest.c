@@ -50,13 +50,12 @@ static uint64_t key_of(const struct message_group *g)
                    slice_of(text, error_normalize(error, text)));
 }
 
-void digest_add(struct digest *d, const struct message_group *example, uint64_t count,
-                uint64_t at_ms)
+void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms)
 {
     uint64_t key = key_of(example);
     size_t i = 0;
     d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
-    d->count += count;
+    d->count += example->count;
     d->identity += hash_on(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
     while (i < d->group_count && d->keys[i] != key)
         i++;

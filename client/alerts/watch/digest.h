@@ -15,10 +15,9 @@ struct digest {
     uint64_t keys[DIGEST_GROUPS];
 };
 
-/* Adds `count` events that happened at `at_ms`, of which `example` is copied if it is the first of
+/* Adds example->count events that happened at `at_ms`. The example is copied if it is the first of
  * its group. Without memory they are only counted. */
-void digest_add(struct digest *d, const struct message_group *example, uint64_t count,
-                uint64_t at_ms);
+void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms);
 /* Puts the largest groups first. Add nothing afterwards. */
 void digest_sort(struct digest *d);
 void digest_clear(struct digest *d);

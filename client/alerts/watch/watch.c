@@ -75,7 +75,7 @@ bool watch_covers(const struct watch *w, size_t broker, uint64_t at_ms)
 void watch_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms)
 {
     if (watch_covers(w, broker, at_ms))
-        digest_add(&w->digest, g, g->count, at_ms);
+        digest_add(&w->digest, g, at_ms);
 }
 
 struct subject *watch_holds(struct watch *w, size_t broker, const struct message_group *g,
@@ -91,6 +91,7 @@ struct subject *watch_holds(struct watch *w, size_t broker, const struct message
         *s = (struct subject){.broker = broker, .key = key, .since_ms = since_ms};
         if (!group_copy(&s->group, g))
             return NULL;
+        s->group.count = 1;
         w->subject_count++;
     }
     s->seen = true;
@@ -145,7 +146,7 @@ static bool collect(struct watch *w, bool over, uint64_t now_ms)
         }
         s->in_message = s->state == (over ? SUBJECT_ENDING : SUBJECT_OWED);
         if (s->in_message)
-            digest_add(&w->digest, &s->group, 1, s->since_ms);
+            digest_add(&w->digest, &s->group, s->since_ms);
         if (s->in_message && s->ended_ms && s->ended_ms < first_ms)
             first_ms = s->ended_ms;
     }

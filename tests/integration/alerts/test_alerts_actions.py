@@ -116,6 +116,11 @@ class Actions(UpCase):
         self.assertIn("within 100ms", self.trial(1, command="yes >&2 & sleep 99", timeout="100ms"))
         wait_for(self.nothing_runs, "the end of the command's children")
 
+    def test_a_job_without_a_broker(self) -> None:
+        self.save("a.yaml", "alerts: {r: {on: job.parked, job: mail}}")
+        self.assertIn("connection refused",
+                      self.alerts("test", "a.yaml", "r", "--timeout=300ms", status=1))
+
     def nothing_runs(self) -> bool:
         return not marked(self.cluster.marker)
 

@@ -32,7 +32,6 @@ class Events(Case):
         known, now = ledger.schedules(client)
         first = now // 1000 * 1000 + 1000
         park(self.cluster, queue="other")
-        park(self.cluster, kind="mailer")
         park(self.cluster, 2, kind="member", batch="import")
         cancelled = client.submit("later", batch="dropped", delay_ms=3600000)
         client.ask("CANCEL", ids=cancelled)
@@ -66,8 +65,7 @@ class Events(Case):
         }
         rules = {on: {"on": on} for on in expected}
         rules["job.parked"]["queue"] = "def*"
-        alerts = Alerts(self.cluster, **rules, patient={"on": "job.failing", "failures": 4},
-                        mail={"on": "job.parked", "kind": "none", "job": "mailer"})
+        alerts = Alerts(self.cluster, **rules, patient={"on": "job.failing", "failures": 4})
         park(self.cluster, kind="old")
         alerts.start(name="late").kill()
         running = alerts.start()
@@ -92,6 +90,21 @@ class Events(Case):
         first, second = alerts.messages("worker.lost")
         self.assertEqual(first["id"], second["id"])
         self.assertEqual(alerts.messages("patient"), [])
+
+    def test_an_alert_causes_none_but_other_jobs_of_its_kind_do(self) -> None:
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"}, batch={"on": "batch.failed"},
+                        mail={"on": "job.parked", "kind": "work", "job": "mailer"})
+        alerts.start()
+        park(self.cluster)
+        alerts.wait("parked")
+        worker = self.cluster.raw_worker(kinds=["mailer"], credit=1)
+        worker.results(1, worker.jobs(1), wire.PARKED)
+        worker.expect("RESULTS_ACK")
+        worker.send("GOODBYE")
+        park(self.cluster, kind="mailer", error="an invoice", batch="invoices")
+        for rule, number in (("parked", 2), ("batch", 1)):
+            self.assertEqual(groups(alerts.wait(rule, number), "count", "error"),
+                             [(1, "an invoice")])
 
     def test_a_storm_makes_two_messages(self) -> None:
         alerts = Alerts(self.cluster, storm={"on": "job.parked", "every": "5m"},
@@ -151,7 +164,8 @@ class Conditions(Case):
         client.submit("absent")
         alerts.start()
         for rule in ("waiting", "none"):
-            self.assertEqual(groups(alerts.wait(rule), "queue", "kind"), [("default", "absent")])
+            self.assertEqual(groups(alerts.wait(rule), "count", "queue", "kind"),
+                             [(1, "default", "absent")])
         wait_for(lambda: alerts.program.log().count("was delivered") == 3, alerts.program.log)
         self.assertEqual(len(client.all_jobs(kind="mailer")), 1)
         self.assertEqual(alerts.program.stop(), 0)

@@ -229,15 +229,15 @@ static void a_digest_is_bounded_and_knows_its_events(void **state)
     char name[16];
     for (size_t i = 0; i < 1000; i++) {
         struct message_group g = named(name, i);
-        digest_add(&forward, &g, 1, START_MS + i);
+        digest_add(&forward, &g, START_MS + i);
         g = named(name, 999 - i);
-        digest_add(&backward, &g, 1, START_MS + 999 - i);
+        digest_add(&backward, &g, START_MS + 999 - i);
     }
     assert_int_equal(forward.count, 1000);
     assert_int_equal(forward.group_count, DIGEST_GROUPS);
     assert_int_equal(backward.first_ms, START_MS);
     assert_int_equal(forward.identity, backward.identity);
-    digest_add(&forward, &forward.groups[0], 1, START_MS + 1); /* the same job, parked again */
+    digest_add(&forward, &forward.groups[0], START_MS + 1); /* the same job, parked again */
     assert_int_not_equal(forward.identity, backward.identity);
     digest_clear(&forward);
     digest_clear(&backward);
