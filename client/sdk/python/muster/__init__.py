@@ -1,0 +1,25 @@
+"""Define, submit and run jobs with muster. The manual is docs/python.md."""
+from ._client import (
+    Submission, Submitted, abatch_results, acancel, aget_batch, aget_job, asubmit_many, await_for,
+    batch_results, cancel, get_batch, get_job, prepare, submit_many, wait_for,
+)
+from ._config import Hook, add_hook, configure
+from ._errors import (
+    Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, Stopped, SubmitError,
+    SubmitManyError,
+)
+from ._info import Attempt, BatchInfo, JobInfo
+from ._job import AsyncJob, Job, job, registered_jobs
+from ._options import JobOptions, Options
+from ._run import Run, current
+from ._sql import asubmit_sql, submit_sql
+from ._worker import work
+
+__all__ = [
+    "AsyncJob", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError", "Job",
+    "JobFailedError", "JobInfo", "JobOptions", "MusterError", "Options", "Park", "Run", "Snooze",
+    "Stopped", "Submission", "SubmitError", "SubmitManyError", "Submitted", "abatch_results",
+    "acancel", "add_hook", "aget_batch", "aget_job", "asubmit_many", "asubmit_sql", "await_for",
+    "batch_results", "cancel", "configure", "current", "get_batch", "get_job", "job", "prepare",
+    "registered_jobs", "submit_many", "submit_sql", "wait_for", "work",
+]

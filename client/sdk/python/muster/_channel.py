@@ -1,0 +1,104 @@
+"""The connection to muster-worker: lines of JSON on a socket. See docs/channel.md."""
+import json
+import os
+import socket
+import threading
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+from ._errors import InvalidError, MusterError
+from ._run import Line
+from ._values import to_json
+
+_PROGRESS_PAUSE = 0.1  # seconds
+
+
+def _connect(address: str, name: str | None) -> socket.socket:
+    if address.startswith("tcp://"):
+        parts = urlsplit(address)
+        channel = socket.create_connection((parts.hostname, parts.port or 0))
+        channel.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return channel
+    if name:  # a launcher may have closed the descriptor, and the application reused its number
+        with suppress(OSError), socket.socket(fileno=os.dup(int(address))) as inherited:
+            if inherited.family == socket.AF_UNIX and not inherited.getpeername():
+                name = None
+    if not name:
+        return socket.socket(fileno=int(address))
+    channel = socket.socket(socket.AF_UNIX)
+    channel.connect(f"\0{name}")
+    return channel
+
+
+class Channel:
+    """One thread reads it, and all may write."""
+
+    def __init__(self, hello: Line) -> None:
+        # Programs that a job starts must not take the channel for theirs.
+        address = os.environ.pop("MUSTER_CHANNEL", "")
+        if not address:
+            raise InvalidError("work() needs a worker: use `muster work MODULE`")
+        try:
+            self._socket = _connect(address, os.environ.pop("MUSTER_CHANNEL_SOCKET", None))
+        except (OSError, ValueError) as error:
+            raise MusterError(f"no worker at MUSTER_CHANNEL={address}: {error}", "io") from error
+        self._socket.set_inheritable(False)
+        self._socket.settimeout(None)
+        self._pid = os.getpid()
+        self._unsent: deque[bytes] = deque()
+        self._held: dict[str, Line] | None = None  # progress by token, during a pause
+        self._lock = threading.RLock()
+        if address.startswith("tcp://"):
+            hello["token"] = os.environ.get("MUSTER_CHANNEL_TOKEN")
+        self._add(hello)
+        self.flush()
+
+    def __iter__(self) -> Iterator[list[Line]]:
+        """Yields the lines that have arrived together, until the channel closes."""
+        rest = bytearray()
+        with suppress(ConnectionError):
+            while data := self._socket.recv(1 << 18):
+                rest += data
+                if b"\n" in data:
+                    *lines, rest = rest.split(b"\n")
+                    yield [json.loads(line) for line in lines if line]
+
+    def report(self, line: Line) -> None:
+        """Sends at once, since the job may go on to crash. Only progress may be held back."""
+        if os.getpid() != self._pid:  # a job's child would write into the middle of other lines
+            return
+        with self._lock:
+            if "progress" in line:
+                if self._held is not None:
+                    self._held[line["token"]] = line
+                    return
+                self._held = {}
+                timer = threading.Timer(_PROGRESS_PAUSE, self._end_pause)
+                timer.daemon = True
+                timer.start()
+            self._add(line)
+            self.flush()
+
+    def _end_pause(self) -> None:
+        with self._lock:
+            held, self._held = self._held or {}, None
+            for line in held.values():
+                self._add(line)
+            self.flush()
+
+    def answer(self, line: Line) -> None:
+        """Adds a job's last line, for the next flush()."""
+        if self._held is not None:
+            with self._lock:
+                line = {**(self._held or {}).pop(line["token"], {}), **line}
+        self._add(line)
+
+    def _add(self, line: Line) -> None:
+        self._unsent.append(f"{to_json(line)}\n".encode(errors="replace"))
+
+    def flush(self) -> None:
+        with self._lock, suppress(ConnectionError):  # the reader sees that, too
+            if count := len(self._unsent):
+                self._socket.sendall(b"".join([self._unsent.popleft() for _ in range(count)]))

@@ -1,0 +1,262 @@
+"""Submitting jobs, and asking about them. A function that begins with `a` is the async twin."""
+from __future__ import annotations
+
+import asyncio
+import math
+import re
+import time
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from urllib.parse import quote
+
+from ._config import config
+from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, SubmitManyError
+from ._http import request
+from ._info import BatchInfo, JobInfo, read_batch, read_job
+from ._options import Duration, Options, check_name, check_options, milliseconds
+from ._outbox import Entry, outbox
+from ._values import carry, load
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+R = TypeVar("R")
+
+_POLL = 30  # seconds
+_CUT = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
+
+
+@dataclass
+class Submission(Generic[R]):
+    """A job that is checked, but not yet submitted. `args` is plain JSON."""
+
+    kind: str
+    args: Any
+    options: dict[str, Any]
+    result_type: Any = field(default=Any, repr=False)
+
+    def submit(self) -> Submitted[R]:
+        """Returns when the job is on the broker's disk, or raises SubmitError."""
+        return _submit([self], alone=True)[0]
+
+    async def asubmit(self) -> Submitted[R]:
+        return (await _asubmit([self], alone=True))[0]
+
+
+@dataclass(frozen=True)
+class Submitted(Generic[R]):
+    """A job that muster has stored. The watch tokens let a browser follow it, and its batch."""
+
+    id: str
+    duplicate: bool
+    watch_token: str = field(repr=False)
+    batch_watch_token: str | None = field(repr=False)
+    _result_type: Any = field(repr=False)
+
+    def result(self, timeout: Duration = None) -> R:
+        """Waits through all retries. Raises JobFailedError unless the job completes."""
+        return self._result_of(wait_for(self.id, timeout))
+
+    async def aresult(self, timeout: Duration = None) -> R:
+        return self._result_of(await await_for(self.id, timeout))
+
+    def get(self) -> JobInfo:
+        return get_job(self.id)
+
+    def cancel(self) -> JobInfo:
+        return cancel(self.id)
+
+    def _result_of(self, job: JobInfo) -> R:
+        if job.state != "completed":
+            raise JobFailedError(job)
+        where = f"the result of job {job.id}"
+        if isinstance(job.result, str) and _CUT.search(job.result):
+            raise MusterError(f"{where} was cut at the broker's max-payload", "too_big")
+        result: R = load(job.result, self._result_type, where)
+        return result
+
+
+def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[Any]:
+    """A job of any kind, such as one that another language runs. `args` is plain JSON."""
+    check_name(kind, "the kind")
+    return Submission(kind, carry(args, Any, f"{kind}: args"), resolve(kind, options, lambda: args))
+
+
+def resolve(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
+    """Checks the options, and calls those that are functions of the arguments."""
+    return check_options(kind, {name: value(arguments()) if callable(value) else value
+                                for name, value in options.items()})
+
+
+@contextmanager
+def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
+    """Enters the hooks, and gives the jobs as muster's JSON has them."""
+    with ExitStack() as hooks:
+        if config.hooks:  # what they set must not stay for another submit of the same object
+            submissions = [Submission(s.kind, s.args, dict(s.options)) for s in submissions]
+            for hook in config.hooks:
+                hooks.enter_context(hook.submit(submissions))
+            for each in submissions:
+                each.options = check_options(each.kind, each.options)
+        yield [{"kind": each.kind, **each.options, "args": each.args} for each in submissions]
+
+
+def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
+    with submitting(submissions) as jobs:
+        if config.fake:
+            return _results(submissions, config.fake._store(jobs), alone)
+        entries, settled = outbox().post(jobs, block=True)
+        settled.result()
+        return _results(submissions, entries, alone)
+
+
+async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
+    if config.fake:
+        return _submit(submissions, alone)
+    with submitting(submissions) as jobs:
+        entries, settled = outbox().post(jobs, block=False)
+        await asyncio.wrap_future(settled)
+        return _results(submissions, entries, alone)
+
+
+def _results(submissions: list[Submission[R]], entries: list[Entry],
+             alone: bool) -> list[Submitted[R]]:
+    results: list[Submitted[R] | SubmitError] = []
+    for submission, entry in zip(submissions, entries):
+        if isinstance(told := entry.outcome, MusterError):
+            results.append(error := SubmitError(told, entry.may_exist, entry.key))
+            if alone:
+                raise error from told.__cause__
+        else:
+            results.append(Submitted(told["id"], told["duplicate"], told["watch_token"],
+                                     told.get("batch_watch_token"), submission.result_type))
+    stored = [result for result in results if isinstance(result, Submitted)]
+    if len(stored) < len(results):
+        raise SubmitManyError(results)
+    return stored
+
+
+def _numbered(submissions: Iterable[Submission[R]], key: str | None) -> list[Submission[R]]:
+    if key is None:
+        return list(submissions)
+    check_options("submit_many", {"idempotency_key": key})
+    return [Submission(s.kind, s.args, {**s.options, "idempotency_key": f"{key}/{n}"},
+                       s.result_type) for n, s in enumerate(submissions, 1)]
+
+
+def submit_many(submissions: Iterable[Submission[R]], *,
+                idempotency_key: str | None = None) -> list[Submitted[R]]:
+    """Submits jobs of any kinds, in order. Job n gets the key KEY/n. Raises SubmitManyError."""
+    return _submit(_numbered(submissions, idempotency_key))
+
+
+async def asubmit_many(submissions: Iterable[Submission[R]], *,
+                       idempotency_key: str | None = None) -> list[Submitted[R]]:
+    return await _asubmit(_numbered(submissions, idempotency_key))
+
+
+async def _in_thread(function: Callable[..., R], *args: object) -> R:
+    """Not in the loop's own executor, which an outage of muster would fill."""
+    return await asyncio.wrap_future(outbox().threads.submit(function, *args))
+
+
+def _job_path(id: str) -> str:
+    """IDs often come from an application's users, and must not lead to another route."""
+    if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
+        return f"/v1/jobs/{id}"
+    raise InvalidError(f"{id!r} is not the ID of a job, which has 13 letters and digits")
+
+
+def get_job(id: str) -> JobInfo:
+    """Raises MusterError with the code `not_found`, or `gone` if the job is no longer kept."""
+    return config.fake._get(id) if config.fake else request("GET", _job_path(id), read_job)
+
+
+async def aget_job(id: str) -> JobInfo:
+    return await _in_thread(get_job, id)
+
+
+def cancel(id: str) -> JobInfo:
+    """Also stops the job if it is running. The code is `wrong_state` if it has completed."""
+    if config.fake:
+        return config.fake._cancel(id)
+    return request("POST", f"{_job_path(id)}/cancel", read_job)
+
+
+async def acancel(id: str) -> JobInfo:
+    return await _in_thread(cancel, id)
+
+
+def _countdown(id: str, timeout: Duration) -> Iterator[float]:
+    """Yields the seconds that are left, at last 0, and then raises."""
+    left = math.inf if timeout is None else milliseconds(timeout, "timeout") / 1000
+    end = time.monotonic() + left
+    while (left := end - time.monotonic()) > 0:
+        yield left
+    yield 0
+    raise MusterError(f"job {id} has not ended after {timeout}", "timeout")
+
+
+def wait_for(id: str, timeout: Duration = None) -> JobInfo:
+    """Returns the job when it has ended or is parked. After the code `timeout`, it goes on."""
+    if config.fake:
+        return config.fake._finish(id)
+    countdown = _countdown(id, timeout)
+    while True:
+        left = next(countdown)
+        if (job := request("GET", _job_path(id), read_job, min(left, _POLL), left + 1)).ended:
+            return job
+
+
+async def await_for(id: str, timeout: Duration = None) -> JobInfo:
+    """Asks again and again, so that any number of tasks can wait without a thread for each."""
+    if config.fake:
+        return await config.fake._afinish(id)
+    countdown, pause = _countdown(id, timeout), 0.005
+    while True:
+        left = next(countdown)
+        if (job := await _in_thread(request, "GET", _job_path(id), read_job, 0, left + 1)).ended:
+            return job
+        await asyncio.sleep(min(left, pause := min(1.5 * pause, 1)))
+
+
+def _batch_path(name: str) -> str:
+    return f"/v1/batches/{quote(check_name(name, 'the batch'), safe='')}"
+
+
+def get_batch(name: str) -> BatchInfo:
+    """Raises MusterError with the code `not_found`."""
+    if config.fake:
+        return config.fake._batch(name)
+    return request("GET", _batch_path(name), read_batch)
+
+
+async def aget_batch(name: str) -> BatchInfo:
+    return await _in_thread(get_batch, name)
+
+
+def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
+    if config.fake:
+        yield config.fake._results(name)
+        return
+    after = ""
+    while after is not None:
+        query = after and f"?after={after}"
+        page, after = request("GET", f"{_batch_path(name)}/results{query}", lambda answer: (
+            [(kept["id"], kept["result"]) for kept in answer["results"]], answer["next"]))
+        yield page
+
+
+def batch_results(name: str) -> Iterator[tuple[str, Any]]:
+    """Yields the ID and the result, as JSON, of each completed member with `keep_result`."""
+    for page in _result_pages(name):
+        yield from page
+
+
+async def abatch_results(name: str) -> AsyncIterator[tuple[str, Any]]:
+    pages = _result_pages(name)
+    while (page := await _in_thread(lambda: next(pages, None))) is not None:
+        for result in page:
+            yield result

@@ -1,0 +1,56 @@
+"""The settings of this process, and its hooks."""
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ._errors import InvalidError
+from ._options import Duration, milliseconds
+
+if TYPE_CHECKING:
+    from ._client import Submission
+    from ._run import Run
+    from .testing import Fake
+
+
+class Hook:
+    """Context managers around submits and runs. Override either, with @contextmanager."""
+
+    def submit(self, submissions: Sequence[Submission[Any]]) -> AbstractContextManager[object]:
+        """Entered where the jobs are submitted. It may change their `options`."""
+        return nullcontext()
+
+    def run(self, run: Run) -> AbstractContextManager[object]:
+        """Entered in the job's thread or task."""
+        return nullcontext()
+
+
+@dataclass
+class Config:
+    url: str | None = None
+    token: str | None = field(default=None, repr=False)
+    timeout: float = 10  # seconds
+    hooks: list[Hook] = field(default_factory=list)
+    fake: Fake | None = None
+
+
+config = Config()
+
+
+def configure(*, url: str | None = None, token: str | None = None,
+              timeout: Duration = None) -> None:
+    """Overrides MUSTER_URL and MUSTER_TOKEN, and sets how long a call is retried."""
+    if timeout is not None:
+        seconds = milliseconds(timeout, "timeout") / 1000
+        if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes
+            raise InvalidError(f"timeout is {timeout}; use 1ms to 5m")
+        config.timeout = seconds
+    config.url = url or config.url
+    config.token = token or config.token
+
+
+def add_hook(hook: Hook) -> None:
+    """The first hook is the outermost."""
+    config.hooks.append(hook)

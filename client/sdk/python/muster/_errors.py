@@ -1,0 +1,87 @@
+"""What the library raises, and what a handler raises to end its job."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from ._client import Submitted
+    from ._info import JobInfo
+    from ._options import Duration
+
+
+class MusterError(Exception):
+    """Something was refused or did not work. `code` is one of muster's error codes."""
+
+    def __init__(self, message: str, code: str = "invalid") -> None:
+        super().__init__(message)
+        self.code = code
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Lets it cross a process pool, whatever the parameters of a subclass."""
+        return Exception.__new__, (type(self), *self.args), vars(self)
+
+
+class InvalidError(MusterError, ValueError):
+    """The library has refused a value, and has sent nothing."""
+
+
+class SubmitError(MusterError):
+    """A submit was not confirmed. Unless `may_exist`, the job was certainly not stored."""
+
+    def __init__(self, reason: MusterError, may_exist: bool, idempotency_key: str | None) -> None:
+        fate = "may have been" if may_exist else "was not"
+        super().__init__(f"the job {fate} stored: {reason}", reason.code)
+        self.may_exist = may_exist
+        self.idempotency_key = idempotency_key
+
+
+class SubmitManyError(MusterError):
+    """Some submits were not confirmed. `results` has the job or the error of each, in order."""
+
+    def __init__(self, results: list[Submitted[Any] | SubmitError]) -> None:
+        errors = [result for result in results if isinstance(result, SubmitError)]
+        super().__init__(f"{len(errors)} of {len(results)} submits failed, the first at index "
+                         f"{results.index(errors[0])}: {errors[0]}", errors[0].code)
+        self.results = results
+
+
+class JobFailedError(MusterError):
+    """A job has no result. `code` is its state: parked, cancelled or expired."""
+
+    def __init__(self, job: JobInfo) -> None:
+        why = f": {job.error['message']}" if job.error and job.state == "parked" else ""
+        super().__init__(f"job {job.id} ({job.kind}) is {job.state}{why}", job.state)
+        self.job = job
+
+
+class Park(Exception):
+    """Retrying cannot help: the job is kept until somebody retries or deletes it."""
+
+    def __init__(self, message: str, code: str = "parked") -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class Snooze(Exception):
+    """Run again after `delay`, or after the base delay of the backoff. This is no failure."""
+
+    def __init__(self, delay: Duration | None = None) -> None:
+        self.delay = delay
+
+
+class Hold(Snooze):
+    """Snooze, and for as long start no job of `scope`. A job without a group holds its kind."""
+
+    def __init__(self, delay: Duration, scope: Literal["group", "kind", "queue"] = "group") -> None:
+        if scope not in ("group", "kind", "queue"):
+            raise InvalidError(f"the scope of Hold is {scope!r}; use 'group', 'kind' or 'queue'")
+        super().__init__(delay)
+        self.scope = scope
+
+
+class Discard(Exception):
+    """The job is no longer wanted, and ends as cancelled."""
+
+
+class Stopped(BaseException):
+    """The job has to stop. Like asyncio.CancelledError, it passes `except Exception`."""

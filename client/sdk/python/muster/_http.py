@@ -1,0 +1,165 @@
+"""Requests to `muster web`: kept connections, its errors, and retries."""
+import functools
+import http.client
+import json
+import math
+import os
+import random
+import re
+import ssl
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+from urllib.parse import SplitResult, urlsplit
+
+from ._config import config
+from ._errors import InvalidError, MusterError
+
+T = TypeVar("T")
+
+DEFAULT_URL = "http://127.0.0.1:7680"
+MALFORMED = ValueError, LookupError, TypeError, AttributeError  # from reading a foreign answer
+_URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
+_PERMANENT = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes"}
+# muster says this about one request; a SubmitError says it about all tries together.
+_FATE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
+
+
+class Failure(MusterError):
+    """Of one request. If it is `unsure`, the request may have had its effect."""
+
+    def __init__(self, message: str, code: str, temporary: bool, unsure: bool) -> None:
+        super().__init__(message, code)
+        self.temporary = temporary
+        self.unsure = unsure
+
+
+def reported(code: str, message: str, status: int = 500) -> Failure:
+    if code == "too_big" and "max-" not in message:
+        message = "its args exceed the broker's max-payload"
+    temporary = status >= 500 and code not in _PERMANENT
+    return Failure(_FATE.sub("", message), code, temporary, unsure=code == "timeout")
+
+
+def foreign(url: str, status: int = 200) -> Failure:
+    unsure = not 300 <= status < 500
+    return Failure(f"{url} answered with status {status}, but not as muster web does",
+                   "bad_answer", unsure or status in (408, 429), unsure)
+
+
+@functools.lru_cache(maxsize=1)
+def _idle(pid: int) -> defaultdict[str, list[http.client.HTTPConnection]]:
+    """The kept connections by URL. After a fork, those of the parent are dropped."""
+    return defaultdict(list)
+
+
+def _connection(url: str, parts: SplitResult) -> http.client.HTTPConnection:
+    with suppress(IndexError):
+        while kept := _idle(os.getpid())[url].pop():
+            try:
+                kept.sock.settimeout(0)
+                kept.sock.recv(1)
+            except (BlockingIOError, ssl.SSLWantReadError):
+                return kept  # the server has not closed it
+            except OSError:
+                pass
+            kept.close()
+    secure = parts.scheme == "https"
+    return (http.client.HTTPSConnection if secure else http.client.HTTPConnection)(parts.netloc)
+
+
+def _exchange(url: str, method: str, path: str, body: bytes | None, headers: dict[str, str],
+              timeout: float) -> tuple[int, bytes]:
+    parts = urlsplit(url)
+    connection, sent = _connection(url, parts), False
+    try:
+        if not connection.sock:
+            connection.timeout = timeout
+            connection.connect()
+        connection.sock.settimeout(timeout)
+        sent = True
+        connection.request(method, parts.path + path, body, headers)
+        response = connection.getresponse()
+        answer = response.read()
+    except BaseException as error:
+        connection.close()
+        if not isinstance(error, (OSError, OverflowError, UnicodeError, http.client.HTTPException)):
+            raise
+        hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
+        raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
+    if connection.sock:
+        _idle(os.getpid())[url].append(connection)
+    return response.status, answer
+
+
+class Call:
+    """The requests of one call, which are repeated until the configured timeout.
+
+    `wait` is how long the server may take on purpose, and `limit` ends the call sooner; in seconds.
+    """
+
+    _failovers = 0  # shared, so that a call begins with the URL that worked last
+
+    def __init__(self, wait: float = 0, limit: float = math.inf) -> None:
+        setting = config.url or os.environ.get("MUSTER_URL") or DEFAULT_URL
+        self._urls = [url.strip().rstrip("/") for url in setting.split(",")]
+        if not all(map(_URL.fullmatch, self._urls)):
+            shown = re.sub("//.*@", "//...@", setting)
+            raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
+        self._headers = {"Content-Type": "application/json"}
+        if token := config.token or os.environ.get("MUSTER_TOKEN"):
+            if not re.fullmatch("[!-~]+", token):
+                raise InvalidError("MUSTER_TOKEN or token has a character that no token has")
+            self._headers["Authorization"] = f"Bearer {token}"
+        self._limit = min(config.timeout + wait, limit)
+        self._share = wait + (self._limit - wait) / len(self._urls)  # a silent server gets no more
+        self._began = time.time(), time.monotonic()
+        self._first, self._failures = Call._failovers, 0
+
+    @property
+    def url(self) -> str:
+        return self._urls[(self._first + self._failures) % len(self._urls)]
+
+    @property
+    def _left(self) -> float:
+        """The wall clock may be set back, and the other stops while the machine is suspended."""
+        return self._limit - max(time.time() - self._began[0], time.monotonic() - self._began[1])
+
+    def send(self, method: str, path: str, read: Callable[[bytes], T],
+             body: bytes | None = None) -> T:
+        """Makes one request, and reads its answer or raises a Failure."""
+        timeout = max(0.001, min(self._share, self._left))
+        status, answer = _exchange(self.url, method, path, body, self._headers, timeout)
+        with suppress(*MALFORMED):
+            if 200 <= status < 300:
+                return read(answer)
+            problem = json.loads(answer)
+            raise reported(problem["code"], problem["detail"], status)
+        raise foreign(self.url, status)
+
+    def retry(self) -> bool:
+        """Goes on to the next URL, and pauses when all have failed. False: the time is up."""
+        self._failures += 1
+        Call._failovers = self._first + self._failures
+        rounds, rest = divmod(self._failures, len(self._urls))
+        if not rest:
+            pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
+            time.sleep(max(0, min(pause, self._left)))
+        # A request without time for its answer would only leave its outcome in doubt.
+        return self._left > min(0.25, self._limit / 4)
+
+
+def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
+            limit: float = math.inf) -> T:
+    """Calls a route that answers with JSON."""
+    call = Call(wait, limit)
+    query = f"?wait={math.ceil(wait * 1000)}ms" if wait else ""
+    while True:
+        try:
+            return call.send(method, path + query, lambda answer: read(json.loads(answer)))
+        except Failure as failure:
+            if not failure.temporary or not call.retry():
+                raise MusterError(str(failure), failure.code) from failure.__cause__
+        query = ""  # or the call would run out of time although muster is back

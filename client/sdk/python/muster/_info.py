@@ -1,0 +1,74 @@
+"""What muster tells about jobs and batches."""
+from dataclasses import dataclass, field, fields
+from datetime import datetime
+from typing import Any, Literal
+
+from ._values import load
+
+State = Literal["scheduled", "ready", "running", "completed", "cancelled", "expired", "parked"]
+
+
+@dataclass
+class Attempt:
+    attempt: int
+    outcome: str | None = None
+    code: str | None = None
+    message: str | None = None
+    worker: str | None = None
+    log: str | None = None
+
+
+@dataclass
+class JobInfo:
+    """`args` and `result` are plain JSON. Ended jobs have `args` only with `retain-args`."""
+
+    id: str
+    kind: str
+    queue: str
+    state: State
+    args: Any = None
+    result: Any = None
+    error: dict[str, Any] | None = None  # code, message
+    progress: dict[str, Any] | None = None  # done, total, percent, text
+    checkpoint: Any = None
+    failures: int = 0
+    attempts: list[Attempt] = field(default_factory=list)
+    group_key: str | None = None
+    unique_key: str | None = None
+    batch: str | None = None
+    after: list[str] | None = None
+    created_at: datetime | None = None
+    started_at: datetime | None = None
+    finished_at: datetime | None = None
+
+    @property
+    def ended(self) -> bool:
+        """A parked job counts: nothing happens to it until somebody retries it."""
+        return self.state not in ("scheduled", "ready", "running")
+
+
+@dataclass
+class BatchInfo:
+    """`pending` members wait or run; `lost` ones were cancelled, expired or deleted."""
+
+    name: str
+    state: Literal["open", "running", "parked", "failed", "completed"]
+    members: int
+    pending: int
+    parked: int
+    completed: int
+    lost: int
+
+
+def _known(cls: Any, answer: dict[str, Any]) -> dict[str, Any]:
+    return {f.name: answer[f.name] for f in fields(cls) if f.name in answer}
+
+
+def read_batch(answer: dict[str, Any]) -> BatchInfo:
+    return BatchInfo(**_known(BatchInfo, answer))
+
+
+def read_job(answer: dict[str, Any]) -> JobInfo:
+    attempts = [_known(Attempt, attempt) for attempt in answer["attempts"]]
+    job: JobInfo = load({**_known(JobInfo, answer), "attempts": attempts}, JobInfo, "the job")
+    return job

@@ -1,0 +1,182 @@
+"""Kinds of jobs: a function, its options, and how its arguments become JSON."""
+from __future__ import annotations
+
+import copy
+import functools
+import inspect
+import sys
+from collections.abc import Callable, Coroutine, Mapping
+from pathlib import Path
+from types import GenericAlias
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
+
+from ._client import Submission, Submitted, resolve
+from ._errors import InvalidError, Park
+from ._options import JobOptions, Options, check_name, check_options
+from ._values import carry, hints_of, load
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+P = ParamSpec("P")
+R = TypeVar("R")
+J = TypeVar("J", bound="Job[..., Any]")
+
+registry: dict[str, Job[..., Any]] = {}
+
+
+class Job(Generic[P, R]):
+    """A function that muster can run. Calling it still runs it here and now.
+
+    The job's args are an object with the names of the parameters. A function whose only
+    parameter is positional-only gets the args as they are.
+    """
+
+    def __init__(self, function: Callable[..., Any], kind: str,
+                 options: Mapping[str, Any] | None = None) -> None:
+        functools.update_wrapper(self, function, updated=())
+        self.function = function
+        self.kind = check_name(kind, f"the kind of {function!r}")
+        self.options = check_options(kind, options or {}, JobOptions.__annotations__)
+        self.is_async = inspect.iscoroutinefunction(function)
+        self._signature = inspect.signature(function)
+        parameters = self._signature.parameters.values()
+        self._whole = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
+        self._rest = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
+        self._required = {p.name for p in parameters if p.default is p.empty
+                          and p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)}
+
+    def __repr__(self) -> str:
+        return f"<muster job {self.kind}>"
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        result: R = self.function(*args, **kwargs)
+        return result
+
+    def using(self: J, **options: Unpack[Options]) -> J:
+        """A copy with these options. A time also replaces a delay."""
+        other = copy.copy(self)
+        replaced = {"delay": None} if options.get("at") else {}
+        other.options = check_options(self.kind, {**self.options, **replaced})
+        other.options |= check_options(self.kind, options)
+        return other
+
+    def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
+        """Returns when the job is on the broker's disk, or raises SubmitError."""
+        return self.prepare(*args, **kwargs).submit()
+
+    async def asubmit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
+        """As submit(), without blocking the event loop."""
+        return await self.prepare(*args, **kwargs).asubmit()
+
+    def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Submission[R]:
+        """Checks and copies the arguments, for submit_many() or submit_sql()."""
+        bound = self._signature.bind(*args, **kwargs)
+        data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
+                                 depth=0 if self._whole or name == self._rest else 1)
+                     for name, value in bound.arguments.items()}
+        if self._whole:
+            data = next(iter(data.values()), {})
+        elif self._rest in data:
+            data |= data.pop(self._rest)
+
+        def arguments() -> Mapping[str, Any]:
+            bound.apply_defaults()
+            return bound.arguments
+        options = resolve(self.kind, self.options, arguments) if self.options else {}
+        return Submission(self.kind, data, options, self._hints["return"])
+
+    @functools.cached_property
+    def _hints(self) -> dict[str, Any]:
+        """Read on first use, when the classes that they name are defined."""
+        hints = {"return": Any, **hints_of(self.function)}
+        for name, parameter in self._signature.parameters.items():
+            hint = hints.setdefault(name, Any)
+            if parameter.kind is parameter.VAR_POSITIONAL:
+                hints[name] = GenericAlias(tuple, (hint, ...))
+            elif parameter.kind is parameter.VAR_KEYWORD:
+                hints[name] = GenericAlias(dict, (str, hint))
+        return hints
+
+    def _call(self, data: Any) -> Any:
+        """Calls the function with a job's args. No retry can mend args that do not fit."""
+        try:
+            arguments = {name: load(value, self._hints[name], name)
+                         for name, value in self._by_parameter(data).items()}
+        except InvalidError as error:
+            raise Park(str(error), "invalid_args") from None
+        bound = self._signature.bind_partial()
+        bound.arguments.update(arguments)
+        bound.apply_defaults()
+        return self.function(*bound.args, **bound.kwargs)
+
+    def _by_parameter(self, data: Any) -> dict[str, Any]:
+        names = self._signature.parameters
+        if self._whole:
+            return dict.fromkeys(names, data)
+        if not isinstance(data := {} if data is None else data, dict):
+            raise InvalidError(f"the args must be an object with the keys of {self._signature}")
+        if missing := self._required - data.keys():
+            raise InvalidError(f"the args lack {', '.join(sorted(missing))}")
+        known = {key: value for key, value in data.items() if key in names and key != self._rest}
+        rest = {key: value for key, value in data.items() if key not in known}
+        if rest and not self._rest:
+            raise InvalidError(f"the function has no parameter {', '.join(rest)}")
+        return {**known, self._rest: rest} if self._rest else known
+
+
+class AsyncJob(Job[P, R]):
+    """The job of an `async def`, which runs on the worker's event loop."""
+
+    if TYPE_CHECKING:
+        def __call__(self, /, *args: P.args,  # type: ignore[override]
+                     **kwargs: P.kwargs) -> Coroutine[Any, Any, R]: ...
+
+
+class _Decorator(Protocol):
+    @overload
+    def __call__(  # type: ignore[misc]
+        self, function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncJob[P, R]: ...
+
+    @overload
+    def __call__(self, function: Callable[P, R], /) -> Job[P, R]: ...
+
+
+@overload
+def job(function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncJob[P, R]:  # type: ignore[misc]
+    ...
+
+
+@overload
+def job(function: Callable[P, R], /) -> Job[P, R]: ...
+@overload
+def job(kind: str | None = None, /, **options: Unpack[JobOptions]) -> _Decorator: ...
+
+
+def job(kind: Any = None, /, **options: Any) -> Any:
+    """Registers a function as a kind of job. The default kind is MODULE.FUNCTION."""
+    if callable(kind):
+        return job(None, **options)(kind)
+
+    def register(function: Callable[..., Any]) -> Job[..., Any]:
+        cls = AsyncJob if inspect.iscoroutinefunction(function) else Job
+        new: Job[..., Any] = cls(function, kind or _name_of(function), options)
+        old = registry.get(new.kind, new)
+        if _name_of(old.function) != _name_of(function):  # a module may be loaded again
+            raise InvalidError(f"{new.kind} is already the kind of {_name_of(old.function)}")
+        registry[new.kind] = new
+        return new
+    return register
+
+
+def _name_of(function: Callable[..., Any]) -> str:
+    module = function.__module__
+    if module == "__main__":  # as the worker will import it
+        spec = getattr(sys.modules[module], "__spec__", None)
+        module = spec.name if spec else Path(sys.argv[0]).stem
+    return f"{module}.{function.__name__}"
+
+
+def registered_jobs() -> list[Job[..., Any]]:
+    """All that @job has registered in this process."""
+    return list(registry.values())

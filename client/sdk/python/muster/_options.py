@@ -1,0 +1,97 @@
+"""The options of a job. Their ranges, and which of them go together, are left to muster."""
+import re
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Any, Literal, TypeAlias, TypedDict, Union
+from uuid import UUID
+
+from ._errors import InvalidError
+from ._values import dump
+
+Duration: TypeAlias = Union[str, timedelta, None]
+Key: TypeAlias = Union[str, int, UUID, None]
+KeyOfArguments: TypeAlias = Callable[[Mapping[str, Any]], Key]
+
+
+class JobOptions(TypedDict, total=False):
+    """What a definition can set for all its jobs. None leaves an option to the broker."""
+
+    queue: str | None
+    priority: int | None
+    delay: Duration
+    expires_in: Duration
+    max_attempts: int | None
+    backoff: str | None
+    run_timeout: Duration
+    stall: Duration
+    total_timeout: Duration
+    meta: str | None
+    group_key: Key | KeyOfArguments
+    ordered: bool | None
+    skip_parked: bool | None
+    unique_key: Key | KeyOfArguments
+    unique_until: Literal["started", "ended"] | None
+    debounce: Duration
+    debounce_max: Duration
+
+
+class Options(JobOptions, total=False):
+    """What a submit can set."""
+
+    at: datetime | str | None
+    idempotency_key: Key
+    traceparent: str | None
+    batch: str | None
+    after: str | Sequence[str] | None
+    run_if: Literal["completed", "ended", "failed"] | None
+    expect: int | None
+    keep_result: bool | None
+
+
+DURATIONS = {name for name, hint in Options.__annotations__.items() if hint == Duration}
+_NAME = re.compile(r"[A-Za-z0-9][\w.:/-]{0,127}", re.ASCII)
+_DURATION = re.compile(r"(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
+_UNITS_MS = 86_400_000, 3_600_000, 60_000, 1000, 1
+
+
+def milliseconds(duration: object, what: str) -> int:
+    if isinstance(duration, timedelta) and duration >= timedelta():
+        return -(-duration // timedelta(milliseconds=1))
+    if isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
+        return sum(int(count) * unit for count, unit in zip(match.groups("0"), _UNITS_MS))
+    raise InvalidError(f"{what} is {duration!r}; use a timedelta that is not negative, or whole "
+                       "numbers with units, such as '1500ms' or '1h30m'")
+
+
+def check_name(name: object, what: str) -> str:
+    if isinstance(name, str) and _NAME.fullmatch(name):
+        return name
+    raise InvalidError(f"{what} is {name!r}; use up to 128 letters, digits and ._:/-, beginning "
+                       "with a letter or digit")
+
+
+def check_options(kind: str, options: Mapping[str, Any],
+                  known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
+    """Returns the options that are set, as muster's JSON has them. Functions stay."""
+    if unknown := options.keys() - known.keys():
+        raise TypeError(f"{kind}: {min(unknown)} is not an option here; use {', '.join(known)}")
+    return {name: _check(name, value, f"{kind}: {name}")
+            for name, value in options.items() if value is not None}
+
+
+def _check(name: str, value: Any, what: str) -> Any:
+    if name in DURATIONS:
+        return f"{milliseconds(value, what)}ms"
+    if name in ("queue", "batch"):
+        return check_name(value, what)
+    if name == "after":
+        return [check_name(one, what) for one in ([value] if isinstance(value, str) else value)]
+    if name in ("group_key", "unique_key") and callable(value):
+        return value
+    if name.endswith("_key"):
+        if value == "" or not isinstance(value, (str, int, UUID)):
+            raise InvalidError(f"{what} is {value!r}; use text, an integer or a UUID")
+        return str(dump(value, what))
+    if isinstance(value, datetime) and value.utcoffset() is None:
+        raise InvalidError(f"{what} has no time zone; give the datetime a tzinfo")
+    return dump(value, what)

@@ -1,0 +1,204 @@
+"""One attempt of a job, in the worker or in the fake."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import os
+import threading
+import traceback
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from contextvars import ContextVar
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+
+from ._config import config
+from ._errors import Discard, Hold, InvalidError, Park, Snooze, Stopped
+from ._options import milliseconds
+from ._values import carry, dump, load, to_json
+
+if TYPE_CHECKING:
+    from ._job import Job
+
+Line = dict[str, Any]
+
+_TEXT_MAX = 1 << 16  # muster keeps no more of a log
+_VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
+_OWN_FILES = os.path.dirname(__file__) + os.sep, contextlib.__file__  # left out of tracebacks
+
+running: ContextVar[Run] = ContextVar("muster.running")
+
+
+def current() -> Run:
+    """The attempt that this thread or task is running. Raises LookupError outside of a job."""
+    if (run := running.get(None)) is None:
+        raise LookupError("no job is running here; in a test, submit it to muster.testing.Fake")
+    return run
+
+
+class Run:
+    """An attempt, as its handler sees it. Any thread may call its methods."""
+
+    def __init__(self, line: Line, job: Job[..., Any] | None,
+                 report: Callable[[Line], None]) -> None:
+        self.id: str = line["id"]
+        self.kind: str = line["kind"]
+        self.queue: str = line["queue"]
+        self.attempt: int = line["attempt"]
+        self.token: str = line["token"]
+        self.group_key: str | None = line.get("group_key")
+        self.batch: str | None = line.get("batch")
+        self.after: list[str] = line.get("after") or []
+        self.meta: str | None = line.get("meta")
+        self.traceparent: str | None = line.get("traceparent")
+        self.schedule: str | None = line.get("schedule")
+        planned = line.get("nominal_time")
+        self.nominal_time: datetime | None = planned and load(planned, datetime, "nominal_time")
+        self.checkpoint: Any = line.get("checkpoint")
+        self._args, self._job, self._report = line["args"], job, report
+        self._stop_reason: str | None = None
+        self._has_seen_stop = False
+        self._wakers: list[Callable[[], object]] = []
+        self._result: Any = None
+        self._answer: Line = {}
+
+    def progress(self, done: float | None = None, total: float | None = None, *,
+                 percent: float | None = None, text: str | None = None) -> None:
+        """May be called for every row: of reports in quick succession, only the last is sent."""
+        report = {"done": done, "total": total, "percent": percent,
+                  "text": text and text[:_TEXT_MAX]}
+        self._tell(progress={key: dump(value, key) for key, value in report.items()
+                             if value is not None})
+
+    def save_checkpoint(self, value: object) -> None:
+        """Says that all up to here is done. The next attempt has this JSON as `checkpoint`."""
+        if value is None:
+            raise InvalidError("the checkpoint is None; save a value that says what is done")
+        self._tell(checkpoint=_small(carry(value, Any, "checkpoint"), "the checkpoint"))
+
+    def log(self, text: str) -> None:
+        """Writes a line to the job's log, as `logging` does."""
+        self._tell(log=f"{text}\n"[-_TEXT_MAX:])
+
+    @property
+    def stopping(self) -> bool:
+        """Whether the job has to stop. Once it has seen True, its result is dropped."""
+        self._has_seen_stop = self._stop_reason is not None
+        return self._has_seen_stop
+
+    def raise_if_stopped(self) -> None:
+        """Raises Stopped at a time limit, after a cancel, and when the worker stops."""
+        if self._stop_reason:
+            raise Stopped(self._stop_reason)
+
+    def sleep(self, seconds: float) -> None:
+        """As time.sleep(), but raises Stopped as soon as the job has to stop."""
+        woken = threading.Event()
+        with self._on_stop(woken.set):
+            woken.wait(seconds)
+        self.raise_if_stopped()
+
+    def _tell(self, **report: object) -> None:
+        if not self._answer:
+            self._report({"token": self.token, **report})
+
+    def _stop(self, reason: str) -> None:
+        earlier, self._stop_reason = self._stop_reason, reason
+        if not earlier:  # a second cancel would interrupt the job's cleanup
+            for wake in self._wakers.copy():
+                wake()
+
+    @contextmanager
+    def _on_stop(self, wake: Callable[[], object]) -> Iterator[None]:
+        self._wakers.append(wake)
+        try:
+            self.raise_if_stopped()
+            yield
+        finally:
+            self._wakers.remove(wake)
+
+    def _perform(self) -> Line:
+        """Runs the job in this thread, and returns the answer."""
+        with self._attempt():
+            self._result = self._call()
+            if inspect.iscoroutine(self._result):
+                self._result = asyncio.run(self._wait(self._result))
+        return self._answer
+
+    async def _aperform(self) -> Line:
+        """Runs the job in this task, which a stop cancels."""
+        with self._attempt():
+            self._result = await self._wait(self._call())
+        return self._answer
+
+    def _call(self) -> Any:
+        if not self._job:
+            raise LookupError(f"this process has no handler for {self.kind}")
+        return self._job._call(self._args)
+
+    async def _wait(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        loop, task = asyncio.get_running_loop(), asyncio.current_task()
+        assert task
+        with closing(coroutine), self._on_stop(lambda: loop.call_soon_threadsafe(task.cancel)):
+            return await coroutine
+
+    @contextmanager
+    def _attempt(self) -> Iterator[None]:
+        """Enters the hooks, and turns whatever happens into the answer."""
+        before = running.set(self)
+        try:
+            with ExitStack() as hooks:
+                for hook in config.hooks:
+                    hooks.enter_context(hook.run(self))
+                yield
+                if self._has_seen_stop:  # it may have left a loop with its work half done
+                    self.raise_if_stopped()
+            answer = self._answer_to_result()
+        except BaseException as error:  # sys.exit() in a job ends only that job
+            answer = self._answer_to(error)
+        finally:
+            running.reset(before)
+        self._answer = {"token": self.token, **answer}
+
+    def _answer_to_result(self) -> Line:
+        try:
+            return {"ok": _small(dump(self._result, "result"), "the result")}
+        except InvalidError as error:  # the work is done, and must not be repeated for this
+            raise Park(str(error), "invalid_result") from None
+
+    def _answer_to(self, error: BaseException) -> Line:
+        if isinstance(error, Discard):
+            return {"discard": True}
+        if isinstance(error, Snooze):
+            try:
+                return _snooze(error)
+            except InvalidError as invalid:
+                error = invalid
+        if self._stop_reason == "drain" and not isinstance(error, Park):
+            return {"release": True}
+        told = traceback.TracebackException.from_exception(error)
+        while told.stack and told.stack[0].filename.startswith(_OWN_FILES):
+            del told.stack[0]
+        self.log("".join(told.format()).rstrip())
+        code = str(error.code) if isinstance(error, Park) else type(error).__name__
+        message = code
+        with suppress(Exception):
+            message = str(error) or code
+        fault = {"code": code[:256], "message": message[:_TEXT_MAX]}
+        return {"park" if isinstance(error, Park) else "error": fault}
+
+
+def _snooze(snooze: Snooze) -> Line:
+    if not isinstance(snooze, Hold) and snooze.delay is None:
+        return {"snooze": True}
+    delay = f"{milliseconds(snooze.delay, f'the delay of {type(snooze).__name__}')}ms"
+    if not isinstance(snooze, Hold):
+        return {"snooze": delay}
+    return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}
+
+
+def _small(data: Any, what: str) -> Any:
+    if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > _VALUE_MAX:
+        raise InvalidError(f"{what} is too large; keep the data in a file, and pass on its name")
+    return data

@@ -1,0 +1,182 @@
+"""From Python's values to JSON, and back again by their annotations.
+
+`where` names a value for errors, such as "image.resize: sizes[2].width".
+"""
+import dataclasses
+import functools
+import json
+import math
+import re
+from collections import abc
+from contextlib import suppress
+from datetime import date, time
+from decimal import Decimal
+from enum import Enum
+from pathlib import PurePath
+from types import NoneType, UnionType
+from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from uuid import UUID
+
+from ._errors import InvalidError
+
+_DEPTH_MAX = 31  # muster allows 32, and the line around the value is one of them
+_SURROGATE = re.compile("[\ud800-\udfff]")
+_AS_TEXT = UUID, Decimal, PurePath
+_SEQUENCES = list, tuple, set, frozenset
+
+to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
+
+
+@functools.lru_cache(maxsize=4096)
+def hints_of(annotated: Any) -> dict[str, Any]:
+    """A name that only the type checker knows counts as Any."""
+    unknown: dict[str, Any] = {}
+    while True:
+        try:
+            return get_type_hints(annotated, localns=unknown or None)
+        except (NameError, AttributeError, TypeError) as error:
+            name = getattr(error, "name", None)
+            if not isinstance(error, NameError) or not name or name in unknown:
+                return {}
+            unknown[name] = Any
+
+
+def _is_model(cls: type) -> bool:
+    """Of Pydantic 1 or 2, which is not imported for this."""
+    return hasattr(cls, "model_validate") or hasattr(cls, "parse_obj")
+
+
+def _fields(value: Any) -> dict[str, Any] | None:
+    if dataclasses.is_dataclass(type(value)):
+        return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
+    return dict(value) if isinstance(value, dict) or _is_model(type(value)) else None
+
+
+def dump(value: Any, where: str, depth: int = 0) -> Any:
+    """Returns a copy that has only JSON's types."""
+    if isinstance(value, Enum):
+        return dump(value.value, where, depth)
+    if isinstance(value, str) and not value.isascii() and _SURROGATE.search(value):
+        raise InvalidError(f"{where} has a lone surrogate, which UTF-8 lacks")
+    if isinstance(value, int) and not -2**63 <= value < 2**64:
+        raise InvalidError(f"{where} exceeds 64 bits; use a string")
+    if isinstance(value, float) and not math.isfinite(value):
+        raise InvalidError(f"{where} is {value}, which JSON lacks")
+    if value is None or isinstance(value, (str, int, float)):
+        return value
+    if isinstance(value, (date, time, *_AS_TEXT)):
+        return dump(value.isoformat() if isinstance(value, (date, time)) else str(value), where)
+    if depth >= _DEPTH_MAX:
+        raise InvalidError(f"{where} is circular, or nested more than {_DEPTH_MAX} deep")
+    if isinstance(value, _SEQUENCES):
+        items = [dump(item, f"{where}[{i}]", depth + 1) for i, item in enumerate(value)]
+        # An idempotency key needs the same args in every process.
+        return sorted(items, key=to_json) if isinstance(value, abc.Set) else items
+    if _is_model(type(value)):
+        return dump(_dump_model(value, where), where, depth)
+    if (fields := _fields(value)) is None:
+        raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
+    for key in fields:
+        if not isinstance(key, str) or "\0" in key:
+            raise InvalidError(f"{where} has the key {key!r}; use text without NUL")
+    return {dump(key, where): dump(item, f"{where}.{key}", depth + 1)
+            for key, item in fields.items()}
+
+
+def _dump_model(model: Any, where: str) -> Any:
+    try:
+        if hasattr(model, "model_dump"):
+            return model.model_dump(mode="json", by_alias=True, round_trip=True)
+        return json.loads(model.json(by_alias=True))
+    except (TypeError, ValueError) as error:
+        raise InvalidError(f"{where} cannot be written as JSON: {error}") from error
+
+
+def load(data: Any, hint: Any, where: str) -> Any:
+    """Checks JSON against an annotation, and converts it. Other annotations let it pass."""
+    if hint is Any or type(data) is hint:
+        return data
+    origin, inner = get_origin(hint) or hint, get_args(hint)
+    if origin in (Union, UnionType):
+        choices = [choice for choice in inner if (choice is NoneType) == (data is None)] or [*inner]
+        for choice in choices[:-1]:
+            with suppress(InvalidError):
+                return load(data, choice, where)
+        return load(data, choices[-1], where)
+    if hasattr(hint, "__supertype__"):  # NewType
+        return load(data, hint.__supertype__, where)
+    try:
+        return _convert(data, origin, inner, where)
+    except InvalidError:
+        raise
+    except (TypeError, ValueError, ArithmeticError) as error:
+        name = getattr(origin, "__name__", origin)
+        raise InvalidError(f"{where} is not a valid {name}: {error}") from error
+
+
+def _expect(data: Any, *types: type) -> Any:
+    if not isinstance(data, types):
+        raise TypeError(f"it is of type {type(data).__name__}")
+    return data
+
+
+def _convert(data: Any, cls: Any, inner: tuple[Any, ...], where: str) -> Any:
+    if cls is Literal:
+        return inner[[dump(choice, where) for choice in inner].index(data)]
+    if cls in (NoneType, bool, int, float, str):
+        return _expect(data, int, float) if cls is float else _expect(data, cls)
+    if cls in _SEQUENCES or cls is abc.Sequence and not isinstance(data, str):
+        if cls is not tuple or not inner or inner[-1] is ...:
+            inner = (inner[0] if inner else Any,) * len(_expect(data, list))
+        items = [load(item, hint, f"{where}[{i}]") for i, (item, hint)
+                 in enumerate(zip(_expect(data, list), inner, strict=True))]
+        return items if cls is abc.Sequence else cls(items)
+    if cls in (dict, abc.Mapping):
+        return {key: load(item, inner[1] if inner else Any, f"{where}.{key}")
+                for key, item in _expect(data, dict).items()}
+    return _construct(data, cls, where) if isinstance(cls, type) else data
+
+
+def _construct(data: Any, cls: Any, where: str) -> Any:
+    if hasattr(cls, "model_validate_json"):
+        return cls.model_validate_json(to_json(data))
+    if _is_model(cls):
+        return cls.parse_obj(data)
+    if dataclasses.is_dataclass(cls):
+        return cls(**{key: load(item, hints_of(cls).get(key, Any), f"{where}.{key}")
+                      for key, item in _expect(data, dict).items()})
+    if issubclass(cls, (date, time)):
+        return cls.fromisoformat(_expect(data, str).replace("Z", "+00:00"))  # Z needs Python 3.11
+    if issubclass(cls, _AS_TEXT):
+        return cls(_expect(data, str))
+    return cls(data) if issubclass(cls, Enum) else data
+
+
+def carry(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
+    """As dump(), but refuses what load() would not restore."""
+    data = dump(value, where, depth)
+    _compare(value, load(data, hint, where), where)
+    return data
+
+
+def _compare(sent: Any, arrived: Any, where: str) -> None:
+    if sent is arrived or type(sent) in (str, int, float):
+        return
+    if isinstance(sent, (list, tuple)) and isinstance(arrived, (list, tuple)):
+        for i, (item, other) in enumerate(zip(sent, arrived)):
+            _compare(item, other, f"{where}[{i}]")
+    elif (fields := _fields(sent)) is None:
+        # In the hour that summer time repeats, a datetime equals none of another zone.
+        if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
+            raise _changed(sent, arrived, where)
+    elif isinstance(sent, dict) or type(sent) is type(arrived):
+        others = _fields(arrived) or {}
+        for key, item in fields.items():
+            _compare(item, others.get(key), f"{where}.{key}")
+    else:
+        raise _changed(sent, arrived, where)
+
+
+def _changed(sent: object, arrived: object, where: str) -> InvalidError:
+    return InvalidError(f"{where} is of type {type(sent).__name__}, and would arrive changed, as "
+                        f"{type(arrived).__name__}; annotate it with its type, or convert it")

@@ -1,0 +1,103 @@
+"""The package's `muster`: dev, up and work for modules of jobs. The rest is the C program's."""
+import itertools
+import os
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import NoReturn
+
+_BUNDLE = Path(__file__).parent / "_programs"
+_WATCH_PAUSE = 0.3  # seconds
+_RESTART_PAUSE = 5
+_USAGE = """\
+With Python modules that define jobs, such as app.jobs:
+  muster dev MODULE... [options]     run everything, and reload the jobs when a file is saved
+  muster up MODULE... [options]      run everything, in production
+  muster work MODULE... [options]    run only a worker, with the options of muster-worker
+"""
+
+
+def main() -> NoReturn:
+    command, *words = sys.argv[1:] or ["help"]
+    modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
+    if command in ("dev", "up", "work") and modules:
+        # Python takes cached bytecode for current if a file is saved twice in a second.
+        python = [sys.executable, "-uB" if command == "dev" else "-u"]
+        launch(command, words[len(modules):], [*python, "-m", "muster", *modules])
+    if (command, words) in (("help", []), ("--help", [])) or (
+            command in ("dev", "up", "work") and "--help" in words):
+        print(_USAGE, flush=True)
+    elif command == "work":
+        sys.exit("muster: name the module with your jobs first: muster work MODULE [options]")
+    if command == "work":
+        _execute("muster-worker", words)
+    _execute("muster", sys.argv[1:])
+
+
+def launch(command: str, options: Sequence[str], app: Sequence[str]) -> NoReturn:
+    """Becomes `muster work`, `dev` or `up`. `app` is the command that calls muster.work()."""
+    if command == "dev" and os.environ.get("MUSTER_CHANNEL", "").startswith("tcp://"):
+        if options:
+            sys.exit(f"muster: with MUSTER_CHANNEL, give {options[0]} to the server instead")
+        _run_handlers(app)
+    if command == "work":
+        _execute("muster-worker", [*options, "--app", f"exec {shlex.join(app)}"])
+    _execute("muster", [command, *options, "--", *app])
+
+
+def _is_compiled(path: Path) -> bool:
+    """This command is on PATH too, as a script."""
+    with suppress(OSError), path.open("rb") as file:
+        return file.read(4) == b"\x7fELF" and os.access(path, os.X_OK)
+    return False
+
+
+def _execute(name: str, arguments: Sequence[str]) -> NoReturn:
+    chosen = os.environ.get("MUSTER_BIN")
+    folders = [chosen] if chosen else [str(_BUNDLE / "bin"), *os.get_exec_path()]
+    path = next(filter(_is_compiled, (Path(folder, name) for folder in folders)), None)
+    if not path and chosen:
+        sys.exit(f"muster: MUSTER_BIN is {chosen}, which has no compiled program {name}")
+    if not path:
+        sys.exit("muster: the programs are not installed. On Linux, install the manylinux wheel "
+                 "that `./run package` builds in muster's source, or set MUSTER_BIN to their "
+                 'folder. Elsewhere, see "macOS and Windows" in muster\'s docs/python.md')
+    if _BUNDLE.exists() and not os.path.exists("/usr/share/zoneinfo/UTC"):
+        os.environ.setdefault("TZDIR", str(_BUNDLE / "zoneinfo"))
+    for ignored_by_python in signal.SIGPIPE, signal.SIGXFSZ:
+        signal.signal(ignored_by_python, signal.SIG_DFL)
+    os.execv(path, [str(path), *arguments])
+
+
+def _sources() -> dict[str, int]:
+    times = {}
+    for folder, folders, names in os.walk("."):
+        folders[:] = [name for name in folders if name.isidentifier() and name != "node_modules"
+                      and not Path(folder, name, "pyvenv.cfg").exists()]
+        for path in (os.path.join(folder, name) for name in names if name.endswith(".py")):
+            with suppress(OSError):
+                times[path] = os.stat(path).st_mtime_ns
+    return times
+
+
+def _run_handlers(app: Sequence[str]) -> NoReturn:
+    """For a muster in a container. It drains the old process when a new one connects."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    children: list[subprocess.Popen[bytes]] = []
+    try:
+        while True:
+            sources, began = _sources(), time.monotonic()
+            children = [*(old for old in children if old.poll() is None), subprocess.Popen(app)]
+            while _sources() == sources and (children[-1].poll() is None
+                                             or time.monotonic() < began + _RESTART_PAUSE):
+                time.sleep(_WATCH_PAUSE)
+    except KeyboardInterrupt:
+        sys.exit()
+    finally:
+        for child in children:
+            child.terminate()

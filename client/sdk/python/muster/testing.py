@@ -1,0 +1,291 @@
+"""A fake for unit tests: jobs stay in memory, and run when the test says so."""
+from __future__ import annotations
+
+import asyncio
+import copy
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from typing import Any
+
+from ._config import config
+from ._errors import MusterError
+from ._info import Attempt, BatchInfo, JobInfo, State
+from ._job import Job, registry
+from ._outbox import Entry
+from ._run import Line, Run
+
+__all__ = ["Fake", "FakeJob"]
+
+_RUNS_MAX = 10_000
+_OUTCOMES: dict[str, tuple[str, State]] = {
+    "ok": ("completed", "completed"), "error": ("failed", "scheduled"),
+    "park": ("failed", "parked"), "snooze": ("snoozed", "scheduled"),
+    "hold": ("snoozed", "scheduled"), "discard": ("cancelled", "cancelled"),
+}
+
+
+@dataclass
+class FakeJob(JobInfo):
+    """`options` are those that were set, as muster would get them."""
+
+    options: dict[str, Any] = field(default_factory=dict)
+
+    def _take(self, line: Line) -> None:
+        """Takes a report or the answer of the current attempt."""
+        attempt = self.attempts[-1]
+        self.checkpoint = line.get("checkpoint", self.checkpoint)
+        if "log" in line:
+            attempt.log = (attempt.log or "") + line["log"]
+        if told := line.get("progress"):
+            self.progress = dict.fromkeys(("done", "total", "percent", "text")) | told
+            if told.get("total"):
+                self.progress["percent"] = 100 * told.get("done", 0) / told["total"]
+        for answer in line.keys() & _OUTCOMES:
+            attempt.outcome, self.state = _OUTCOMES[answer]
+            if answer == "ok":
+                self.result, self.error = line[answer], None
+            elif attempt.outcome == "failed":
+                self.error = error = line[answer]
+                attempt.code, attempt.message = error["code"], error["message"]
+                self.failures += 1
+                if self.failures >= self.options.get("max_attempts", 25):
+                    self.state = "parked"
+            self.finished_at = datetime.now(timezone.utc) if self.ended else None
+
+    @property
+    def _is_own_group(self) -> bool:
+        """A unique key without a group is also the group, with `ordered` and `skip_parked`."""
+        return self.unique_key is not None and "group_key" not in self.options
+
+    @property
+    def _holds_up_its_group(self) -> bool:
+        if self.state == "parked":
+            return not (self.options.get("skip_parked") or self._is_own_group)
+        return not self.ended
+
+
+def _verdict(run_if: str | None, batches: list[BatchInfo]) -> str:
+    """A waiter may "go", has to "wait", or is cancelled with the code that is returned."""
+    completed = all(batch.state == "completed" for batch in batches)
+    if run_if == "ended":
+        return "wait" if any(batch.pending for batch in batches) else "go"
+    if run_if == "failed":
+        failed = any(batch.parked or batch.lost for batch in batches)
+        return "go" if failed else "not_needed" if completed else "wait"
+    return "batch_failed" if any(batch.lost for batch in batches) else "go" if completed else "wait"
+
+
+class Fake:
+    """Takes all submits of the process while it is entered. `jobs` win over registered ones."""
+
+    def __init__(self, jobs: Iterable[Job[..., Any]] = ()) -> None:
+        self._handlers = {job.kind: job for job in jobs}
+        self._jobs: dict[str, FakeJob] = {}
+        self._keys: dict[tuple[str, str], tuple[FakeJob, object]] = {}
+        self._unique: dict[tuple[str, str, str | None], FakeJob] = {}
+        self._groups: defaultdict[tuple[str, str | None], list[FakeJob]] = defaultdict(list)
+        self._members: defaultdict[str, list[FakeJob]] = defaultdict(list)
+        self._sealed: set[str] = set()
+        self._waiters: dict[str, FakeJob] = {}
+        self._runs: dict[str, Run] = {}
+
+    def __enter__(self) -> Fake:
+        self._outer, config.fake = config.fake, self
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        config.fake = self._outer
+
+    @property
+    def all(self) -> list[FakeJob]:
+        """Every job that was submitted, in order."""
+        return list(self._jobs.values())
+
+    def args_of(self, job: Job[..., Any] | str) -> list[Any]:
+        """The args of the submitted jobs of this kind, as JSON."""
+        kind = job if isinstance(job, str) else job.kind
+        return [each.args for each in self.all if each.kind == kind]
+
+    def run(self) -> list[FakeJob]:
+        """Gives each waiting job one attempt, also those that these submit. Returns them."""
+        return [self._end(job, self._begin(job)._perform()) for job in self._each_once()]
+
+    async def arun(self) -> list[FakeJob]:
+        """As run(), with `async def` on the test's event loop."""
+        return [await self._aattempt(job) for job in self._each_once()]
+
+    def _finish(self, id: str) -> JobInfo:
+        for job in self._toward(self._find(id)):
+            self._end(job, self._begin(job)._perform())
+        return self._get(id)
+
+    async def _afinish(self, id: str) -> JobInfo:
+        for job in self._toward(self._find(id)):
+            await self._aattempt(job)
+        return self._get(id)
+
+    def _each_once(self) -> Iterator[FakeJob]:
+        ran: set[str] = set()
+        limit = len(self._jobs) + _RUNS_MAX
+        while due := [job for job in self.all if job.id not in ran and self._next_for(job) is job]:
+            for job in due:
+                if len(ran) == limit:
+                    raise RuntimeError("the jobs submit more jobs without end")
+                ran.add(job.id)
+                if not job.ended:
+                    yield job
+
+    def _toward(self, goal: FakeJob) -> Iterator[FakeJob]:
+        """Waiting for a job runs it and those ahead of it, since nobody else would."""
+        for _ in range(len(self._jobs) + _RUNS_MAX):
+            if goal.ended:
+                return
+            if not (job := self._next_for(goal)):
+                raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running job")
+            yield job
+        raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
+
+    def _next_for(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
+        """A job that can run now, and brings this one nearer to its end."""
+        if job.ended or job.id in self._runs or job.id in seen:
+            return None
+        if job.id in self._waiters:
+            ahead = [member for name in job.after or () for member in self._members[name]]
+        else:
+            group = self._groups[job.queue, job.group_key] if self._is_ordered(job) else [job]
+            ahead = [next(each for each in group if each._holds_up_its_group)]
+            if ahead[0] is job:
+                return job
+        return next(filter(None, (self._next_for(each, (*seen, job.id)) for each in ahead)), None)
+
+    @staticmethod
+    def _is_ordered(job: FakeJob) -> bool:
+        return job.options.get("ordered") or job._is_own_group
+
+    def _begin(self, job: FakeJob) -> Run:
+        if not (handler := self._handlers.get(job.kind) or registry.get(job.kind)):
+            raise LookupError(f"{job.kind} has no handler; import the module that defines it")
+        job.state, job.started_at = "running", job.started_at or datetime.now(timezone.utc)
+        job.attempts.append(Attempt(len(job.attempts) + 1))
+        line = {**job.options, **vars(job), "attempt": job.failures + 1,
+                "token": f"{job.id}.{len(job.attempts)}", "attempts": None}
+        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._take)
+        return run
+
+    async def _aattempt(self, job: FakeJob) -> FakeJob:
+        run = self._begin(job)
+        attempt = run._aperform() if run._job and run._job.is_async else asyncio.to_thread(
+            run._perform)
+        return self._end(job, await asyncio.create_task(attempt))
+
+    def _end(self, job: FakeJob, answer: Line) -> FakeJob:
+        cancelled = self._runs.pop(job.id)._stop_reason and "ok" not in answer
+        job._take({"discard": True} if cancelled else answer)
+        self._settle()
+        return job
+
+    def _store(self, lines: list[Line]) -> list[Entry]:
+        entries = [Entry(line, line.get("idempotency_key", "")) for line in lines]
+        for entry, line in zip(entries, lines):
+            id = f"{len(self._jobs) + 1:013}"
+            try:
+                job = self._store_one(id, **copy.deepcopy(line))
+            except MusterError as error:
+                entry.outcome = error
+            else:
+                entry.outcome = {"id": job.id, "duplicate": job.id != id, "watch_token": "fake",
+                                 "batch_watch_token": job.batch and "fake"}
+        return entries
+
+    def _store_one(self, id: str, kind: str, args: Any, **options: Any) -> FakeJob:
+        get = options.get
+        job = FakeJob(
+            id, kind, get("queue", "default"), "ready", args, options=options, batch=get("batch"),
+            group_key=get("group_key", get("unique_key")), unique_key=get("unique_key"),
+            after=get("after") or None, created_at=datetime.now(timezone.utc))
+        if options.keys() & {"delay", "at", "debounce"} or job.after:
+            job.state = "scheduled"
+        key = job.queue, get("idempotency_key", f"\0{id}")
+        if key not in self._keys or "idempotency_key" not in options:
+            self._keys[key] = self._add(job), (kind, args)
+        stored, request = self._keys[key]
+        if request != (kind, args):
+            raise MusterError("the idempotency key was used for another job", "key_conflict")
+        return stored
+
+    def _add(self, job: FakeJob) -> FakeJob:
+        """Returns the job, or the one that it was merged into."""
+        if job.batch in self._sealed and not self._batch(job.batch).pending:
+            raise MusterError(f"batch {job.batch} has ended", "batch_ended")
+        for name in job.after or ():
+            if len(self._members[name]) < job.options.get("expect", 1):
+                raise MusterError(f"batch {name} has had too few members", "too_few_members")
+        if job.unique_key is not None:
+            other = self._unique.get(place := (job.queue, job.kind, job.unique_key))
+            if other and not other.ended and (
+                    not other.started_at or other.options.get("unique_until") == "ended"):
+                if "debounce" in job.options and not other.started_at:
+                    other.args = job.args
+                return other
+            self._unique[place] = job
+        self._jobs[job.id] = job
+        if job.batch:
+            self._members[job.batch].append(job)
+        if job.after:
+            self._sealed.update(job.after)
+            self._waiters[job.id] = job
+            self._settle()
+        elif self._is_ordered(job):
+            self._groups[job.queue, job.group_key].append(job)
+        return job
+
+    def _settle(self) -> None:
+        """Lets the waiters go, or cancels them, as their batches say."""
+        for job in list(self._waiters.values()):
+            code = _verdict(job.options.get("run_if"), [*map(self._batch, job.after or ())])
+            if code == "wait" or not self._waiters.pop(job.id, None):
+                continue
+            if code != "go":
+                job.state, job.error = "cancelled", {"code": code, "message": None}
+                self._settle()
+            else:
+                job.state = "ready"
+                if self._is_ordered(job):
+                    self._groups[job.queue, job.group_key].append(job)
+
+    def _find(self, id: str) -> FakeJob:
+        if id not in self._jobs:
+            raise MusterError(f"there is no job {id}", "not_found")
+        return self._jobs[id]
+
+    def _get(self, id: str) -> JobInfo:
+        return copy.deepcopy(self._find(id))
+
+    def _cancel(self, id: str) -> JobInfo:
+        job = self._find(id)
+        if job.state == "completed":
+            raise MusterError(f"job {id} is completed", "wrong_state")
+        if id in self._runs:
+            self._runs[id]._stop("cancel")
+        else:
+            job.state = "cancelled"
+            self._waiters.pop(id, None)
+            self._settle()
+        return self._get(id)
+
+    def _batch(self, name: str) -> BatchInfo:
+        if not self._members[name] and name not in self._sealed:
+            raise MusterError(f"there is no batch {name}", "not_found")
+        count = Counter("completed" if (job.error or {}).get("code") == "not_needed" else
+                        job.state if job.ended else "pending" for job in self._members[name])
+        pending, parked, lost = count["pending"], count["parked"], count["cancelled"]
+        return BatchInfo(
+            name, "open" if name not in self._sealed else "running" if pending else
+            "failed" if lost else "parked" if parked else "completed",
+            count.total(), pending, parked, count["completed"], lost)
+
+    def _results(self, name: str) -> list[tuple[str, Any]]:
+        return [(job.id, job.result) for job in self._members[self._batch(name).name]
+                if job.state == "completed" and job.options.get("keep_result")]

@@ -1,0 +1,171 @@
+"""The subject of the Python library: see ../README.md. It mixes `def` and `async def`."""
+import asyncio
+import dataclasses
+import json
+import os
+import signal
+import sys
+import threading
+from pathlib import Path
+
+import muster
+from muster.testing import Fake
+
+ROLE = sys.argv[1]
+met = []
+printing = threading.Lock()
+
+
+@muster.job("echo")
+def echo(args, /):
+    return args
+
+
+@muster.job("describe")
+def describe():
+    names = "id kind queue group_key batch after attempt meta traceparent schedule checkpoint"
+    return {name: getattr(muster.current(), name) or None for name in names.split()}
+
+
+@muster.job("log")
+async def log(text: str):
+    muster.current().log(text)
+    if ROLE == "work":
+        os.write(1, b"noise\n")
+
+
+@muster.job("fail")
+def fail(times: int):
+    if muster.current().attempt <= times:
+        raise RuntimeError("failed on purpose")
+    return muster.current().attempt
+
+
+@muster.job("park")
+async def park():
+    raise muster.Park("parked on purpose")
+
+
+@muster.job("discard")
+def discard():
+    raise muster.Discard
+
+
+def at_first(exception):
+    if not muster.current().checkpoint:
+        muster.current().save_checkpoint(True)
+        raise exception
+
+
+@muster.job("snooze")
+def snooze(delay: str):
+    at_first(muster.Snooze(delay))
+    return "awake"
+
+
+@muster.job("throttled")
+def throttled(delay: str, scope: str = "group"):
+    at_first(muster.Hold(delay, scope))
+    return "let through"
+
+
+@muster.job("sleep")
+async def sleep(args, /):
+    await asyncio.sleep(args["ms"] / 1000)
+    return args
+
+
+@muster.job("hold")
+async def hold(file: Path):
+    muster.current().progress(0, 1)
+    while not file.exists():
+        await asyncio.sleep(0.02)
+
+
+@muster.job("meet")
+def meet(count: int):
+    met.append(everybody := threading.Event())
+    if len(met) >= count:
+        for event in met:
+            event.set()
+    everybody.wait()
+
+
+@muster.job("checkpoint")
+def checkpoint(steps: int, file: Path | None = None):
+    run = muster.current()
+    began = run.checkpoint or 0
+    for done in range(began + 1, steps + 1):
+        run.save_checkpoint(done)
+        run.progress(done, steps)
+        while file and not file.exists():
+            run.sleep(0.02)
+    return began
+
+
+@muster.job("submit")
+async def submit(kind: str, args):
+    return (await muster.prepare(kind, args, idempotency_key=muster.current().id).asubmit()).id
+
+
+@muster.job("block")
+async def block(ms: int):
+    threading.Event().wait(ms / 1000)
+
+
+@muster.job("ignore_stop")
+def ignore_stop():
+    threading.Event().wait()
+
+
+@muster.job("crash")
+def crash():
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+def told(outcome):
+    if isinstance(outcome, muster.MusterError):
+        return {"thrown": {"code": outcome.code, "message": str(outcome),
+                           "may_exist": getattr(outcome, "may_exist", None)}}
+    if isinstance(outcome, muster.Submitted):
+        return {name: getattr(outcome, name) for name in ("id", "duplicate", "watch_token")}
+    return dataclasses.asdict(outcome)
+
+
+def answer_to(do, options, kind=None, args=None, id=None, name=None):
+    try:
+        if do == "submit":
+            return told(muster.prepare(kind, args, **options).submit())
+        if do == "submit_many":
+            return [*map(told, muster.submit_many(muster.prepare(kind, one, **options)
+                                                  for one in args))]
+        if do == "batch":
+            results = [result for _, result in muster.batch_results(name)]
+            return {**told(muster.get_batch(name)), "results": results}
+        calls = {"get": muster.get_job, "wait": muster.wait_for, "cancel": muster.cancel}
+        return told(calls[do](id))
+    except muster.SubmitManyError as error:
+        return [*map(told, error.results)]
+    except muster.MusterError as error:
+        return told(error)
+
+
+def obey(n, **command):
+    line = json.dumps({"n": n, "answer": answer_to(**command)}, default=str)
+    with printing:
+        print(line, flush=True)
+
+
+def take_commands():
+    for line in sys.stdin.buffer:
+        threading.Thread(target=obey, kwargs=json.loads(line), daemon=True).start()
+
+
+if ROLE == "work":
+    muster.work(slots=int(sys.argv[2]))
+elif ROLE == "fake":
+    with Fake():
+        take_commands()
+else:
+    muster.configure(timeout=sys.argv[2])
+    take_commands()
