@@ -22,7 +22,7 @@ from ._values import carry, load
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-R = TypeVar("R")
+R = TypeVar("R", covariant=True)
 
 _POLL = 30  # seconds
 _CUT = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
@@ -199,6 +199,10 @@ def _countdown(id: str, timeout: Duration) -> Iterator[float]:
     raise MusterError(f"job {id} has not ended after {timeout}", "timeout")
 
 
+def _poll(id: str, wait: float, left: float) -> JobInfo:
+    return request("GET", _job_path(id), read_job, wait, limit=left + 1)  # for the last answer
+
+
 def wait_for(id: str, timeout: Duration = None) -> JobInfo:
     """Returns the job when it has ended or is parked. After the code `timeout`, it goes on."""
     if config.fake:
@@ -206,7 +210,7 @@ def wait_for(id: str, timeout: Duration = None) -> JobInfo:
     countdown = _countdown(id, timeout)
     while True:
         left = next(countdown)
-        if (job := request("GET", _job_path(id), read_job, min(left, _POLL), left + 1)).ended:
+        if (job := _poll(id, min(left, _POLL), left)).ended:
             return job
 
 
@@ -217,7 +221,7 @@ async def await_for(id: str, timeout: Duration = None) -> JobInfo:
     countdown, pause = _countdown(id, timeout), 0.005
     while True:
         left = next(countdown)
-        if (job := await _in_thread(request, "GET", _job_path(id), read_job, 0, left + 1)).ended:
+        if (job := await _in_thread(_poll, id, 0, left)).ended:
             return job
         await asyncio.sleep(min(left, pause := min(1.5 * pause, 1)))
 

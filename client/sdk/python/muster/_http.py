@@ -56,8 +56,9 @@ def _idle(pid: int) -> defaultdict[str, list[http.client.HTTPConnection]]:
 
 
 def _connection(url: str, parts: SplitResult) -> http.client.HTTPConnection:
+    idle: list[http.client.HTTPConnection] = _idle(os.getpid())[url]
     with suppress(IndexError):
-        while kept := _idle(os.getpid())[url].pop():
+        while kept := idle.pop():
             try:
                 kept.sock.settimeout(0)
                 kept.sock.recv(1)

@@ -159,8 +159,10 @@ def job(kind: Any = None, /, **options: Any) -> Any:
         return job(None, **options)(kind)
 
     def register(function: Callable[..., Any]) -> Job[..., Any]:
-        cls = AsyncJob if inspect.iscoroutinefunction(function) else Job
-        new: Job[..., Any] = cls(function, kind or _name_of(function), options)
+        cls: type[Job[..., Any]] = Job
+        if inspect.iscoroutinefunction(function):
+            cls = AsyncJob
+        new = cls(function, kind or _name_of(function), options)
         old = registry.get(new.kind, new)
         if _name_of(old.function) != _name_of(function):  # a module may be loaded again
             raise InvalidError(f"{new.kind} is already the kind of {_name_of(old.function)}")

@@ -5,12 +5,13 @@ import asyncio
 import contextlib
 import inspect
 import os
-import threading
 import traceback
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime
+from functools import partial
+from threading import Event, current_thread, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
@@ -94,7 +95,7 @@ class Run:
 
     def sleep(self, seconds: float) -> None:
         """As time.sleep(), but raises Stopped as soon as the job has to stop."""
-        woken = threading.Event()
+        woken = Event()
         with self._on_stop(woken.set):
             woken.wait(seconds)
         self.raise_if_stopped()
@@ -140,7 +141,7 @@ class Run:
     async def _wait(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
-        with closing(coroutine), self._on_stop(lambda: loop.call_soon_threadsafe(task.cancel)):
+        with closing(coroutine), self._on_stop(partial(loop.call_soon_threadsafe, task.cancel)):
             return await coroutine
 
     @contextmanager
@@ -156,6 +157,8 @@ class Run:
                     self.raise_if_stopped()
             answer = self._answer_to_result()
         except BaseException as error:  # sys.exit() in a job ends only that job
+            if type(error) is KeyboardInterrupt and current_thread() is main_thread():
+                raise  # Ctrl-C
             answer = self._answer_to(error)
         finally:
             running.reset(before)

@@ -103,8 +103,8 @@ def load(data: Any, hint: Any, where: str) -> Any:
             with suppress(InvalidError):
                 return load(data, choice, where)
         return load(data, choices[-1], where)
-    if hasattr(hint, "__supertype__"):  # NewType
-        return load(data, hint.__supertype__, where)
+    if meant := getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None):
+        return load(data, meant, where)  # of a NewType, or of a `type` statement
     try:
         return _convert(data, origin, inner, where)
     except InvalidError:
@@ -162,7 +162,7 @@ def carry(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
 def _compare(sent: Any, arrived: Any, where: str) -> None:
     if sent is arrived or type(sent) in (str, int, float):
         return
-    if isinstance(sent, (list, tuple)) and isinstance(arrived, (list, tuple)):
+    if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
             _compare(item, other, f"{where}[{i}]")
     elif (fields := _fields(sent)) is None:

@@ -39,9 +39,9 @@ class FakeJob(JobInfo):
         if "log" in line:
             attempt.log = (attempt.log or "") + line["log"]
         if told := line.get("progress"):
-            self.progress = dict.fromkeys(("done", "total", "percent", "text")) | told
             if told.get("total"):
-                self.progress["percent"] = 100 * told.get("done", 0) / told["total"]
+                told["percent"] = 100 * told.get("done", 0) / told["total"]
+            self.progress = dict.fromkeys(("done", "total", "percent", "text")) | told
         for answer in line.keys() & _OUTCOMES:
             attempt.outcome, self.state = _OUTCOMES[answer]
             if answer == "ok":
@@ -58,6 +58,10 @@ class FakeJob(JobInfo):
     def _is_own_group(self) -> bool:
         """A unique key without a group is also the group, with `ordered` and `skip_parked`."""
         return self.unique_key is not None and "group_key" not in self.options
+
+    @property
+    def _is_ordered(self) -> bool:
+        return self.options.get("ordered") or self._is_own_group
 
     @property
     def _holds_up_its_group(self) -> bool:
@@ -154,15 +158,11 @@ class Fake:
         if job.id in self._waiters:
             ahead = [member for name in job.after or () for member in self._members[name]]
         else:
-            group = self._groups[job.queue, job.group_key] if self._is_ordered(job) else [job]
+            group = self._groups[job.queue, job.group_key] if job._is_ordered else [job]
             ahead = [next(each for each in group if each._holds_up_its_group)]
             if ahead[0] is job:
                 return job
         return next(filter(None, (self._next_for(each, (*seen, job.id)) for each in ahead)), None)
-
-    @staticmethod
-    def _is_ordered(job: FakeJob) -> bool:
-        return job.options.get("ordered") or job._is_own_group
 
     def _begin(self, job: FakeJob) -> Run:
         if not (handler := self._handlers.get(job.kind) or registry.get(job.kind)):
@@ -207,8 +207,9 @@ class Fake:
             after=get("after") or None, created_at=datetime.now(timezone.utc))
         if options.keys() & {"delay", "at", "debounce"} or job.after:
             job.state = "scheduled"
-        key = job.queue, get("idempotency_key", f"\0{id}")
-        if key not in self._keys or "idempotency_key" not in options:
+        if "idempotency_key" not in options:
+            return self._add(job)
+        if (key := (job.queue, options["idempotency_key"])) not in self._keys:
             self._keys[key] = self._add(job), (kind, args)
         stored, request = self._keys[key]
         if request != (kind, args):
@@ -237,7 +238,7 @@ class Fake:
             self._sealed.update(job.after)
             self._waiters[job.id] = job
             self._settle()
-        elif self._is_ordered(job):
+        elif job._is_ordered:
             self._groups[job.queue, job.group_key].append(job)
         return job
 
@@ -252,7 +253,7 @@ class Fake:
                 self._settle()
             else:
                 job.state = "ready"
-                if self._is_ordered(job):
+                if job._is_ordered:
                     self._groups[job.queue, job.group_key].append(job)
 
     def _find(self, id: str) -> FakeJob:
