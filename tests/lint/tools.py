@@ -9,6 +9,7 @@ from includes import compile_flags
 from sources import RELEASED, Finding, Skip, output
 
 CLANG_MAJOR = "14"
+PYTHON_LIBRARY = "client/sdk/python/"
 SOURCES = ("broker", "client", "proto", "worker")
 
 
@@ -63,14 +64,20 @@ def flake8(tree):
 
 
 def mypy(tree):
-    """One by one: two examples may have modules of the same name."""
-    files = [path for path in tree.newer(".py") if not path.startswith("tests/")]
-    if not files:
+    """The library strictly, and the rest one by one: two examples may have modules of one name."""
+    runs = [("--check-untyped-defs", path) for path in tree.newer(".py")
+            if not path.startswith(("tests/", PYTHON_LIBRARY))]
+    if f"{PYTHON_LIBRARY}muster/py.typed" in tree.files:
+        # Packages that may be missing here have no types, and neither have their decorators.
+        runs.append(("--strict", "--allow-untyped-decorators", "--allow-subclassing-any",
+                     "--python-version=3.10", "--enable-incomplete-feature=Unpack",
+                     "--no-site-packages", f"{PYTHON_LIBRARY}muster"))
+    if not runs:
         print("lint.mypy: all Python but tests is as old as the release: nothing to look at")
-    for path in files:
-        _, text = output("mypy", "--check-untyped-defs", "--ignore-missing-imports",
-                         "--follow-imports=silent", f"--cache-dir={tree.build / 'mypy'}",
-                         "--config-file=", "--no-error-summary", "--hide-error-context", path)
+    for words in runs:
+        _, text = output("mypy", "--ignore-missing-imports", "--follow-imports=silent",
+                         f"--cache-dir={tree.build / 'mypy' / words[0].strip('-')}",
+                         "--config-file=", "--no-error-summary", "--hide-error-context", *words)
         yield from told(tree, "mypy", text)
 
 
