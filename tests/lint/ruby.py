@@ -1,0 +1,30 @@
+"""All Ruby: RuboCop's rules, and the library's signatures, which must be sound and fit the code."""
+import shutil
+
+from sources import Finding, Skip, output
+from tools import told
+
+FOLDER = "client/sdk/ruby"
+
+
+def need(*names):
+    """Debian has some of Ruby's programs only with the version in their name."""
+    for name in filter(shutil.which, names):
+        return name
+    raise Skip(f"{names[0]} is not installed")
+
+
+def rubocop(tree):
+    files = [*tree.newer(".rb", ".gemspec"), f"{FOLDER}/exe/muster"]
+    _, text = output(need("rubocop"), f"--config={FOLDER}/.rubocop.yml", "--format=emacs",
+                     "--cache=false", *files)
+    yield from told(tree, "rubocop", text)
+
+
+def types(tree):
+    rbs = need("rbs", "rbs3.1", "rbs3.3")
+    status, text = output(rbs, "-r", "logger", "-I", f"{FOLDER}/sig", "validate", "--silent")
+    if status:
+        yield Finding(f"{FOLDER}/sig/muster.rbs", 1, f"rbs: {text.splitlines()[0]}")
+    _, text = output("ruby", "-I", f"{FOLDER}/lib", f"{FOLDER}/test/signatures.rb")
+    yield from told(tree, "signatures.rb", text)
