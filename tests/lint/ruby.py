@@ -23,7 +23,8 @@ def rubocop(tree):
 
 def types(tree):
     rbs = need("rbs", "rbs3.1", "rbs3.3")
-    status, text = output(rbs, "-r", "logger", "-I", f"{FOLDER}/sig", "validate", "--silent")
+    status, text = output(rbs, "-r", "logger", "-r", "monitor", "-I", f"{FOLDER}/sig",
+                          "validate", "--silent")
     if status:
         yield Finding(f"{FOLDER}/sig/muster.rbs", 1, f"rbs: {text.splitlines()[0]}")
     _, text = output("ruby", "-I", f"{FOLDER}/lib", f"{FOLDER}/test/signatures.rb")

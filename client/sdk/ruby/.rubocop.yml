@@ -10,9 +10,6 @@ Style/StringLiterals:
 Style/StringLiteralsInInterpolation:
   EnforcedStyle: double_quotes
 
-# A block of one line may use _1, and several such blocks may follow each other.
-Style/NumberedParametersLimit:
-  Max: 1
 # Ruby 3.3.0 refuses an anonymous block within another block.
 Naming/BlockForwarding:
   EnforcedStyle: explicit

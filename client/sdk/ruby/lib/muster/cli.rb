@@ -10,6 +10,7 @@ module Muster
   module CLI
     ROOT = File.expand_path("../..", __dir__)
     RAILS = "config/environment.rb"
+    SOURCES = "{*,{app,config,lib}/**/*}.rb"
     USAGE = <<~TEXT.freeze
       With a Ruby file that loads the jobs (#{RAILS}, unless one is named):
         muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
@@ -51,13 +52,26 @@ module Muster
       def supervise(command, words)
         file = words.find { _1.end_with?(".rb") } || RAILS
         options = words - [file]
-        raise Error, "there is no #{file}; name the file that loads your jobs" unless File.file?(file)
-        return handle(file) if ENV.fetch("MUSTER_CHANNEL", "").start_with?("tcp://")
+        raise Error, "there is no #{file}; name the file with your jobs" unless File.file?(file)
 
         app = [RbConfig.ruby, "#{ROOT}/exe/muster", "handle", file]
+        return reload(app) if command == "dev" && ENV.fetch("MUSTER_CHANNEL", "").match?(/\Atcp:/)
         return run("muster", command, *options, "--", *app) unless command == "work"
 
         run("muster-worker", *options, "--app", "exec #{app.shelljoin}")
+      end
+
+      # muster runs in a container. It ends the old process when a new one connects.
+      def reload(app)
+        seen = child = nil
+        loop do
+          sources = Dir.glob(SOURCES).map { [_1, File.exist?(_1) && File.mtime(_1)] }
+          child = Process.detach(spawn(*app)) if sources != seen
+          seen = sources
+          sleep 0.5
+        end
+      rescue SignalException
+        Process.kill(:TERM, child.pid) if child&.alive?
       end
 
       def run(name, *args)

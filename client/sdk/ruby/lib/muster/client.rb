@@ -69,8 +69,9 @@ module Muster
     def ask(method, path, expected, wait: 0, limit: @config.timeout)
       deadline ||= HTTP::Deadline.new(limit)
       query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
-      @http.request(method, "#{path}#{query}", deadline, body: ("" if method == "POST"), wait:) do
-        JSON.parse(_1).then { |answer| answer if answer.is_a?(Hash) && answer[expected] }
+      body = "" if method == "POST"
+      @http.request(method, "#{path}#{query}", deadline, body:, wait:) do |text|
+        JSON.parse(text).then { _1 if _1.is_a?(Hash) && _1[expected] }
       end
     rescue HTTP::Failure => e
       wait = 0 # or the call would run out of time although muster is back

@@ -18,7 +18,9 @@ module Muster
 
     def url = @url || variable("MUSTER_URL") || DEFAULT_URL
     def token = @token || variable("MUSTER_TOKEN")
-    def inspect = "#<#{self.class}>" # without the token
+
+    # Keeps the token out of logs and error messages.
+    def inspect = "#<#{self.class}>"
 
     def timeout=(duration)
       seconds = Options.seconds(duration, "timeout")

@@ -39,7 +39,10 @@ module Muster
 
     def one_request(entries, limit = MAX_LINES)
       bytes = 0
-      fitting = entries.first(limit).take_while { (bytes += _1.line.bytesize + 1) <= MAX_BYTES }
+      fitting = entries.first(limit).take_while do |entry|
+        bytes += entry.line.bytesize + 1
+        bytes <= MAX_BYTES
+      end
       fitting.empty? ? entries.first(1) : fitting
     end
 

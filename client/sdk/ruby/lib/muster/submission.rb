@@ -14,7 +14,8 @@ module Muster
       @options = options.to_h { |name, value| [name, Options.key?(name) ? key(value) : value] }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
-      @options[:idempotency_key] = "#{Options.check(idempotency_key: shared).values[0]}/#{index + 1}"
+      Options.check(idempotency_key: shared)
+      @options[:idempotency_key] = "#{shared}/#{index + 1}"
     end
 
     # Checks the options, after which they no longer change.
@@ -58,7 +59,7 @@ module Muster
     end
   end
 
-  BatchInfo = Struct.new(:name, :state, :members, :pending, :parked, :completed, :lost,
-                         keyword_init: true)
+  BatchInfo = Struct.new(:name, :state, :members, # rubocop:disable Lint/StructNewOverride
+                         :pending, :parked, :completed, :lost, keyword_init: true)
   BatchResult = Struct.new(:id, :queue, :result, keyword_init: true)
 end
