@@ -1,4 +1,6 @@
 #!/usr/bin/env ruby
+# frozen_string_literal: true
+
 # Persistent handlers, in Ruby. Copy everything above "your handlers", then write your own. With
 # Rails, begin with: require_relative "config/environment"
 #
@@ -28,13 +30,13 @@ end
 
 def answer_to(job, handlers)
   JSON.generate(id: job["id"], ok: handlers.fetch(job["kind"]).call(job["args"], job))
-rescue Snooze => later
-  JSON.generate(id: job["id"], snooze: text(later))
-rescue Park => reason
-  JSON.generate(id: job["id"], park: { code: "Park", message: text(reason) })
-rescue StandardError, NotImplementedError => error # this attempt has failed
-  warn error.full_message(highlight: false)
-  JSON.generate(id: job["id"], error: { code: error.class.name, message: text(error) })
+rescue Snooze => e
+  JSON.generate(id: job["id"], snooze: text(e))
+rescue Park => e
+  JSON.generate(id: job["id"], park: { code: "Park", message: text(e) })
+rescue StandardError, NotImplementedError => e # this attempt has failed
+  warn e.full_message(highlight: false)
+  JSON.generate(id: job["id"], error: { code: e.class.name, message: text(e) })
 end
 
 # Reads jobs and writes answers, one per line, until there are no more jobs.

@@ -1,0 +1,172 @@
+"""The Ruby library: its unit tests, its gems, and the examples of docs/ruby.md."""
+import os
+import pathlib
+import re
+import shutil
+import tempfile
+import unittest
+
+from lib import sdk
+from lib.cluster import Case
+from lib.main import main
+from lib.pages import PART, TOP
+from lib.postgres import BINARIES, Postgres
+from lib.programs import bin_folder, wait_for
+
+LIBRARY = TOP / "client/sdk/ruby"
+RUBY = ["ruby", "-I", LIBRARY / "lib"]
+PAGE = (TOP / "docs/ruby.md").read_text(encoding="utf-8")
+FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
+INSTALL = dict(re.findall(r"^<!-- tested: (\w+) -->\n```\w+\n(.*?)^```$", PAGE, re.M | re.S))
+READY = r"^muster dev: ready url=(\S+)"
+OURS = {
+    "all.rb": "".join(f'require_relative "{name}"\n'
+                      for name in ("jobs", "walk", "flow", "batch", "hooks")),
+    "reader.rb": """require_relative "all"
+require_relative "more"
+job = Muster.wait(WalkJob.perform_async(2))
+p [job.result["pages"], job.progress[:done], job.attempts[0][:log][0, 15], job.created_at.class]
+p SumJob.count_all("a/b", ["a b"] * 101)
+p Array.new(2) { ReindexJob.perform_async(7) }.uniq.size
+p((Muster.wait(SyncJob.perform_in(3600, 1), timeout: 0.01) rescue $!.code))
+
+# Forks while threads submit: no process may use the connection, the keys or a lock of another.
+submit = -> { Array.new(20) { Muster.submit("forked", Process.pid).id } }
+threads = Array.new(4) { Thread.new(&submit) }
+children = Array.new(3) { sleep(0.005) && fork { exit!(submit.call.uniq.size == 20) } }
+p [threads.flat_map(&:value).uniq.size, children.map { Process.wait2(_1).last.success? }]
+require_relative "jobs_test"
+""",
+    "transactions.rb": """require_relative "jobs"
+require_relative "signup"
+# Writes for psql what the gem pg would send.
+class Connection
+  def exec_params(text, values)
+    puts "PREPARE s AS #{text}; EXECUTE s($v$#{values[0]}$v$); DEALLOCATE s;"
+  end
+
+  def transaction = puts("BEGIN;") || (yield && puts("#{$end};"))
+end
+puts "CREATE TABLE users (name text);"
+%w[ROLLBACK COMMIT].each { sign_up(Connection.new, $end = _1) }
+sql = Connection.new.method(:exec_params)
+Muster.bulk do
+  Muster.submit_many("big", [2**63 + 1], sql:, at: Time.utc(2030, 1, 31, 9), run_timeout: 60.5,
+                     priority: 1, idempotency_key: "k", total_timeout: "30d")
+  Muster.submit_many("step", [7, 8], sql:, group_key: -> { _1 % 2 }, ordered: true)
+  Muster.submit("waiter", sql:, after: %w[null b], expect: 0, run_if: :ended)
+end
+""",
+}
+
+
+def setUpModule():
+    if not all(map(shutil.which, ("ruby", "bundle", "git"))):
+        raise unittest.SkipTest("ruby, bundler and git are not all installed")
+
+
+class Unit(unittest.TestCase):
+    def test_library(self):
+        self.assertRegex(sdk.run(*RUBY, LIBRARY / "test/library_test.rb"), r"(?m)^[1-9]\d* runs")
+
+
+class Page(Case):
+    broker_first = False
+
+    def setUp(self):
+        super().setUp()
+        self.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-ruby-"))
+        self.addCleanup(shutil.rmtree, self.project)
+        for name, text in (FILES | OURS).items():
+            (self.project / name).write_text(text, encoding="utf-8")
+        self.variables = {"MUSTER_BIN": str(bin_folder()), "GEM_HOME": f"{self.project}/.gems",
+                          "BUNDLE_USER_HOME": f"{self.project}/.bundler"}
+
+    def start(self, *command, **variables):
+        return self.cluster.start(f"ruby-{self.cluster.started}", command,
+                                  self.variables | variables, cwd=self.project)
+
+    def output(self, *command, status=0, **variables):
+        program = self.start(*command, **variables)
+        self.assertEqual(program.wait(), status, program.out() + program.log())
+        return program.log() if status else program.out()
+
+    def first_example(self):
+        dev = self.start("bundle", "exec", "muster", "dev", "jobs.rb", "--listen=127.0.0.1:0")
+        url = dev.wait_ready(READY)[1]
+        self.assertEqual(self.output("bundle", "exec", "ruby", "submit.rb", MUSTER_URL=url),
+                         "Hello, Ada\n")
+        wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
+        self.assertEqual(dev.stop(), 0)
+
+    def test_from_the_gem(self):
+        source = self.project / ".source"
+        programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
+        sdk.run("sh", LIBRARY / "pack.sh", programs, source / "build/packages")
+        self.variables["MUSTER_BIN"] = ""
+        self.output("sh", "-ec", INSTALL["gem"].replace("/path/to/muster", str(source)))
+        self.first_example()
+
+        plain, = (gem for gem in source.rglob("*.gem") if "linux" not in gem.name)
+        self.variables["GEM_HOME"] = str(source / "gems")
+        self.output("gem", "install", "--local", "--no-document", plain)
+        self.assertIn("programs are not installed", self.output(
+            shutil.which("ruby"), source / "gems/bin/muster", "work", "jobs.rb", status=1,
+            PATH=str(source / "gems/bin")))
+
+    def test_from_git(self):
+        source = self.project / ".source"
+        shutil.copytree(LIBRARY, source / LIBRARY.relative_to(TOP))
+        sdk.run("sh", "-ec", "git init -q; git add .; git -c user.name=a -c user.email=a@a.invalid"
+                " -c commit.gpgsign=false commit -qm gem", cwd=source)
+        (self.project / "Gemfile").write_text(
+            INSTALL["git"].replace("/path/to/muster", str(source)))
+        self.output("bundle", "install")
+        self.first_example()
+
+    def test_examples(self):
+        dev = self.start("ruby", LIBRARY / "exe/muster", "dev", "all.rb", "--listen=127.0.0.1:0")
+        url = dev.wait_ready(READY)[1]
+        out = self.output(*RUBY, "reader.rb", MUSTER_URL=url)
+        self.assertEqual(out.splitlines()[:6], [
+            '["scheduled", 2, false]', '[2, 2, "submitted at 20", Time]', "202", "1", '"timeout"',
+            "[80, [true, true, true]]"])
+        self.assertIn("1 runs, 3 assertions, 0 failures, 0 errors", out)
+        dev.stop()
+
+    def test_work(self):
+        self.cluster.start_broker()
+        muster = ["ruby", LIBRARY / "exe/muster", "work"]
+        self.assertIn("there is no config/environment.rb", self.output(*muster, status=1))
+        (self.project / "jobs.rb").rename(self.project / "my jobs.rb")
+        options = [word for word in self.cluster.worker_command(name="ruby")[1:]
+                   if not str(word).startswith("--exec")]
+        worker = self.start(*muster, "my jobs.rb", *options)
+        job = self.submit("GreetJob", '["Ada"]', "--backoff=fixed:1ms")
+        self.assertEqual(self.wait_state(job, "completed")["result"], "Hello, Ada")
+        self.assertEqual(worker.stop(), 0)
+
+    @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
+    def test_transactions(self):
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        script = self.project / "script.sql"
+        script.write_text(self.output(*RUBY, "transactions.rb"))
+        sdk.run(f"{BINARIES}/psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script, postgres.address)
+        self.cluster.start_broker(store=postgres.address)
+        wait_for(lambda: len(self.json("list")) == 5, "the committed jobs")
+        self.assertEqual(self.json("list", "--kind=waiter")[0]["after"], ["null", "b"])
+        greeting, = self.json("list", "--kind=GreetJob")
+        self.assertEqual(self.show(greeting["id"])["args"], ["COMMIT"])
+        big = self.json("show", "--idempotency-key=k/1")
+        self.assertEqual([big[key] for key in ("args", "run_at", "run_timeout", "priority")],
+                         [2**63 + 1, "2030-01-31T09:00:00.000Z", "1m500ms", 1])
+        steps = [self.show(job["id"]) for job in self.json("list", "--kind=step")]
+        self.assertCountEqual([(job["args"], job["group_key"], job["ordered"]) for job in steps],
+                              [(7, "1", True), (8, "0", True)])
+        self.cluster.broker.stop()
+
+
+if __name__ == "__main__":
+    main()
