@@ -100,6 +100,10 @@ class LibraryTest < Minitest::Test
     assert_equal "LoadError", attempt { require "no/such/file" }.error[:code]
     assert_equal "a\uFFFD", attempt { raise "a\xff".b }.error[:message]
     assert_equal "b\uFFFD", attempt { raise "b\xff" }.error[:message]
+  end
+
+  def test_a_parked_job_has_a_code_and_no_result
+    assert_equal "parked", attempt { raise Muster::Park.new(code: "") }.error[:code]
     assert_equal "invalid_result", attempt { Object.new }.error[:code]
     assert_equal "parked", assert_raises(Muster::JobFailed) { @jobs.all.last.result! }.code
   end

@@ -11,6 +11,7 @@ module Muster
     ROOT = File.expand_path("../..", __dir__)
     RAILS = "config/environment.rb"
     SOURCES = "{*,{app,config,lib}/**/*}.rb"
+    UNAVAILABLE = 69 # as in sysexits.h
     USAGE = <<~TEXT.freeze
       With a Ruby file that loads the jobs (#{RAILS}, unless one is named):
         muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
@@ -30,7 +31,8 @@ module Muster
         else run("muster", *words)
         end
       rescue Error => e
-        abort "muster: #{e.message}"
+        $stderr.write("muster: #{e.message}\n")
+        exit(e.code == "unreachable" ? UNAVAILABLE : 1)
       end
 
       private
@@ -66,13 +68,16 @@ module Muster
         seen = child = nil
         loop do
           sources = Dir.glob(SOURCES).map { [_1, File.exist?(_1) && File.mtime(_1)] }
-          child = Process.detach(spawn(*app)) if sources != seen
+          child = Process.detach(spawn(*app)) if sources != seen || disconnected?(child)
           seen = sources
-          sleep 0.5
+          sleep 1
         end
       rescue SignalException
         Process.kill(:TERM, child.pid) if child&.alive?
       end
+
+      # Status 1 is an error in the code or the settings, which waits for a change.
+      def disconnected?(child) = !child.alive? && child.value.exitstatus != 1
 
       def run(name, *args)
         zones = "#{ROOT}/programs/zoneinfo"

@@ -65,9 +65,9 @@ module Muster
   class Park < Outcome
     attr_reader :code
 
-    def initialize(message = "parked by the job", code: "parked")
+    def initialize(message = "parked by the job", code: nil)
       super(message)
-      @code = code
+      @code = code.to_s.empty? ? "parked" : code.to_s
     end
   end
 
