@@ -21,6 +21,7 @@ import manual
 import packages
 import page
 import purity
+import ruby
 import rules
 import sdk
 import tools
@@ -36,6 +37,8 @@ CHECKS = {
     "page-eslint": page.eslint,
     "sdk-types": sdk.types,
     "sdk-biome": sdk.biome,
+    "ruby-rubocop": ruby.rubocop,
+    "ruby-types": ruby.types,
     "clang": tools.clang,
     "clang-tidy": tools.clang_tidy,
     "includes": includes.direction,
