@@ -3,7 +3,9 @@ import http.server
 import json
 import pathlib
 import re
+import shlex
 import shutil
+import sys
 import threading
 import unittest
 
@@ -70,8 +72,20 @@ class Moving(unittest.TestCase):
         self.assertIn("Asia/Tokyo", self.reader.run("muster schedule list"))
 
     def test_celery(self):
-        job = self.handler("celery", "python3", "py", "def resize_image(*args): return args",
-                           "import json, urllib.request")
+        """Its part for Django is in sdk/test_django.py."""
+        self.open("celery")
+        self.reader.save("jobs.py", self.block("python", "# jobs.py") +
+                         "resize_image = lambda *args: args")
+        self.reader.save("submit.py",
+                         "from jobs import resize\n" + self.block("python", ".submit("))
+        self.reader.save("command.py", "import muster.cli; muster.cli.main()")
+        python = shlex.join(["env", f"PYTHONPATH={TOP}/client/sdk/python", sys.executable, "-B"])
+        command = self.block("sh", "muster dev").strip().replace("muster", f"{python} command.py")
+        self.reader.start(f"{command} --data data", "")
+        url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
+        self.reader.obey(f"MUSTER_URL={url} {python} submit.py")
+        [job] = json.loads(self.reader.run("muster --json list"))
+        job = self.done(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
 
     def test_sidekiq(self):

@@ -1,0 +1,93 @@
+"""What muster tells about a job, as Django's TaskResult."""
+import re
+import secrets
+import time
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import Any
+
+from django.conf import settings
+from django.tasks import Task, TaskResult, TaskResultStatus
+from django.tasks.base import TaskError
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.utils import timezone
+
+from .. import JobInfo, MusterError, _client
+from .._config import config
+from .._http import request
+
+EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}")
+_CLOCK_SKEW = 3600  # seconds
+_STATUS = {"scheduled": "READY", "ready": "READY", "running": "RUNNING", "completed": "SUCCESSFUL"}
+
+
+def early_id() -> str:
+    """For a result that Django wants before the job has an ID. The job keeps it as its meta."""
+    return f"{int(time.time()):08x}-{secrets.token_hex(12)}"
+
+
+def _search(early: re.Match[str]) -> str:
+    if config.fake:
+        return next((job.id for job in config.fake.all if job.options.get("meta") == early[0]), "")
+    earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
+    since = time.strftime("%Y-%m-%dT%H:%M:%SZ", earliest)
+    before = ""
+    while before is not None:
+        path = f"/v1/jobs?text={early[0]}&since={since}{before and '&before='}{before}"
+        jobs, before = request("GET", path, lambda page: (page["jobs"], page["next"]))
+        for job in jobs:
+            if job["meta"] == early[0]:  # another job may have it in its args
+                return str(job["id"])
+    return ""
+
+
+def get_job(result_id: str) -> JobInfo:
+    """The job behind the ID of a TaskResult. Raises TaskResultDoesNotExist."""
+    early = EARLY_ID.fullmatch(str(result_id))
+    try:
+        return _client.get_job(_search(early) if early else result_id)
+    except MusterError as error:
+        if error.code in ("invalid", "not_found", "gone"):
+            raise TaskResultDoesNotExist(result_id) from None
+        raise
+
+
+def new(task: Task, id: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
+    return TaskResult(task=task, id=id, status=TaskResultStatus.READY, args=args, kwargs=kwargs,
+                      backend=task.backend, enqueued_at=None, started_at=None, finished_at=None,
+                      last_attempted_at=None, errors=[], worker_ids=[])
+
+
+def update(result: TaskResult, **fields: object) -> None:
+    """A result is frozen, except for its backend."""
+    for name, value in fields.items():
+        if isinstance(value, datetime) and timezone.is_aware(value) and not settings.USE_TZ:
+            value = timezone.make_naive(value)
+        object.__setattr__(result, name, value)
+
+
+def _error(code: str | None, text: str) -> TaskError:
+    """The code is the name of the class, and the traceback in the log has its module."""
+    named = re.findall(rf"^[ |]*([\w.]+\.)?{re.escape(code or '?')}(?::|$)", text, re.M)
+    path = f"{named[-1] or 'builtins.'}{code}" if named else "muster.JobFailedError"
+    return TaskError(exception_class_path=path, traceback=text)
+
+
+def of_job(task: Task, id: str, job: JobInfo) -> TaskResult:
+    kept = job.args if isinstance(job.args, dict) else {}
+    result = new(task, id, kept.get("args", []), kept.get("kwargs", {}))
+    status = TaskResultStatus(_STATUS.get(job.state, "FAILED"))
+    errors = [_error(one.code, one.log or one.message or str(one.outcome)) for one in job.attempts
+              if one.outcome in ("failed", "timeout", "lost")]
+    if job.state in ("cancelled", "expired"):
+        errors.append(_error(None, f"the job is {job.state}"))
+    # The broker keeps only some attempts, and adds one when it has ended.
+    workers = [one.worker or "" for one in job.attempts if one.outcome in ("failed", "timeout")]
+    workers[:0] = [""] * (job.failures - len(workers))
+    if job.state in ("running", "completed"):
+        last = job.attempts[-1].worker if job.attempts and job.ended else None
+        workers.append(last or "")
+    update(result, status=status, errors=errors, worker_ids=workers, _return_value=job.result,
+           enqueued_at=job.created_at, started_at=job.started_at, finished_at=job.finished_at,
+           last_attempted_at=job.started_at)
+    return result

@@ -1,0 +1,73 @@
+import logging
+import threading
+
+from django.db.backends.signals import connection_created
+from django.dispatch import receiver
+from django.tasks import task
+from django.tasks.signals import task_finished, task_started
+
+import muster
+from muster.django import options
+from shop.models import Order
+
+opened, heard = [], []
+
+
+class SoldOut(Exception):
+    pass
+
+
+@receiver(connection_created)
+def note_connection(connection, **_):
+    opened.append(connection)
+
+
+@receiver([task_started, task_finished])
+def note_signal(task_result, **_):
+    Order.objects.exists()  # refused on the event loop
+    heard.append([task_result.id, task_result.status])
+
+
+@task
+def echo(value=None, **more):
+    logging.getLogger(__name__).info("echoing")
+    return [value, more]
+
+
+@task
+def item_of(order):
+    return Order.objects.get(pk=order).item
+
+
+@task(takes_context=True)
+async def aitem_of(context, order):
+    item = (await Order.objects.aget(pk=order)).item
+    return [item, context.task_result.id, threading.current_thread() is threading.main_thread()]
+
+
+@task(takes_context=True)
+def flaky(context):
+    if context.attempt == 1:
+        raise SoldOut("no more")
+    return context.attempt
+
+
+@task
+@options(max_attempts=1, group_key=lambda arguments: arguments["user"])
+def broken(user):
+    raise KeyError(user)
+
+
+@task
+def not_json():
+    return {1}
+
+
+@muster.job
+def open_connections():
+    return [len(opened), sum(one.connection is not None for one in opened)]
+
+
+@muster.job
+def signals_of(id):
+    return [status for one, status in heard if one == id]
