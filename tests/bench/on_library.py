@@ -101,7 +101,7 @@ def node_versions(bench: Any) -> dict[str, str]:
 
 
 def prepare_python(stage: Stage) -> None:
-    stage.environment["PYTHONPATH"] = str(SDK / "python/src")
+    stage.environment["PYTHONPATH"] = str(SDK / "python")
     if stage.settings["system"] == "celery" and \
             packages.run(PYTHON, "-c", "import celery, redis")[0]:
         raise packages.Unavailable("apt-get install python3-celery python3-redis has not been done")

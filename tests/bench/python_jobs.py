@@ -1,0 +1,95 @@
+"""Both sides of `./run bench --language python`, for muster's library and for Celery:
+python_jobs.py submit|work SETTINGS, the JSON that on_library.py writes."""
+import json
+import mmap
+import os
+import pathlib
+import sys
+import time
+import urllib.request
+from typing import Any
+
+SETTINGS = json.loads(sys.argv[2])
+JOBS, WARM_UP, BATCH = SETTINGS["jobs"], SETTINGS["warmUp"], SETTINGS["batch"]
+TEXT = "x" * (SETTINGS["payload"] - len('{"n":100000,"text":""}'))
+RUNS = mmap.mmap(-1, WARM_UP + JOBS)  # shared, since Celery's pool is forked
+
+
+def empty(n: int, text: str) -> None:
+    RUNS[n] += 1
+
+
+class Muster:
+    def __init__(self) -> None:
+        import muster
+        self.muster, self.job = muster, muster.job("empty")(empty)
+
+    def submit(self, numbers: range) -> None:
+        if BATCH == 1:
+            self.job.submit(numbers[0], TEXT)
+        else:
+            self.muster.submit_many(self.job.prepare(n, TEXT) for n in numbers)
+
+    def is_done(self, count: int) -> bool:
+        with urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/queues") as answer:
+            return bool(json.load(answer)[0]["completed"] >= count)
+
+    def work(self) -> None:
+        print("working", flush=True)
+        self.muster.work([self.job], slots=SETTINGS["slots"])
+
+
+class Celery:
+    """Like muster, it acknowledges a job after the run. It stores no results, which is faster."""
+
+    def __init__(self) -> None:
+        import celery
+        import redis
+        self.redis = redis.Redis("127.0.0.1", SETTINGS["redis"])
+        self.app = celery.Celery(broker=f"redis://127.0.0.1:{SETTINGS['redis']}")
+        self.app.conf.update(task_acks_late=True, task_ignore_result=True,
+                             worker_prefetch_multiplier=100)
+        self.task = self.app.task(name="empty")(empty)
+
+    def submit(self, numbers: range) -> None:
+        """Celery has no call for many jobs: a group, too, sends them one by one."""
+        with self.app.producer_or_acquire() as producer:
+            for n in numbers:
+                self.task.apply_async((n, TEXT), producer=producer)
+
+    def is_done(self, _count: int) -> bool:
+        return not self.redis.exists("celery", "unacked")
+
+    def work(self) -> None:
+        from celery.signals import worker_ready
+        worker_ready.connect(lambda **_: os.write(1, b"working\n"), weak=False)
+        self.app.worker_main(["--quiet", "worker", f"--concurrency={SETTINGS['slots']}",
+                              "--without-gossip", "--without-mingle", "--without-heartbeat"])
+
+
+def run_pass(system: Any, numbers: range) -> None:
+    """Submits these jobs, and returns when the server has stored all their ends."""
+    for first in range(0, len(numbers), BATCH):
+        system.submit(numbers[first:first + BATCH])
+    while not system.is_done(numbers.stop):
+        time.sleep(0.01)
+
+
+def submit(system: Any) -> None:
+    run_pass(system, range(WARM_UP))
+    began = time.perf_counter()
+    run_pass(system, range(WARM_UP, WARM_UP + JOBS))
+    print(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
+
+
+def work(system: Any) -> None:
+    try:
+        system.work()
+    finally:
+        wrong = len(RUNS) - RUNS[:].count(1)
+        pathlib.Path("tally.json").write_text(json.dumps({"wrong": wrong}))
+
+
+if __name__ == "__main__":
+    role = {"submit": submit, "work": work}[sys.argv[1]]
+    role({"muster": Muster, "celery": Celery}[SETTINGS["system"]]())
