@@ -16,5 +16,5 @@ Gem::Specification.new do |spec|
                   .select { File.file?(File.join(__dir__, _1)) }
   spec.platform = "#{Gem::Platform.local.cpu}-linux" if File.directory?("#{__dir__}/programs")
   spec.bindir = "exe"
-  spec.executables = ["muster"]
+  spec.executables = %w[muster muster-from-sidekiq]
 end

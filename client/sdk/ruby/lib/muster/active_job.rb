@@ -1,0 +1,70 @@
+# frozen_string_literal: true
+
+require "active_job"
+require "muster"
+require_relative "active_job/envelope"
+require_relative "active_job/attempt"
+require_relative "../active_job/queue_adapters/muster_adapter"
+
+module Muster
+  # What Active Job's classes gain: `muster_options`, and muster's options in `set`.
+  module ActiveJob
+    SET_OPTIONS = [*Options::TYPES.keys, :sql].difference(%i[queue priority]).freeze
+
+    # The methods of a job's class.
+    module ClassMethods
+      # Sets options for this class and its subclasses.
+      def muster_options(queue: nil, priority: nil, **options)
+        queue_as(queue) if queue
+        queue_with_priority(priority) if priority
+        self.muster_defaults = muster_defaults.merge(Options.check(options))
+      end
+    end
+
+    class << self
+      def prepended(base)
+        base.extend(ClassMethods).class_attribute(:muster_defaults, default: {})
+      end
+
+      # Lets this process run all jobs whose classes are loaded.
+      def register
+        mailers = defined?(::ActionMailer) ? ::ActionMailer::Base.descendants.select(&:name) : []
+        mail_queues = mailers.flat_map { queues_of(_1.delivery_job, _1.name) }
+        common = queues_of(::ActiveJob::Base) | mail_queues
+        ::ActiveJob::Base.descendants.select(&:name).each do |job|
+          Muster.register(job.name, queue: queues_of(job) | common) do |_args, run|
+            Attempt.new(run).perform
+          end
+        end
+      end
+
+      private
+
+      def queues_of(job, *arguments)
+        [job.new(*arguments).queue_name].grep(Options::NAME)
+      rescue StandardError
+        [] # the queue depends on the arguments, so only --queue can name it
+      end
+    end
+
+    # Which of these two gets the options of `MyJob.set` depends on the version of Rails.
+    def enqueue(options = {}) = super(muster_set(options))
+    def set(options = {}) = super(muster_set(options))
+
+    # The options for a submit of this job. Lambdas for keys get the job's arguments.
+    def muster_options
+      muster_defaults.merge(@muster_options.to_h).to_h do |name, value|
+        [name, Options.key?(name) && value.respond_to?(:call) ? value.call(*arguments) : value]
+      end
+    end
+
+    private
+
+    def muster_set(options)
+      @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))
+      options
+    end
+  end
+end
+
+ActiveSupport.on_load(:active_job) { prepend Muster::ActiveJob }

@@ -1,0 +1,85 @@
+# frozen_string_literal: true
+
+require "active_support/core_ext/object/deep_dup"
+require "active_support/json"
+
+module Muster
+  module ActiveJob
+    # One run of an Active Job. What `retry_on` and `discard_on` decide becomes the answer, so that
+    # muster retries only the errors that they do not handle.
+    class Attempt
+      MAX_STATE = 16 << 10 # bytes; well within a checkpoint
+      # A retry's own submit must neither wait again nor be merged into the job that it continues.
+      FIRST_SUBMIT_ONLY = %i[idempotency_key unique_key unique_until debounce debounce_max delay at
+                             after run_if expect group_key].freeze
+
+      ActiveSupport::Notifications
+        .subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |name, *, payload|
+          Attempt.of(payload[:job])&.note(name.delete_suffix(".active_job"), payload[:error])
+        end
+
+      # This thread's attempt, if that is of this job.
+      def self.of(job)
+        attempt = Thread.current.thread_variable_get(:muster_attempt)
+        attempt if attempt && job.provider_job_id == attempt.run.id
+      end
+
+      attr_reader :run
+
+      def initialize(run)
+        @run = run
+        @data = Envelope.open(run)
+      end
+
+      def perform
+        Thread.current.thread_variable_set(:muster_attempt, self)
+        execute
+        raise Discard if @decision == "discard"
+        return unless @state
+
+        run.save_checkpoint({ "active_job" => @state })
+        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
+      ensure
+        Thread.current.thread_variable_set(:muster_attempt, nil)
+      end
+
+      def note(decision, error)
+        @decision = decision
+        run.log("#{decision.tr("_", " ")}: #{error.class}: #{error.message}") if error
+      end
+
+      # The job has enqueued itself: a retry or a continuation. It stays the same job, so it keeps
+      # its ID, its batch and its place in a group. Returns a Submission if that cannot be.
+      def again(job, at)
+        data = job.serialize
+        changes = data.as_json.reject { |key, value| value == @data[key] }
+        state = Envelope.saved(run).merge(changes)
+        if moved?(changes) || JSON.generate(state).bytesize > MAX_STATE
+          return Envelope.submission(data, **job.muster_defaults.except(*FIRST_SUBMIT_ONLY),
+                                     at:, group_key: run.group_key, batch: run.batch)
+        end
+        @state = state
+        @resume_at = at
+        nil
+      end
+
+      private
+
+      def moved?(changes) = changes.key?("queue_name") || changes["priority"]
+
+      def execute
+        ::ActiveJob::Base.execute(@data.deep_dup)
+      rescue Outcome
+        raise
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        raise unless @decision == "retry_stopped" || cannot_continue?(e)
+
+        raise Park.new(e.message, code: e.class.name)
+      end
+
+      def cannot_continue?(error)
+        defined?(::ActiveJob::Continuation) && error.is_a?(::ActiveJob::Continuation::Error)
+      end
+    end
+  end
+end

@@ -1,0 +1,42 @@
+# frozen_string_literal: true
+
+module Muster
+  module ActiveJob
+    # Between the hash that Active Job serializes and a job of muster's, whose kind is the class.
+    # Its args begin with the arguments, and leave out what says nothing.
+    module Envelope
+      KNOWN_TO_MUSTER = %w[job_class provider_job_id queue_name].freeze
+      DEFAULTS = { "arguments" => [], "executions" => 0, "exception_executions" => {} }.freeze
+
+      class << self
+        def submission(data, **options)
+          args = data.except(*KNOWN_TO_MUSTER).reject { |key, value| DEFAULTS[key] == value }
+          Submission.new(data["job_class"], { **data.slice("arguments"), **args },
+                         { queue: data["queue_name"], priority: data["priority"]&.clamp(0, 9),
+                           **options })
+        end
+
+        # The class is the kind, which is registered, whatever the args say.
+        def open(run)
+          known = KNOWN_TO_MUSTER.zip([run.kind, run.id, run.queue]).to_h
+          DEFAULTS.merge({ "job_id" => run.id }, fields(run.args), saved(run), known)
+        end
+
+        # What has changed in earlier attempts, such as the counts of `retry_on`.
+        def saved(run) = run.checkpoint.is_a?(Hash) ? run.checkpoint["active_job"].to_h : {}
+
+        private
+
+        # Schedules and other languages send only the arguments.
+        def fields(args)
+          case args
+          when nil, {} then {}
+          when Array then { "arguments" => args }
+          when Hash then args["arguments"].is_a?(Array) ? args : { "arguments" => [args] }
+          else { "arguments" => [args] }
+          end
+        end
+      end
+    end
+  end
+end

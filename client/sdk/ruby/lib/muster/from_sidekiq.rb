@@ -1,0 +1,116 @@
+# frozen_string_literal: true
+
+require "sidekiq"
+require "sidekiq/api"
+require_relative "../muster"
+require_relative "active_job/envelope"
+
+module Muster
+  # Moves the jobs of Sidekiq 6 or 7 to muster. A job leaves Redis only after muster has stored it,
+  # and its jid is its idempotency key, so this can be interrupted and repeated.
+  class FromSidekiq
+    PAGE = 200
+    SIDEKIQ_RETRIES = 25
+    WRAPPERS = %w[ActiveJob::QueueAdapters::SidekiqAdapter::JobWrapper
+                  Sidekiq::ActiveJob::Wrapper].freeze
+    ABOUT_THE_JOB = %w[invalid too_big key_conflict].freeze # other errors would hit the next too
+
+    def initialize
+      @moved = Hash.new(0)
+      @left = 0
+    end
+
+    # Prints what it has done, and returns whether that was all.
+    def call(dead_file)
+      if Sidekiq::ProcessSet.new.size.positive?
+        raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
+                     "(Redis remembers a killed process for a minute)"
+      end
+      dead = copy_dead(dead_file)
+      Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
+      %w[retry schedule].each { move_set(_1) }
+      @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
+      puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
+      @left.zero?
+    end
+
+    private
+
+    def redis(&) = Sidekiq.redis(&)
+
+    # The oldest job is at the end of the list.
+    def move_queue(key)
+      page = ->(skip) { redis { _1.lrange(key, -skip - PAGE, -skip - 1) }.reverse }
+      move(page) { |payload| redis { _1.lrem(key, -1, payload) } }
+    end
+
+    def move_set(key)
+      page = ->(skip) { redis { _1.zrange(key, skip, skip + PAGE - 1, withscores: true) } }
+      move(page) { |payload| redis { _1.zrem(key, payload) } }
+    end
+
+    # `page` reads the first payloads, each with its time, after those that have to stay.
+    def move(page)
+      before = @left
+      until (entries = page.call(@left - before)).empty?
+        jobs = entries.to_h { |payload, at| [submission(payload, at), payload] }.except(nil)
+        jobs.zip(Muster.submit_all(jobs.keys)) do |(job, payload), outcome|
+          next refused(payload, outcome) if outcome.is_a?(SubmitError)
+
+          yield payload
+          @moved[[job.kind, job.options[:queue]]] += 1
+        end
+      end
+    end
+
+    def refused(payload, error)
+      ABOUT_THE_JOB.include?(error.code) ? leave(payload, error) : raise(error)
+    end
+
+    def leave(payload, error)
+      warn "stays in Redis: #{error.message[0, 300]}: #{payload[0, 200]}"
+      @left += 1
+      nil
+    end
+
+    # They stay in Redis too. The file only grows, and is replaced in one step.
+    def copy_dead(path)
+      dead = redis { _1.zrange("dead", 0, -1) }.filter_map { submission(_1, nil, dead: true) }
+      lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
+      lines |= dead.each(&:seal).map { _1.line({}) }
+      File.write("#{path}.new", lines.map { "#{_1}\n" }.join, perm: 0o600)
+      File.rename("#{path}.new", path)
+      lines.size
+    end
+
+    def submission(payload, at, dead: false)
+      job = JSON.parse(payload)
+      raise Error, "it is no job of Sidekiq's" unless job?(job)
+
+      build(job, **Options.check(queue: job["queue"], idempotency_key: "sidekiq/#{job["jid"]}",
+                                 at: at&.to_f, max_attempts: (attempts_left(job) unless dead)))
+    rescue Error, JSON::ParserError => e
+      leave(payload, e)
+    end
+
+    def job?(job)
+      job.is_a?(Hash) && job["jid"] && job["args"].is_a?(Array) &&
+        (!WRAPPERS.include?(job["class"]) || job["args"].first.is_a?(Hash))
+    end
+
+    def build(job, **options)
+      kind, args = job.values_at("class", "args")
+      return ActiveJob::Envelope.submission(args.first, **options) if WRAPPERS.include?(kind)
+
+      Submission.new(kind, args, options)
+    end
+
+    # retry_count is 0 after the first failure.
+    def attempts_left(job)
+      return 1 if job["retry"] == false
+
+      retries = job["retry"].is_a?(Integer) ? job["retry"] : SIDEKIQ_RETRIES
+      [retries - (job["retry_count"] || -1), 1].max
+    end
+  end
+end

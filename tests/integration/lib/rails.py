@@ -1,0 +1,29 @@
+"""A small Rails application, on Debian's Rails and on the newer one that frameworks.sh gets."""
+import pathlib
+import shutil
+import subprocess
+import unittest
+
+from lib.programs import bin_folder
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+LIBRARY = TOP / "client/sdk/ruby"
+NEWER = TOP / "build/frameworks/rails/usr/share/rubygems-integration/all/gems"
+
+
+def environment(*gems: str, newer: bool = False) -> dict[str, str]:
+    """Skips the test unless these gems are installed."""
+    if not shutil.which("ruby") or subprocess.run(
+            ["ruby", "-e", "exit ARGV.all? { Gem::Specification.find_all_by_name(_1).any? }",
+             *gems], check=False).returncode:
+        raise unittest.SkipTest(f"needs Ruby with {', '.join(gems)}")
+    if newer and not NEWER.exists():
+        raise unittest.SkipTest("needs Active Job 7.2 and Sidekiq 7.3: run "
+                                "tests/integration/sdk/frameworks.sh")
+    folders = [LIBRARY / "lib", *(NEWER.glob("*/lib") if newer else ())]
+    return {"RUBYLIB": ":".join(map(str, folders)), "MUSTER_BIN": str(bin_folder())}
+
+
+def application(folder: pathlib.Path) -> pathlib.Path:
+    shutil.copytree(TOP / "tests/integration/sdk/rails", folder, dirs_exist_ok=True)
+    return folder

@@ -1,0 +1,196 @@
+# frozen_string_literal: true
+
+# Runs in the test environment, beside a `muster dev` of the same application.
+require_relative "config/environment"
+require "minitest/autorun"
+require "puma"
+require "puma/configuration"
+require "puma/events"
+require "puma/launcher"
+
+# With nothing but queue_adapter = :muster.
+class HelpersTest < ActiveJob::TestCase
+  test "Rails's helpers see the jobs" do
+    assert_enqueued_with(job: Shop::FlakyJob, args: ["helped", "IOError", 1]) do
+      Shop::FlakyJob.set(batch: "any").perform_later("helped", "IOError", 1)
+    end
+    2.times { perform_enqueued_jobs }
+    assert_equal 2, Shop::User.where(name: "helped").count
+  end
+end
+
+# With a real muster.
+class MusterTest < ActiveSupport::TestCase
+  include Shop
+
+  setup { ActiveJob::Base.queue_adapter = :muster }
+  teardown { ActiveJob::Base.queue_adapter = :test }
+
+  def get(path) = JSON.parse(Net::HTTP.get(URI("#{Muster.config.url}/v1/#{path}")))
+  def show(job) = get("jobs/#{job.provider_job_id}")
+  def ended(job) = Muster.wait(job.provider_job_id, timeout: 30)
+  def tries(name) = User.where(name:).count
+  def later(job) = job.set(wait: 1.hour).perform_later
+
+  # The number of jobs in each request of the block.
+  def requests(&)
+    sizes = []
+    TracePoint.new(:call) { sizes << _1.binding.local_variable_get(:entries).size }
+              .enable(target: Muster::Outbox.instance_method(:post), &)
+    sizes
+  end
+end
+
+# What goes in, and what arrives.
+class EnqueueTest < MusterTest
+  test "the kind is the class, and records, locale and zone arrive" do
+    user = User.create!(name: "Ada")
+    job = I18n.with_locale(:de) do
+      Time.use_zone("Hawaii") { EchoJob.perform_later(user, :sym, size: 2) }
+    end
+    assert_equal [%w[Ada sym], { size: 2 }.inspect, "de", "Hawaii", job.provider_job_id],
+                 ended(job).checkpoint
+    stored = show(job)
+    assert_equal ["Shop::EchoJob", "echoes", 120_000],
+                 stored.values_at("kind", "queue", "run_timeout_ms")
+    assert_equal ["arguments", { "_aj_globalid" => user.to_gid.to_s }],
+                 [stored["args"].keys.first, stored["args"]["arguments"].first]
+  end
+
+  test "queue, priority and wait" do
+    { -3 => 0, 2 => 2, 20 => 9, nil => 5 }.each do |given, priority|
+      stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
+      assert_equal ["other", priority, "scheduled"], stored.values_at("queue", "priority", "state")
+      assert_in_delta 1.hour.from_now, Time.iso8601(stored["due_at"]), 60
+    end
+  end
+
+  test "keys merge jobs" do
+    %i[unique_key idempotency_key].each do |key|
+      assert_equal 1, Array.new(2) { show(EchoJob.set(key => "k", wait: 60).perform_later)["id"] }
+                           .uniq.size
+    end
+  end
+
+  test "a job that is not stored raises" do
+    assert_match(/"arguments"\]\[0\] is NaN/,
+                 assert_raises(Muster::Error) { EchoJob.perform_later(Float::NAN) }.message)
+    assert_raises(Muster::SubmitError) { EchoJob.perform_later("x" * 300_000) }
+  end
+
+  test "many in one request" do
+    assert_equal [3], (requests { Muster.bulk { 3.times { later(EchoJob) } } })
+    next unless ActiveJob.respond_to?(:perform_all_later)
+
+    jobs = [EchoJob.new.set(wait: 60), EchoJob.new("x" * 300_000), EchoJob.new]
+    sent = requests { assert_raises(Muster::SubmitManyError) { ActiveJob.perform_all_later(jobs) } }
+    assert_equal [[3], [true, false, true]], [sent, jobs.map(&:successfully_enqueued?)]
+    assert_equal %w[scheduled parked], [show(jobs.first)["state"], ended(jobs.last).state]
+  end
+
+  test "deliver_later" do
+    assert_equal "completed", ended(Mailer.hello(User.create!(name: "grace")).deliver_later).state
+    assert_includes File.read("tmp/mails/grace@example.org"), "Hello"
+  end
+
+  test "bare arguments work, and args cannot name a class" do
+    { [1] => ["1"], {} => [], { arguments: [2], job_class: "Shop::Trap" } => ["2"] }.each do |a, b|
+      id = Muster.submit("Shop::EchoJob", a).id
+      assert_equal b, Muster.wait(id, timeout: 30).checkpoint.first
+    end
+  end
+
+  test "plain jobs run within the executor" do
+    results = PlainJob.perform_bulk([[]] * 12).map { Muster.result(_1, timeout: 30) }
+    assert_equal [["old", true, nil]], results.uniq
+  end
+
+  test "Puma's workers submit after their parent has" do
+    ids = [later(EchoJob).provider_job_id]
+    puma = fork { serve { later(EchoJob).provider_job_id } }
+    ids += Array.new(8) { Thread.new { ask_puma } }.map(&:value) << later(EchoJob).provider_job_id
+    assert_equal 10, ids.grep(/\A\w{13}\z/).uniq.size
+  ensure
+    Process.kill(:TERM, puma)
+    Process.wait(puma)
+  end
+
+  def serve
+    configuration = Puma::Configuration.new do |puma|
+      puma.workers 2
+      puma.preload_app!
+      puma.bind "unix://puma.sock"
+      puma.app { [200, {}, [yield]] }
+    end
+    Puma::Launcher.new(configuration, events: Puma::Events.null).run
+  ensure
+    exit!
+  end
+
+  def ask_puma
+    UNIXSocket.open("puma.sock") { _1.write("GET / HTTP/1.0\r\n\r\n") && _1.read.lines.last }
+  rescue Errno::ENOENT, Errno::ECONNREFUSED
+    sleep 0.01
+    retry
+  end
+end
+
+# Enqueuing after the commit.
+class TransactionTest < MusterTest
+  test "jobs wait for the commit, and go together without those of a savepoint" do
+    jobs = []
+    sent = requests do
+      User.transaction do
+        jobs << later(EchoJob)
+        User.transaction(requires_new: true) { (jobs << later(EchoJob)) && raise(ActiveRecord::Rollback) }
+        User.transaction(requires_new: true) { jobs << later(EchoJob) }
+        PlainJob.perform_in(60)
+        assert_empty jobs.filter_map(&:provider_job_id)
+      end
+    end
+    assert_equal [[3], [false, true, false]], [sent, jobs.map { _1.provider_job_id.nil? }]
+  end
+
+  test "a rollback drops them, and a refusal raises from the commit" do
+    assert_empty(requests { User.transaction { later(EchoJob) && raise(ActiveRecord::Rollback) } })
+    assert_raises(Muster::SubmitManyError) do
+      User.transaction { EchoJob.perform_later("x" * 300_000) }
+    end
+  end
+
+  test "the transaction around a test does not count" do
+    User.transaction(joinable: false) { assert later(EchoJob).provider_job_id }
+  end
+end
+
+# Who retries what.
+class RetryTest < MusterTest
+  test "each error is retried by one side only" do
+    { ["IOError", 3] => ["completed", 4], ["IOError", 9] => ["parked", 4],
+      ["KeyError", 9] => ["cancelled", 1], ["TypeError", 9] => ["parked", 2] }.each do |given, fate|
+      job = ended(FlakyJob.perform_later(given.join, *given))
+      assert_equal fate, [job.state, tries(given.join)]
+      assert_equal [given.first, "no luck"], job.error.values_at(:code, :message) if fate[0] == "parked"
+    end
+  end
+
+  test "a retry keeps its place in its group, and its unique key" do
+    first = FlakyJob.set(ordered: true, unique_key: "one", unique_until: "ended")
+                    .perform_later("place", "IOError", 2)
+    second = FlakyJob.set(ordered: true).perform_later("place", "KeyError", 2)
+    assert_equal ["completed", "completed", 4], [ended(first).state, ended(second).state, tries("place")]
+  end
+
+  test "a retry waits, and its error is in the log" do
+    job = FlakyJob.perform_later("wait", "RangeError", 1)
+    Timeout.timeout(30) { sleep 0.01 until show(job)["state"] == "scheduled" }
+    assert_in_delta 1.hour.from_now, Time.iso8601(show(job)["due_at"]), 60
+    assert_includes show(job).to_json, "RangeError: no luck"
+  end
+
+  test "a retry in another queue stays in its batch" do
+    FlakyJob.set(batch: "moved").perform_later("moved", "ZeroDivisionError", 9)
+    batch = get("batches/moved?wait=30s")
+    assert_equal [2, 1, 1, 2], [*batch.values_at("members", "completed", "parked"), tries("moved")]
+  end
+end

@@ -1,0 +1,25 @@
+# frozen_string_literal: true
+
+ENV["DATABASE_URL"] = "sqlite3:shop.sqlite3?timeout=30000"
+require "logger"
+require "rails"
+require "active_job/railtie"
+require "active_record/railtie"
+require "action_mailer/railtie"
+require "muster-jobs"
+
+# As small as an application can be.
+class Application < Rails::Application
+  config.load_defaults Rails.version.to_f
+  config.root = File.dirname(__dir__)
+  config.eager_load = false
+  config.cache_classes = false
+  config.secret_key_base = "for tests only"
+  config.i18n.available_locales = %i[en de]
+  config.action_mailer.delivery_method = :file
+  config.action_mailer.deliver_later_queue_name = "letters"
+  config.active_job.queue_adapter = :muster
+end
+
+Application.initialize!
+ActiveRecord::Base.connection.create_table(:users, if_not_exists: true) { _1.string :name }
