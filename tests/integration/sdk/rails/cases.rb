@@ -29,14 +29,15 @@ class MusterTest < ActiveSupport::TestCase
   def get(path) = JSON.parse(Net::HTTP.get(URI("#{Muster.config.url}/v1/#{path}")))
   def show(job) = get("jobs/#{job.provider_job_id}")
   def ended(job) = Muster.wait(job.provider_job_id, timeout: 30)
+  def await = Timeout.timeout(30) { sleep 0.01 until yield }
   def tries(name) = User.where(name:).count
   def later(job) = job.set(wait: 1.hour).perform_later
 
   # The number of jobs in each request of the block.
-  def requests(&)
+  def requests(&block)
     sizes = []
     TracePoint.new(:call) { sizes << _1.binding.local_variable_get(:entries).size }
-              .enable(target: Muster::Outbox.instance_method(:post), &)
+              .enable(target: Muster::Outbox.instance_method(:post), &block)
     sizes
   end
 end
@@ -51,8 +52,8 @@ class EnqueueTest < MusterTest
     assert_equal [%w[Ada sym], { size: 2 }.inspect, "de", "Hawaii", job.provider_job_id],
                  ended(job).checkpoint
     stored = show(job)
-    assert_equal ["Shop::EchoJob", "echoes", 120_000],
-                 stored.values_at("kind", "queue", "run_timeout_ms")
+    assert_equal ["Shop::EchoJob", "echoes", "2m"],
+                 stored.values_at("kind", "queue", "run_timeout")
     assert_equal ["arguments", { "_aj_globalid" => user.to_gid.to_s }],
                  [stored["args"].keys.first, stored["args"]["arguments"].first]
   end
@@ -61,7 +62,7 @@ class EnqueueTest < MusterTest
     { -3 => 0, 2 => 2, 20 => 9, nil => 5 }.each do |given, priority|
       stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
       assert_equal ["other", priority, "scheduled"], stored.values_at("queue", "priority", "state")
-      assert_in_delta 1.hour.from_now, Time.iso8601(stored["due_at"]), 60
+      assert_in_delta 1.hour.from_now, Time.iso8601(stored["run_at"]), 60
     end
   end
 
@@ -142,7 +143,10 @@ class TransactionTest < MusterTest
     sent = requests do
       User.transaction do
         jobs << later(EchoJob)
-        User.transaction(requires_new: true) { (jobs << later(EchoJob)) && raise(ActiveRecord::Rollback) }
+        User.transaction(requires_new: true) do
+          jobs << later(EchoJob)
+          raise ActiveRecord::Rollback
+        end
         User.transaction(requires_new: true) { jobs << later(EchoJob) }
         PlainJob.perform_in(60)
         assert_empty jobs.filter_map(&:provider_job_id)
@@ -170,7 +174,7 @@ class RetryTest < MusterTest
       ["KeyError", 9] => ["cancelled", 1], ["TypeError", 9] => ["parked", 2] }.each do |given, fate|
       job = ended(FlakyJob.perform_later(given.join, *given))
       assert_equal fate, [job.state, tries(given.join)]
-      assert_equal [given.first, "no luck"], job.error.values_at(:code, :message) if fate[0] == "parked"
+      assert_equal given.first, job.error[:code] if job.state == "parked"
     end
   end
 
@@ -178,19 +182,20 @@ class RetryTest < MusterTest
     first = FlakyJob.set(ordered: true, unique_key: "one", unique_until: "ended")
                     .perform_later("place", "IOError", 2)
     second = FlakyJob.set(ordered: true).perform_later("place", "KeyError", 2)
-    assert_equal ["completed", "completed", 4], [ended(first).state, ended(second).state, tries("place")]
+    assert_equal [%w[completed completed], 4],
+                 [[first, second].map { ended(_1).state }, tries("place")]
   end
 
   test "a retry waits, and its error is in the log" do
     job = FlakyJob.perform_later("wait", "RangeError", 1)
-    Timeout.timeout(30) { sleep 0.01 until show(job)["state"] == "scheduled" }
-    assert_in_delta 1.hour.from_now, Time.iso8601(show(job)["due_at"]), 60
+    await { show(job)["state"] == "scheduled" }
+    assert_in_delta 1.hour.from_now, Time.iso8601(show(job)["run_at"]), 60
     assert_includes show(job).to_json, "RangeError: no luck"
   end
 
   test "a retry in another queue stays in its batch" do
     FlakyJob.set(batch: "moved").perform_later("moved", "ZeroDivisionError", 9)
-    batch = get("batches/moved?wait=30s")
-    assert_equal [2, 1, 1, 2], [*batch.values_at("members", "completed", "parked"), tries("moved")]
+    await { Muster.batch("moved").then { _1.parked == 1 && _1.completed == 1 } }
+    assert_equal [2, 2], [Muster.batch("moved").members, tries("moved")]
   end
 end

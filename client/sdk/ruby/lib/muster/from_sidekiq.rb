@@ -36,7 +36,7 @@ module Muster
 
     private
 
-    def redis(&) = Sidekiq.redis(&)
+    def redis(&block) = Sidekiq.redis(&block)
 
     # The oldest job is at the end of the list.
     def move_queue(key)

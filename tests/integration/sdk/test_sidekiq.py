@@ -1,0 +1,172 @@
+"""Leaving a real Sidekiq and Redis: muster-from-sidekiq, and docs/moving/sidekiq.md as it stands."""
+import datetime
+import json
+import pathlib
+import shlex
+import shutil
+import subprocess
+import time
+import urllib.request
+from typing import Any
+
+from lib import rails
+from lib.kills import KILLS
+from lib.main import main
+from lib.pages import FENCED
+from lib.programs import Program, wait_for
+from lib.web import WebCase
+
+JOBS = pathlib.Path(__file__).resolve().parent / "sidekiq_jobs.rb"
+SCRIPT = [rails.LIBRARY / "exe/muster-from-sidekiq", "dead.ndjson"]
+SIDEKIQ = ["ruby", "-rsidekiq/cli", "-e", "Sidekiq::CLI.instance.tap(&:parse).run", "--"]
+PAGE = 200  # jobs that the script moves at once
+GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "sidekiq", "net-smtp",
+        "net-imap", "net-pop")
+APPLICATION = {
+    "app/models/user.rb": "class User < Shop::User; end",
+    "app/mailers/user_mailer.rb":
+        "class UserMailer < Shop::Mailer; def welcome(user) = hello(user); end",
+    "app/jobs/application_job.rb": "class ApplicationJob < ActiveJob::Base; end",
+    "app/jobs/weekly_report_job.rb":
+        "class WeeklyReportJob < ApplicationJob; def perform = nil; end",
+    "app/jobs/report_job.rb":
+        "class ReportJob < ApplicationJob; queue_as :reports; def perform(_name) = nil; end",
+    "Gemfile": "".join(f'gem "{name}"\n' for name in GEMS) +
+        f'gem "muster-jobs", path: "{rails.LIBRARY}"',
+}
+
+
+class Leaving(WebCase):
+    def start_redis(self, *gems: str, newer: bool = False) -> None:
+        if not shutil.which("redis-server"):
+            self.skipTest("there is no redis-server")
+        self.folder = self.cluster.folder
+        self.socket = self.folder / "redis.sock"
+        self.environment = {**rails.environment(*gems, newer=newer), "MUSTER_URL": self.url,
+                            "REDIS_URL": f"unix://{self.socket}"}
+        self.cluster.start("redis", ["redis-server", "--port", "0", "--unixsocket", self.socket,
+                                     "--save", ""], cwd=self.folder)
+        wait_for(self.socket.exists, "Redis listens")
+
+    def redis(self, *words: str) -> int:
+        return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))
+
+    def start(self, *command: Any, **more: str) -> Program:
+        return self.cluster.start(f"step{self.cluster.started}", command,
+                                  {**self.environment, **more}, cwd=self.folder)
+
+    def finish(self, *command: Any, status: int = 0, **more: str) -> str:
+        program = self.start(*command, **more)
+        self.assertEqual(program.wait(), status, program.out() + program.log())
+        return program.out() + program.log()
+
+    def fail_in_sidekiq(self) -> None:
+        self.finish("ruby", JOBS, "failing")
+        sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
+        wait_for(lambda: all(self.redis("exists", key) for key in ("retry", "dead", "processes")),
+                 lambda: f"both have failed: {sidekiq.out()}{sidekiq.log()}")
+        self.assertIn("Sidekiq is running", self.finish(*SCRIPT, status=1))
+        self.assertEqual(sidekiq.stop(), 0)
+
+    def leave(self, kills: int, newer: bool) -> None:
+        self.start_redis("sidekiq", newer=newer)
+        self.fail_in_sidekiq()
+        count = PAGE * (kills + 1)
+        self.finish("ruby", JOBS, "others", str(count))
+        self.web.stop()
+        self.start_web("--tokens", self.tokens())
+        self.environment["MUSTER_URL"] = self.url
+        self.assertIn("was not stored", self.finish(*SCRIPT, status=1))
+        self.assertEqual(self.redis("llen", "queue:mail"), count + 2)
+        self.environment["MUSTER_TOKEN"] = self.token
+        for _ in range(kills):
+            before, script = self.redis("llen", "queue:mail"), self.start(*SCRIPT)
+            wait_for(lambda: self.redis("llen", "queue:mail") < before or not script.alive(),
+                     "it has begun to remove jobs")
+            script.kill()
+        self.assertIn("3 could not be moved", self.finish(*SCRIPT, status=1))
+        self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could", self.finish(*SCRIPT, status=1))
+        self.assertEqual([self.redis("llen", "queue:mail"), self.redis("llen", "queue:no name"),
+                          self.redis("exists", "retry", "schedule")], [2, 1, 0])
+        self.check_moved(count)
+
+    def tokens(self) -> pathlib.Path:
+        path = self.folder / "tokens"
+        self.token = self.finish(rails.LIBRARY / "exe/muster", "web", "token", "shop", "--role",
+                                 "submit", "--tokens", path).split()[0]
+        return path
+
+    def check_moved(self, count: int) -> None:
+        waiting = self.json("list", "--queue", "mail", "--limit", str(2 * count))
+        self.assertEqual(len(waiting), count)
+        ends = [self.show(job["id"]) for job in (waiting[0], waiting[-1])]
+        self.assertEqual([(job["args"], job["max_attempts"]) for job in ends],
+                         [([0], 1), ([count - 1], 1)])
+        retrying, scheduled = (self.show(job["id"])
+                               for job in self.json("list", "--queue", "default"))
+        self.assertEqual((scheduled["args"], scheduled["run_at"], scheduled["max_attempts"]),
+                         (["scheduled", {"é": [1.5, None]}], "2096-10-02T07:06:40.250Z", 26))
+        self.assertEqual((retrying["kind"], retrying["max_attempts"]), ("FailingJob", 5))
+        self.assertAlmostEqual(datetime.datetime.fromisoformat(retrying["run_at"]).timestamp(),
+                               time.time() + 3600, delta=300)
+        for _ in range(2):
+            self.muster("submit", "--file", str(self.folder / "dead.ndjson"))
+        _, dead = self.json("list", "--kind", "FailingJob")
+        self.assertEqual(self.show(dead["id"])["args"], ["dead ✝"])
+
+    def test_debians_sidekiq_with_kills(self) -> None:
+        self.leave(KILLS, newer=False)
+
+    def test_sidekiq_7(self) -> None:
+        self.leave(0, newer=True)
+
+    def save(self, name: str, text: str) -> None:
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_text(text + "\n")
+
+    def ruby(self, code: str) -> None:
+        self.finish("bundle", "exec", "ruby", "-r./config/environment", "-e", code)
+
+    def test_the_pages(self) -> None:
+        self.start_redis(*GEMS, "bundler")
+        pages = [(rails.TOP / "docs" / name).read_text()
+                 for name in ("moving/sidekiq.md", "rails.md")]
+
+        def block(part: str) -> str:
+            return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
+        self.folder = rails.application(self.folder / "app")
+        for name, text in APPLICATION.items():
+            self.save(name, text)
+        self.environment["GEM_HOME"] = str(self.cluster.folder / "gems")
+        self.finish("bundle", "install", "--local")
+        settings = (self.folder / "config/environment.rb").read_text().replace(
+            'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
+        adapter = block("queue_adapter").strip()
+        self.save("config/environment.rb", settings.replace(":muster", ":sidekiq"))
+        self.save("app/jobs/welcome_job.rb", block("include Sidekiq::Job"))
+        self.ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
+                  block("perform_async(42)"))
+
+        self.assertIn(adapter, settings)
+        self.save("config/environment.rb", settings)
+        self.save("app/jobs/welcome_job.rb", block("include Muster::Job"))
+        self.save("app/jobs/sync_job.rb", block("class SyncJob"))
+        self.save("muster.yaml", block("schedules:"))
+        dev = self.start(*shlex.split(block("muster dev")), "--listen=127.0.0.1:0")
+        url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
+        self.assertIn("3 moved, 0 dead", self.finish(*shlex.split(block("muster-from-sidekiq"))))
+        self.ruby(block("perform_async(42)") + block("Muster.bulk do") + "".join(
+            f'Net::HTTP.post(URI("{url}/v1/schedules/{name}/trigger"), "").value\n'
+            for name in ("weekly", "report")))
+        expected = ["ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob", "WeeklyReportJob",
+                    "WelcomeJob", "WelcomeJob"]
+
+        def completed() -> list[str]:
+            with urllib.request.urlopen(f"{url}/v1/jobs?state=completed", timeout=40) as answer:
+                return sorted(job["kind"] for job in json.load(answer)["jobs"])
+        wait_for(lambda: completed() == expected, lambda: f"{completed()}\n{dev.out()}{dev.log()}")
+        self.assertEqual((self.folder / "tmp/mails/ada@example.org").read_text().count("Hello"), 6)
+
+
+if __name__ == "__main__":
+    main()
