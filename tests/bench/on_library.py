@@ -22,6 +22,7 @@ import servers
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 from lib.programs import Program, marked  # noqa: E402
+from lib.rails import NEWER as NEWER_GEMS  # noqa: E402
 
 SDK = HERE.parents[1] / "client/sdk"
 PYTHON = "/usr/bin/python3"  # the one that has Debian's Celery
@@ -37,6 +38,7 @@ class Load:
     batch: int  # jobs in a call
     slots: int
     sleep_ms: int = 0
+    rails: bool = False  # Active Job, within an application
 
 
 @functools.cache
@@ -112,7 +114,32 @@ def python_versions(_bench: Any) -> dict[str, str]:
     return {"Python": packages.run(PYTHON, "--version")[1].split()[-1], "Celery": celery.strip()}
 
 
+def ruby_path() -> str:
+    """Sidekiq 7 and Rails 7.2 if frameworks.sh has got them; otherwise those that are installed."""
+    return ":".join(map(str, [SDK / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
+
+
+def ruby_version(library: str, constant: str) -> str:
+    code = f'require "logger"; require "{library}"; print {constant}'
+    return str(packages.run("ruby", "-I", ruby_path(), "-e", code)[1])
+
+
+def prepare_ruby(stage: Stage) -> None:
+    stage.environment["RUBYLIB"] = ruby_path()
+    if stage.settings["system"] == "sidekiq" and not ruby_version("sidekiq", "Sidekiq::VERSION"):
+        raise packages.Unavailable("apt-get install ruby-sidekiq has not been done")
+    if stage.settings["rails"] and not ruby_version("rails", "Rails.version"):
+        raise packages.Unavailable("apt-get install ruby-railties ruby-activejob has not been done")
+
+
+def ruby_versions(_bench: Any) -> dict[str, str]:
+    return {"Ruby": ruby_version("json", "RUBY_VERSION"),
+            "Rails": ruby_version("rails", "Rails.version"),
+            "Sidekiq": ruby_version("sidekiq", "Sidekiq::VERSION")}
+
+
 LANGUAGES = {
+    "ruby": Language(("ruby", str(HERE / "ruby_jobs.rb")), "sidekiq", prepare_ruby, ruby_versions),
     "node": Language(("node", str(HERE / "node_jobs.mjs")), "bullmq", prepare_node, node_versions),
     "python": Language((PYTHON, "-B", str(HERE / "python_jobs.py")), "celery", prepare_python,
                        python_versions),
@@ -143,7 +170,7 @@ def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
     language = LANGUAGES[load.language]
     settings = {"system": load.system, "jobs": jobs, "warmUp": max(1, jobs // 10),
                 "payload": payload, "callers": load.callers, "batch": load.batch,
-                "slots": load.slots, "sleepMs": load.sleep_ms}
+                "slots": load.slots, "sleepMs": load.sleep_ms, "rails": load.rails}
     if not shutil.which(language.script[0]):
         raise packages.Unavailable(f"{language.script[0]} is not installed")
     try:

@@ -101,10 +101,11 @@ POSTGRES_RUNS = (
 )
 
 
-def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s"):
+def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s",
+         rails=False):
     """muster and the language's peer with the same load; `jobs` has a number for each."""
     def run(system, count, **more):
-        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms)
+        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms, rails)
         return Run(f"{name}-{system}", count, "synced",
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
                    on_library=load, **more)
@@ -121,6 +122,14 @@ LIBRARY_RUNS = {
         *pair("node", "sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
         *pair("node", "memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500,
               500, "MB"),
+    ),
+    "ruby": (
+        *pair("ruby", "bulk", "empty jobs, 1,000 in a call", (60_000, 20_000), 1, 1000, 10),
+        *pair("ruby", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
+        *pair("ruby", "one-slot", "a Rails worker with one slot", (200, 200), 1, 1000, 1, 20, "MB",
+              rails=True),
+        *pair("ruby", "ten-slots", "a Rails worker with ten slots", (200, 200), 1, 1000, 10, 200,
+              "MB", rails=True),
     ),
     "python": (
         *pair("python", "bulk", "empty jobs, 1,000 in a call", (60_000, 3_000), 1, 1000, 10),

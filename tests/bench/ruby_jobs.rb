@@ -1,0 +1,118 @@
+# frozen_string_literal: true
+
+# Both sides of `./run bench --language ruby`, for muster's library and for Sidekiq:
+# ruby ruby_jobs.rb submit|work SETTINGS, the JSON that on_library.py writes.
+require "json"
+require "logger"
+
+ROLE = ARGV.first
+SETTINGS = JSON.parse(ARGV.last, symbolize_names: true)
+TEXT = "x" * (SETTINGS[:payload] - '[100000,""]'.size)
+$stdout.sync = true
+
+# Counts in the worker how often each job has run, and how many at once.
+module Tally
+  @runs = Array.new(SETTINGS[:warmUp] + SETTINGS[:jobs], 0)
+  @running = @at_once = 0
+
+  def self.run(number)
+    @runs[number] += 1
+    @at_once = [@at_once, @running += 1].max
+    sleep SETTINGS[:sleepMs] / 1000.0 if SETTINGS[:sleepMs].positive?
+    @running -= 1
+    nil
+  end
+
+  def self.save
+    File.write("tally.json", JSON.generate(wrong: @runs.count { _1 != 1 }, at_once: @at_once))
+  end
+end
+
+# muster's side.
+module OnMuster
+  def self.load = require("muster") && Muster::Job
+
+  def self.done?(count)
+    queues = Net::HTTP.get(URI("#{Muster.config.url}/v1/queues"))
+    JSON.parse(queues).first["completed"] >= count
+  end
+
+  def self.work
+    Muster.config.slots = SETTINGS[:slots]
+    Muster.work
+  end
+end
+
+# Unlike muster, Sidekiq keeps nothing of a job that has started, which makes it faster. Its log
+# has no line for each job here.
+module OnSidekiq
+  def self.load
+    ENV["REDIS_URL"] = "redis://127.0.0.1:#{SETTINGS[:redis]}"
+    require ROLE == "work" ? "sidekiq/cli" : "sidekiq"
+    Sidekiq.logger.level = Logger::WARN
+    Sidekiq::Job
+  end
+
+  def self.done?(_count) = Sidekiq.redis { _1.llen("queue:default") }.zero?
+
+  def self.work
+    File.write("loaded.rb", "")
+    cli = Sidekiq::CLI.instance
+    cli.parse(["--require", "./loaded.rb", "--concurrency", SETTINGS[:slots].to_s])
+    cli.run
+  end
+end
+
+if SETTINGS[:rails]
+  require "rails"
+  require "active_job/railtie"
+end
+SYSTEM = { "muster" => OnMuster, "sidekiq" => OnSidekiq }.fetch(SETTINGS[:system])
+PLAIN_JOB = SYSTEM.load
+
+if SETTINGS[:rails]
+  # As small as an application can be: what it would load is the same for any number of slots.
+  class Application < Rails::Application
+    config.load_defaults Rails.version.to_f
+    config.eager_load = config.cache_classes = true
+    config.logger = Logger.new(nil)
+    config.active_job.queue_adapter = SETTINGS[:system].to_sym
+  end
+  Application.initialize!
+
+  # The work, as an Active Job.
+  class EmptyJob < ActiveJob::Base
+    def self.perform_bulk(lists) = lists.each { perform_later(*_1) }
+    def perform(number, _text) = Tally.run(number)
+  end
+else
+  # The work, as a plain job.
+  class EmptyJob
+    include PLAIN_JOB
+
+    def perform(number, _text) = Tally.run(number)
+  end
+end
+
+# Submits these jobs, and returns when the server knows that all have run.
+def pass(numbers)
+  numbers.each_slice(SETTINGS[:batch]) do |slice|
+    lists = slice.map { [_1, TEXT] }
+    SETTINGS[:batch] == 1 ? EmptyJob.perform_async(*lists.first) : EmptyJob.perform_bulk(lists)
+  end
+  sleep 0.01 until SYSTEM.done?(numbers.end)
+end
+
+def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+if ROLE == "work"
+  at_exit { Tally.save }
+  puts "working"
+  SYSTEM.work
+else
+  jobs, warm_up = SETTINGS.values_at(:jobs, :warmUp)
+  pass(0...warm_up)
+  began = now
+  pass(warm_up...(warm_up + jobs))
+  puts JSON.generate(jobs:, seconds: now - began)
+end
