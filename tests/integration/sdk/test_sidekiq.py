@@ -165,7 +165,7 @@ class Leaving(WebCase):
             with urllib.request.urlopen(f"{url}/v1/jobs?state=completed", timeout=40) as answer:
                 return sorted(job["kind"] for job in json.load(answer)["jobs"])
         wait_for(lambda: completed() == expected, lambda: f"{completed()}\n{dev.out()}{dev.log()}")
-        self.assertEqual((self.folder / "tmp/mails/ada@example.org").read_text().count("Hello"), 6)
+        self.assertEqual((self.folder / "tmp/mails/ada@example.org").read_text().count("Hello"), 3)
 
 
 if __name__ == "__main__":
