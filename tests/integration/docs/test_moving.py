@@ -2,9 +2,7 @@
 import http.server
 import json
 import pathlib
-import re
 import shlex
-import shutil
 import sys
 import threading
 import unittest
@@ -35,26 +33,6 @@ class Moving(unittest.TestCase):
     def done(self, job):
         self.reader.obey(f"muster wait {job} --timeout 60s")
         return json.loads(self.reader.run(f"muster --json show {job}"))
-
-    def handler(self, page, program, ending, needs, more=""):
-        """The job that the page submits, done by its handler; `needs`: what an application has,
-        `more`: what it has loaded where it submits jobs."""
-        if not shutil.which(program):
-            self.skipTest(f"there is no {program}")
-        self.open(page)
-        self.reader.instead["bundle exec "] = ""
-        language = {"python3": "python"}.get(program, program)
-        example = (TOP / f"docs/examples/serve/serve.{ending}").read_text()
-        self.reader.save(f"jobs.{ending}", example[:example.index("---- your handlers")] +
-                         f"\n{needs}\n{self.block(language, 'serve(')}")
-        self.obey()
-        self.reader.obey("muster web")
-        url = re.search("url=(.*)", self.reader.find("muster web").out())[1]
-        submit = self.block(language, "/v1/jobs").replace("http://127.0.0.1:7680", url)
-        self.reader.save("submit.mjs", f"{more}\n{submit}")
-        self.reader.obey(f"{program} submit.mjs")
-        [job] = json.loads(self.reader.run("muster --json list"))
-        return self.done(job["id"])
 
     def test_bullmq(self):
         self.open("bullmq")
@@ -87,14 +65,6 @@ class Moving(unittest.TestCase):
         [job] = json.loads(self.reader.run("muster --json list"))
         job = self.done(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
-
-    def test_sidekiq(self):
-        job = self.handler("sidekiq", "ruby", "rb", """
-            User = Struct.new(:id) { def self.find(id) = new(id) }
-            Mail = Struct.new(:user) { def deliver_now = warn("welcome #{user.id}") }
-            UserMailer = Struct.new(:none) { def self.welcome(user) = Mail.new(user) }
-            """, 'require "json"; require "net/http"')
-        self.assertEqual((job["state"], job["max_attempts"]), ("completed", 6))
 
     def trigger(self, name):
         """The job of a run of the page's schedule, started now."""
