@@ -43,7 +43,7 @@ def _check_json(name: str, value: object) -> None:
         raise TypeError(f"{name} is not JSON: {error}; pass an ID or text instead") from None
 
 
-class Backend(BaseTaskBackend):  # type: ignore[misc]
+class Backend(BaseTaskBackend):
     """The OPTIONS of its settings are the job options of all its tasks."""
 
     supports_async_task = supports_defer = supports_get_result = supports_priority = True

@@ -28,7 +28,7 @@ class _Connections(muster.Hook):
             close_old_connections()
 
 
-class Command(BaseCommand):  # type: ignore[misc]
+class Command(BaseCommand):
     help = ("Runs the tasks in the module `tasks` of each application. Other options, such as "
             "--slots and --queue, are those of muster-worker, or of `muster dev` and `muster up`.")
 
