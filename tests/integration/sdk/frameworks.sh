@@ -48,8 +48,9 @@ provide() {
     if said=$("get_$1" "$folder" 2>&1 </dev/null); then
         cp "$0" "$folder/made-by"
     else
+        printf 'frameworks: getting %s failed with status %s, so its tests are skipped\n%s\n' \
+            "$2" $? "$said" >&2
         rm -rf "$folder"
-        printf 'frameworks: the tests of %s will be skipped:\n%s\n' "$2" "$said" >&2
     fi
 }
 
