@@ -1,0 +1,138 @@
+"""What arrives at a job's function, and what is refused on the way."""
+from __future__ import annotations
+
+import enum
+import pickle
+import re
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, NewType, Optional, Sequence
+from uuid import UUID
+
+import pydantic
+import pytest
+
+import muster
+from muster.testing import Fake
+
+if TYPE_CHECKING:
+    from fractions import Fraction
+
+NOON = datetime(2030, 1, 31, 12, tzinfo=timezone.utc)
+CIRCLE = []
+CIRCLE.append(CIRCLE)
+
+
+class Color(enum.Enum):
+    RED = "red"
+
+
+@dataclass(frozen=True)
+class Tree:
+    planted: date
+    branches: list[Tree] = field(default_factory=list)
+
+
+class Oak(Tree):
+    pass
+
+
+class Pair(NamedTuple):
+    left: int
+
+
+class Order(pydantic.BaseModel):
+    number: int = pydantic.Field(alias="Number", gt=0)
+    placed: datetime = NOON
+
+
+class Login(pydantic.BaseModel):
+    password: pydantic.SecretStr
+
+
+def job_taking(hint):
+    def function(value):
+        function.got = value
+        return value
+    function.__annotations__ = {"value": hint, "return": hint}
+    return muster.Job(function, "take")
+
+
+@pytest.mark.parametrize("hint, value", [
+    (Any, {"a": [None, True, 2**64 - 1, 0.1, "é\0"]}), (float, 1), (datetime, NOON),
+    (Color, Color.RED), (Literal[Color.RED], Color.RED), (Optional[UUID], UUID(int=1)),
+    (Optional[UUID], None), (NewType("Price", Decimal), Decimal("0.10")), (set[int], {2, 1}),
+    (tuple[int, Path], (1, Path("/a"))), (tuple[date, ...], ()), (Sequence[str], "text"),
+    (dict[str, Tree], {"a": Tree(date.min, [Tree(date.max)])}), (int | Tree, Tree(date.min)),
+    (Order, Order(Number=1)), (list[Order], [Order(Number=2)]),
+])
+def test_arrives_as_it_was_sent(hint, value):
+    job = job_taking(hint)
+    with Fake([job]):
+        result = job.submit(value).result()
+    assert repr(result) == repr(job.function.got) and result == value
+    assert type(result) is type(value)
+
+
+@pytest.mark.parametrize("hint, value, told", [
+    (Any, {"a": [float("nan")]}, "value.a[0] is nan"), (Any, 2**64, "value exceeds 64 bits"),
+    (Any, ["\ud83d"], "value[0] has a lone surrogate"), (Any, {1: 2}, "value has the key 1"),
+    (bytes, b"", "value is of type bytes"), (Any, CIRCLE, "is circular"),
+    (Any, [NOON], "value[0] is of type datetime, and would arrive changed, as str"),
+    (Any, {1}, "value is of type set"), (Any, Order(Number=1), "value is of type Order"),
+    (str | UUID, UUID(int=1), "value is of type UUID"), (Tree, Oak(date.min), "of type Oak"),
+    (Pair, Pair(1), "value is of type Pair"), (int, "1", "value is not a valid int"),
+    (Optional[int], "1", "value is not a valid int"), (tuple[int, int], (1,), "not a valid tuple"),
+    (Tree, Tree(date.min, [Tree(1)]), "value.branches[0].planted is not a valid date"),
+    (Order, {"Number": 0}, "value is not a valid Order"),
+    (Login, Login(password="secret"), "value.password is of type SecretStr"),
+])
+def test_is_refused_by_name(hint, value, told):
+    with pytest.raises(muster.InvalidError, match=f"^take: .*{re.escape(told)}"):
+        job_taking(hint).prepare(value)
+
+
+def every_sort(a, /, b: date, *more: Color, c: Fraction = 3, **rest: UUID):
+    return repr((a, b, more, c, rest))
+
+
+def test_every_sort_of_parameter():
+    job = muster.Job(every_sort, "every")
+    args, kwargs = (1, date.min, Color.RED), {"self": UUID(int=0)}
+    with Fake([job]) as fake:
+        assert job.submit(*args, **kwargs).result() == job(*args, **kwargs)
+        assert [*fake.args_of(job)[0]] == ["a", "b", "more", "self"]
+        with pytest.raises(TypeError, match="'b'"):
+            job.submit(1)
+
+
+@pytest.mark.parametrize("args, told", [
+    ({}, "lack value"), ([1], "must be an object"), ({"value": 1, "x": 1}, "no parameter x"),
+    ({"value": "1"}, "value is not a valid int"),
+])
+def test_foreign_args_that_do_not_fit_park_the_job(args, told):
+    with Fake([job_taking(int)]), pytest.raises(muster.JobFailedError, match=told) as raised:
+        muster.prepare("take", args).submit().result()
+    error = pickle.loads(pickle.dumps(raised.value))
+    assert (error.job.error["code"], error.job.failures) == ("invalid_args", 1)
+    assert str(error) == str(raised.value)
+
+
+def test_options():
+    job = muster.Job(lambda user, n=2: 0, "job", {"delay": "1m", "group_key": lambda a: a["n"]})
+    assert job.using(at=NOON, stall=timedelta(microseconds=1), queue=None).prepare(1).options == {
+        "at": "2030-01-31T12:00:00+00:00", "stall": "1ms", "group_key": "2"}
+    assert job.prepare(1, 3).options == {"delay": "60000ms", "group_key": "3"}
+    with pytest.raises(TypeError, match="batch is not an option"):
+        muster.job(batch="b")(every_sort)
+
+
+@pytest.mark.parametrize("name, value", [
+    ("delay", 5), ("delay", "1.5s"), ("delay", timedelta(-1)), ("at", datetime(2030, 1, 1)),
+    ("queue", "_q"), ("after", ["a b"]), ("unique_key", ""), ("group_key", object()),
+])
+def test_wrong_option(name, value):
+    with pytest.raises(muster.InvalidError, match=f"^take: {name} "):
+        job_taking(int).using(**{name: value})

@@ -1,0 +1,265 @@
+"""The Python library as its users get it: the wheels, the command, and docs/python.md."""
+import concurrent.futures
+import importlib.util
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import unittest
+import urllib.request
+
+from lib import sdk
+from lib.cluster import WORKER_READY, Case
+from lib.main import main
+from lib.pages import PART, TOP
+from lib.postgres import BINARIES, Postgres
+from lib.programs import bin_folder, free_ports, wait_for
+
+LIBRARY = TOP / "client/sdk/python"
+PAGE = (TOP / "docs/python.md").read_text(encoding="utf-8")
+FILES = {part["file"]: part["text"] for section in PAGE.split("\n## ")
+         if not section.startswith("Django") for part in PART.finditer(section) if part["file"]}
+MODULES = ["jobs", "pages", "images", "flow", "words", "hooks", "ours"]
+OURS = {
+    "ours.py": """import os, pathlib, time, muster
+@muster.job
+def word(): return "old"
+@muster.job
+def meet():
+    pathlib.Path(f"met-{os.getpid()}").touch()
+    while len([*pathlib.Path().glob("met-*")]) < 2: muster.current().sleep(0.01)
+    return os.getpid()
+""",
+    "trap.py": "open('imported', 'w')\ndef run(): pass\n",
+    "reader.py": """import asyncio, pathlib, muster, hooks, more, flow, images, ours, pages, words
+size = images.fit.submit(pathlib.Path("a"), images.Size(8, 8)).result()
+print(size, words.count_all("a/b", ["a b"] * 101), pages.walk.submit(3).result())
+print(flow.reindex.submit("a").id == flow.reindex.submit("a").id, flow.sync.submit(7).get().group_key)
+print(muster.wait_for(more.many[0].id).attempts[1].log.split("\\n")[1])
+print(len({sent.result() for sent in muster.submit_many([ours.meet.prepare()] * 2)}))
+trap = muster.prepare("trap.run", {}).submit()
+for wait in trap.result, lambda timeout: asyncio.run(trap.aresult(timeout)):
+    try: wait("50ms")
+    except muster.MusterError as error: print(error.code, trap.get().state)
+""",
+    "site_.py": """import os, words
+words.count.submit("before the fork")
+def app(environ, respond):
+    respond("200 OK", [])
+    return [f"{os.getpid()} {words.count.submit('a').id}".encode()]
+""",
+    "loop.py": """import asyncio, json, words
+async def serve(reader, writer):
+    '''A muster web on the loop of the submits: it answers only if they leave it alone.'''
+    while head := await reader.readuntil(b"\\r\\n\\r\\n"):
+        size = int(head.split(b"Content-Length: ")[1].split()[0])
+        requests.append(lines := (await reader.readexactly(size)).splitlines())
+        body = "".join(json.dumps({"id": json.loads(line)["args"]["text"], "watch_token": ""})
+                       + "\\n" for line in lines).encode()
+        writer.write(b"HTTP/1.1 200 OK\\r\\nContent-Length: %d\\r\\n\\r\\n%b" % (len(body), body))
+async def main():
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    words.muster.configure(url=f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
+    texts = [*map(str, range(500))]
+    sent = await asyncio.gather(*map(words.count.asubmit, texts))
+    print([each.id for each in sent] == texts, len(requests) < 100)
+requests = []
+asyncio.run(main())
+""",
+    "wrong.py": """import muster, images, jobs, words
+jobs.greet.submit(1)  # wrong
+jobs.greet.using(delay="1s").submit(nam="Ada")  # wrong
+jobs.greet.using(dely="1s")  # wrong
+jobs.greet.submit("Ada").result() + 1  # wrong
+muster.submit_many([jobs.greet.prepare("Ada"), words.count.prepare("a")])
+async def use(path: images.Path, size: images.Size) -> int:
+    await images.fit.asubmit(path, 1)  # wrong
+    images.fit.submit(path, size).result().depth  # wrong
+    return (await images.fit(path, size)).width
+""",
+    "transactions.py": """import datetime, sys, psycopg2, muster, flow, signup
+connection = psycopg2.connect(host=sys.argv[1], user="muster", dbname="postgres")
+cursor = connection.cursor()
+cursor.execute("CREATE TABLE users (name text); COMMIT; BEGIN")
+for end in connection.rollback, connection.commit:
+    signup.sign_up(cursor, end.__name__)
+    end()
+at = datetime.datetime(2030, 1, 31, 9, tzinfo=datetime.timezone.utc)
+print(muster.submit_sql(
+    cursor, flow.sync.using(at=at, run_timeout="1m500ms", idempotency_key="k%s").prepare(2**63),
+    muster.prepare("waiter", {}, after=["null", "b"], expect=0, run_if="ended"))[0])
+connection.commit()
+""",
+}
+
+
+def need(*modules):
+    missing = [module for module in modules if not importlib.util.find_spec(module)]
+    if missing:
+        raise unittest.SkipTest(f"{sys.executable} lacks {', '.join(missing)}")
+
+
+def install(folder, *what, system=False):
+    """Makes a fresh environment, and returns its bin/. No registry is asked."""
+    sdk.run(sys.executable, "-m", "venv", "--without-pip", *["--system-site-packages"] * system,
+            folder)
+    sdk.run(sys.executable, "-m", "pip", "--python", folder / "bin/python", "install", "--no-index",
+            "--no-cache-dir", *what)
+    return folder / "bin"
+
+
+class Installed(Case):
+    broker_first = False
+
+    @classmethod
+    def setUpClass(cls):
+        need("pip", "setuptools", "wheel")
+        cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
+        cls.addClassCleanup(shutil.rmtree, cls.top)
+        sdk.run("sh", LIBRARY / "pack.sh", os.environ.get("PLAIN_PROGRAMS") or bin_folder(), cls.top)
+        cls.bare = install(cls.top / "bare", *cls.top.glob("*manylinux*.whl"))
+        # This one also sees Debian's pytest, gunicorn and the like.
+        source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
+        cls.addClassCleanup(shutil.rmtree, source)
+        shutil.copytree(LIBRARY, source / "client/sdk/python")
+        for words in ["init"], ["add", "."], ["commit", "--message=all"]:
+            sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words, cwd=source)
+        cls.full = install(cls.top / "full", "--no-build-isolation",
+                           f"git+file://{source}#subdirectory=client/sdk/python", system=True)
+
+    def setUp(self):
+        super().setUp()
+        self.project = pathlib.Path(tempfile.mkdtemp(dir=self.top))
+        for name, text in (FILES | OURS).items():
+            (self.project / name).write_text(text, encoding="utf-8")
+
+    def start(self, *command, **environment):
+        return self.cluster.start(pathlib.Path(command[0]).name, command, environment,
+                                  cwd=self.project)
+
+    def python(self, *words, status=0):
+        program = self.start(self.full / "python", *words)
+        self.assertEqual(program.wait(), status, program.out() + program.log())
+        return program.out()
+
+    def dev(self, folder, *words, **environment):
+        dev = self.start(folder / "muster", "dev", *words, "--listen=127.0.0.1:0", **environment)
+        self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
+        return dev
+
+    def wait_word(self, word):
+        wait_for(lambda: self.python("-Bc", "import ours; print(ours.word.submit().result())")
+                 == f"{word}\n", f"the {word} code runs")
+
+    def check_reload(self):
+        self.wait_word("old")
+        (self.project / "ours.py").write_text(OURS["ours.py"].replace("old", "new"))
+        self.wait_word("new")
+
+    def test_first_example_with_the_programs_of_the_wheel(self):
+        version = sdk.run(bin_folder() / "muster", "--version").split()[1]
+        self.assertTrue((self.top / f"muster_jobs-{version}-py3-none-any.whl").exists())
+        dev = self.dev(self.bare, "jobs", "ours.py", MUSTER_BIN="")
+        self.assertIn("_programs", os.readlink(f"/proc/{dev.pid}/exe"))
+        submit = self.start(self.bare / "python", "submit.py")
+        self.assertEqual((submit.wait(), submit.out()), (0, "Hello, Ada\n"))
+        self.check_reload()
+        dev.stop()
+
+    def test_examples_from_git(self):
+        dev = self.dev(self.full, *MODULES, "--processes=2", "--slots=1")
+        self.assertEqual(self.python("submit.py"), "Hello, Ada\n")
+        self.assertEqual(self.python("reader.py").splitlines(), [
+            "False 2 scheduled", "Hello, Barbara", "Size(width=8, height=6) 202 None", "True 7",
+            "INFO:root:greeting Grace", "2", "timeout ready", "timeout ready"])
+        self.assertFalse((self.project / "imported").exists())
+        dev.stop()
+
+    def test_handlers_alone_for_a_worker_elsewhere(self):
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.cluster.environment["MUSTER_CHANNEL_TOKEN"] = "a-token-for-this-test-only"
+        dev = self.dev(self.full, f"--app-listen={address}")
+        handlers = self.start(self.full / "muster", "dev", "ours", MUSTER_CHANNEL=f"tcp://{address}")
+        self.check_reload()
+        handlers.stop()
+        dev.stop()
+
+    def test_work(self):
+        self.cluster.start_broker()
+        options = self.cluster.worker_command(name="worker")[1:]
+        worker = self.start(self.full / "muster", "work", "words", *options)
+        worker.wait_ready(WORKER_READY)
+        self.assertEqual(self.json("submit", "words.count", '{"text": "a b"}', "--wait")["result"], 2)
+        self.assertEqual(worker.stop(), 0)
+
+    def test_mistakes(self):
+        for words, environment, told in (
+                (["muster", "work", "--slots=2"], {}, "name the module with your jobs"),
+                (["muster", "dev", "jobs"], {"MUSTER_BIN": str(self.full)}, "no compiled program"),
+                (["muster", "list"], {"MUSTER_BIN": "", "PATH": str(self.full)}, "not installed"),
+                (["python", "-m", "muster", "none"], {}, "cannot import none"),
+                (["python", "-m", "muster", "json"], {}, "there is no job to run"),
+                (["python", "submit.py"], {"MUSTER_URL": "host:1"}, "use one such as http://")):
+            with self.subTest(told):
+                program = self.start(self.full / words[0], *words[1:], **environment)
+                self.assertEqual(program.wait(), 1)
+                self.assertIn(told, program.log())
+
+    def test_submits_survive_the_fork_of_gunicorn(self):
+        need("gunicorn")
+        dev = self.dev(self.full)
+        port = free_ports(1)[0]
+        server = self.start(self.full / "python", "-m", "gunicorn", "--preload", "--workers=3",
+                            f"--bind=127.0.0.1:{port}", "site_:app")
+        server.wait_ready("Listening at")
+        answers = []
+
+        def ask(_):
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}", timeout=40) as answer:
+                return answer.read().split()
+
+        def all_have_submitted():
+            with concurrent.futures.ThreadPoolExecutor(6) as pool:
+                answers.extend(pool.map(ask, range(12)))
+            return len({pid for pid, _ in answers}) == 3
+        wait_for(all_have_submitted, "three processes have submitted")
+        self.assertEqual(len({job for _, job in answers}), len(answers))
+        server.stop()
+        dev.stop()
+
+    def test_submits_leave_the_loop_alone_and_share_requests(self):
+        self.assertEqual(self.python("loop.py"), "True True\n")
+
+    def test_units_and_the_fixture(self):
+        need("pytest", "pydantic")
+        self.python("-Bm", "pytest", "-p", "no:cacheprovider", "test_jobs.py", LIBRARY / "tests")
+
+    def test_the_type_checker_finds_wrong_submits(self):
+        need("mypy")
+        out = self.python("-m", "mypy", "--strict", "--implicit-reexport", "--cache-dir=/dev/null",
+                          "--enable-incomplete-feature=Unpack", "wrong.py", *FILES, status=1)
+        self.assertEqual([line.split(": ")[0] for line in out.splitlines() if ": error" in line],
+                         [f"wrong.py:{number}" for number, line
+                          in enumerate(OURS["wrong.py"].splitlines(), 1) if "# wrong" in line], out)
+
+    @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
+    def test_transactions(self):
+        need("psycopg2")
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        self.assertEqual(self.python("transactions.py", postgres.folder), "k%s\n")
+        self.cluster.start_broker(store=postgres.address)
+        wait_for(lambda: len(self.json("list")) == 3, "the committed jobs")
+        self.assertEqual(self.json("list", "--kind=waiter")[0]["after"], ["null", "b"])
+        greeting, = self.json("list", "--kind=jobs.greet")
+        self.assertEqual(self.show(greeting["id"])["args"], {"name": "commit"})
+        sync = self.json("show", "--idempotency-key=k%s")
+        self.assertEqual([sync[key] for key in ("args", "run_at", "run_timeout", "ordered")],
+                         [{"user": 2**63}, "2030-01-31T09:00:00.000Z", "1m500ms", True])
+        self.cluster.broker.stop()
+
+
+if __name__ == "__main__":
+    main()
