@@ -35,7 +35,7 @@ def meet():
     "reader.py": """import asyncio, pathlib, muster, hooks, more, flow, images, ours, pages, words
 size = images.fit.submit(pathlib.Path("a"), images.Size(8, 8)).result()
 print(size, words.count_all("a/b", ["a b"] * 101), pages.walk.submit(3).result())
-print(flow.reindex.submit("a").id == flow.reindex.submit("a").id, flow.sync.submit(7).get().group_key)
+print(len({flow.reindex.submit("a").id for _ in "ab"}), flow.sync.submit(7).get().group_key)
 print(muster.wait_for(more.many[0].id).attempts[1].log.split("\\n")[1])
 print(len({sent.result() for sent in muster.submit_many([ours.meet.prepare()] * 2)}))
 trap = muster.prepare("trap.run", {}).submit()
@@ -117,14 +117,15 @@ class Installed(Case):
         need("pip", "setuptools", "wheel")
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        sdk.run("sh", LIBRARY / "pack.sh", os.environ.get("PLAIN_PROGRAMS") or bin_folder(), cls.top)
+        programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
+        sdk.run("sh", LIBRARY / "pack.sh", programs, cls.top)
         cls.bare = install(cls.top / "bare", *cls.top.glob("*manylinux*.whl"))
         # This one also sees Debian's pytest, gunicorn and the like.
         source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
         cls.addClassCleanup(shutil.rmtree, source)
         shutil.copytree(LIBRARY, source / "client/sdk/python")
         for words in ["init"], ["add", "."], ["commit", "--message=all"]:
-            sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words, cwd=source)
+            sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@a.test", *words, cwd=source)
         cls.full = install(cls.top / "full", "--no-build-isolation",
                            f"git+file://{source}#subdirectory=client/sdk/python", system=True)
 
@@ -171,7 +172,7 @@ class Installed(Case):
         dev = self.dev(self.full, *MODULES, "--processes=2", "--slots=1")
         self.assertEqual(self.python("submit.py"), "Hello, Ada\n")
         self.assertEqual(self.python("reader.py").splitlines(), [
-            "False 2 scheduled", "Hello, Barbara", "Size(width=8, height=6) 202 None", "True 7",
+            "False 2 scheduled", "Hello, Barbara", "Size(width=8, height=6) 202 None", "1 7",
             "INFO:root:greeting Grace", "2", "timeout ready", "timeout ready"])
         self.assertFalse((self.project / "imported").exists())
         dev.stop()
@@ -180,7 +181,8 @@ class Installed(Case):
         address = f"127.0.0.1:{free_ports(1)[0]}"
         self.cluster.environment["MUSTER_CHANNEL_TOKEN"] = "a-token-for-this-test-only"
         dev = self.dev(self.full, f"--app-listen={address}")
-        handlers = self.start(self.full / "muster", "dev", "ours", MUSTER_CHANNEL=f"tcp://{address}")
+        handlers = self.start(self.full / "muster", "dev", "ours",
+                              MUSTER_CHANNEL=f"tcp://{address}")
         self.check_reload()
         handlers.stop()
         dev.stop()
@@ -190,7 +192,8 @@ class Installed(Case):
         options = self.cluster.worker_command(name="worker")[1:]
         worker = self.start(self.full / "muster", "work", "words", *options)
         worker.wait_ready(WORKER_READY)
-        self.assertEqual(self.json("submit", "words.count", '{"text": "a b"}', "--wait")["result"], 2)
+        job = self.json("submit", "words.count", '{"text": "a b"}', "--wait")
+        self.assertEqual(job["result"], 2)
         self.assertEqual(worker.stop(), 0)
 
     def test_mistakes(self):
@@ -212,7 +215,7 @@ class Installed(Case):
         port = free_ports(1)[0]
         server = self.start(self.full / "python", "-m", "gunicorn", "--preload", "--workers=3",
                             f"--bind=127.0.0.1:{port}", "site_:app")
-        server.wait_ready("Listening at")
+        wait_for(lambda: "Listening at" in server.log(), "gunicorn listens")
         answers = []
 
         def ask(_):

@@ -56,7 +56,7 @@ def _idle(pid: int) -> defaultdict[str, list[http.client.HTTPConnection]]:
 
 
 def _connection(url: str, parts: SplitResult) -> http.client.HTTPConnection:
-    idle: list[http.client.HTTPConnection] = _idle(os.getpid())[url]
+    idle = _idle(os.getpid())[url]
     with suppress(IndexError):
         while kept := idle.pop():
             try:
@@ -67,8 +67,9 @@ def _connection(url: str, parts: SplitResult) -> http.client.HTTPConnection:
             except OSError:
                 pass
             kept.close()
-    secure = parts.scheme == "https"
-    return (http.client.HTTPSConnection if secure else http.client.HTTPConnection)(parts.netloc)
+    if parts.scheme == "https":
+        return http.client.HTTPSConnection(parts.netloc)
+    return http.client.HTTPConnection(parts.netloc)
 
 
 def _exchange(url: str, method: str, path: str, body: bytes | None, headers: dict[str, str],

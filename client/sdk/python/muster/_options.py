@@ -10,7 +10,7 @@ from ._values import dump
 
 Duration: TypeAlias = Union[str, timedelta, None]
 Key: TypeAlias = Union[str, int, UUID, None]
-KeyOfArguments: TypeAlias = Callable[[Mapping[str, Any]], Key]
+KeyOfArguments: TypeAlias = Callable[[Mapping[str, Any]], object]
 
 
 class JobOptions(TypedDict, total=False):

@@ -94,7 +94,7 @@ class Run:
             raise Stopped(self._stop_reason)
 
     def sleep(self, seconds: float) -> None:
-        """As time.sleep(), but raises Stopped as soon as the job has to stop."""
+        """Waits so long, but raises Stopped as soon as the job has to stop."""
         woken = Event()
         with self._on_stop(woken.set):
             woken.wait(seconds)
