@@ -142,7 +142,7 @@ def _construct(data: Any, cls: Any, where: str) -> Any:
         return cls.model_validate_json(to_json(data))
     if _is_model(cls):
         return cls.parse_obj(data)
-    if dataclasses.is_dataclass(cls):
+    if hasattr(cls, "__dataclass_fields__"):
         return cls(**{key: load(item, hints_of(cls).get(key, Any), f"{where}.{key}")
                       for key, item in _expect(data, dict).items()})
     if issubclass(cls, (date, time)):

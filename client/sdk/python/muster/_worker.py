@@ -59,6 +59,8 @@ class _Worker:
         """Returns a run that is for the loop."""
         if "refused" in line:
             raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
+        if "token" not in line:  # such as `draining`, after which the channel closes
+            return None
         if "stop" in line:
             if run := self._runs.get(line["token"]):
                 run._stop(line["stop"])
