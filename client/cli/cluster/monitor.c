@@ -16,9 +16,10 @@
 #include "proto/conn/transport.h"
 #include "proto/wire/wire.h"
 
-#define AWAY_POLL_MS  500
+#define TURN_MS       500 /* at least this often */
 #define PING_MS       1000
 #define RETRY_MS      200
+#define ABSENT_MS     2000 /* between two turns: this process was stopped, or its output blocked */
 #define FRAMES_A_TURN 1000
 
 struct monitor {
@@ -30,6 +31,7 @@ struct monitor {
     struct conn conn;
     char endpoint[FEED_ENDPOINT_BYTES]; /* of the feed */
     const char *first;                  /* the broker of this feed, if there are several */
+    uint64_t turn_ms;                   /* of the last turn */
     uint64_t reopen_ms;     /* when to connect again; UINT64_MAX: connected or connecting */
     enum conn_trouble told; /* the last reported problem */
     char sync_topic[FEED_SYNC_BYTES];
@@ -226,6 +228,9 @@ static int turn(struct monitor *m)
     int status = look_at_connection(m, now);
     if (status)
         return status;
+    if (now - m->turn_ms > ABSENT_MS) /* that it has heard nothing is not the broker's fault */
+        m->core.heard_ms = now;
+    m->turn_ms = now;
     if (monitor_core_silent(&m->core, now))
         event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker does not respond; waiting");
     if (m->core.away)
@@ -241,7 +246,7 @@ static void wait_for_feed(struct monitor *m)
     uint64_t now = clock_ms(), session = monitor_core_deadline(&m->core), due = conn_due(&m->conn);
     due = session < due ? session : due;
     due = m->reopen_ms < due ? m->reopen_ms : due;
-    due = m->core.away && now + AWAY_POLL_MS < due ? now + AWAY_POLL_MS : due;
+    due = now + TURN_MS < due ? now + TURN_MS : due;
     (void)fflush(stdout);
     (void)zmq_poll(items, conn_items(&m->conn, items), due <= now ? 0 : (long)(due - now));
 }
