@@ -30,8 +30,8 @@ class Figures(Case):
             self.assertGreater(told["total_ms"]["p99"], told["run_ms"]["p50"] * 0.9)
         lines = self.muster("queues").out.splitlines()
         self.assertEqual(lines[0].split(), ["QUEUE", "PAUSED", "READY", "RUNNING", "SCHEDULED",
-                                            "PARKED", "OLDEST", "IN/S", "OUT/S", "FAIL/S", "WAIT",
-                                            "RUN"])
+                                            "FAILING", "PARKED", "OLDEST", "IN/S", "OUT/S",
+                                            "FAIL/S", "WAIT", "RUN"])
         self.assertLessEqual(max(map(len, lines)), 100)
         self.assertRegex(lines[1].split()[-1], r"^[\d.]+m?s$")
         self.assertIn("run_ms.p95", self.muster("stats").out)
@@ -45,7 +45,7 @@ class Figures(Case):
         plain, [told] = self.json("queues")[0], client.ask("QUEUES", metrics=1)[0]
         self.assertEqual(told.keys() - plain.keys(), {
             "submitted", "parked_ever", "trimmed", "wait_histogram", "run_histogram",
-            "total_histogram"})
+            "total_histogram", "waiting"})
         self.assertEqual((told["submitted"], told["parked_ever"], told["trimmed"]), (2, 0, 0))
         run = told["run_histogram"]
         self.assertEqual(run["count"], 2)

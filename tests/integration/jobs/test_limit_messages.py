@@ -68,7 +68,7 @@ class Limits(KeyCase):
         self.assertEqual(reply.code, "full")
         self.assertIn("muster limit unset", reply.text)
         self.set(kind="k7", concurrency=2)
-        self.set(queue="q", hold_ms=60000)
+        self.assertEqual(self.admin.ask("LIMIT_SET", queue="q", hold_ms=60000)[1].code, "full")
 
     def test_what_a_worker_holds(self):
         for kind, key, scope, held in (("a", self.anywhere, HOLD_GROUP, {"kind": "a"}),
