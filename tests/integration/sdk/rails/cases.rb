@@ -95,7 +95,7 @@ class EnqueueTest < MusterTest
   end
 
   test "bare arguments work, and args cannot name a class" do
-    { [1] => ["1"], {} => [], { arguments: [2], job_class: "Shop::Trap" } => ["2"] }.each do |a, b|
+    { [1] => ["1"], {} => [], { arguments: [2], job_class: "Shop::StoppingJob" } => ["2"] }.each do |a, b|
       id = Muster.submit("Shop::EchoJob", a).id
       assert_equal b, Muster.wait(id, timeout: 30).checkpoint.first
     end
@@ -191,6 +191,11 @@ class RetryTest < MusterTest
     await { show(job)["state"] == "scheduled" }
     assert_in_delta 1.hour.from_now, Time.iso8601(show(job)["run_at"]), 60
     assert_includes show(job).to_json, "RangeError: no luck"
+  end
+
+  test "a job that is stopped at its time limit continues" do
+    job = ended(StoppingJob.perform_later)
+    assert_equal %w[completed timeout], [job.state, job.attempts.first[:code]]
   end
 
   test "a retry in another queue stays in its batch" do

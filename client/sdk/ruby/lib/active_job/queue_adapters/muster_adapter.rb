@@ -14,7 +14,8 @@ module ActiveJob
       def enqueue_at(job, timestamp)
         attempt = Muster::ActiveJob::Attempt.of(job)
         submission = attempt ? attempt.again(job, timestamp) : submission(job, timestamp)
-        Muster.submit_all([submission]).grep(Muster::SubmitError) { raise _1 } if submission
+        outcome, = Muster.submit_all([submission]) if submission
+        raise outcome if outcome.is_a?(Muster::SubmitError)
       end
 
       def enqueue_all(jobs)

@@ -34,11 +34,8 @@ module Muster
       def perform
         Thread.current.thread_variable_set(:muster_attempt, self)
         execute
+        continue_later if @state
         raise Discard if @decision == "discard"
-        return unless @state
-
-        run.save_checkpoint({ "active_job" => @state })
-        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
       ensure
         Thread.current.thread_variable_set(:muster_attempt, nil)
       end
@@ -64,6 +61,11 @@ module Muster
       end
 
       private
+
+      def continue_later
+        run.save_checkpoint({ "active_job" => @state })
+        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
+      end
 
       def moved?(changes) = changes.key?("queue_name") || changes["priority"]
 

@@ -42,6 +42,18 @@ module Shop
     end
   end
 
+  # Does what a continuation of Rails 8 does.
+  class StoppingJob < ActiveJob::Base
+    muster_options run_timeout: 0.2, backoff: "fixed:1ms"
+
+    def perform
+      return if executions > 1
+
+      sleep 0.01 until queue_adapter.stopping?
+      retry_job
+    end
+  end
+
   # Tells whether it runs within the executor.
   class PlainJob
     include Muster::Job
@@ -49,10 +61,5 @@ module Shop
     def perform(*)
       [WORD, Rails.application.executor.active?, Current.user].tap { Current.user = "left" }
     end
-  end
-
-  # No job, and never to be loaded as one.
-  class Trap
-    def self.new(*) = abort("a class was looked up")
   end
 end
