@@ -74,7 +74,8 @@ if SETTINGS[:rails]
   # As small as an application can be: what it would load is the same for any number of slots.
   class Application < Rails::Application
     config.load_defaults Rails.version.to_f
-    config.eager_load = config.cache_classes = true
+    config.eager_load = false
+    config.cache_classes = true
     config.logger = Logger.new(nil)
     config.active_job.queue_adapter = SETTINGS[:system].to_sym
   end
