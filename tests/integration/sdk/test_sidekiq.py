@@ -1,4 +1,4 @@
-"""Leaving a real Sidekiq and Redis: muster-from-sidekiq, and docs/moving/sidekiq.md as it stands."""
+"""Leaving a real Sidekiq and Redis: muster-from-sidekiq, and docs/moving/sidekiq.md."""
 import datetime
 import json
 import pathlib

@@ -95,9 +95,10 @@ class EnqueueTest < MusterTest
   end
 
   test "bare arguments work, and args cannot name a class" do
-    { [1] => ["1"], {} => [], { arguments: [2], job_class: "Shop::StoppingJob" } => ["2"] }.each do |a, b|
-      id = Muster.submit("Shop::EchoJob", a).id
-      assert_equal b, Muster.wait(id, timeout: 30).checkpoint.first
+    other = { arguments: [2], job_class: "Shop::StoppingJob" }
+    { [1] => ["1"], {} => [], other => ["2"] }.each do |args, arrived|
+      id = Muster.submit("Shop::EchoJob", args).id
+      assert_equal arrived, Muster.wait(id, timeout: 30).checkpoint.first
     end
   end
 
