@@ -77,6 +77,7 @@ if SETTINGS[:rails]
     config.eager_load = false
     config.cache_classes = true
     config.logger = Logger.new(nil)
+    config.secret_key_base = "or Rails would write one to a file"
     config.active_job.queue_adapter = SETTINGS[:system].to_sym
   end
   Application.initialize!
