@@ -49,13 +49,15 @@ class Django(unittest.TestCase):
             settings.write('INSTALLED_APPS += ["shop"]\n' + block("# settings.py"))
             settings.write(block('"QUEUES"').splitlines()[-1])
         self.reader.save("shop/tasks.py", block("# shop/tasks.py") + block("def welcome") +
+                         block("# shop/tasks.py, continued") +
                          "resize_image = delete_carts = lambda *args: args\n")
         self.reader.save("muster.yaml", block("# muster.yaml"))
         self.start(block("muster_work").strip())
-        code = "from shop.tasks import resize\n" + block(".enqueue(")
+        code = "from shop.tasks import *\ncount_all(['a b', 'c'])\n" + block(".enqueue(")
         self.reader.obey(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
         job = done("resize")
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
+        self.assertEqual(done("total")["result"], 3)
         self.reader.obey("muster schedule trigger cleanup")
         self.assertEqual(done("cleanup")["result"], [14])
         self.assertIn("welcomed 7 at attempt 1", self.reader.run(

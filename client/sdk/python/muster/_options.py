@@ -41,8 +41,8 @@ class Options(JobOptions, total=False):
     at: datetime | str | None
     idempotency_key: Key
     traceparent: str | None
-    batch: str | None
-    after: str | Sequence[str] | None
+    batch: str | None | KeyOfArguments
+    after: str | Sequence[str] | None | KeyOfArguments
     run_if: Literal["completed", "ended", "failed"] | None
     expect: int | None
     keep_result: bool | None
@@ -80,14 +80,14 @@ def check_options(kind: str, options: Mapping[str, Any],
 
 
 def _check(name: str, value: Any, what: str) -> Any:
+    if name in ("group_key", "unique_key", "batch", "after") and callable(value):
+        return value
     if name in DURATIONS:
         return f"{milliseconds(value, what)}ms"
     if name in ("queue", "batch"):
         return check_name(value, what)
     if name == "after":
         return [check_name(one, what) for one in ([value] if isinstance(value, str) else value)]
-    if name in ("group_key", "unique_key") and callable(value):
-        return value
     if name.endswith("_key"):
         if value == "" or not isinstance(value, (str, int, UUID)):
             raise InvalidError(f"{what} is {value!r}; use text, an integer or a UUID")
