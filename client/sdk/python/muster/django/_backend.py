@@ -39,7 +39,7 @@ def _check_json(name: str, value: object) -> None:
     """Django refuses the same values, but does not say where they are."""
     try:
         normalize_json(value)
-    except TypeError as error:
+    except _results.NOT_JSON as error:
         raise TypeError(f"{name} is not JSON: {error}; pass an ID or text instead") from None
 
 

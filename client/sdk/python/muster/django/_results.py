@@ -17,6 +17,7 @@ from .._config import config
 from .._http import request
 
 EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}")
+NOT_JSON = TypeError, ValueError, RecursionError  # what Django's normalize_json() raises
 _CLOCK_SKEW = 3600  # seconds
 _STATUS = {"scheduled": "READY", "ready": "READY", "running": "RUNNING", "completed": "SUCCESSFUL"}
 

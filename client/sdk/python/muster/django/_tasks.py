@@ -47,12 +47,13 @@ def _call(result: TaskResult) -> Any:
 def _finish(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
     if isinstance(error, Snooze):
         return None
-    if error:
+    failed = error is not None  # an exception with __len__ may be false
+    if failed:
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         result.errors.append(TaskError(exception_class_path=path,
                                        traceback="".join(traceback.format_exception(error))))
     _results.update(result, finished_at=timezone.now(), _return_value=value,
-                    status=TaskResultStatus.FAILED if error else TaskResultStatus.SUCCESSFUL)
+                    status=TaskResultStatus.FAILED if failed else TaskResultStatus.SUCCESSFUL)
     task_finished.send(type(result.task.get_backend()), task_result=result)
     return value
 
@@ -60,7 +61,7 @@ def _finish(result: TaskResult, value: Any = None, error: BaseException | None =
 def _as_json(value: Any) -> Any:
     try:
         return normalize_json(value)
-    except (TypeError, ValueError) as error:  # the work is done, and must not be repeated for this
+    except _results.NOT_JSON as error:  # the work is done, and must not be repeated for this
         raise Park(f"the result is not JSON: {error}", "invalid_result") from None
 
 

@@ -14,7 +14,8 @@ opened, heard = [], []
 
 
 class SoldOut(Exception):
-    pass
+    def __len__(self):  # makes it false, as an empty list of errors is
+        return 0
 
 
 @receiver(connection_created)
@@ -59,8 +60,10 @@ def broken(user):
 
 
 @task
-def not_json():
-    return {1}
+def not_json(circular):
+    circle = []
+    circle.append(circle)
+    return circle if circular else {1}
 
 
 @muster.job

@@ -75,8 +75,9 @@ class Tasks(TransactionTestCase):
         self.assertEqual(get_job(result.id).group_key, "7")
 
     def test_result_that_is_not_json_is_not_computed_again(self):
-        result = ended(tasks.not_json.enqueue())
-        self.assertEqual((result.status, result.attempts), ("FAILED", 1))
+        for circular in False, True:
+            result = ended(tasks.not_json.enqueue(circular))
+            self.assertEqual((result.status, result.attempts), ("FAILED", 1))
 
     def test_priorities_and_run_after(self):
         at = timezone.now().replace(microsecond=0) + timedelta(days=1)

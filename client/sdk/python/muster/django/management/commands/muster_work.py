@@ -1,9 +1,11 @@
 """manage.py muster_work: becomes muster-worker, whose child is this command with --handlers."""
 import argparse
+import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from django.conf import settings
 from django.core.management import BaseCommand, CommandError
 from django.db import close_old_connections, reset_queries
 from django.tasks import task_backends
@@ -60,6 +62,10 @@ class Command(BaseCommand):
             launch(options["mode"] or "work", options["others"],
                    [python, flags, *rest, "--handlers"])
         autodiscover_modules("tasks")
+        if settings.DEBUG and logging.getLogger("django").handlers:  # it prints its own records
+            console = logging.StreamHandler()
+            console.addFilter(lambda record: record.name.partition(".")[0] != "django")
+            logging.basicConfig(level=logging.INFO, handlers=[console])
         muster.add_hook(_Connections())
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
