@@ -15,6 +15,8 @@ def need(*names):
 
 
 def rubocop(tree):
+    if not tree.named(".gemspec"):
+        return
     files = [*tree.newer(".rb", ".gemspec"), f"{FOLDER}/exe/muster"]
     _, text = output(need("rubocop"), f"--config={FOLDER}/.rubocop.yml", "--format=emacs",
                      "--cache=false", *files)
@@ -22,6 +24,8 @@ def rubocop(tree):
 
 
 def types(tree):
+    if not tree.named(".gemspec"):
+        return
     rbs = need("rbs", "rbs3.1", "rbs3.3")
     status, text = output(rbs, "-r", "logger", "-r", "monitor", "-I", f"{FOLDER}/sig",
                           "validate", "--silent")
