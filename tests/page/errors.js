@@ -11,14 +11,13 @@ await browse(`${address}/errors`, async page => {
     const row = text => page.getByRole("row").filter({ hasText: text }).first();
 
     // Nobody knows how many errors there are while older ones were not read.
-    const errors = "**/v1/errors?*";
-    await page.route(errors, async route => {
+    await page.route("**/v1/errors?*", async route => {
         const response = await route.fetch(), told = await response.json();
         await route.fulfill({ response, json: { ...told, next: "0000000000001" } });
     });
     await page.reload();
     await page.getByRole("heading", { level: 1, name: "5 failed jobs", exact: true }).waitFor();
-    await page.unroute(errors);
+    await page.unrouteAll({ behavior: "wait" });
     await page.reload();
     await heading("5 failed jobs, 2 different errors");
     await row("connection refused").getByText("only worker", { exact: true }).waitFor();

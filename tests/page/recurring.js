@@ -36,7 +36,7 @@ await browse(address, async (page, more) => {
     });
     const row = page.getByRole("row", { name: /^nightly/ }).first();
     assert.match(await row.getByRole("link").getAttribute("href"), /^job\?id=0000000000001$/);
-    await page.unroute("**/v1/schedules");
+    await page.unrouteAll({ behavior: "wait" });
 
     // What Home calls late is late here.
     const owed = new Date(Date.now() - 120000).toISOString();
@@ -46,7 +46,7 @@ await browse(address, async (page, more) => {
     });
     await page.getByRole("heading", { level: 1, name: "1 schedule is late" }).waitFor();
     await row.getByText(/^late since /).last().waitFor();
-    await page.unroute("**/v1/schedules");
+    await page.unrouteAll({ behavior: "wait" });
     await button("Pause").first().click();
     await button("Resume").first().waitFor();
 
