@@ -43,6 +43,7 @@ class Job(Generic[P, R]):
         parameters = self._signature.parameters.values()
         self._whole = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
         self._rest = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
+        self._plain = all(p.kind is p.POSITIONAL_OR_KEYWORD for p in parameters)
         self._required = {p.name for p in parameters if p.default is p.empty
                           and p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)}
 
@@ -105,6 +106,9 @@ class Job(Generic[P, R]):
                          for name, value in self._by_parameter(data).items()}
         except InvalidError as error:
             raise Park(str(error), "invalid_args") from None
+        names = self._signature.parameters
+        if self._plain and len(arguments) == len(names):  # binding costs more than an empty job
+            return self.function(*[arguments[name] for name in names])
         bound = self._signature.bind_partial()
         bound.arguments.update(arguments)
         bound.apply_defaults()

@@ -40,6 +40,7 @@ class _Worker:
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
         self._for_threads: SimpleQueue[Run] = SimpleQueue()
         self._idle_threads = threading.Semaphore(0)
+        self._answered: SimpleQueue[bool] = SimpleQueue()
         self.ended: Future[None] = Future()
 
     def read(self) -> None:
@@ -79,8 +80,16 @@ class _Worker:
             answer = contextvars.Context().run(run._perform)
             self._idle_threads.release()
             self._answer(answer)
-            self._channel.flush()
+            if self._for_threads.empty():
+                self._channel.flush()
+            else:
+                self._answered.put(True)
             del run, answer  # or an idle thread would keep their data
+
+    def write(self) -> None:
+        """Flushes for threads that have more to do, so that short jobs share a system call."""
+        while self._answered.get():
+            self._channel.flush()
 
     def _start_tasks(self, runs: list[Run]) -> None:
         for run in runs:
@@ -120,5 +129,6 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = 10,
     async def serve() -> None:
         worker = _Worker(kinds, channel)
         threading.Thread(target=worker.read, name="muster-channel", daemon=True).start()
+        threading.Thread(target=worker.write, name="muster-answers", daemon=True).start()
         await asyncio.wrap_future(worker.ended)
     asyncio.run(serve())
