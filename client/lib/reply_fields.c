@@ -1,6 +1,8 @@
 /* reply_fields.c: looks up single keys directly in the msgpack. */
 #include "client/lib/reply_fields.h"
 
+#include <stdio.h>
+
 #include "client/lib/reply.h"
 #include "proto/base/err.h"
 #include "proto/base/text/text.h"
@@ -169,4 +171,18 @@ bool field_job_lacks_args(struct slice job)
     enum job_state state = field_job_state(job);
     return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
            field_token(job, "args").kind == WIRE_NIL;
+}
+
+uint64_t field_time_ms(struct slice map, const char *name)
+{
+    char text[TIME_TEXT_BYTES];
+    uint64_t ms;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(map, name)));
+    return time_parse(text, &ms) ? 0 : ms;
+}
+
+bool field_attempt_failed(struct slice attempt)
+{
+    struct slice outcome = field_text(attempt, "outcome");
+    return slice_is(outcome, "failed") || slice_is(outcome, "timeout");
 }

@@ -33,6 +33,8 @@ uint64_t field_id(struct slice job);
 uint64_t field_number(struct slice map, const char *name);
 /* The same for a number that may have a fraction, or `absent`. */
 double field_real(struct slice map, const char *name, double absent);
+/* An RFC 3339 time of the map as Unix ms, or 0. */
+uint64_t field_time_ms(struct slice map, const char *name);
 /* A bool in the map; `absent` if it has none. */
 bool field_bool(struct slice entry, const char *name, bool absent);
 /* Whether the entry is a job. Otherwise sets the error that it contains instead: "not_found",
@@ -44,6 +46,8 @@ bool field_job_gone(struct slice entry, const muster_reply_t *reply);
 enum job_state field_job_state(struct slice entry);
 /* Whether the broker may have dropped the job's args when it ended. */
 bool field_job_lacks_args(struct slice job);
+/* Whether an attempt failed or timed out. */
+bool field_attempt_failed(struct slice attempt);
 
 /* A key, and where to store its value. An array or a map is stored whole, as `bytes`. */
 struct field {

@@ -9,14 +9,6 @@
 
 #define PAGE_ENTRIES 500
 
-uint64_t field_time_ms(struct slice map, const char *name)
-{
-    char text[TIME_TEXT_BYTES];
-    uint64_t ms;
-    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(map, name)));
-    return time_parse(text, &ms) ? 0 : ms;
-}
-
 static void ask(struct look *l, const struct msg *request, look_fn *take)
 {
     l->request = *request;
@@ -57,12 +49,6 @@ static struct message_group group_of_job(const struct look *l, struct slice job)
                                                                : SLICE_EMPTY};
 }
 
-static bool has_failed(struct slice attempt)
-{
-    struct slice outcome = field_text(attempt, "outcome");
-    return slice_is(outcome, "failed") || slice_is(outcome, "timeout");
-}
-
 /* When the job failed for the nth time; 0: it has not. This counts from the last attempt, since the
  * first ones may be forgiven or no longer kept; then the oldest one that is kept stands in. */
 static uint64_t nth_failure_ms(struct slice job, uint64_t n)
@@ -73,9 +59,9 @@ static uint64_t nth_failure_ms(struct slice job, uint64_t n)
     if (failures < n)
         return 0;
     while (field_list_next(&all, &attempt))
-        kept += has_failed(attempt);
+        kept += field_attempt_failed(attempt);
     while (field_list_next(&attempts, &attempt))
-        if (has_failed(attempt) && --kept <= failures - n)
+        if (field_attempt_failed(attempt) && --kept <= failures - n)
             return field_time_ms(attempt, "ended_at");
     return 0;
 }

@@ -42,7 +42,5 @@ void look_end(struct look *l);
 
 /* Returns a number from STATS that changes when there are events of this trigger. */
 uint64_t look_counter(enum trigger on, struct slice stats);
-/* An RFC 3339 time of the map as Unix ms, or 0. */
-uint64_t field_time_ms(struct slice map, const char *name);
 
 #endif

@@ -96,23 +96,13 @@ struct said {
     uint64_t id, at_ms;
 };
 
-/* 0: there is none, or it is invalid. */
-static uint64_t time_in(struct slice job, const char *name)
-{
-    char text[TIME_TEXT_BYTES];
-    uint64_t ms;
-    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(job, name)));
-    return time_parse(text, &ms) ? 0 : ms;
-}
-
 /* A job that will be tried again may have been snoozed or lost since; empty if none is kept. */
 static struct slice last_failure(struct slice job)
 {
     struct field_list attempts = field_entries_of(field_value(job, "attempts"));
     struct slice found = SLICE_EMPTY;
     for (struct slice one; field_list_next(&attempts, &one);)
-        if (slice_is(field_text(one, "outcome"), "failed") ||
-            slice_is(field_text(one, "outcome"), "timeout"))
+        if (field_attempt_failed(one))
             found = one;
     return found;
 }
@@ -121,7 +111,8 @@ static struct said said_by(struct slice job)
 {
     struct slice failure = field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failure(job);
     struct slice error = failure.len ? failure : field_value(job, "error");
-    uint64_t finished_ms = failure.len ? time_in(failure, "ended_at") : time_in(job, "finished_at");
+    uint64_t finished_ms =
+        failure.len ? field_time_ms(failure, "ended_at") : field_time_ms(job, "finished_at");
     return (struct said){
         .kind = field_text(job, "kind"),
         .queue = field_text(job, "queue"),
@@ -129,7 +120,7 @@ static struct said said_by(struct slice job)
         .code = field_text(error, "code"),
         .message = field_text(error, "message"),
         .id = field_id(job),
-        .at_ms = finished_ms ? finished_ms : time_in(job, "created_at"),
+        .at_ms = finished_ms ? finished_ms : field_time_ms(job, "created_at"),
     };
 }
 
