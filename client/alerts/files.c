@@ -16,24 +16,10 @@
 
 #define STATE_FILE "%s/alerts.state"
 
-/* Returns false with errno set. If a crash undoes the rename, alerts are only told again. */
-static bool replace(const char *path, const struct buf *content, bool durable)
-{
-    char fresh[PATH_MAX + sizeof ".new"];
-    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
-    errno = ENOMEM;
-    FILE *file = content->error ? NULL : fopen(fresh, "we");
-    if (!file)
-        return false;
-    bool written = fwrite(content->data, 1, content->len, file) == content->len &&
-                   fflush(file) == 0 && (!durable || fdatasync(fileno(file)) == 0);
-    return fclose(file) == 0 && written && rename(fresh, path) == 0;
-}
-
-/* Frees the content. */
+/* Frees the content. If a crash brings the old state back, alerts are only told again. */
 static void save(const char *path, struct buf *content, bool durable, bool *failed)
 {
-    bool saved = replace(path, content, durable);
+    bool saved = file_replace(path, content, durable);
     if (!saved && !*failed)
         log_line("error", "cannot write %s: %s", path, file_error_text(MUSTER_EIO));
     *failed = !saved;

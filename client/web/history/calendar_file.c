@@ -8,6 +8,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/crc32c.h"
+#include "proto/base/os/file.h"
 #include "proto/base/os/log_line.h"
 
 #define MAGIC     "muster calendar 2\n"
@@ -40,26 +41,13 @@ static void put(const struct calendar *c, struct buf *out)
     (void)buf_append(out, &check, sizeof check);
 }
 
-static bool write_all(const char *path, struct slice bytes)
-{
-    FILE *file = fopen(path, "wbe");
-    if (!file)
-        return false;
-    bool written = fwrite(bytes.data, 1, bytes.len, file) == bytes.len;
-    return fclose(file) == 0 && written;
-}
-
 void calendar_save(const struct calendar *c, const char *path)
 {
     struct buf out;
-    char *fresh = NULL;
     buf_init(&out, FILE_MAX);
     put(c, &out);
-    errno = ENOMEM;
-    if (out.error || asprintf(&fresh, "%s.new", path) < 0 || !write_all(fresh, buf_slice(&out)) ||
-        rename(fresh, path))
+    if (!file_replace(path, &out, false))
         log_line("warn", "%s cannot be written: %s", path, strerror(errno));
-    free(fresh);
     buf_fini(&out);
 }
 

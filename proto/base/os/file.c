@@ -1,8 +1,10 @@
-/* file.c: reads until there is no more. */
+/* file.c: reads and replaces whole files. */
 #include "proto/base/os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -44,4 +46,17 @@ int file_read(const char *path, struct buf *out)
 const char *file_error_text(int error)
 {
     return error == MUSTER_EIO ? strerror(errno) : err_text(error);
+}
+
+bool file_replace(const char *path, const struct buf *content, bool durable)
+{
+    char fresh[PATH_MAX + sizeof ".new"];
+    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+    errno = ENOMEM;
+    FILE *file = content->error ? NULL : fopen(fresh, "we");
+    if (!file)
+        return false;
+    bool written = fwrite(content->data, 1, content->len, file) == content->len &&
+                   fflush(file) == 0 && (!durable || fdatasync(fileno(file)) == 0);
+    return fclose(file) == 0 && written && rename(fresh, path) == 0;
 }

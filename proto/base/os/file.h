@@ -10,6 +10,9 @@
 int file_read_all(int fd, struct buf *out) MUSTER_MUSTCHECK;
 /* The same for a whole file. */
 int file_read(const char *path, struct buf *out) MUSTER_MUSTCHECK;
+/* Writes PATH.new and renames it, so that readers see the old content or the new. `durable` syncs
+ * the content, but not the rename. Returns false, with errno set, if it fails. */
+bool file_replace(const char *path, const struct buf *content, bool durable) MUSTER_MUSTCHECK;
 /* Why one of these failed, for people; before anything else changes errno. */
 const char *file_error_text(int error);
 
