@@ -10,6 +10,7 @@
 
 #include "client/alerts/files.h"
 #include "client/lib/brokers_status.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
@@ -152,7 +153,7 @@ static void round_from(struct runner *r, size_t broker)
         rest_ms = CONDITION_MS;
     if (!r->failed && r->asking.asked_ms >= r->began_ms)
         r->logged = 0;
-    r->next_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);
+    r->next_ms = now_ms + min_u64(rest_ms, REST_MAX_MS);
 }
 
 static void on_answer(void *user, int error, muster_reply_t *reply)

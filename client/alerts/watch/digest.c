@@ -1,6 +1,7 @@
 /* digest.c: groups events by their names, code and normalized message. */
 #include "client/alerts/watch/digest.h"
 
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/base/text/error_normalize.h"
 
@@ -44,8 +45,7 @@ void group_free(struct message_group *g)
 static uint64_t key_of(const struct message_group *g)
 {
     char text[ERROR_MAX];
-    struct slice error =
-        slice_of(g->error.data, g->error.len < ERROR_MAX ? g->error.len : ERROR_MAX);
+    struct slice error = slice_of(g->error.data, min_u64(g->error.len, ERROR_MAX));
     return hash_on(hash_on(group_hash(g, 0), g->code),
                    slice_of(text, error_normalize(error, text)));
 }

@@ -2,6 +2,7 @@
 #include "client/alerts/watch/saved.h"
 
 #include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 #include "proto/wire/map_writer.h"
 
 static bool is_saved(const struct subject *s, size_t broker)
@@ -69,7 +70,7 @@ static void read_entry(struct slice map, struct watch *w, size_t broker, uint64_
     w->positions[broker].told_ms = w->positions[broker].read_ms = field_number(map, "told");
     for (int over = 0; over < 2; over++) {
         uint64_t quiet_ms = field_number(map, over ? "quiet_over" : "quiet");
-        w->quiet_ms[over] = quiet_ms < latest_ms ? quiet_ms : latest_ms;
+        w->quiet_ms[over] = min_u64(quiet_ms, latest_ms);
     }
     for (struct slice subject; w->subjects && field_list_next(&subjects, &subject);)
         read_subject(subject, w, broker);

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/compare.h"
+
 #define SWEEP_MS 10000 /* between looks while the counter stands still: changes can cancel out */
 
 static bool is_condition(const struct watch *w)
@@ -41,7 +43,7 @@ void watch_clock(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t co
     /* Its clock was set back, or a standby's is slower: new events would seem to be told. */
     if (broker_ms < p->read_ms || broker_ms < p->clock_ms) {
         uint64_t back_ms = broker_ms > WATCH_REWIND_MS ? broker_ms - WATCH_REWIND_MS : 0;
-        p->told_ms = p->told_ms < back_ms ? p->told_ms : back_ms;
+        p->told_ms = min_u64(p->told_ms, back_ms);
         p->read_ms = p->reading_ms = p->told_ms;
         w->unsaved = true;
     }
@@ -211,7 +213,7 @@ void watch_delivered(struct watch *w, bool success, uint64_t now_ms)
     w->sending = false;
     if (!success) {
         uint64_t doubled_ms = w->backoff_ms ? 2 * w->backoff_ms : WATCH_RETRY_MS;
-        w->backoff_ms = doubled_ms < WATCH_RETRY_MAX_MS ? doubled_ms : WATCH_RETRY_MAX_MS;
+        w->backoff_ms = min_u64(doubled_ms, WATCH_RETRY_MAX_MS);
         w->retry_ms = now_ms + w->backoff_ms;
         return;
     }
