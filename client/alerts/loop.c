@@ -36,7 +36,7 @@ static int ask(struct alerts *a, struct asking *asking, size_t broker, const str
     return client_question(a->client, &question, on_answer, user, &asking->question);
 }
 
-/* Returns why there is no answer. */
+/* Abandons the open question, if any. Returns the error that explains the missing answer, or 0. */
 static int give_up(struct alerts *a, struct asking *asking)
 {
     int error = asking->question ? client_stop_asking(a->client, asking->question) : 0;

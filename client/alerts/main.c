@@ -108,7 +108,9 @@ static int test_rule(const struct options *o, const struct rules *rules, muster_
     while (rule < end && strcmp(rule->name, o->rule) != 0)
         rule++;
     if (rule == end) {
-        (void)snprintf(why, WHY_BYTES, "there is no rule \"%.128s\"; muster alerts check lists all",
+        (void)snprintf(why, WHY_BYTES,
+                       "the file has no rule named \"%.128s\"; to list its rules, run muster "
+                       "alerts check FILE",
                        o->rule);
         return MUSTER_EINVAL;
     }

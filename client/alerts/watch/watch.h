@@ -74,8 +74,8 @@ bool watch_look(struct watch *w, size_t broker, uint64_t now_ms);
 bool watch_covers(const struct watch *w, size_t broker, uint64_t at_ms);
 /* Reports g->count events. Those of other times are ignored. */
 void watch_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms);
-/* Reports that the condition holds for `g`, and has since `since_ms` at least. Returns its subject,
- * or NULL if there is no room. */
+/* Reports that the condition has held for `g` since `since_ms` or earlier. Returns its subject, or
+ * NULL if the watch already has WATCH_SUBJECTS_MAX or memory runs out. */
 struct subject *watch_holds(struct watch *w, size_t broker, const struct message_group *g,
                             uint64_t since_ms);
 void watch_looked(struct watch *w, size_t broker, uint64_t now_ms);

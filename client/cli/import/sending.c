@@ -78,7 +78,7 @@ static int find_batch(struct import *im, uint64_t *ret_had)
     if (!status && batch.closed && batch.position < im->jobs)
         return cli_error(im->cli, MUSTER_EBATCH_ENDED,
                          "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
-                         " jobs; to import all of %s anew, add --again",
+                         " jobs; to import all of %s as a new batch, add --again",
                          im->batch, batch.position, im->jobs, im->name);
     if (!status && batch.position >= im->jobs)
         cli_remark(im->cli, "all of %s was submitted before (its batch: %s); --again repeats it",
@@ -178,7 +178,7 @@ static int send_members(struct sender *s)
             return import_spool_error(im);
         job.args = buf_slice(&im->args.bytes);
         job.source.seal = n + 1 == im->jobs;
-        if (n < s->had) /* skipping is no silence of the broker */
+        if (n < s->had) /* already imported; time spent skipping must not cause a timeout */
             s->answered_ms = clock_ms();
         else
             status = send_job(s, &job);

@@ -52,7 +52,7 @@ struct bulk {
     bool for_lowest;      /* because of their groups, unique keys or batches */
     bool batch_ended;     /* a line was refused for that */
     uint64_t members;     /* with --then: lines of the batch that it waits for */
-    uint64_t then_id;     /* 0: there is no such job */
+    uint64_t then_id;     /* ID of the --then job; 0 if none was submitted */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
