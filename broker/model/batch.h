@@ -15,6 +15,9 @@
 #include "proto/model/access.h"
 #include "proto/model/schedule.h"
 
+/* Rows that one operation may examine to find a few; so also the cost of such a read. */
+#define LOOK_MAX 20000
+
 enum op_type {
 #define OP(symbol, name, access, answer) OP_##symbol,
 #include "broker/model/ops.def"

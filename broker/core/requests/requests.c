@@ -7,8 +7,7 @@
 #include "proto/base/compare.h"
 #include "proto/base/text/search.h"
 
-#define PARKED_SLICE 500   /* jobs handled by one PARKED by filter */
-#define SEARCH_COST  20000 /* jobs that one search may examine to find a few */
+#define PARKED_SLICE 500 /* jobs handled by one PARKED by filter */
 
 static struct request *ask_by_ids(struct core *core, const struct event *e, struct slice column)
 {
@@ -140,7 +139,7 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
     op->owner = r;
     bool searches = search->text.len || search->ended || search->failing || search->group.len ||
                     search->batch.len || state == LIST_WITH_FAILURES;
-    core_add_read_cost(core, (searches ? SEARCH_COST : limit) + core->lane_count);
+    core_add_read_cost(core, (searches ? LOOK_MAX : limit) + core->lane_count);
 }
 
 void core_on_parked(struct core *core, const struct event *e)

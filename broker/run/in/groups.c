@@ -3,8 +3,6 @@
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"
 
-#define FILTER_COST 20000 /* groups that may be examined to find a few with limits */
-
 static void put_group(struct buf *out, struct slice queue, const struct group_view *g)
 {
     struct map_writer map = wire_map_begin(out);
@@ -36,7 +34,7 @@ int take_groups(struct request *r)
     const struct msg_groups *m = &r->msg->groups;
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
     struct op *read =
-        answered_from_store(r, answer_groups, OP_GROUPS, m->limited ? FILTER_COST : limit);
+        answered_from_store(r, answer_groups, OP_GROUPS, m->limited ? LOOK_MAX : limit);
     read->groups.queue = m->queue;
     read->groups.after = m->after;
     read->groups.only = m->group_key;

@@ -6,8 +6,6 @@
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"
 
-#define SEARCH_COST 20000 /* rows that may be examined to find a few */
-
 /* Answers with the reason why the store has refused; false if it has not. */
 static bool refused(struct broker *b, const struct action *a, struct slice name)
 {
@@ -117,7 +115,7 @@ int take_batches(struct request *r)
     bool searches =
         job_batch_is_exact(m->name) || m->state.len || !access_is_whole(&r->sender->access);
     struct op *read =
-        answered_from_store(r, answer_batches, OP_BATCHES, searches ? SEARCH_COST : limit);
+        answered_from_store(r, answer_batches, OP_BATCHES, searches ? LOOK_MAX : limit);
     read->batches.name = m->name;
     read->batches.after = m->after;
     read->batches.state = (uint8_t)state;

@@ -4,8 +4,7 @@
 
 #include "broker/store/flow/inner.h"
 
-#define KEPT_MS  (24 * 3600000ull) /* after its last member and waiter have gone */
-#define LOOK_MAX 20000             /* batches examined per call */
+#define KEPT_MS (24 * 3600000ull) /* after its last member and waiter have gone */
 
 /* ---- in memory ---- */
 

@@ -2,8 +2,6 @@
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 
-#define LOOK_MAX 20000 /* groups examined per call */
-
 /* Converts a time by the clock for delays; 0 if it is over, or never comes. */
 static uint64_t wall_time(const struct store *s, uint64_t ms)
 {

@@ -3,7 +3,6 @@
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"
 
-#define LOOK_MAX   20000      /* rows examined per call */
 #define PAGE_BYTES (4u << 20) /* after which a page takes no more */
 
 static int fill_view(struct store *s, struct page *page, struct slice name,

@@ -13,7 +13,6 @@
 #include "proto/base/list.h"
 #include "proto/base/text/search.h"
 
-#define LOOK_MAX      20000      /* rows examined per call, after the first one of each stream */
 #define SEARCH_MAX    (1u << 20) /* bytes searched for words per call: takes some milliseconds */
 #define SEARCH_JOB    100        /* the cost of each job, in bytes */
 #define REFS_AT_ONCE  256        /* references that a stream skips before others get their turn */

@@ -6,8 +6,6 @@
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 
-#define LOOK_MAX 20000 /* rows and lanes examined per call */
-
 struct matching {
     struct store *s;
     struct op *op;
