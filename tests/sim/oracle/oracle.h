@@ -1,0 +1,71 @@
+/* oracle.h: judges a simulated cluster by what can be seen from outside: the frames at the broker's
+ * sockets, what the libraries tell programs and handlers, and the final store. It knows nothing of
+ * broker/core. At the first promise that is broken it calls `violated`.
+ *
+ * The workload must give every submitted job args of its own, and every completed run a result of
+ * its own: that is how they are recognized. All slices and messages are only borrowed. */
+#ifndef TESTS_SIM_ORACLE_ORACLE_H
+#define TESTS_SIM_ORACLE_ORACLE_H
+
+#include "proto/wire/msg.h"
+
+struct oracle;
+struct store;
+
+struct oracle_options {
+    const uint64_t *now_ms;  /* the simulation's own time, which never jumps */
+    const uint64_t *wall_ms; /* the broker's wall clock, in Unix ms */
+    /* Gets the promise, the job and the time as one line. Must not return. */
+    void (*violated)(const char *text);
+};
+
+struct oracle *oracle_new(const struct oracle_options *options);
+void oracle_free(struct oracle *o);
+
+/* ---- the wire, in the broker's order. No two connections have the same number. ---- */
+
+/* The broker is about to read this frame. */
+void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *msg);
+/* The broker's socket has taken this frame, whether or not it will arrive. */
+void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *msg);
+
+/* ---- programs that use the client library. No two processes have the same number. ---- */
+
+/* The library has accepted a job from the program. */
+void oracle_submitted(struct oracle *o, uint64_t process, struct slice args);
+/* It has answered with the job's id, or with 0 for an error. */
+void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint64_t id);
+/* It has told the program of a job's end. `state` is as in DONE. */
+void oracle_told(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
+                 struct slice result);
+
+/* ---- handlers in workers ---- */
+
+struct oracle_run {
+    uint64_t process, id;
+    uint32_t run;
+};
+
+void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice args);
+/* `outcome` is as in RESULTS. Not called if the process crashes first. */
+void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outcome,
+                          struct slice result);
+
+/* ---- faults ---- */
+
+/* A client's or worker's process has ended, in whatever way. */
+void oracle_process_ended(struct oracle *o, uint64_t process);
+/* The broker has started again, or a standby has taken over. */
+void oracle_broker_restarted(struct oracle *o);
+/* The broker's wall clock has jumped. */
+void oracle_clock_set(struct oracle *o);
+
+/* ---- bounds, and the end ---- */
+
+/* Call it now and then with the bytes that the broker has allocated, without the store's rows. */
+void oracle_memory(struct oracle *o, size_t bytes);
+/* Call it when the cluster is at rest after the faults, or when its time for that is up, with no
+ * commit under way: every job must have ended or be parked. It reads and verifies the store. */
+void oracle_finish(struct oracle *o, struct store *store);
+
+#endif
