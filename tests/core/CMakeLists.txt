@@ -3,14 +3,6 @@ add_library(core_harness STATIC ../lib/harness.c ../lib/events.c ../lib/say.c ..
             ../lib/schedule_text.c check.c)
 target_link_libraries(core_harness PUBLIC muster_core store_mem PRIVATE muster_flags)
 
-add_executable(core_random random.c model.c model_schedules.c model_limits.c model_flow.c
-               model_starts.c model_batches.c worker_peer.c client_peer.c scheduler_peer.c
-               flow_peer.c batch_peer.c show.c deliver.c hooks.c)
-target_link_libraries(core_random PRIVATE core_harness muster_flags)
-set_target_properties(core_random PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME core.random COMMAND core_random 1 100)
-set_tests_properties(core.random PROPERTIES LABELS "core;slow" COST 10)
-
 add_executable(core_trace trace/trace.c trace/trace_words.c trace/trace_names.c
                trace/trace_peers.c trace/trace_schedules.c trace/trace_broker.c)
 target_link_libraries(core_trace PRIVATE core_harness muster_flags)

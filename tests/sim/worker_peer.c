@@ -5,7 +5,7 @@
 
 #include "broker/core/jobs/jobs.h"
 #include "broker/core/jobs/limiter.h"
-#include "tests/core/peers.h"
+#include "tests/sim/peers.h"
 
 #define MESSAGE_JOBS_MOST 4
 

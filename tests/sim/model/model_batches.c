@@ -1,5 +1,5 @@
 /* model_batches.c: whom batches accept, when their waiters go, and their counts. */
-#include "tests/core/model_batches.h"
+#include "tests/sim/model/model_batches.h"
 
 #include "broker/store/flow/flow_rows.h"
 #include "broker/store/tables/record.h"

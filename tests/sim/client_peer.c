@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/compare.h"
-#include "tests/core/peers.h"
+#include "tests/sim/peers.h"
 
 #define KEYS 12
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_CORE_MODEL_BATCHES_H
 #define TESTS_CORE_MODEL_BATCHES_H
 
-#include "tests/core/model.h"
+#include "tests/sim/model/model.h"
 
 struct engine;
 

@@ -8,7 +8,7 @@
 #include "broker/model/group.h"
 #include "proto/base/list.h"
 #include "proto/base/map.h"
-#include "tests/core/model_limits.h"
+#include "tests/sim/model/model_limits.h"
 
 #define MODEL_LANES 64
 #define JOB_BATCHES 64

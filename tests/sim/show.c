@@ -1,7 +1,7 @@
 /* show.c: what the core says, as lines, for those who look at a seed. */
 #include <stdio.h>
 
-#include "tests/core/peers.h"
+#include "tests/sim/peers.h"
 #include "tests/lib/say.h"
 
 static const char *job_name(void *ctx, uint64_t id)

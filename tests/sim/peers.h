@@ -4,7 +4,7 @@
 #define TESTS_CORE_PEERS_H
 
 #include "proto/base/list.h"
-#include "tests/core/model_schedules.h"
+#include "tests/sim/model/model_schedules.h"
 #include "tests/lib/events.h"
 #include "tests/lib/harness.h"
 

@@ -1,11 +1,11 @@
 /* model_flow.c: the order within groups, what unique keys promise, and the groups' counts. */
-#include "tests/core/model_flow.h"
+#include "tests/sim/model/model_flow.h"
 
 #include "broker/core/jobs/limiter.h"
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow_rows.h"
 #include "proto/base/compare.h"
-#include "tests/core/model_batches.h"
+#include "tests/sim/model/model_batches.h"
 
 /* Each may work off the agenda of one group or batch. More of them in a row are polling. */
 #define FRUITLESS_MOST (2 * NAMES * GROUP_NAMES)

@@ -1,9 +1,9 @@
 /* hooks.c: what the core says and the store commits goes to the peers, and to the model. */
 #include "broker/core/state.h"
 #include "tests/core/check.h"
-#include "tests/core/model_batches.h"
-#include "tests/core/model_flow.h"
-#include "tests/core/peers.h"
+#include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_flow.h"
+#include "tests/sim/peers.h"
 
 static struct worker *worker_on(struct world *w, route_t route)
 {

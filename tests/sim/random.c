@@ -9,9 +9,9 @@
 
 #include "broker/core/state.h"
 #include "tests/core/check.h"
-#include "tests/core/model_batches.h"
-#include "tests/core/model_flow.h"
-#include "tests/core/peers.h"
+#include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_flow.h"
+#include "tests/sim/peers.h"
 
 #define STEPS_DEFAULT 2500
 #define REST_ROUNDS   4000

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "broker/core/state.h"
-#include "tests/core/model_flow.h"
-#include "tests/core/peers.h"
+#include "tests/sim/model/model_flow.h"
+#include "tests/sim/peers.h"
 
 #define HOLD_MOST_MS 4000
 

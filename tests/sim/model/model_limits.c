@@ -1,10 +1,10 @@
 /* model_limits.c: concurrency, rates and holds. It shares no arithmetic with the broker. */
-#include "tests/core/model_limits.h"
+#include "tests/sim/model/model_limits.h"
 
 #include <stdio.h>
 
 #include "proto/base/compare.h"
-#include "tests/core/model.h"
+#include "tests/sim/model/model.h"
 
 #define UNCAPPED (CONCURRENCY_MOST + 1)
 

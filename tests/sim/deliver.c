@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/core/peers.h"
+#include "tests/sim/peers.h"
 
 static struct worker *sender(struct world *w, const struct message *m)
 {

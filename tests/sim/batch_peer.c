@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "proto/base/compare.h"
-#include "tests/core/model_batches.h"
-#include "tests/core/peers.h"
+#include "tests/sim/model/model_batches.h"
+#include "tests/sim/peers.h"
 
 #define RECENT 4
 

@@ -1,9 +1,9 @@
 /* model_starts.c: judges each start by what the workers really have, and each pause by what could
  * start. Only leases and free slots are read from the core. */
 #include "broker/core/state.h"
-#include "tests/core/model_batches.h"
-#include "tests/core/model_flow.h"
-#include "tests/core/peers.h"
+#include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_flow.h"
+#include "tests/sim/peers.h"
 
 /* ---- leases ---- */
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "tests/core/check.h"
-#include "tests/core/peers.h"
+#include "tests/sim/peers.h"
 #include "tests/lib/schedule_text.h"
 
 #define HOLD_MS      1500

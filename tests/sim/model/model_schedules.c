@@ -1,5 +1,5 @@
 /* model_schedules.c: see the header. */
-#include "tests/core/model_schedules.h"
+#include "tests/sim/model/model_schedules.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,14 +1,14 @@
 /* model.c: the promises, judged from outside. */
-#include "tests/core/model.h"
+#include "tests/sim/model/model.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/err.h"
-#include "tests/core/model_batches.h"
-#include "tests/core/model_flow.h"
-#include "tests/core/model_schedules.h"
+#include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_schedules.h"
 
 char model_where[128];
 

@@ -4,7 +4,7 @@
 #ifndef TESTS_CORE_MODEL_SCHEDULES_H
 #define TESTS_CORE_MODEL_SCHEDULES_H
 
-#include "tests/core/model.h"
+#include "tests/sim/model/model.h"
 
 struct known_row {
     struct ledger_row row;

@@ -2,7 +2,7 @@
 #ifndef TESTS_CORE_MODEL_FLOW_H
 #define TESTS_CORE_MODEL_FLOW_H
 
-#include "tests/core/model.h"
+#include "tests/sim/model/model.h"
 
 struct engine;
 
