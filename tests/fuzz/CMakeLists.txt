@@ -1,0 +1,23 @@
+# Fuzzers. In the build that fuzz.py configures, they are linked with libFuzzer. In all others, they
+# only replay files, and the suite gives them their corpus.
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_library(fuzz_driver OBJECT fuzz.c)
+target_link_libraries(fuzz_driver PUBLIC muster_base)
+if(CMAKE_BUILD_TYPE STREQUAL "Fuzz")
+  target_link_options(fuzz_driver INTERFACE -fsanitize=fuzzer)
+else()
+  add_library(fuzz_replay STATIC replay.c)
+  target_link_libraries(fuzz_replay PRIVATE muster_flags)
+  target_link_libraries(fuzz_driver PUBLIC fuzz_replay)
+endif()
+
+# muster_fuzzer(NAME LIBRARY...): a program from fuzz_NAME.c, and a ctest called fuzz.NAME.
+function(muster_fuzzer name)
+  add_executable(fuzz_${name} fuzz_${name}.c)
+  target_link_libraries(fuzz_${name} PRIVATE fuzz_driver ${ARGN})
+  add_test(NAME fuzz.${name} COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/corpus.py
+                                     $<TARGET_FILE:fuzz_${name}>)
+  set_tests_properties(fuzz.${name} PROPERTIES LABELS unit TIMEOUT 60)
+endfunction()
+
+muster_fuzzer(json muster_proto)

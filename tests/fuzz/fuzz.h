@@ -1,0 +1,22 @@
+/* fuzz.h: what a fuzzer defines, and what all fuzzers share. */
+#ifndef TESTS_FUZZ_FUZZ_H
+#define TESTS_FUZZ_FUZZ_H
+
+#include "proto/base/slice.h"
+
+/* Each fuzzer defines this. It must free what it allocates, and depend on nothing but its input. */
+void fuzz(struct slice input);
+
+/* Makes the input a finding unless the condition holds. */
+#define CHECK(condition) ((condition) ? (void)0 : fuzz_fail(__FILE__, __LINE__, #condition))
+_Noreturn void fuzz_fail(const char *file, int line, const char *condition);
+
+/* Removes the first line from the input, and returns it without its line feed. */
+struct slice fuzz_take_line(struct slice *input);
+/* Returns the path of a file in memory with this content, valid until the next call. */
+const char *fuzz_file(struct slice content);
+
+/* Called by libFuzzer, or by replay.c. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+#endif

@@ -1,0 +1,67 @@
+/* fuzz_json.c: the input as JSON text, with and without repair, and as a msgpack value. */
+#include "proto/json/json.h"
+#include "tests/fuzz/fuzz.h"
+
+#define MAX_BYTES (1 << 20)
+
+typedef int reader(const char *text, size_t len, struct buf *out, char *why, size_t why_size);
+
+/* Returns the value in a buffer that the caller frees; it is empty if the text is refused. */
+static struct buf read_with(reader *read, struct slice text)
+{
+    struct buf value;
+    buf_init(&value, MAX_BYTES);
+    char why[256] = "";
+    if (read((const char *)text.data, text.len, &value, why, sizeof why) < 0) {
+        CHECK(why[0] != '\0');
+        buf_reset(&value);
+    }
+    return value;
+}
+
+/* A value that came from JSON is the same after it is printed and read again. */
+static void check_round_trip(struct slice value)
+{
+    struct buf text;
+    buf_init(&text, MAX_BYTES);
+    CHECK(msgpack_to_json(value, &text) == 0);
+    struct buf again = read_with(json_to_msgpack, buf_slice(&text));
+    CHECK(slice_eq(buf_slice(&again), value));
+    buf_fini(&again);
+    buf_fini(&text);
+}
+
+static void as_text(struct slice text)
+{
+    struct buf exact = read_with(json_to_msgpack, text);
+    CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_open(text)));
+    reader *const lenient[] = {json_to_msgpack_near, json_to_msgpack_wide};
+    for (size_t i = 0; i < 2; i++) {
+        struct buf value = read_with(lenient[i], text);
+        CHECK(!exact.len || slice_eq(buf_slice(&value), buf_slice(&exact)));
+        if (value.len)
+            check_round_trip(buf_slice(&value));
+        buf_fini(&value);
+    }
+    buf_fini(&exact);
+}
+
+static void as_value(struct slice value)
+{
+    struct buf text;
+    buf_init(&text, MAX_BYTES);
+    if (msgpack_to_json(value, &text) == 0) {
+        CHECK(text.len <= JSON_GROWTH * value.len);
+        struct buf again = read_with(json_to_msgpack_near, buf_slice(&text));
+        CHECK(again.len > 0);
+        buf_fini(&again);
+    }
+    buf_fini(&text);
+    json_decref(msgpack_to_jansson(value));
+}
+
+void fuzz(struct slice input)
+{
+    as_text(input);
+    as_value(input);
+}
