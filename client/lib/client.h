@@ -272,6 +272,10 @@ int client_take(muster_client_t *handle, struct call *call, uint64_t timeout_ms,
 
 /* Its argument is the state behind the handle. */
 void *client_io_main(void *client);
+/* What it does between reading and waiting. Returns false when the handle is closed. */
+bool client_io_turn(struct client *c);
+/* When the next turn is due, even if nothing arrives (monotonic ms); UINT64_MAX: never. */
+uint64_t client_io_deadline(const struct client *c);
 
 /* Gives the route its session. 0 or MUSTER_EIO. */
 int route_init(struct route *r, struct client *c, size_t index) MUSTER_MUSTCHECK;

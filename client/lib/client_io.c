@@ -233,7 +233,7 @@ static void take_work(struct client *c, uint64_t now_ms)
     client_unlock(c);
 }
 
-static uint64_t deadline_of(const struct client *c)
+uint64_t client_io_deadline(const struct client *c)
 {
     uint64_t first = UINT64_MAX;
     for (size_t i = 0; i < c->route_count; i++) {
@@ -260,19 +260,22 @@ static void pause_until(struct client *c, uint64_t deadline_ms)
         (void)thread_woken(c->wake_fd);
 }
 
+bool client_io_turn(struct client *c)
+{
+    uint64_t now_ms = clock_ms();
+    for (size_t i = 0; i < c->route_count; i++)
+        client_core_tick(&c->routes[i].core, now_ms);
+    take_work(c, now_ms);
+    for (size_t i = 0; i < c->route_count; i++)
+        route_carry_out(&c->routes[i], now_ms);
+    return c->routes[0].core.phase != CLIENT_CLOSED; /* if one is, all are */
+}
+
 void *client_io_main(void *arg)
 {
     struct client *c = arg;
-    for (;;) {
-        uint64_t now_ms = clock_ms();
-        for (size_t i = 0; i < c->route_count; i++)
-            client_core_tick(&c->routes[i].core, now_ms);
-        take_work(c, now_ms);
-        for (size_t i = 0; i < c->route_count; i++)
-            route_carry_out(&c->routes[i], now_ms);
-        if (c->routes[0].core.phase == CLIENT_CLOSED) /* in that case all are */
-            break;
-        pause_until(c, deadline_of(c));
+    while (client_io_turn(c)) {
+        pause_until(c, client_io_deadline(c));
         for (size_t i = 0; i < c->route_count; i++)
             route_receive(&c->routes[i]);
     }

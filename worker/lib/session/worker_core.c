@@ -33,6 +33,7 @@ void worker_core_init(struct worker_core *c, const struct worker_identity *who,
     c->share = who->slots;
     c->room = CREDIT_MAX;
     c->usable = UINT32_MAX;
+    c->part_jobs = HELLO_PART_JOBS;
     list_init(&c->fresh);
     list_init(&c->old);
     results_init(&c->results);
@@ -97,13 +98,13 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
 
 static void send_parts(struct worker_core *c, const struct held_list *l, uint64_t now)
 {
-    uint32_t parts = (l->count + HELLO_PART_JOBS - 1) / HELLO_PART_JOBS;
+    uint32_t parts = (l->count + c->part_jobs - 1) / c->part_jobs;
 
     parts = parts ? parts : 1;
     for (uint32_t i = 0; i < parts; i++) {
         struct msg m = {.type = MSG_HELLO};
-        size_t from = (size_t)i * HELLO_PART_JOBS;
-        size_t n = l->count - from < HELLO_PART_JOBS ? l->count - from : HELLO_PART_JOBS;
+        size_t from = (size_t)i * c->part_jobs;
+        size_t n = l->count - from < c->part_jobs ? l->count - from : c->part_jobs;
 
         fill_identity(c, &m.hello);
         if (parts > 1) {

@@ -73,8 +73,9 @@ struct worker_core {
     uint64_t told[TROUBLES_TOLD]; /* hashes of problems reported since the last session */
     uint32_t told_count;
 
-    uint64_t hello; /* number of the last HELLO */
-    uint64_t epoch; /* from the last WELCOME, like everything below */
+    uint32_t part_jobs; /* HELLO_PART_JOBS; the simulator lowers it */
+    uint64_t hello;     /* number of the last HELLO */
+    uint64_t epoch;     /* from the last WELCOME, like everything below */
     uint32_t heartbeat_ms, lease_ms, spread_ms;
     uint32_t max_payload;
 
