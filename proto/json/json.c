@@ -112,10 +112,12 @@ static int write_value(struct writer *w, const json_t *value, int depth)
 bool json_is_large(const char *digits, size_t len, uint64_t *ret)
 {
     char copy[MASK_MAX + 1];
-    if (len < MASK_MIN || len > MASK_MAX || digits[0] == '0' || strspn(digits, "0123456789") < len)
+    if (len < MASK_MIN || len > MASK_MAX || digits[0] == '0')
         return false;
     memcpy(copy, digits, len);
     copy[len] = '\0';
+    if (strspn(copy, "0123456789") < len)
+        return false;
     errno = 0;
     unsigned long long value = strtoull(copy, NULL, 10);
     *ret = value;

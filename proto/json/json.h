@@ -8,7 +8,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-#define JSON_GROWTH 6 /* maximum number of JSON bytes per byte of msgpack: \u0000 */
+#define JSON_GROWTH 6 /* most JSON bytes per byte of msgpack whose keys are strings: \u0000 */
 
 /* Converts JSON text to one msgpack value and appends it to `out`. Returns 0, MUSTER_EINVAL (why:
  * line, column, error), MUSTER_ETOOBIG or MUSTER_ENOMEM. Integers beyond 64 bits, NaN and duplicate

@@ -10,6 +10,7 @@
 #include "proto/wire/wire.h"
 
 #define TREE_TEXT_MAX ((size_t)1 << 30) /* larger than the text of any frame */
+#define QUOTED_KEYS   3                 /* levels of keys within keys: each doubles the escapes */
 
 static const char replacement[] = "\xef\xbf\xbd"; /* U+FFFD */
 
@@ -110,6 +111,7 @@ struct writer {
     struct buf *out;
     bool for_jansson; /* which has no integers above 2^63-1, and no NUL in keys */
     bool marked;      /* such integers become strings that json_print() recognizes */
+    unsigned keys;    /* how many keys this is inside of */
 };
 
 static int put_value(struct wire_reader *r, const struct writer *w);
@@ -164,11 +166,11 @@ static int put_key(struct wire_reader *r, const struct writer *w)
         put_string(w->out, token.bytes);
         return 0;
     }
-    if (token.kind == WIRE_BIN)
+    if (token.kind == WIRE_BIN || w->keys == QUOTED_KEYS)
         return put_value(r, w);
     struct buf text;
     buf_init(&text, w->out->max);
-    struct writer aside = {.out = &text};
+    struct writer aside = {.out = &text, .keys = w->keys + 1};
     error = put_value(r, &aside);
     if (!error)
         put_string(w->out, buf_slice(&text));
@@ -283,7 +285,7 @@ static json_t *to_tree(struct slice value, bool marked)
 {
     struct buf text;
     buf_init(&text, TREE_TEXT_MAX);
-    struct writer w = {&text, true, marked};
+    struct writer w = {.out = &text, .for_jansson = true, .marked = marked};
     json_t *tree = NULL;
     if (!put_checked(value, &w))
         tree =

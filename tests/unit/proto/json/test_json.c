@@ -326,12 +326,13 @@ static void test_to_json_refuses(void **state)
                                      &out),
                      MUSTER_EFULL);
     assert_int_equal(out.len, 0);
-    buf_reset(&out);
-    /* Keys of keys of keys double their quotes each time: the buffer's maximum ends it. */
+    buf_fini(&out);
+    /* Keys of keys of keys would double their escapes each time, to gigabytes. */
+    buf_init(&out, 512);
     uint8_t bytes[64];
     memset(bytes, 0x81, 31);
     memset(bytes + 31, 0xc0, 33);
-    assert_int_equal(msgpack_to_json(slice_of(bytes, 63), &out), MUSTER_EFULL);
+    assert_int_equal(msgpack_to_json(slice_of(bytes, 63), &out), 0);
     buf_fini(&out);
 }
 
