@@ -179,7 +179,8 @@ static bool fixed_instant_before(const struct plan *plan, int64_t before, int64_
             *ret = place.utc;
             return true;
         }
-        shown = place.utc + place.period.offset - place.gap - 1;
+        period_at(plan, place.utc - 1, &p);
+        shown = highest_shown(plan, &p, place.utc - 1);
     }
     return false;
 }
