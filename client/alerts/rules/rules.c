@@ -117,7 +117,7 @@ static const char *read_filter(struct reader *r, const struct yaml_node *node, s
     for (uint32_t i = 0; i < count; i++) {
         each = list ? yaml_next(r->tree, node, each) : node;
         patterns[i] = yaml_text(r->tree, each);
-        if (!access_pattern_valid(patterns[i]))
+        if (!patterns[i].len || !access_pattern_valid(patterns[i]))
             return "write a name, its beginning followed by *, or a list such as [mail, report.*]";
     }
     access_fini(ret);

@@ -76,6 +76,8 @@ class Actions(UpCase):
             "on: broker.down, job: y": "24: a broker that is down takes no job",
             "on: job.parked, command: x, every: 5": "42: every ",
             "on: job.parked, command: x, queue: []": "42: queue: a list has",
+            "on: job.parked, command: x, queue: {a: b}": "42: queue: write a name",
+            "on: job.parked, command: x, queue: ''": "42: queue: write a name",
             "on: job.parked, slack: {env: UNSET}": "30: slack: this variable is not set",
             "on: job.parked, slack: {file: none}": "30: slack: this file does not exist",
             "on: job.parked, slack: {env: SECRET}": "30: slack: a URL begins with",
