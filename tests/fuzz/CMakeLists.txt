@@ -20,4 +20,18 @@ function(muster_fuzzer name)
   set_tests_properties(fuzz.${name} PROPERTIES LABELS unit TIMEOUT 60)
 endfunction()
 
+muster_fuzzer(cron muster_cron)
 muster_fuzzer(json muster_proto)
+muster_fuzzer(rows muster_rows muster_input PkgConfig::ZLIB -Wl,--wrap=read,--wrap=decoder_more)
+muster_fuzzer(wire muster_run muster_schedules)
+muster_fuzzer(zone muster_cron)
+if(MUSTER_ALERTS)
+  # The broker and the worker give the functions for their settings the same names.
+  add_library(worker_settings OBJECT worker_settings.c ${PROJECT_SOURCE_DIR}/worker/config.c)
+  target_link_libraries(worker_settings PUBLIC muster_client muster_settings)
+  foreach(name config_init config_fini config_take config_settings)
+    target_compile_definitions(worker_settings PRIVATE ${name}=worker_${name})
+  endforeach()
+  muster_fuzzer(settings worker_settings muster_run muster_schedules muster_alerts
+                -Wl,--wrap=file_read,--wrap=getenv)
+endif()

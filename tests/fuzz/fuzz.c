@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -31,6 +32,7 @@ const char *fuzz_file(struct slice content)
     static char path[32];
     if (fd < 0) {
         fd = memfd_create("fuzz", MFD_CLOEXEC);
+        CHECK(fchmod(fd, 0600) == 0); /* secrets that others can read are refused */
         snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     }
     CHECK(ftruncate(fd, (off_t)content.len) == 0);

@@ -4,6 +4,9 @@
 
 #include "proto/base/slice.h"
 
+#define FUZZ_NOW_MS    UINT64_C(1800000000000) /* in January 2027; fuzzers read no clock */
+#define FUZZ_NO_FOLDER "/nonexistent"          /* for time zones: then there is only UTC */
+
 /* Each fuzzer defines this. It must free what it allocates, and depend on nothing but its input. */
 void fuzz(struct slice input);
 

@@ -1,8 +1,10 @@
 /* fuzz_json.c: the input as JSON text, with and without repair, and as a msgpack value. */
+#include "proto/base/wire_read.h"
 #include "proto/json/json.h"
 #include "tests/fuzz/fuzz.h"
 
-#define MAX_BYTES (1 << 20)
+#define MAX_BYTES  (1 << 20)
+#define GROWTH_MAX 32 /* more than JSON_GROWTH: keys that are not strings are escaped again */
 
 typedef int reader(const char *text, size_t len, struct buf *out, char *why, size_t why_size);
 
@@ -24,7 +26,8 @@ static void check_round_trip(struct slice value)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
-    CHECK(msgpack_to_json(value, &text) == 0);
+    CHECK(wire_value_check(value) == 0 && msgpack_to_json(value, &text) == 0);
+    CHECK(text.len <= JSON_GROWTH * value.len);
     struct buf again = read_with(json_to_msgpack, buf_slice(&text));
     CHECK(slice_eq(buf_slice(&again), value));
     buf_fini(&again);
@@ -50,11 +53,15 @@ static void as_value(struct slice value)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
-    if (msgpack_to_json(value, &text) == 0) {
-        CHECK(text.len <= JSON_GROWTH * value.len);
+    if (wire_answer_check(value) == 0) {
+        CHECK(msgpack_to_json(value, &text) == 0);
+        CHECK(text.len <= GROWTH_MAX * value.len);
         struct buf again = read_with(json_to_msgpack_near, buf_slice(&text));
         CHECK(again.len > 0);
         buf_fini(&again);
+        json_t *tree = msgpack_to_printed(value);
+        CHECK(tree && json_print(tree, &text) == 0);
+        json_decref(tree);
     }
     buf_fini(&text);
     json_decref(msgpack_to_jansson(value));

@@ -1,0 +1,7 @@
+/* worker_settings.h: the part of fuzz_settings.c that needs the worker's struct config. */
+#ifndef TESTS_FUZZ_WORKER_SETTINGS_H
+#define TESTS_FUZZ_WORKER_SETTINGS_H
+
+void worker_settings_read(const char *path);
+
+#endif
