@@ -31,7 +31,7 @@ def unpack(commit, folder):
 
 
 @functools.lru_cache
-def released(commit=FIRST):
+def released(commit=FIRST, targets=("programs", "muster")):
     """Returns the folder of its source; the programs are in `build/bin`."""
     folder = bin_folder().parent / "released" / commit
     build = folder / "build"
@@ -43,5 +43,5 @@ def released(commit=FIRST):
         # Without optimization it builds in a third of the time.
         call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
              "-DMUSTER_TESTS=OFF")
-        call("ninja", "-C", build, f"-j{os.cpu_count()}", "programs", "muster")
+        call("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
     return folder
