@@ -1,0 +1,136 @@
+"""Runs musterd on a folder, and asks it what it holds."""
+import contextlib
+import os
+import pathlib
+import select
+import shutil
+import signal
+import subprocess
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import disk
+from lib import wire
+from lib.programs import PATIENCE, bin_folder, die_with_us
+from promises import Broken, State
+
+DATA = "var/lib/muster"  # a first start has to make all three
+SETTINGS = ("--disk-reserve=1MiB", "--retain-args=1MiB", "--lease=1h", "--log-level=warn")
+
+
+class Refused(Broken):
+    """musterd has ended with a message about its files."""
+
+
+class Killed(Broken):
+    """musterd has ended by SIGKILL."""
+
+
+BY_STATUS = {2: Refused, 3: Refused, -signal.SIGKILL: Killed}
+
+
+class Job(NamedTuple):
+    """Its args are its number in the test, and some bytes."""
+    state: str  # "open" until it has ended or is parked
+    payload: bytes
+    checkpoint: Any = None  # until it has ended
+    result: Any = None
+
+
+class Host:
+    """A folder with the sockets and the log of a broker, and the disk that loses power."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder, self.disk = folder, folder / "disk"
+        self.frontend, self.backend, self.feed = (
+            f"ipc://{folder}/{name}" for name in ("frontend", "backend", "feed"))
+        self.process: subprocess.Popen[bytes] | None = None  # the broker that serves
+        self.peers: list[wire.Peer] = []
+        self.environment = {"ASAN_OPTIONS": "exitcode=99:detect_leaks=0"}
+
+    def load(self, image: disk.Image) -> None:
+        """Replaces all files of the disk."""
+        if self.disk.exists():
+            shutil.rmtree(self.disk)
+        disk.write_image(image, self.disk)
+
+    def start(self, flags: list[str], program: pathlib.Path | None, **more: Any
+              ) -> "subprocess.Popen[bytes]":
+        with open(self.folder / "log", "wb") as log:
+            return subprocess.Popen([program or bin_folder() / "musterd", *flags], stderr=log,
+                                    stdout=subprocess.PIPE, env={**os.environ, **self.environment},
+                                    **more)
+
+    def failure(self, what: str, status: int, output: bytes = b"") -> Broken:
+        text = (output + (self.folder / "log").read_bytes()).decode(errors="replace").strip()
+        return BY_STATUS.get(status, Broken)(f"{what} ends with status {status}: {text[:2000]}")
+
+    def run(self, flag: str, data: str = DATA) -> None:
+        """One of the commands that work on files, such as --verify."""
+        with self.start([flag, f"--data={self.disk / data}"], None) as process:
+            try:
+                output, _ = process.communicate(timeout=PATIENCE)
+            finally:
+                process.kill()
+        if process.returncode:
+            raise self.failure(f"musterd {flag}", process.returncode, output)
+
+    @contextlib.contextmanager
+    def serving(self, *flags: str, data: str = DATA, program: pathlib.Path | None = None
+                ) -> Iterator["subprocess.Popen[bytes]"]:
+        """A broker that is ready, and is killed afterwards if it still runs."""
+        settings = dict(flag.split("=") for flag in (*SETTINGS, *flags))
+        words = [f"--data={self.disk / data}", f"--frontend={self.frontend}",
+                 f"--backend={self.backend}", f"--feed={self.feed}",
+                 *map("=".join, settings.items())]
+        with self.start(words, program, preexec_fn=die_with_us) as process:
+            try:
+                if not select.select([process.stdout], [], [], PATIENCE)[0]:
+                    raise Broken(f"the broker is not ready after {PATIENCE} s")
+                if not process.stdout.readline():
+                    raise self.failure("the broker's start", process.wait())
+                self.process = process
+                yield process
+            finally:
+                process.kill()
+                while self.peers:
+                    self.peers.pop().close()
+
+    def connect(self, role: type, **hello: Any) -> Any:
+        """A wire.Client or wire.Worker, which does not wait for a broker that has ended."""
+        host = self
+
+        class Peer(role):
+            def _read(self, timeout: float) -> wire.Message | None:
+                message = super()._read(timeout)
+                if message is None and host.process.poll() is not None:
+                    raise host.failure("the broker", host.process.returncode)
+                return message
+        self.peers.append(Peer(self.frontend if role is wire.Client else self.backend))
+        return self.peers[-1].hello(**hello)
+
+
+def ask(client: wire.Client, symbol: str, **fields: Any) -> Any:
+    body, reply = client.ask(symbol, timeout=PATIENCE, **fields)
+    if reply.code:
+        raise Broken(f"{symbol} is answered with {reply.code}: {reply.text}")
+    return body
+
+
+def read_state(client: wire.Client) -> State:
+    state: State = {}
+    for job in client.all_jobs():
+        number, payload = job["args"]
+        if ("job", number) in state:
+            raise Broken(f"job {number} is there twice")
+        waits = job["state"] in ("scheduled", "ready", "running")
+        state["ID of job", number] = job["id"]
+        state["job", number] = Job("open" if waits else job["state"], payload,
+                                   job.get("checkpoint") if waits else None, job.get("result"))
+    state.update({("pause of", queue["queue"]): True
+                  for queue in ask(client, "QUEUES") if queue["paused"]})
+    state.update({("schedule", schedule["name"]): True
+                  for schedule in ask(client, "SCHEDULES")["schedules"]})
+    state.update({("defaults of", row["kind"]): True for row in ask(client, "DEFAULTS")})
+    state.update({("limit of", row["queue"]): row["concurrency"] for row in ask(client, "LIMITS")})
+    return state

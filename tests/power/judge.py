@@ -1,0 +1,115 @@
+"""Cuts the power at a moment of a recording, and judges what a real broker makes of the files."""
+import contextlib
+import pathlib
+import random
+from collections.abc import Iterator
+
+import disk
+from broker import DATA, Host, Refused, read_state
+from lib import wire
+from lib.programs import PATIENCE
+from promises import Broken, Promise, State
+from session import Past
+
+
+class Cut:
+    """The same past, seed and number give the same files."""
+
+    def __init__(self, past: Past, seed: int, number: int) -> None:
+        self.past, self.seed, self.number = past, seed, number
+        moments = past.moments()
+        random.Random(seed).shuffle(moments)
+        self.moment = moments[number % len(moments)]
+        rng = random.Random(f"{seed} {number}")
+        self.left = disk.cut(past.recording.root, self.moment, rng)
+        self.verify_first = rng.random() < 0.5
+
+    def image(self) -> disk.Image:
+        return {path: file for path, (_, file) in self.left.items()}
+
+    def digest(self, below: str = "") -> int:
+        """Files that are never synced, such as locks, do not make an image a new one."""
+        return hash(tuple((path, file and file.digest()) for path, (node, file) in self.left.items()
+                          if path.startswith(below) and (node.synced or node.is_directory)))
+
+    def demands(self) -> int:
+        """The same files can be right at one moment and wrong at a later one."""
+        return sum(moment < self.moment for moment in self.past.promises.moments())
+
+
+class Judge(Host):
+    def __init__(self, folder: pathlib.Path) -> None:
+        super().__init__(folder)
+        self.good_backups: set[tuple[int, bool]] = set()
+
+    def check(self, cut: Cut) -> None:
+        """Raises Broken."""
+        self.load(cut.image())
+        restore = cut.past.promises.restore
+        if restore and restore.acknowledged >= cut.moment:
+            self.check_unfinished_restore(cut)
+        else:
+            self.check_data(cut)
+        for path, promise in cut.past.promises.backups.items():
+            files = hash(tuple((name, file and file.digest()) for name, file in cut.image().items()
+                               if name.startswith(path)))
+            key = files, promise.acknowledged < cut.moment
+            if key not in self.good_backups:
+                self.check_backup(cut, path, promise)
+                self.good_backups.add(key)
+
+    @contextlib.contextmanager
+    def client(self, data: str = DATA) -> Iterator[wire.Client]:
+        with self.serving(data=data):
+            yield self.connect(wire.Client)
+
+    def check_data(self, cut: Cut) -> None:
+        """Once a broker has served, --verify must pass both before and after the next start."""
+        promises = cut.past.promises
+        epoch = promises.epoch(cut.moment)
+        verify_first = cut.verify_first and epoch > 0
+        if verify_first:
+            self.run("--verify")
+        with self.client() as client:
+            state = read_state(client)
+            promises.check(state, cut.moment, cut.moment)
+            if client.welcome.epoch <= epoch:
+                raise Broken(f"epoch {client.welcome.epoch} follows epoch {epoch}")
+            check_new_job(client, state)
+        if not verify_first:
+            self.run("--verify")
+
+    def check_unfinished_restore(self, cut: Cut) -> None:
+        """It is refused, has left nothing, or is whole."""
+        try:
+            with self.client() as client:
+                state = read_state(client)
+        except Refused as refusal:
+            if "unfinished restore" not in str(refusal):
+                raise
+            return
+        if state:
+            cut.past.promises.check(state, cut.moment, cut.moment)
+        self.run("--verify")
+
+    def check_backup(self, cut: Cut, path: str, promise: Promise) -> None:
+        """It may be refused until it is reported as done. If it is accepted, it is whole."""
+        try:
+            self.run(f"--restore={self.disk / path}", data=f"{path}.restored")
+        except Refused:
+            if promise.acknowledged < cut.moment:
+                raise
+            return
+        with self.client(f"{path}.restored") as client:
+            cut.past.promises.check(read_state(client), promise.asked,
+                                    min(promise.acknowledged, cut.moment))
+
+
+def check_new_job(client: wire.Client, state: State) -> None:
+    """The store can still be written, and no ID comes again."""
+    ids = client.submit("new", timeout=PATIENCE)
+    if not isinstance(ids, list):
+        raise Broken(f"a new job is answered with {ids}")
+    highest = max((value for (what, _), value in state.items() if what == "ID of job"), default="")
+    if wire.id_text(ids[0]) <= highest:
+        raise Broken(f"a new job gets the ID {wire.id_text(ids[0])}, although there is {highest}")

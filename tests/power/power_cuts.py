@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+"""Records a real broker's writes and syncs, builds files that a power cut can leave of them, and
+checks that a broker on these files has all that was acknowledged. Stops at the first failure."""
+import argparse
+import collections
+import concurrent.futures
+import itertools
+import multiprocessing
+import os
+import pathlib
+import pickle
+import random
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+
+import disk  # noqa: E402
+from judge import Cut, Judge  # noqa: E402
+from promises import Broken  # noqa: E402
+from scenarios import RELEASE_OF_FORMAT, SCENARIOS, released_broker  # noqa: E402
+from session import Past, Session  # noqa: E402
+
+CUTS_PER_RECORDING = 100
+DRAWS_PER_CUT = 5  # a short recording may not have enough distinct images
+MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+FAILURES = (Broken, AssertionError, subprocess.TimeoutExpired)  # the latter two: no answer
+failed = multiprocessing.Event()
+
+
+def record(scenario: str, seed: int) -> Past:
+    with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
+        session = Session(pathlib.Path(folder), random.Random(f"{scenario} {seed}"))
+        SCENARIOS[scenario](session)
+        return session.finish()
+
+
+def first_failure(past: Past, seed: int, count: int, images: set[int]) -> tuple[Cut, str] | None:
+    """Checks cuts until `images` has `count` digests."""
+    checked = set()
+    with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
+        judge = Judge(pathlib.Path(folder))
+        for number in range(count * DRAWS_PER_CUT):
+            if len(images) >= count or failed.is_set():
+                break
+            cut = Cut(past, seed, number)
+            digest = cut.digest()
+            if (digest, cut.demands()) in checked:
+                continue
+            try:
+                judge.check(cut)
+            except FAILURES as error:
+                return cut, str(error)
+            checked.add((digest, cut.demands()))
+            images.add(digest)
+    return None
+
+
+def keep(cut: Cut) -> pathlib.Path:
+    """Two recordings of one seed differ in their timing, so a replay needs this one."""
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="muster-power-cut-"))
+    (folder / "cut.pickle").write_bytes(pickle.dumps(cut))
+    disk.write_image(cut.image(), folder / "disk")
+    return folder
+
+
+def run_round(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[int]:
+    """Returns the digests of the images that were checked."""
+    images: set[int] = set()
+    try:
+        past = record(scenario, seed)
+    except FAILURES as error:
+        raise Broken(f"scenario {scenario}, seed {seed}, while recording: {error}\n"
+                     f"  again: {sys.argv[0]} {build} --seed {seed} {scenario}") from error
+    if failure := first_failure(past, seed, count, images):
+        cut, why = failure
+        folder = keep(cut)
+        raise Broken(f"scenario {scenario}, seed {seed}, cut {cut.number}: {why}\n"
+                     f"  the files as the cut left them: {folder / 'disk'}\n"
+                     f"  replay: {sys.argv[0]} {build} --replay {folder}")
+    return images
+
+
+def rounds(options: argparse.Namespace) -> Iterator[tuple[str, int]]:
+    for seed in itertools.count(options.seed):
+        yield from ((scenario, seed) for scenario in options.scenarios)
+
+
+def run_cuts(options: argparse.Namespace) -> None:
+    for level in RELEASE_OF_FORMAT:
+        if f"upgrade-{level}" in options.scenarios:
+            released_broker(level)  # builds it
+    began, todo = time.monotonic(), rounds(options)
+    share = min(CUTS_PER_RECORDING, -(-options.cuts // len(options.scenarios)))
+    images: set[int] = set()
+    counts: collections.Counter[str] = collections.Counter()
+    running: dict[concurrent.futures.Future[set[int]], str] = {}
+    with concurrent.futures.ProcessPoolExecutor(options.jobs,
+                                                multiprocessing.get_context("fork")) as pool:
+        try:
+            while len(images) < options.cuts or running:
+                if len(running) < options.jobs and (
+                        len(images) + share * len(running) < options.cuts):
+                    scenario, seed = next(todo)
+                    running[pool.submit(run_round, scenario, seed, share, options.build)] = scenario
+                    continue
+                done = next(concurrent.futures.as_completed(running))
+                counts[running.pop(done)] += len(done.result() - images)
+                images |= done.result()
+        finally:
+            failed.set()
+    for scenario, count in counts.items():
+        print(f"{scenario:12} {count:6}")
+    print(f"{len(images)} power cuts with distinct files in {time.monotonic() - began:.0f} s: "
+          "nothing acknowledged was lost")
+
+
+def drop_syncs(options: argparse.Namespace) -> None:
+    """Tests the test: without any one sort of sync that makes something safe, a cut must fail."""
+    for scenario in options.scenarios:
+        past = record(scenario, options.seed)
+        syncs = past.recording.syncs
+        sorts = {sync.sort for sync in syncs if sync.moment >= past.begin
+                 and any(change.safe_from == sync.moment for change in sync.covered)}
+        for sort in sorted(sorts):
+            past.recording.settle([sync for sync in syncs
+                                   if sync.sort != sort or sync.moment < past.begin])
+            failure = first_failure(past, options.seed, options.cuts, set())
+            if not failure:
+                raise Broken(f"scenario {scenario}, seed {options.seed}: no cut fails without "
+                             f"{sort}; either they are needless, or the test is blind")
+            print(f"{scenario} without {sort}: cut {failure[0].number}: {failure[1]:.100}")
+
+
+def replay(options: argparse.Namespace) -> None:
+    with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
+        Judge(pathlib.Path(folder)).check(pickle.loads(options.replay.read_bytes()))
+    print("nothing acknowledged was lost")
+
+
+def positive(text: str) -> int:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"expected a whole number from 1 on, not {text!r}")
+    return int(text)
+
+
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=pathlib.Path, metavar="BUILD_FOLDER",
+                        help="where the targets musterd and record_files are built")
+    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO",
+                        help=f"{', '.join(SCENARIOS)} (default: all)")
+    parser.add_argument("--cuts", type=positive, default=1000, metavar="COUNT",
+                        help="check at least this many distinct images (default: 1000)")
+    parser.add_argument("--seed", type=positive, default=1, metavar="N",
+                        help="of the first recording of each scenario (default: 1)")
+    parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), metavar="J",
+                        help="processes (default: one for each core)")
+    parser.add_argument("--drop-syncs", action="store_true",
+                        help="take each sort of sync out of a recording, and expect a failure")
+    parser.add_argument("--replay", type=lambda text: pathlib.Path(text, "cut.pickle"),
+                        metavar="FOLDER", help="check the cut that a failure has kept there")
+    options = parser.parse_intermixed_args()
+    for name in set(options.scenarios) - set(SCENARIOS):
+        parser.error(f"no scenario is called {name!r}: expected one of {', '.join(SCENARIOS)}")
+    for path in "bin/musterd", "tests/librecord_files.so":
+        if not (options.build / path).is_file():
+            parser.error(f"expected a build folder, but {options.build} has no {path}")
+    if options.replay and not options.replay.is_file():
+        parser.error(f"expected the folder that a failure has named: there is no {options.replay}")
+    options.scenarios = options.scenarios or list(SCENARIOS)
+    return options
+
+
+def main() -> int:
+    options = parse()
+    os.environ["MUSTER_BIN"] = str(options.build.resolve() / "bin")
+    try:
+        (replay if options.replay else drop_syncs if options.drop_syncs else run_cuts)(options)
+    except FAILURES as error:
+        print(f"FAILED: {error}")
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

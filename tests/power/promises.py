@@ -1,0 +1,69 @@
+"""What peers have asked for and been told, and so what a broker may show after a power cut."""
+import dataclasses
+import math
+import reprlib
+from typing import Any
+
+from recording import BEFORE
+
+Key = tuple[str, Any]  # such as ("job", 7) or ("paused", "mail")
+State = dict[Key, Any]  # what does not exist is left out
+
+
+class Broken(Exception):
+    """The broker has not kept a promise."""
+
+
+@dataclasses.dataclass
+class Promise:
+    """Between the two moments it may have been carried out, and afterwards it must have been."""
+    asked: int
+    values: State = dataclasses.field(default_factory=dict)  # None: deleted
+    acknowledged: float = math.inf
+
+
+@dataclasses.dataclass
+class Promises:
+    changes: list[Promise] = dataclasses.field(default_factory=list)  # in the order of asking
+    epochs: list[tuple[int, int]] = dataclasses.field(default_factory=list)  # moment, epoch
+    backups: dict[str, Promise] = dataclasses.field(default_factory=dict)  # by path
+    restore: Promise | None = None
+
+    def moments(self) -> list[int]:
+        """Those at which something was acknowledged."""
+        every = [*self.changes, *self.backups.values(), *filter(None, [self.restore])]
+        return [int(one.acknowledged) for one in every if one.acknowledged < math.inf] + [
+            moment for moment, _ in self.epochs]
+
+    def epoch(self, moment: int) -> int:
+        """The highest that a peer has heard of; 0 if no broker has served yet."""
+        return max((epoch for told, epoch in self.epochs if told < moment), default=0)
+
+    def allowed(self, earliest: float, latest: float) -> dict[Key, list[Any]]:
+        """The values that each key may have in a state from between these moments."""
+        allowed: dict[Key, list[Any]] = {}
+        for change in self.changes:
+            for key, value in change.values.items():
+                if change.acknowledged < earliest:
+                    allowed[key] = [value]
+                elif change.asked < latest:
+                    allowed.setdefault(key, [None]).append(value)
+        return allowed
+
+    def check(self, state: State, earliest: float, latest: float) -> None:
+        allowed = self.allowed(earliest, latest)
+        for key in {**allowed, **state}:
+            values = allowed.get(key, [None])
+            if state.get(key) not in values:
+                raise Broken(f"{key[0]} {key[1]} is {show(state.get(key))}, but must be "
+                             + " or ".join(map(show, values)))
+
+    def after_cut(self, moment: int) -> "Promises":
+        """What still holds in a recording that begins with the files of this cut."""
+        return Promises(
+            [Promise(BEFORE, one.values, BEFORE if one.acknowledged < moment else math.inf)
+             for one in self.changes if one.asked < moment], [(BEFORE, self.epoch(moment))])
+
+
+def show(value: Any) -> str:
+    return "missing" if value is None else reprlib.repr(value)

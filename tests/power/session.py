@@ -1,0 +1,99 @@
+"""A host whose brokers are recorded, from one power cut to the next."""
+import contextlib
+import dataclasses
+import pathlib
+import random
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+import disk
+from broker import Host
+from lib import wire
+from lib.programs import PATIENCE, bin_folder, preloaded
+from promises import Broken, Promise, Promises, State
+from recording import Kind, Recording, records
+
+
+@dataclasses.dataclass
+class Past:
+    """All that is needed to cut the power at any moment from `begin` on."""
+    recording: Recording
+    promises: Promises
+    begin: int
+
+    def moments(self) -> list[int]:
+        """Just before a sync ends, the most can be lost; just after an acknowledgement, the loss
+        is the newest. Any other moment allows no other files and demands no more."""
+        moments = {self.recording.end, *(sync.moment for sync in self.recording.syncs),
+                   *(moment + 1 for moment in self.promises.moments())}
+        return sorted(moment for moment in moments if moment >= self.begin)
+
+
+class Session(Host):
+    def __init__(self, folder: pathlib.Path, rng: random.Random) -> None:
+        super().__init__(folder)
+        self.rng = rng
+        self.log = folder / "recording"
+        self.environment = preloaded(bin_folder().parent / "tests/librecord_files.so",
+                                     RECORD_FILE=str(self.log))
+        self.environment["ASAN_OPTIONS"] += ":detect_leaks=0"
+        self.boot({"": None, "backups": None}, Promises())
+
+    def boot(self, image: disk.Image, promises: Promises) -> None:
+        """Begins a new recording with these files."""
+        self.load(image)
+        self.log.write_bytes(b"")
+        self.recording, self.promises, self.begin = Recording(self.disk), promises, 0
+
+    def now(self) -> int:
+        return self.log.stat().st_size
+
+    def cut_from_here(self) -> None:
+        """What came before only prepares the files."""
+        self.begin = self.now()
+
+    def finish(self) -> Past:
+        self.recording.read(self.log.read_bytes())
+        if paths := self.recording.differences(self.disk):
+            raise Broken(f"the recording does not explain {', '.join(paths)}: add the call that "
+                         "has changed it to tests/power/record_files.c")
+        return Past(self.recording, self.promises, self.begin)
+
+    @contextlib.contextmanager
+    def serving(self, *flags: str, **more: Any) -> Iterator["subprocess.Popen[bytes]"]:
+        """Stops the broker in order afterwards."""
+        with super().serving(*flags, **more) as process:
+            yield process
+            while self.peers:
+                self.peers.pop().close()
+            process.terminate()
+            if status := process.wait(PATIENCE):
+                raise self.failure("the broker's stop", status)
+
+    def connect(self, role: type, **hello: Any) -> Any:
+        promise = Promise(self.now())
+        peer = super().connect(role, **hello)
+        self.promises.epochs.append((self.sent(promise, "WELCOME"), peer.welcome.epoch))
+        return peer
+
+    def promise(self, values: State) -> Promise:
+        """Call it before sending the request."""
+        self.promises.changes.append(Promise(self.now(), values))
+        return self.promises.changes[-1]
+
+    def acknowledge(self, promise: Promise, peer: wire.Peer, symbol: str) -> wire.Message:
+        """Waits for the answer that makes the promise."""
+        answer = peer.expect(symbol, timeout=PATIENCE)
+        promise.acknowledged = self.sent(promise, symbol, request=answer.request, **answer.fields)
+        return answer
+
+    def sent(self, promise: Promise, symbol: str, **fields: Any) -> int:
+        """The moment at which the broker sent the answer that has just been received."""
+        for moment, kind, *_, frame in records(self.log.read_bytes()):
+            if kind == Kind.SENT and moment >= promise.asked:
+                message = wire.Message(frame)
+                if message.symbol == symbol and all(getattr(message, name) == value
+                                                    for name, value in fields.items()):
+                    return moment
+        raise Broken(f"the recording lacks a {symbol} that was received")

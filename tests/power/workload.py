@@ -1,0 +1,187 @@
+"""A client and a worker that give a recorded broker work, and note what it promises them."""
+import itertools
+import random
+from collections.abc import Callable
+from typing import Any
+from unittest.mock import ANY
+
+import msgpack
+
+from broker import Job, ask, read_state
+from lib import wire
+from lib.programs import PATIENCE
+from promises import Promise, State
+from session import Session
+
+NEWEST_FORMAT = 5
+RETRY, DELETE = 1, 2  # actions of PARKED
+
+
+class Workload:
+    """Uses only what the store format `level` can hold."""
+
+    def __init__(self, session: Session, level: int = NEWEST_FORMAT) -> None:
+        self.session, self.rng, self.level = session, session.rng, level
+        self.name = f"w{session.now()}-{self.rng.getrandbits(32)}"  # of its kind and its queue
+        self.client = session.connect(wire.Client)
+        self.worker = session.connect(wire.Worker, queues=[self.name], slots=512)
+        self.results = itertools.count(1)
+        self.checkpoints = itertools.count(1)
+        self.jobs: dict[int, tuple[int, Job]] = {}  # by ID: number, and what was asked for last
+        self.running: dict[int, int] = {}  # by ID: run
+        self.paused = False
+
+    def steps(self, count: int) -> None:
+        """Each sort of step comes once before any comes again."""
+        steps: list[Callable[[], None]] = [
+            self.submit_few, self.submit_few, self.submit_many, self.submit_large, self.complete,
+            self.complete, self.park, self.cancel, self.pause, self.put_schedule]
+        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.checkpoint],
+                  5: [self.set_defaults, self.checkpoint, self.set_limit, self.submit_flow]
+                  }.get(self.level, [])
+        self.rng.shuffle(steps)
+        for step in itertools.islice(itertools.cycle(steps), count):
+            step()
+
+    def raise_format(self) -> None:
+        """Stores what needs the format `level`."""
+        {2: self.put_schedule, 3: self.set_defaults, 4: self.checkpoint,
+         5: self.submit_flow}[self.level]()
+
+    def look(self) -> None:
+        """What the broker shows is a promise, too."""
+        promise = self.session.promise({})
+        state = read_state(self.client)
+        promises = self.session.promises
+        promise.values = {**dict.fromkeys(promises.allowed(promise.asked, promise.asked)), **state}
+        promise.acknowledged = self.session.now()
+
+    # ---- submitting ----
+
+    def send_jobs(self, sizes: list[int], **options: Any) -> Promise:
+        jobs = {self.rng.getrandbits(48): Job("open", self.rng.randbytes(size)) for size in sizes}
+        promise = self.session.promise({**{("job", number): job for number, job in jobs.items()},
+                                        **{("ID of job", number): ANY for number in jobs}})
+        self.client.send_raw(self.client.submit_message(
+            self.name, [[number, job.payload] for number, job in jobs.items()],
+            **{"queue": self.name, "max_attempts": 1, **options}))
+        return promise
+
+    def await_jobs(self, promise: Promise) -> list[int]:
+        answer = self.session.acknowledge(promise, self.client, "SUBMIT_ACK")
+        for job_id, ((_, number), job) in zip(answer.job_ids(), list(promise.values.items())):
+            promise.values["ID of job", number] = wire.id_text(job_id)
+            self.jobs[job_id] = number, job
+        return answer.job_ids()
+
+    def submit(self, sizes: list[int], **options: Any) -> list[int]:
+        return self.await_jobs(self.send_jobs(sizes, **options))
+
+    def submit_few(self) -> None:
+        """Several messages at once, so that commits overlap with what comes next."""
+        sent = [self.send_jobs([self.rng.randrange(100)], queue="idle")
+                for _ in range(self.rng.randint(1, 4))]
+        for promise in sent:
+            self.await_jobs(promise)
+
+    def submit_many(self) -> None:
+        self.submit([self.rng.randrange(400) for _ in range(self.rng.randint(10, 40))],
+                    queue="idle", delay_ms=self.rng.choice((0, 3_600_000)))
+
+    def submit_large(self) -> None:
+        self.submit([self.rng.randrange(4000, 100_000)], queue="idle")
+
+    def submit_flow(self) -> None:
+        self.submit([10, 10], queue="idle", group_lengths=[1, 1], group_keys=b"gg", ordered=1,
+                    batch=self.name)
+
+    # ---- running ----
+
+    def change(self, ids: list[int], **fields: Any) -> State:
+        for job_id in ids:
+            number, job = self.jobs[job_id]
+            self.jobs[job_id] = number, job._replace(**fields)
+        return {("job", self.jobs[job_id][0]): self.jobs[job_id][1] for job_id in ids}
+
+    def start_jobs(self, count: int) -> dict[int, int]:
+        self.submit([self.rng.randrange(2000) for _ in range(count)])
+        self.worker.credit(512)
+        return self.worker.jobs(count, PATIENCE)
+
+    def end(self, runs: dict[int, int], outcome: int, values: State, **fields: Any) -> None:
+        promise = self.session.promise(values)
+        self.worker.results(next(self.results), runs, outcome, **fields)
+        self.session.acknowledge(promise, self.worker, "RESULTS_ACK")
+
+    def complete(self) -> None:
+        runs = {**self.running, **self.start_jobs(self.rng.randint(1, 8))}
+        self.running = {}
+        result = self.rng.randbytes(self.rng.choice((5, 5000)))
+        packed = msgpack.packb(result)
+        self.end(runs, wire.COMPLETED,
+                 self.change(list(runs), state="completed", result=result, checkpoint=None),
+                 result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
+
+    def park(self) -> None:
+        runs = self.start_jobs(3)
+        retried, deleted, _ = runs
+        self.end(runs, wire.FAILED, self.change(list(runs), state="parked"))
+        number = self.jobs[deleted][0]
+        self.order("PARKED", {("job", number): None, ("ID of job", number): None},
+                   action=DELETE, ids=[deleted])
+        self.order("PARKED", self.change([retried], state="open"), action=RETRY, ids=[retried])
+        self.running.update(self.worker.jobs(1, PATIENCE))
+
+    def checkpoint(self) -> None:
+        self.running.update(self.start_jobs(1))
+        job_id, run = self.rng.choice(list(self.running.items()))
+        value = self.rng.randbytes(self.rng.choice((5, 5000)))
+        packed = msgpack.packb(value)
+        promise = self.session.promise(self.change([job_id], checkpoint=value))
+        self.worker.send("CHECKPOINT", ids=[job_id], runs=[run], numbers=[next(self.checkpoints)],
+                         lengths=[len(packed)], values=packed)
+        self.session.acknowledge(promise, self.worker, "CHECKPOINT_ACK")
+
+    # ---- orders ----
+
+    def order(self, symbol: str, values: State, **fields: Any) -> None:
+        promise = self.session.promise(values)
+        ask(self.client, symbol, **fields)
+        promise.acknowledged = self.session.sent(promise, "REPLY", request=self.client.request)
+
+    def cancel(self) -> None:
+        ids = self.submit([20, 20], queue="idle")[:1]
+        self.order("CANCEL", self.change(ids, state="cancelled"), ids=ids)
+
+    def pause(self) -> None:
+        self.paused = not self.paused
+        self.order("PAUSE", {("pause of", "idle"): self.paused or None}, queue="idle",
+                   paused=int(self.paused))
+
+    def put_schedule(self) -> None:
+        name = new_name(self.rng)
+        schedule = wire.nested("SCHEDULE", name=name, cron="0 0 1 1 *", queue="idle", kind="tick")
+        self.order("SCHEDULE_PUT", {("schedule", name): True}, source="test", count=1,
+                   lengths=[len(schedule)], schedules=schedule)
+
+    def set_defaults(self) -> None:
+        name = new_name(self.rng)
+        self.order("DEFAULTS_SET", {("defaults of", name): True}, kind=name, priority=1)
+
+    def set_limit(self) -> None:
+        limit = self.rng.randint(1, 1000)
+        self.order("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle", concurrency=limit)
+
+    def back_up(self, path: str, meanwhile: Callable[[], None]) -> None:
+        """A second client asks, so that the work goes on."""
+        client = self.session.connect(wire.Client)
+        promise = self.session.promises.backups[path] = Promise(self.session.now())
+        request = self.rng.getrandbits(31)  # no other reply has this number
+        client.send("BACKUP", request, directory=str(self.session.disk / path), token=request)
+        meanwhile()
+        reply = self.session.acknowledge(promise, client, "REPLY")
+        assert reply.body and msgpack.unpackb(reply.body)["state"] == "done", reply
+
+
+def new_name(rng: random.Random) -> str:
+    return f"n{rng.getrandbits(32)}"
