@@ -13,8 +13,9 @@ struct oracle;
 struct store;
 
 struct oracle_options {
-    const uint64_t *now_ms;  /* the simulation's own time, which never jumps */
-    const uint64_t *wall_ms; /* the broker's wall clock, in Unix ms */
+    const uint64_t *now_ms;    /* the simulation's own time, which never jumps */
+    const uint64_t *wall_ms;   /* the broker's wall clock, in Unix ms */
+    uint64_t restart_grace_ms; /* the broker's setting */
     /* Gets the promise, the job and the time as one line. Must not return. */
     void (*violated)(const char *text);
 };

@@ -1,0 +1,154 @@
+/* ends.c: how jobs have ended, as clients are told and as the final store has it. */
+#include "broker/store/backup/verify.h"
+#include "broker/store/store.h"
+#include "tests/sim/oracle/inner.h"
+
+#define PAGE_JOBS 1000
+
+/* Whether something that was seen explains that the job has ended like this. */
+static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t state)
+{
+    const struct msg_submit *m = j->origin ? j->origin->options : NULL;
+    if (!m || o->defaults_set)
+        return true;
+    if (state == JOB_CANCELLED)
+        return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len;
+    if (state == JOB_EXPIRED)
+        return m->expires_in_ms;
+    return j->run || m->total_timeout_ms;
+}
+
+static void judge_end(const struct oracle *o, const struct seen_job *j, uint8_t state,
+                      struct slice result)
+{
+    if (state == JOB_COMPLETED &&
+        !(has_reported(j, OUTCOME_COMPLETED) && slice_eq(result, j->run->result)))
+        violation(o, PROMISE_NEWEST, j->id, "is completed with a result that its run %u lacks",
+                  j->run ? j->run->number : 0);
+    if (!has_cause(o, j, state))
+        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s without a cause", job_state_name(state));
+    if (j->done_number && j->done_state != JOB_PARKED && j->done_state != state)
+        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s, and was told to be %s",
+                  job_state_name(state), job_state_name(j->done_state));
+}
+
+/* ---- what clients are told ---- */
+
+void saw_done(struct oracle *o, const struct msg_done *m)
+{
+    struct msg_done rest = *m;
+    for (uint32_t i = 0; i < m->count; i++) {
+        struct seen_job *j = job_for(o, slice_u64_at(m->ids, i));
+        uint64_t number = m->number - m->count + 1 + i;
+        struct slice result = column_shift(&rest.result_lengths, &rest.results);
+        if (j->done_number && j->done_number != number)
+            violation(o, PROMISE_ENDS_ONCE, j->id, "has the ends %" PRIu64 " and %" PRIu64,
+                      j->done_number, number);
+        judge_end(o, j, m->states.data[i], result);
+        j->done_number = number;
+        j->done_state = m->states.data[i];
+    }
+}
+
+void oracle_told(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
+                 struct slice result)
+{
+    struct seen_job *j = job_for(o, id);
+    if (j->told || !j->done_number || j->done_state != state)
+        violation(o, PROMISE_TOLD, id, "is told to be %s in process %" PRIu64 ", %s",
+                  job_state_name(state), process,
+                  j->told ? "for the second time" : "which the broker has not said");
+    judge_end(o, j, state, result);
+    j->told = true;
+}
+
+/* ---- the final store ---- */
+
+/* Whether a submit whose fate is unknown may have created the job. Each one explains only one. */
+static bool take_origin(struct oracle *o, const struct job_view *v)
+{
+    LIST_FOREACH (it, &o->origins) {
+        struct origin *from = CONTAINER_OF(it, struct origin, link);
+        if (!from->id && !from->acked && slice_eq(from->options->queue, v->queue) &&
+            slice_eq(from->options->kind, v->kind)) {
+            from->id = v->id;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_stored(struct oracle *o, const struct job_view *v)
+{
+    struct seen_job *j = job_for(o, v->id);
+    uint8_t state = v->head.state;
+    if (!j->origin && !v->spec.nominal_ms && !take_origin(o, v))
+        violation(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
+    if (j->in_store)
+        violation(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
+    j->in_store = true;
+    if (state == JOB_READY || state == JOB_SCHEDULED)
+        violation(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
+                  v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);
+    judge_end(o, j, state, v->result);
+    if (has_reported(j, OUTCOME_COMPLETED) && j->run->counted && state != JOB_COMPLETED &&
+        !was_ordered(j, CANCEL))
+        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s, and its completion was acknowledged",
+                  job_state_name(state));
+}
+
+static void read_jobs(struct oracle *o, struct store *store)
+{
+    char why[VERIFY_TEXT_BYTES];
+    struct batch *b = batch_new();
+    need_memory(o, b);
+    for (uint64_t after = 0, more = true; more; batch_reset(b)) {
+        struct op *op = batch_op(b, OP_LIST);
+        need_memory(o, op);
+        b->wall_ms = *o->options.wall_ms;
+        op->list.state = LIST_ANY;
+        op->list.after = after;
+        op->list.limit = PAGE_JOBS;
+        if (store_commit(store, &b, 1, why, sizeof why) != 0)
+            violation(o, PROMISE_STORE, 0, "it cannot be read: %s", why);
+        for (uint32_t i = 0; i < op->list.count; i++)
+            judge_stored(o, &op->list.views[i]);
+        after = op->list.last;
+        more = op->list.more;
+    }
+    batch_free(b);
+}
+
+static void verify_store(const struct oracle *o, struct store *store)
+{
+    struct verify v = {.engine = store_engine(store)};
+    if (engine_begin(v.engine) != 0 || verify_records(&v) != 0 || v.problems > 0)
+        violation(o, PROMISE_STORE, 0, "it does not verify: %s", v.first);
+    engine_abort(v.engine);
+}
+
+static void judge_call(const struct oracle *o, const struct call *c)
+{
+    const struct origin *from = strmap_get(&o->by_args, c->args);
+    const struct seen_job *j = from ? idmap_get(&o->jobs, from->id) : NULL;
+    if (idmap_get(&o->ended, c->process) || (from && from->repeated))
+        return;
+    if (c->unanswered)
+        violation(o, PROMISE_LIVENESS, j ? j->id : 0,
+                  "process %" PRIu64 " has no answer to a submit", c->process);
+    if (j && from->options->notify && !j->told)
+        violation(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
+}
+
+void oracle_finish(struct oracle *o, struct store *store)
+{
+    size_t at = 0;
+    read_jobs(o, store);
+    for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));)
+        if (!j->in_store && !(was_ordered(j, DELETE) && has_cause(o, j, JOB_PARKED)))
+            violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
+    at = 0;
+    for (const struct call *c; (c = strmap_next(&o->calls, &at));)
+        judge_call(o, c);
+    verify_store(o, store);
+}

@@ -1,0 +1,195 @@
+/* inner.h: what the oracle remembers. From outside, much is uncertain: a request may have been lost
+ * in a crash, a silent worker may have lost its lease. A rule is applied only where it is sure. */
+#ifndef TESTS_SIM_ORACLE_INNER_H
+#define TESTS_SIM_ORACLE_INNER_H
+
+#include <inttypes.h>
+
+#include "broker/model/batch.h"
+#include "proto/base/compare.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/wire/wire.h"
+#include "tests/sim/oracle/oracle.h"
+
+enum promise {
+#define PROMISE(symbol, text) PROMISE_##symbol,
+#include "tests/sim/oracle/promises.def"
+};
+
+/* What somebody has asked for a job, whether or not it was done. */
+enum order { CANCEL = 1, DELETE = 2, RETRY = 4, HURRY = 8, FROM_START = 16 };
+
+struct seen_session {
+    uint64_t connection, hello; /* the current ones */
+    uint64_t lease_ends_ms;
+    uint64_t credit;      /* the highest */
+    struct idmap submits; /* number -> struct origin[] */
+};
+
+/* One job of a SUBMIT. */
+struct origin {
+    struct list link;                 /* in `origins` */
+    const struct msg_submit *options; /* its columns are not kept */
+    struct slice args, key, group;
+    uint64_t arrived_ms; /* for the first time */
+    uint64_t id;         /* of the job that it has created; 0: none, or not known */
+    uint64_t acked_id;
+    bool acked, ordered, skip_parked;
+    bool repeated;   /* another one has the same args and idempotency key */
+    unsigned orders; /* by a filter */
+};
+
+/* A job as a program has given it to the library. */
+struct call {
+    uint64_t process;
+    struct slice args;
+    unsigned unanswered;
+};
+
+struct seen_checkpoint {
+    struct seen_checkpoint *older;
+    uint64_t rank; /* run, number */
+    struct slice value;
+};
+
+struct seen_run {
+    struct seen_run *older;
+    uint32_t number, attempt;
+    struct seen_session *holder;
+    uint64_t timeout_ms;
+    bool lease_lost; /* the broker may have taken the job away */
+    bool began, returned;
+    bool reported; /* in RESULTS */
+    bool counted;  /* and these were acknowledged under its lease */
+    uint8_t outcome;
+    uint64_t results_number, reported_ms;
+    struct slice args, result;
+    struct msg_detail detail;
+};
+
+struct seen_job {
+    struct list link; /* in `out` */
+    uint64_t id;
+    uint64_t known_ms;           /* since when it is known to be stored */
+    const struct origin *origin; /* NULL: a run of a schedule, or not known yet */
+    struct slice queue, kind, group;
+    struct seen_run *run; /* the newest; NULL: none */
+    struct seen_checkpoint *checkpoint;
+    uint64_t acked_checkpoint; /* its rank */
+    uint64_t done_number;      /* 0: no DONE has named it */
+    uint8_t done_state;
+    unsigned orders; /* by its id */
+    bool told, in_store;
+};
+
+struct oracle {
+    struct oracle_options options;
+    struct batch *arena;
+    struct strmap sessions;   /* session -> struct seen_session */
+    struct idmap connections; /* -> struct seen_session */
+    struct strmap calls;      /* args -> struct call */
+    struct idmap ended;       /* the processes that have */
+    struct list origins;
+    struct strmap by_args;  /* -> struct origin */
+    struct strmap by_key;   /* queue and idempotency key -> struct seen_job */
+    struct idmap jobs;      /* id -> struct seen_job */
+    struct list out;        /* jobs whose newest run may be under its lease */
+    struct strmap scopes;   /* limits.c */
+    struct idmap requests;  /* limits.c */
+    struct strmap nominals; /* schedules.c */
+    uint64_t lease_ms;
+    bool clock_set, defaults_set; /* at any time */
+};
+
+static inline uint64_t now_ms(const struct oracle *o)
+{
+    return *o->options.now_ms;
+}
+
+/* ---- oracle.c ---- */
+
+/* `id` is that of the job, or 0. */
+_Noreturn void violation(const struct oracle *o, enum promise promise, uint64_t id,
+                         const char *format, ...) __attribute__((format(printf, 4, 5)));
+void need_memory(const struct oracle *o, bool enough);
+/* Zeroed memory and copies, for as long as the oracle lives. */
+void *keep_new(struct oracle *o, size_t size);
+struct slice keep(struct oracle *o, struct slice bytes);
+/* The entry for a pair of names, which begins as `size` zeros. */
+void *entry_for(struct oracle *o, struct strmap *map, struct slice first, struct slice second,
+                size_t size);
+struct seen_job *job_for(struct oracle *o, uint64_t id);
+
+/* The id and the run at an index of a message. */
+static inline uint64_t id_at(struct slice ids, uint64_t first_id, uint32_t at)
+{
+    return ids.len ? slice_u64_at(ids, at) : first_id + (uint64_t)ID_STEP * at;
+}
+
+static inline uint32_t u32_or(struct slice column, uint32_t at, uint32_t absent)
+{
+    return column.len ? slice_u32_at(column, at) : absent;
+}
+
+/* One job of a JOBS. */
+struct start {
+    struct seen_job *job;
+    struct seen_session *worker;
+    uint32_t run, attempt, timeout_ms;
+    struct slice queue, kind, group, args, checkpoint, schedule;
+    uint64_t nominal_ms;
+};
+
+/* ---- submits.c ---- */
+
+void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m);
+void saw_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m);
+void saw_cancel(struct oracle *o, const struct msg_cancel *m);
+void saw_parked(struct oracle *o, const struct msg_parked *m);
+bool was_ordered(const struct seen_job *j, unsigned orders);
+void judge_origin(struct oracle *o, const struct start *start);
+
+/* ---- leases.c ---- */
+
+void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
+void saw_abandon(struct oracle *o, const struct msg_abandon *m);
+void lease_renew(struct oracle *o, struct seen_session *s);
+void leases_end(struct oracle *o, const struct seen_session *s);
+bool lease_holds(const struct oracle *o, const struct seen_run *r);
+/* Whether its worker is at it under a lease. */
+bool is_running(const struct oracle *o, const struct seen_job *j);
+
+/* ---- runs.c ---- */
+
+void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m);
+void saw_results(struct oracle *o, const struct seen_session *s, const struct msg_results *m);
+void saw_results_ack(struct oracle *o, const struct seen_session *s, uint64_t number);
+/* Whether the newest run has reported this outcome. */
+bool has_reported(const struct seen_job *j, enum outcome outcome);
+
+/* ---- the rules for a start ---- */
+
+void judge_retry(const struct oracle *o, const struct start *start);
+void judge_delay(const struct oracle *o, const struct start *start);
+
+void saw_checkpoint(struct oracle *o, const struct msg_checkpoint *m);
+void saw_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m);
+void judge_checkpoint(const struct oracle *o, const struct start *start);
+
+void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m);
+void saw_pause(struct oracle *o, uint64_t connection, const struct msg *m);
+void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m);
+void judge_limits(struct oracle *o, const struct start *start);
+
+void judge_order(const struct oracle *o, const struct seen_job *j);
+void judge_batches(const struct oracle *o, const struct seen_job *j);
+
+void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
+void judge_nominal_time(struct oracle *o, const struct start *start);
+
+/* ---- ends.c ---- */
+
+void saw_done(struct oracle *o, const struct msg_done *m);
+
+#endif

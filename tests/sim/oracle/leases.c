@@ -1,0 +1,90 @@
+/* leases.c: which runs are surely still their workers'. One that may have lost its lease once is
+ * never trusted again, although the broker may give it back. */
+#include "tests/sim/oracle/inner.h"
+
+bool lease_holds(const struct oracle *o, const struct seen_run *r)
+{
+    return !r->lease_lost && now_ms(o) < r->holder->lease_ends_ms && now_ms(o) < r->timeout_ms;
+}
+
+bool is_running(const struct oracle *o, const struct seen_job *j)
+{
+    return j->run && !j->run->reported && lease_holds(o, j->run);
+}
+
+static void lose(struct seen_job *j)
+{
+    j->run->lease_lost = !j->run->counted;
+    list_remove(&j->link);
+}
+
+void leases_end(struct oracle *o, const struct seen_session *s)
+{
+    LIST_FOREACH_SAFE (it, &o->out) {
+        struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
+        if (j->run->holder == s)
+            lose(j);
+    }
+}
+
+static void lease_extend(struct oracle *o, struct seen_session *s, uint64_t ms)
+{
+    if (now_ms(o) >= s->lease_ends_ms)
+        leases_end(o, s);
+    s->lease_ends_ms = now_ms(o) + ms;
+}
+
+void lease_renew(struct oracle *o, struct seen_session *s)
+{
+    lease_extend(o, s, o->lease_ms);
+}
+
+void oracle_broker_restarted(struct oracle *o)
+{
+    size_t at = 0;
+    for (struct seen_session *s; (s = strmap_next(&o->sessions, &at));) {
+        s->connection = s->hello = 0;
+        lease_extend(o, s, o->options.restart_grace_ms);
+    }
+}
+
+static bool lists(struct slice ids, struct slice runs, const struct seen_job *j)
+{
+    for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++)
+        if (slice_u64_at(ids, i) == j->id && u32_or(runs, i, 1) == j->run->number)
+            return true;
+    return false;
+}
+
+void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
+{
+    struct seen_session *s = entry_for(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
+    if (m->number <= s->hello)
+        return;
+    s->hello = m->number;
+    s->connection = connection;
+    need_memory(o, idmap_put(&o->connections, connection, s) == 0);
+    lease_renew(o, s);
+    LIST_FOREACH_SAFE (it, &o->out) {
+        struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
+        if (j->run->holder != s || lists(m->held_ids, m->held_runs, j))
+            continue;
+        if (j->run->began && lease_holds(o, j->run))
+            violation(o, PROMISE_LEASE, j->id, "is forgotten by its worker in run %u",
+                      j->run->number);
+        lose(j);
+    }
+}
+
+void saw_abandon(struct oracle *o, const struct msg_abandon *m)
+{
+    LIST_FOREACH_SAFE (it, &o->out) {
+        struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
+        if (!lists(m->ids, m->runs, j))
+            continue;
+        if (is_running(o, j) && !was_ordered(j, CANCEL))
+            violation(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
+                      j->run->number);
+        lose(j);
+    }
+}

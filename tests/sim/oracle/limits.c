@@ -1,0 +1,148 @@
+/* limits.c: credit, concurrency, rates, holds and pauses. A setting is sure from the answer to the
+ * last request that has changed it. Rates and holds of groups apply when a job becomes ready, which
+ * cannot be seen from outside. */
+#include "tests/sim/oracle/inner.h"
+
+#define UNSURE UINT64_MAX
+
+enum part { CONCURRENCY, RATE, HOLD, PAUSE, PART_COUNT };
+
+struct scope { /* a queue, a kind, a group, or each group of a queue */
+    struct setting {
+        uint64_t value; /* 0: none. Concurrency + 1, starts in a period, end of the hold, 1 */
+        uint64_t since_ms, request;
+    } parts[PART_COUNT];
+    uint64_t period_ms;
+    uint64_t burst; /* the largest that was ever asked for */
+    uint64_t debt;  /* when the starts so far are paid for, in ms times the rate's count */
+};
+
+/* No name has a space. */
+#define OF_QUEUE      slice_str(" queue")
+#define OF_KIND       slice_str(" kind")
+#define OF_EACH_GROUP slice_str(" each group")
+
+static struct scope *scope_for(struct oracle *o, struct slice name, struct slice group)
+{
+    return entry_for(o, &o->scopes, name, group, sizeof(struct scope));
+}
+
+/* ---- changes ---- */
+
+/* Returns the number that the answer will be known by; 0 if two answers would have it. */
+static uint64_t await_reply(struct oracle *o, uint64_t connection, const struct msg *m,
+                            struct scope *s)
+{
+    uint64_t request = connection << 32 | m->request;
+    bool repeated = idmap_get(&o->requests, request);
+    need_memory(o, idmap_put(&o->requests, request, s) == 0);
+    return repeated ? 0 : request;
+}
+
+void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    const struct msg_limit_set *l = &m->limit_set;
+    struct slice group = l->group_key.len ? l->group_key : l->each_group ? OF_EACH_GROUP : OF_QUEUE;
+    struct scope *s = l->kind.len ? scope_for(o, l->kind, OF_KIND) : scope_for(o, l->queue, group);
+    uint64_t request = await_reply(o, connection, m, s), named = l->has | l->unset;
+    bool capped = l->has & MSG_BIT(limit_set, concurrency);
+    if (named & MSG_BIT(limit_set, concurrency))
+        s->parts[CONCURRENCY] = (struct setting){capped ? l->concurrency + 1 : 0, UNSURE, request};
+    if (named & MSG_BIT(limit_set, hold_ms))
+        s->parts[HOLD] = (struct setting){now_ms(o) + l->hold_ms, UNSURE, request};
+    if (named & (MSG_BIT(limit_set, rate_count) | MSG_BIT(limit_set, rate_period_ms))) {
+        s->parts[RATE] = (struct setting){l->rate_count, UNSURE, request};
+        s->period_ms = l->rate_period_ms;
+    }
+    s->burst = l->burst > s->burst ? l->burst : s->burst;
+    s->debt = 0;
+}
+
+void saw_pause(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    struct scope *s = scope_for(o, m->pause.queue, OF_QUEUE);
+    s->parts[PAUSE] = (struct setting){m->pause.paused, UNSURE, await_reply(o, connection, m, s)};
+}
+
+void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    uint64_t request = connection << 32 | m->request;
+    struct scope *s = idmap_remove(&o->requests, request);
+    for (int p = 0; s && !m->reply.code.len && p < PART_COUNT; p++)
+        if (s->parts[p].request == request)
+            s->parts[p].since_ms = now_ms(o);
+}
+
+/* ---- starts ---- */
+
+/* Its value if it was surely in force before that time, otherwise 0. */
+static uint64_t in_force(const struct setting *s, uint64_t ms)
+{
+    return s->since_ms < ms ? s->value : 0;
+}
+
+static void judge_concurrency(const struct oracle *o, const struct seen_job *j, const char *scope,
+                              uint64_t setting, uint64_t running)
+{
+    if (setting && running >= setting)
+        violation(o, PROMISE_LIMITS, j->id, "makes %" PRIu64 " in its %s, which allows %" PRIu64,
+                  running, scope, setting - 1);
+}
+
+/* In any time t there are at most burst + rate * t starts. */
+static void judge_rate(const struct oracle *o, const struct seen_job *j, const char *scope,
+                       struct scope *s)
+{
+    uint64_t count = in_force(&s->parts[RATE], now_ms(o)), now = now_ms(o) * count;
+    if (!count)
+        return;
+    uint64_t usual = count * 100 / s->period_ms, burst = s->burst > usual ? s->burst : usual;
+    s->debt = (s->debt > now ? s->debt : now) + s->period_ms;
+    if (s->debt - now > (burst ? burst : 1) * s->period_ms)
+        violation(o, PROMISE_LIMITS, j->id,
+                  "starts beyond its %s's rate of %" PRIu64 " in %" PRIu64 " ms", scope, count,
+                  s->period_ms);
+}
+
+static void judge_scope(const struct oracle *o, const struct seen_job *j, const char *scope,
+                        struct scope *s, uint64_t running)
+{
+    judge_concurrency(o, j, scope, in_force(&s->parts[CONCURRENCY], now_ms(o)), running);
+    if (in_force(&s->parts[PAUSE], now_ms(o)))
+        violation(o, PROMISE_LIMITS, j->id, "starts while its queue is paused");
+    if (o->clock_set)
+        return;
+    if (now_ms(o) < in_force(&s->parts[HOLD], now_ms(o)))
+        violation(o, PROMISE_LIMITS, j->id, "starts while its %s is held", scope);
+    judge_rate(o, j, scope, s);
+}
+
+/* A job that was ready before the limit changed may still start. */
+static void judge_group(struct oracle *o, const struct seen_job *j, uint64_t running)
+{
+    const struct setting *s = &scope_for(o, j->queue, j->group)->parts[CONCURRENCY];
+    uint64_t since_ms = j->origin->arrived_ms;
+    if (s->since_ms < since_ms && !s->value)
+        s = &scope_for(o, j->queue, OF_EACH_GROUP)->parts[CONCURRENCY];
+    judge_concurrency(o, j, "group", in_force(s, since_ms), running);
+}
+
+void judge_limits(struct oracle *o, const struct start *start)
+{
+    const struct seen_job *j = start->job;
+    uint64_t at_worker = 0, in_queue = 0, of_kind = 0, in_group = 0;
+    LIST_FOREACH (it, &o->out) {
+        const struct seen_job *other = CONTAINER_OF(it, const struct seen_job, link);
+        if (!is_running(o, other))
+            continue;
+        at_worker += other->run->holder == start->worker;
+        in_queue += slice_eq(other->queue, j->queue);
+        of_kind += slice_eq(other->kind, j->kind);
+        in_group += slice_eq(other->queue, j->queue) && slice_eq(other->group, j->group);
+    }
+    judge_concurrency(o, j, "worker", start->worker->credit + 1, at_worker);
+    judge_scope(o, j, "queue", scope_for(o, j->queue, OF_QUEUE), in_queue);
+    judge_scope(o, j, "kind", scope_for(o, j->kind, OF_KIND), of_kind);
+    if (j->group.len && j->origin)
+        judge_group(o, j, in_group);
+}

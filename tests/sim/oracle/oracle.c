@@ -1,0 +1,214 @@
+/* oracle.c: passes frames to the rules, keeps their memory, and reports violations. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/text/text.h"
+#include "tests/sim/oracle/inner.h"
+
+void violation(const struct oracle *o, enum promise promise, uint64_t id, const char *format, ...)
+{
+    static const char *const texts[] = {
+#define PROMISE(symbol, text) text,
+#include "tests/sim/oracle/promises.def"
+    };
+    char what[300], text[512], job[JOB_ID_TEXT_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(what, sizeof what, format, args);
+    va_end(args);
+    job_id_format(id, job);
+    snprintf(text, sizeof text, "%s: at %" PRIu64 " ms, %s%s%s%s", texts[promise], now_ms(o),
+             id ? "job " : "", id ? job : "", id ? " " : "", what);
+    o->options.violated(text);
+    abort();
+}
+
+/* ---- memory ---- */
+
+void need_memory(const struct oracle *o, bool enough)
+{
+    if (!enough)
+        violation(o, PROMISE_MEMORY, 0, "the oracle has none left");
+}
+
+void *keep_new(struct oracle *o, size_t size)
+{
+    void *memory = batch_alloc(o->arena, size);
+    need_memory(o, memory);
+    return memory;
+}
+
+struct slice keep(struct oracle *o, struct slice bytes)
+{
+    if (!bytes.len)
+        return SLICE_EMPTY;
+    return slice_of(memcpy(keep_new(o, bytes.len), bytes.data, bytes.len), bytes.len);
+}
+
+void *entry_for(struct oracle *o, struct strmap *map, struct slice first, struct slice second,
+                size_t size)
+{
+    uint64_t hashes[] = {hash_bytes(first), hash_bytes(second)};
+    struct slice key = slice_of(hashes, sizeof hashes);
+    void *entry = strmap_get(map, key);
+    if (!entry) {
+        entry = keep_new(o, size);
+        need_memory(o, strmap_put(map, keep(o, key), entry) == 0);
+    }
+    return entry;
+}
+
+struct seen_job *job_for(struct oracle *o, uint64_t id)
+{
+    struct seen_job *j = idmap_get(&o->jobs, id);
+    if (!j) {
+        j = keep_new(o, sizeof *j);
+        j->id = id;
+        j->known_ms = now_ms(o);
+        list_init(&j->link);
+        need_memory(o, idmap_put(&o->jobs, id, j) == 0);
+    }
+    return j;
+}
+
+struct oracle *oracle_new(const struct oracle_options *options)
+{
+    struct oracle *o = calloc(1, sizeof *o); /* zeros are empty maps */
+    if (!o)
+        abort();
+    o->options = *options;
+    o->arena = batch_new();
+    need_memory(o, o->arena);
+    list_init(&o->origins);
+    list_init(&o->out);
+    return o;
+}
+
+void oracle_free(struct oracle *o)
+{
+    size_t at = 0;
+    for (struct seen_session *s; (s = strmap_next(&o->sessions, &at));)
+        idmap_fini(&s->submits);
+    strmap_fini(&o->sessions);
+    strmap_fini(&o->calls);
+    strmap_fini(&o->by_args);
+    strmap_fini(&o->by_key);
+    strmap_fini(&o->scopes);
+    strmap_fini(&o->nominals);
+    idmap_fini(&o->connections);
+    idmap_fini(&o->ended);
+    idmap_fini(&o->jobs);
+    idmap_fini(&o->requests);
+    batch_free(o->arena);
+    free(o);
+}
+
+/* ---- frames ---- */
+
+static void request_in(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    if (m->type == MSG_CANCEL)
+        saw_cancel(o, &m->cancel);
+    else if (m->type == MSG_PARKED)
+        saw_parked(o, &m->parked);
+    else if (m->type == MSG_LIMIT_SET)
+        saw_limit_set(o, connection, m);
+    else if (m->type == MSG_PAUSE)
+        saw_pause(o, connection, m);
+    else if (m->type == MSG_SCHEDULE_ACT)
+        saw_schedule_act(o, &m->schedule_act);
+    else if (m->type == MSG_DEFAULTS_SET)
+        o->defaults_set = true;
+}
+
+void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    struct seen_session *s = idmap_get(&o->connections, connection);
+    if (m->type == MSG_HELLO)
+        saw_hello(o, connection, &m->hello);
+    if (!s || s->connection != connection)
+        return; /* the broker answers UNKNOWN */
+    switch (m->type) {
+    case MSG_HEARTBEAT:
+        lease_renew(o, s);
+        break;
+    case MSG_GOODBYE:
+        leases_end(o, s);
+        break;
+    case MSG_CREDIT:
+        s->credit = m->credit.credit > s->credit ? m->credit.credit : s->credit;
+        break;
+    case MSG_RESULTS:
+        if (m->results.hello == s->hello)
+            lease_renew(o, s);
+        saw_results(o, s, &m->results);
+        break;
+    case MSG_CHECKPOINT:
+        lease_renew(o, s);
+        saw_checkpoint(o, &m->checkpoint);
+        break;
+    case MSG_SUBMIT:
+        saw_submit(o, s, &m->submit);
+        break;
+    default:
+        request_in(o, connection, m);
+        break;
+    }
+}
+
+void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    struct seen_session *s = idmap_get(&o->connections, connection);
+    if (!s)
+        return;
+    switch (m->type) {
+    case MSG_WELCOME:
+        o->lease_ms = m->welcome.lease_ms;
+        if (m->welcome.results_next)
+            saw_results_ack(o, s, m->welcome.results_next - 1);
+        break;
+    case MSG_JOBS:
+        saw_jobs(o, s, &m->jobs);
+        break;
+    case MSG_RESULTS_ACK:
+        saw_results_ack(o, s, m->results_ack.number);
+        break;
+    case MSG_ABANDON:
+        saw_abandon(o, &m->abandon);
+        break;
+    case MSG_CHECKPOINT_ACK:
+        saw_checkpoint_ack(o, &m->checkpoint_ack);
+        break;
+    case MSG_SUBMIT_ACK:
+        saw_submit_ack(o, s, &m->submit_ack);
+        break;
+    case MSG_DONE:
+        saw_done(o, &m->done);
+        break;
+    case MSG_REPLY:
+        saw_reply(o, connection, m);
+        break;
+    default:
+        break;
+    }
+}
+
+/* ---- faults and bounds ---- */
+
+void oracle_process_ended(struct oracle *o, uint64_t process)
+{
+    need_memory(o, idmap_put(&o->ended, process, o) == 0);
+}
+
+void oracle_clock_set(struct oracle *o)
+{
+    o->clock_set = true;
+}
+
+#define MEMORY_MOST (8u << 20)
+
+void oracle_memory(struct oracle *o, size_t bytes)
+{
+    if (bytes > MEMORY_MOST)
+        violation(o, PROMISE_MEMORY, 0, "the broker has %zu bytes", bytes);
+}

@@ -1,0 +1,69 @@
+/* retries.c: whether a job may start again, and how soon. It shares no arithmetic with the broker.
+ */
+#include "tests/sim/oracle/inner.h"
+
+/* The shortest delay that the backoff allows after so many failures. */
+static uint64_t least_backoff_ms(const struct msg_submit *m, uint32_t failures)
+{
+    struct backoff usual = BACKOFF_DEFAULT;
+    uint64_t ms = m->backoff_base_ms;
+    uint64_t cap_ms = m->has & MSG_BIT(submit, backoff_cap_ms) ? m->backoff_cap_ms : usual.cap_ms;
+    uint64_t jitter = m->has & MSG_BIT(submit, backoff_jitter_permille) ? m->backoff_jitter_permille
+                                                                        : usual.jitter_permille;
+    for (uint32_t n = 1; n < failures && ms < cap_ms && m->backoff_kind != BACKOFF_FIXED; n++)
+        ms += m->backoff_kind == BACKOFF_LINEAR ? m->backoff_base_ms : ms;
+    return min_u64(ms, cap_ms) * (1000 - jitter) / 1000;
+}
+
+/* If the host may be to blame, the job is given back at no cost. */
+static bool has_failed(const struct seen_run *r)
+{
+    bool by_host =
+        slice_is(r->detail.code, "not_executable") || slice_is(r->detail.code, "cannot_start");
+    return r->outcome == OUTCOME_TIMEOUT || (r->outcome == OUTCOME_FAILED && !by_host);
+}
+
+static uint64_t least_wait_ms(const struct start *start)
+{
+    const struct seen_run *last = start->job->run;
+    const struct msg_submit *m = start->job->origin->options;
+    if (!has_failed(last) && last->outcome != OUTCOME_SNOOZED)
+        return 0;
+    if (last->detail.has & MSG_BIT(detail, delay_ms))
+        return last->detail.delay_ms;
+    return has_failed(last) ? least_backoff_ms(m, start->attempt - 1) : m->backoff_base_ms;
+}
+
+void judge_retry(const struct oracle *o, const struct start *start)
+{
+    const struct seen_job *j = start->job;
+    const struct seen_run *last = j->run;
+    if (last->outcome == OUTCOME_COMPLETED || last->outcome == OUTCOME_DISCARDED)
+        violation(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
+                  last->number);
+    if (was_ordered(j, RETRY | HURRY))
+        return;
+    if (last->outcome == OUTCOME_PARKED)
+        violation(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
+    if (has_failed(last) && !j->checkpoint && start->attempt <= last->attempt)
+        violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
+                  start->attempt, last->attempt);
+    uint64_t waited_ms = now_ms(o) - last->reported_ms;
+    if (!o->clock_set && waited_ms < least_wait_ms(start))
+        violation(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
+                  waited_ms, least_wait_ms(start));
+}
+
+void judge_delay(const struct oracle *o, const struct start *start)
+{
+    const struct seen_job *j = start->job;
+    const struct msg_submit *m = j->origin ? j->origin->options : NULL;
+    if (m && m->max_attempts && start->attempt > m->max_attempts)
+        violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u of %" PRIu64, start->attempt,
+                  m->max_attempts);
+    if (!m || o->clock_set || was_ordered(j, HURRY))
+        return;
+    if (now_ms(o) < j->origin->arrived_ms + m->delay_ms + m->debounce_ms ||
+        *o->options.wall_ms < m->at_ms)
+        violation(o, PROMISE_NOT_EARLY, j->id, "starts before the time that was asked for");
+}

@@ -1,0 +1,182 @@
+/* submits.c: where jobs come from, and what people ask for them. */
+#include "tests/sim/oracle/inner.h"
+
+#define KEY_KEPT_MS 86400000u
+
+void oracle_submitted(struct oracle *o, uint64_t process, struct slice args)
+{
+    struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
+    c->process = process;
+    c->args = keep(o, args);
+    c->unanswered++;
+}
+
+void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint64_t id)
+{
+    struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
+    const struct origin *from = strmap_get(&o->by_args, args);
+    if (c->unanswered-- == 0)
+        violation(o, PROMISE_TOLD, id, "is answered twice in process %" PRIu64, process);
+    if (id && !(from && (from->repeated || from->acked_id == id)))
+        violation(o, PROMISE_TOLD, id, "is reported as stored, which the broker has not said");
+}
+
+/* ---- SUBMIT ---- */
+
+static void add_origin(struct oracle *o, struct origin *from)
+{
+    struct origin *twin = strmap_get(&o->by_args, from->args);
+    list_push_back(&o->origins, &from->link);
+    if (twin && !from->key.len && !from->options->source)
+        violation(o, PROMISE_ORIGIN, twin->id, "is submitted under a second number");
+    if (twin)
+        twin->repeated = from->repeated = true;
+    else
+        need_memory(o, strmap_put(&o->by_args, from->args, from) == 0);
+}
+
+void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m)
+{
+    if (idmap_get(&s->submits, m->number))
+        return;
+    struct msg_submit rest = *m, *options = keep_new(o, sizeof *options);
+    struct origin *all = keep_new(o, m->count * sizeof *all);
+    *options = *m;
+    options->queue = keep(o, m->queue);
+    options->kind = keep(o, m->kind);
+    options->batch = keep(o, m->batch);
+    options->after = keep(o, m->after);
+    need_memory(o, idmap_put(&s->submits, m->number, all) == 0);
+    for (uint32_t i = 0; i < m->count; i++) {
+        struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
+        struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
+        bool own_group = unique.len && !group.len;
+        all[i] = (struct origin){.options = options,
+                                 .args = keep(o, column_shift(&rest.arg_lengths, &rest.args)),
+                                 .key = keep(o, column_shift(&rest.key_lengths, &rest.keys)),
+                                 .group = keep(o, own_group ? unique : group),
+                                 .arrived_ms = now_ms(o),
+                                 .ordered = m->ordered || own_group,
+                                 .skip_parked = m->skip_parked || own_group};
+        add_origin(o, &all[i]);
+    }
+}
+
+static void judge_key(struct oracle *o, const struct origin *from, const struct seen_job *j)
+{
+    const struct seen_job **holder =
+        entry_for(o, &o->by_key, from->options->queue, from->key, sizeof(struct seen_job *));
+    const struct seen_job *first = *holder && (*holder)->id > j->id ? j : *holder;
+    if (first && !was_ordered(first, CANCEL | DELETE) && !first->origin->options->temporary_keys &&
+        !o->clock_set && now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
+        violation(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
+                  SLICE_FMT(from->key));
+    if (!first || first == *holder)
+        *holder = j;
+}
+
+/* This job was created by that submit. */
+static void bind(struct oracle *o, struct origin *from, struct seen_job *j)
+{
+    if (j->origin == from)
+        return;
+    if (from->id)
+        violation(o, PROMISE_ORIGIN, j->id, "is the second that one submit has created");
+    if (j->origin)
+        violation(o, PROMISE_ENDS_ONCE, j->id, "stands for two different submits");
+    from->id = j->id;
+    j->origin = from;
+    j->queue = from->options->queue;
+    j->kind = from->options->kind;
+    j->group = from->group;
+    if (from->key.len)
+        judge_key(o, from, j);
+}
+
+void saw_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m)
+{
+    struct origin *all = idmap_get(&s->submits, m->number);
+    if (!all || all->options->count != m->count)
+        violation(o, PROMISE_ORIGIN, m->first_id, "is acknowledged, and was not submitted");
+    for (uint32_t i = 0; i < m->count; i++) {
+        uint64_t id = id_at(m->ids, m->first_id, i);
+        if (all[i].acked && all[i].acked_id != id)
+            violation(o, PROMISE_ENDS_ONCE, all[i].acked_id, "is acknowledged again as another");
+        all[i].acked = true;
+        all[i].acked_id = id;
+        if (!m->outcomes.len || m->outcomes.data[i] == SUBMIT_NEW)
+            bind(o, &all[i], job_for(o, id));
+        else if (id)
+            (void)job_for(o, id); /* it must end, too */
+    }
+}
+
+void judge_origin(struct oracle *o, const struct start *start)
+{
+    struct seen_job *j = start->job;
+    struct origin *from = strmap_get(&o->by_args, start->args);
+    if (!from)
+        violation(o, PROMISE_ORIGIN, j->id, "starts with args that nobody has submitted");
+    if (from->repeated)
+        return;
+    if (!slice_eq(from->options->queue, start->queue) ||
+        !slice_eq(from->options->kind, start->kind))
+        violation(o, PROMISE_ORIGIN, j->id, "starts in another queue or as another kind");
+    if (!from->options->debounce_ms) /* or these args may have replaced the job's own */
+        bind(o, from, j);
+}
+
+/* ---- orders ---- */
+
+static void order_by_ids(struct oracle *o, struct slice ids, unsigned orders)
+{
+    for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++) {
+        struct seen_job *j = idmap_get(&o->jobs, slice_u64_at(ids, i));
+        if (j)
+            j->orders |= orders;
+    }
+}
+
+static bool selects(struct slice filter, struct slice name)
+{
+    return !filter.len || slice_eq(filter, name);
+}
+
+static void order_by_filter(struct oracle *o, const struct msg_cancel *filter, unsigned orders)
+{
+    LIST_FOREACH (it, &o->origins) {
+        struct origin *from = CONTAINER_OF(it, struct origin, link);
+        if (selects(filter->queue, from->options->queue) &&
+            selects(filter->kind, from->options->kind) && selects(filter->group_key, from->group) &&
+            (!filter->batch.len || from->options->batch.len))
+            from->orders |= orders;
+    }
+}
+
+void saw_cancel(struct oracle *o, const struct msg_cancel *m)
+{
+    order_by_ids(o, m->ids, CANCEL);
+    if (m->all)
+        order_by_filter(o, m, CANCEL);
+}
+
+void saw_parked(struct oracle *o, const struct msg_parked *m)
+{
+    static const unsigned orders[] = {[PARKED_RETRY] = RETRY,
+                                      [PARKED_DELETE] = DELETE,
+                                      [PARKED_RUN_NOW] = RETRY | HURRY,
+                                      [PARKED_FROM_START] = RETRY | HURRY | FROM_START,
+                                      [PARKED_RETRY_FROM_START] = RETRY | FROM_START,
+                                      [PARKED_RUN_DELAYED] = HURRY};
+    struct msg_cancel filter = {
+        .queue = m->queue, .kind = m->kind, .group_key = m->group_key, .batch = m->batch};
+    order_by_ids(o, m->ids, orders[m->action]);
+    if (m->all)
+        order_by_filter(o, &filter, orders[m->action]);
+}
+
+/* Without an origin anything may have been: schedules cancel their own runs. */
+bool was_ordered(const struct seen_job *j, unsigned orders)
+{
+    return !j->origin || (j->orders | j->origin->orders) & orders;
+}
