@@ -35,3 +35,13 @@ if(MUSTER_ALERTS)
   muster_fuzzer(settings worker_settings muster_run muster_schedules muster_alerts
                 -Wl,--wrap=file_read,--wrap=getenv)
 endif()
+
+muster_fuzzer(handler muster_exec)
+muster_fuzzer(inbox muster_run core_harness)
+muster_fuzzer(store muster_run store_fixture)
+target_sources(fuzz_store PRIVATE small_store.c)
+if(MUSTER_WEB)
+  muster_fuzzer(files muster_web muster_store)
+  muster_fuzzer(http muster_web)
+  target_sources(fuzz_http PRIVATE http_exchange.c)
+endif()

@@ -1,6 +1,7 @@
 /* fuzz.c: libFuzzer's entry point, and what all fuzzers share. */
 #include "tests/fuzz/fuzz.h"
 
+#include <ftw.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -18,12 +19,24 @@ void fuzz_fail(const char *file, int line, const char *condition)
     abort();
 }
 
-struct slice fuzz_take_line(struct slice *input)
+struct slice fuzz_take_until(struct slice *input, char separator)
 {
-    const uint8_t *end = input->len ? memchr(input->data, '\n', input->len) : NULL;
+    const uint8_t *end = input->len ? memchr(input->data, separator, input->len) : NULL;
     struct slice line = slice_of(input->data, end ? (size_t)(end - input->data) : input->len);
     slice_skip(input, line.len + (end != NULL));
     return line;
+}
+
+struct slice fuzz_take_line(struct slice *input)
+{
+    return fuzz_take_until(input, '\n');
+}
+
+uint8_t fuzz_take_byte(struct slice *input)
+{
+    uint8_t byte = input->len ? *input->data : 0;
+    slice_skip(input, input->len > 0);
+    return byte;
 }
 
 const char *fuzz_file(struct slice content)
@@ -37,5 +50,34 @@ const char *fuzz_file(struct slice content)
     }
     CHECK(ftruncate(fd, (off_t)content.len) == 0);
     CHECK(content.len == 0 || pwrite(fd, content.data, content.len, 0) == (ssize_t)content.len);
+    return path;
+}
+
+static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place)
+{
+    (void)status;
+    (void)type;
+    (void)place;
+    return remove(path);
+}
+
+static void remove_folder(void)
+{
+    (void)nftw(fuzz_folder(), remove_entry, 1, FTW_DEPTH | FTW_PHYS);
+}
+
+const char *fuzz_folder(void)
+{
+    static char pattern[] = "/tmp/muster-fuzz-XXXXXX", *folder;
+    if (!folder)
+        CHECK((folder = mkdtemp(pattern)) && atexit(remove_folder) == 0);
+    return folder;
+}
+
+const char *fuzz_path(const char *name)
+{
+    static char path[64];
+    snprintf(path, sizeof path, "%s/%s", fuzz_folder(), name);
+    (void)unlink(path);
     return path;
 }

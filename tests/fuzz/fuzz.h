@@ -19,6 +19,15 @@ struct slice fuzz_take_line(struct slice *input);
 /* Returns the path of a file in memory with this content, valid until the next call. */
 const char *fuzz_file(struct slice content);
 
+/* Removes the first byte, and returns it; 0 if there is none. */
+uint8_t fuzz_take_byte(struct slice *input);
+/* Like fuzz_take_line(), with another separator. */
+struct slice fuzz_take_until(struct slice *input, char separator);
+/* A temporary folder, which is removed when the program exits. */
+const char *fuzz_folder(void);
+/* Returns a path in that folder at which there is no file, valid until the next call. */
+const char *fuzz_path(const char *name);
+
 /* Called by libFuzzer, or by replay.c. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -422,14 +422,6 @@ const char *http_header(const struct request *r, const char *name)
     return MHD_lookup_connection_value(e->connection, MHD_HEADER_KIND, name);
 }
 
-const char *http_param(const struct request *r, const char *name)
-{
-    for (size_t i = 0; i < r->param_count; i++)
-        if (strcmp(r->params[i].name, name) == 0)
-            return r->params[i].value;
-    return NULL;
-}
-
 /* ---- the server ---- */
 
 static int start(struct http *h)

@@ -59,3 +59,11 @@ int query_read(char *text, struct request *r)
     }
     return 0;
 }
+
+const char *http_param(const struct request *r, const char *name)
+{
+    for (size_t i = 0; i < r->param_count; i++)
+        if (strcmp(r->params[i].name, name) == 0)
+            return r->params[i].value;
+    return NULL;
+}

@@ -1,0 +1,136 @@
+/* fuzz_files.c: files that muster writes and reads again. The first byte says which: the m(anifest)
+ * of a backup, or muster web's c(alendar) or h(istory of queues). Checksums are made right, so that
+ * the readers go on. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "broker/store/backup/manifest.h"
+#include "broker/store/engine/files.h"
+#include "client/web/history/calendar_file.h"
+#include "client/web/history/queues_file.h"
+#include "proto/base/compare.h"
+#include "proto/base/crc32c.h"
+#include "tests/fuzz/fuzz.h"
+
+#define NOW_S 1700000000ull
+
+/* Takes as many bytes as are left; the rest of the object stays as it is. */
+static void take(struct slice *input, void *object, size_t size)
+{
+    size_t len = min_u64(input->len, size);
+    if (len)
+        memcpy(object, input->data, len);
+    slice_skip(input, len);
+}
+
+/* Returns the path of a new file, which ends with the checksum as text or as bytes. */
+static const char *write_file(const char *name, struct slice content, struct slice checksum)
+{
+    const char *path = fuzz_path(name);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    CHECK(write(fd, content.data, content.len) == (ssize_t)content.len);
+    CHECK(write(fd, checksum.data, checksum.len) == (ssize_t)checksum.len);
+    close(fd);
+    return path;
+}
+
+static void read_manifest(struct slice text)
+{
+    char check[32], why[256] = "", again[MANIFEST_BYTES];
+    struct manifest manifest;
+    snprintf(check, sizeof check, "check %08x\n", crc32c(0, text.data, text.len));
+    write_file(MANIFEST_FILE, text, slice_str(check));
+    int error = manifest_read(&manifest, fuzz_folder(), why, sizeof why);
+    if (error)
+        CHECK((error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) && *why);
+    else
+        CHECK(manifest_format(&manifest, again) > text.len && !memcmp(again, text.data, text.len));
+}
+
+static void read_calendar(struct slice content)
+{
+    struct calendar calendar, again;
+    uint32_t check = crc32c(0, content.data, content.len);
+    calendar_init(&calendar);
+    calendar_init(&again);
+    calendar_load(&calendar, write_file("calendar", content, slice_of(&check, sizeof check)));
+    const char *path = fuzz_path("calendar");
+    calendar_save(&calendar, path);
+    calendar_load(&again, path);
+    size_t cursor = 0;
+    for (struct calendar_entry *e; (e = strmap_next(&calendar.entries, &cursor));) {
+        const struct calendar_entry *twin = calendar_entry(&again, slice_str(e->name), false);
+        json_t *shown = calendar_json(e, NULL, NOW_S * 1000);
+        json_t *twin_shown = twin ? calendar_json(twin, NULL, NOW_S * 1000) : NULL;
+        CHECK(shown && (!e->since_ms || json_equal(shown, twin_shown)));
+        json_decref(shown);
+        json_decref(twin_shown);
+        calendar_trim(e, NOW_S * 1000);
+        calendar_cut(e, NOW_S * 1000);
+    }
+    calendar_fini(&calendar);
+    calendar_fini(&again);
+}
+
+static void open_history(struct queue_history_file *file, struct queue_history *history)
+{
+    CHECK(queue_history_init(history) == 0);
+    queue_history_file_init(file, fuzz_folder());
+    CHECK(queue_history_file_open(file, history) && queue_history_index(history) == 0);
+}
+
+/* Lets the real writer store any column and any row. Returns the row. */
+static struct queue_history_row *write_history(struct queue_history_file *file,
+                                               struct queue_history *history, struct slice *input)
+{
+    struct queue_history_row *row =
+        &history->rows[queue_history_row_at(queue_history_spans, NOW_S)];
+    uint32_t at = fuzz_take_byte(input) * 2u % QUEUE_HISTORY_COLUMNS;
+    struct queue_history_column *column = &history->columns[at];
+    struct slice name = fuzz_take_line(input);
+    column->length = (uint32_t)name.len;
+    take(&name, column->name, sizeof column->name);
+    take(input, &column->since_s, sizeof column->since_s);
+    take(input, &row->step, sizeof row->step);
+    row->used = fuzz_take_byte(input) * 2u % QUEUE_HISTORY_COLUMNS + 1;
+    take(input, row->cells, row->used * sizeof *row->cells);
+    history->renamed[at] = true;
+    history->now_s = NOW_S;
+    queue_history_file_write(file, history);
+    return row;
+}
+
+/* What is left of the input is an offset, and bytes to be written there. */
+static void read_history(struct slice input)
+{
+    struct queue_history_file file;
+    struct queue_history written, read;
+    uint32_t offset = 0;
+    (void)fuzz_path("history");
+    open_history(&file, &written);
+    const struct queue_history_row *row = write_history(&file, &written, &input);
+    take(&input, &offset, 3);
+    CHECK(pwrite(file.fd, input.data, input.len, offset) == (ssize_t)input.len);
+    queue_history_file_fini(&file);
+
+    open_history(&file, &read);
+    CHECK(input.len || !row->step || !memcmp(row, read.rows + (row - written.rows), sizeof *row));
+    queue_history_sample(&read, NOW_S + 10);
+    queue_history_add(&read, slice_str("mail"), &row->cells[0]);
+    queue_history_sampled(&read);
+    queue_history_file_fini(&file);
+    queue_history_fini(&written);
+    queue_history_fini(&read);
+}
+
+void fuzz(struct slice input)
+{
+    uint8_t which = fuzz_take_byte(&input);
+    if (which == 'm')
+        read_manifest(input);
+    else if (which == 'c')
+        read_calendar(input);
+    else if (which == 'h')
+        read_history(input);
+}

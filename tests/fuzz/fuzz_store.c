@@ -1,0 +1,284 @@
+/* fuzz_store.c: what the broker finds in its store. The first byte says what follows:
+ *
+ * r  a sort of record (one byte) and its content, which is decoded and encoded again
+ * e  edits to the rows of a small store, whose checksums are then made right
+ * w  a write set from the log in PostgreSQL, which is applied to that store
+ *
+ * A changed store is verified, opened, booted, read and written. Each step may call it damaged. */
+#include "broker/core/core.h"
+#include "broker/run/boot_schedules.h"
+#include "broker/store/backup/verify.h"
+#include "broker/store/flow/flow_rows.h"
+#include "broker/store/pg/write_set.h"
+#include "proto/base/compare.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/small_store.h"
+#include "tests/lib/store_mem.h"
+
+#define MAX_BYTES (1 << 20)
+#define EDITS_MAX 8
+#define ROWS      32 /* that a read asks for */
+#define DAY_MS    86400000ull
+
+/* ---- single records ---- */
+
+/* Each returns false if the record is damaged, and otherwise encodes it again in exactly the room
+ * that its writer reserves. */
+#define RECODE(name, type, bound)                                                                  \
+    static bool recode_##name(struct dec d, struct slice *ret)                                     \
+    {                                                                                              \
+        struct type r = {0};                                                                       \
+        if (!name##_decode(&d, &r))                                                                \
+            return false;                                                                          \
+        struct enc e = {malloc(bound)};                                                            \
+        ret->data = e.at;                                                                          \
+        name##_encode(&e, &r);                                                                     \
+        ret->len = (size_t)(e.at - ret->data);                                                     \
+        return true;                                                                               \
+    }
+#define RECORDS(X)                                                                                 \
+    X(attempt, attempt, attempt_bound(&r))                                                         \
+    X(lane, lane_record, lane_bound(&r))                                                           \
+    X(queue, queue_record, QUEUE_BOUND)                                                            \
+    X(client, client_record, CLIENT_BOUND)                                                         \
+    X(key, key_record, KEY_BOUND)                                                                  \
+    X(parked, parked_record, PARKED_BOUND)                                                         \
+    X(done, done_row, done_bound(&r))                                                              \
+    X(worker, boot_worker, worker_bound(r.name))                                                   \
+    X(schedule, schedule_record, schedule_bound(&r))                                               \
+    X(schedule_state, schedule_state, schedule_state_bound(&r))                                    \
+    X(group, group_record, GROUP_BOUND)                                                            \
+    X(turn, turn_record, TURN_BOUND)                                                               \
+    X(stopping, stopping_record, STOPPING_BOUND)
+RECORDS(RECODE)
+
+static bool recode_job(struct dec d, struct slice *ret)
+{
+    struct record r;
+    if (!job_decode(&d, &r))
+        return false;
+    struct enc e = {malloc(job_bound(&r.spec))};
+    ret->data = e.at;
+    job_encode(&e, &r.head, &r.spec);
+    ret->len = (size_t)(e.at - ret->data);
+    return true;
+}
+
+static void check_record(struct slice input)
+{
+#define ENTRY(name, type, bound) recode_##name,
+    static bool (*const sorts[])(struct dec, struct slice *) = {recode_job, RECORDS(ENTRY)};
+    size_t sort = fuzz_take_byte(&input) % (sizeof sorts / sizeof *sorts);
+    struct slice once, twice;
+    if (!sorts[sort](dec_of(input), &once))
+        return;
+    CHECK(sorts[sort](dec_of(once), &twice) && slice_eq(once, twice));
+    free((void *)(uintptr_t)once.data);
+    free((void *)(uintptr_t)twice.data);
+}
+
+/* ---- changing a store ---- */
+
+/* Appends all rows as a write set. Call within a transaction, like the next two. */
+static void dump(struct engine *engine, struct buf *out)
+{
+    buf_init(out, MAX_BYTES);
+    for (enum table table = 0; table < TABLE_COUNT; table++) {
+        struct cursor c;
+        CHECK(cursor_open(&c, engine, table) == 0);
+        for (int end = cursor_seek(&c, SLICE_EMPTY); !end; end = cursor_next(&c))
+            CHECK(write_set_put(out, table, c.key, c.value) == 0);
+        cursor_close(&c);
+    }
+}
+
+/* Appends the bytes, with `removed` of them at `at` replaced by others. */
+static void splice(struct buf *out, struct slice bytes, size_t at, size_t removed,
+                   struct slice inserted)
+{
+    at = min_u64(at, bytes.len);
+    (void)buf_append(out, bytes.data, at);
+    (void)buf_append(out, inserted.data, inserted.len);
+    slice_skip(&bytes, min_u64(at + removed, bytes.len));
+    CHECK(buf_append(out, bytes.data, bytes.len) == 0);
+}
+
+enum { EDIT_DELETES = 1, EDIT_KEY = 2 }; /* both: moves the row; EDIT_KEY alone: copies it */
+
+/* An edit has a byte each for table, row, flags, offset, and how many bytes to remove and to insert
+ * there; then those to insert. */
+static void edit(struct engine *engine, struct slice *input)
+{
+    enum table table = fuzz_take_byte(input) % TABLE_COUNT;
+    unsigned row = fuzz_take_byte(input) % 16, flags = fuzz_take_byte(input) % 4;
+    size_t at = fuzz_take_byte(input), removed = fuzz_take_byte(input);
+    size_t len = fuzz_take_byte(input);
+    struct slice inserted = slice_of(input->data, min_u64(len, input->len));
+    slice_skip(input, inserted.len);
+
+    struct cursor c;
+    CHECK(cursor_open(&c, engine, table) == 0);
+    int missing = cursor_seek(&c, SLICE_EMPTY);
+    while (!missing && row--)
+        missing = cursor_next(&c);
+    struct buf key, value;
+    buf_init(&key, MAX_BYTES);
+    buf_init(&value, MAX_BYTES);
+    struct slice old_key = missing ? slice_of("", 0) : c.key;
+    struct slice old = missing ? slice_of("\1\0\0\0\0", FRAME_OVERHEAD) : c.value;
+    bool of_key = flags & EDIT_KEY;
+    splice(&key, old_key, at, of_key ? removed : 0, of_key ? inserted : SLICE_EMPTY);
+    splice(&value, old, FRAME_OVERHEAD + at, of_key ? 0 : removed, of_key ? SLICE_EMPTY : inserted);
+    frame_end(&value, &(struct enc){value.data + value.len}, table, buf_slice(&key));
+    if (!missing && flags & EDIT_DELETES)
+        CHECK(engine_del(engine, table, old_key) == 0);
+    cursor_close(&c);
+    if (flags != EDIT_DELETES && key.len && key.len < KEY_BYTES_MAX)
+        CHECK(engine_put(engine, table, buf_slice(&key), buf_slice(&value), PUT_SET) == 0);
+    buf_fini(&key);
+    buf_fini(&value);
+}
+
+/* ---- using a store ---- */
+
+static struct op *add_read(struct batch *b, enum op_type type)
+{
+    struct op *op = batch_op(b, type);
+    CHECK(op);
+    return op;
+}
+
+static void add_reads(struct batch *b)
+{
+    static const int states[] = {LIST_ANY, JOB_PARKED, JOB_COMPLETED, LIST_WITH_FAILURES};
+    struct op *op;
+    for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
+        op = add_read(b, OP_LIST);
+        op->list.state = states[i];
+        op->list.before = i % 2 ? UINT64_MAX : 0;
+        op->list.limit = ROWS;
+    }
+    op = add_read(b, OP_PAGE);
+    op->page.lane = 1;
+    op->page.priority = PRIORITY_DEFAULT;
+    op->page.max_rows = ROWS;
+    op = add_read(b, OP_MATCH);
+    op->match.upto = UINT64_MAX;
+    op->match.limit = ROWS;
+    memset(add_read(b, OP_CLIENT)->client.session, 1, SESSION_ID_BYTES);
+    op = add_read(b, OP_DONE);
+    memset(op->done.session, 1, SESSION_ID_BYTES);
+    op->done.limit = ROWS;
+    op = add_read(b, OP_LEDGER);
+    op->ledger.schedule = 1;
+    op->ledger.before_ms = UINT64_MAX;
+    op->ledger.limit = ROWS;
+    op = add_read(b, OP_GROUPS);
+    op->groups.queue = slice_str("q");
+    op->groups.limit = ROWS;
+    op = add_read(b, OP_BATCHES);
+    op->batches.name = slice_str("b");
+    op->batches.state = BATCH_STATE_COUNT;
+    op->batches.limit = ROWS;
+    op = add_read(b, OP_BATCH_RESULTS);
+    op->batch_results.name = slice_str("b");
+    op->batch_results.limit = ROWS;
+    add_read(b, OP_BATCH_TOTALS);
+}
+
+static bool succeeded(int error, const char *why)
+{
+    if (error && (error != MUSTER_EDAMAGED && error != MUSTER_ENEWER))
+        fuzz_fail(__FILE__, __LINE__, why);
+    return !error;
+}
+
+static bool commit(struct store *store, struct batch *batch)
+{
+    char why[STORE_WHY_BYTES] = "";
+    return succeeded(store_commit(store, &batch, 1, why, sizeof why), why);
+}
+
+/* Gives the event to the core, and then each batch that it seals. Returns false if core or store
+ * have given up. */
+static bool step(struct core *core, struct store *store, struct event event)
+{
+    struct batch *sealed = NULL;
+    uint32_t count;
+    core_step(core, &event);
+    const struct action *actions = core_actions(core, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (actions[i].type == ACT_FATAL)
+            return false;
+        sealed = actions[i].type == ACT_STORE ? actions[i].batch : sealed;
+    }
+    event.type = EV_STORED;
+    event.stored.batch = sealed;
+    return !sealed || (commit(store, sealed) && step(core, store, event));
+}
+
+/* Jobs fall due, workers lapse, and old rows are deleted. */
+static void run_core(struct store *store, const struct boot *boot, uint64_t wall_ms)
+{
+    struct core *core = core_new(&CORE_OPTIONS_DEFAULT);
+    struct event event = {.type = EV_BOOT, .now_ms = 1, .wall_ms = wall_ms, .boot.boot = boot};
+    bool alive = step(core, store, event);
+    for (unsigned i = 0; alive && i < 12; i++) {
+        uint64_t passed_ms = i / 4 * DAY_MS;
+        event = (struct event){.type = i % 2 ? EV_TURN : EV_TICK,
+                               .now_ms = 1 + passed_ms,
+                               .wall_ms = wall_ms + passed_ms};
+        alive = step(core, store, event);
+    }
+    core_destroy(&core);
+}
+
+static void use(struct engine *engine, const struct store_options *options)
+{
+    struct store *store;
+    struct boot boot = {0};
+    struct schedule_def *defs = NULL;
+    char why[STORE_WHY_BYTES] = "";
+    if (!succeeded(store_open_engine(&store, engine, options, why, sizeof why), why))
+        return;
+    struct batch *reads = batch_new();
+    reads->wall_ms = options->now_ms;
+    add_reads(reads);
+    if (succeeded(store_boot(store, &boot, why, sizeof why), why) &&
+        succeeded(boot_schedules_read(&boot, &defs, why, sizeof why), why) && commit(store, reads))
+        run_core(store, &boot, options->now_ms);
+    batch_free(reads);
+    free(defs);
+    boot_free(&boot);
+    store_close(&store);
+}
+
+static void check_store(struct slice input, bool edits)
+{
+    static struct fixture *small;
+    static struct buf rows;
+    if (!small) {
+        small = small_store();
+        CHECK(engine_begin(small->engine) == 0);
+        dump(small->engine, &rows);
+    }
+    struct verify verify = {0};
+    CHECK(engine_mem(&verify.engine, 0) == 0 && engine_begin(verify.engine) == 0);
+    CHECK(write_set_apply(buf_slice(&rows), verify.engine) == 0);
+    for (unsigned i = 0; edits && input.len && i < EDITS_MAX; i++)
+        edit(verify.engine, &input);
+    if (!edits)
+        succeeded(write_set_apply(input, verify.engine), "a write set is applied or damaged");
+    succeeded(verify_records(&verify), "verifying only finds damage");
+    CHECK(engine_commit(verify.engine) == 0);
+    use(verify.engine, &small->options);
+}
+
+void fuzz(struct slice input)
+{
+    uint8_t what = fuzz_take_byte(&input);
+    if (what == 'r')
+        check_record(input);
+    else if (what == 'e' || what == 'w')
+        check_store(input, what == 'e');
+}
