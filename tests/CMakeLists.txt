@@ -21,7 +21,7 @@ function(muster_test_threads name)
   endif()
 endfunction()
 
-foreach(folder lib unit fuzz core sim integration power e2e demo lint schedule)
+foreach(folder lib unit fuzz core sim mutants integration power e2e demo lint schedule)
   add_subdirectory(${folder})
 endforeach()
 

@@ -2,6 +2,7 @@
  * in use. Only the store knows whether a lane is empty, so it is asked now and then. A lane that
  * was empty twice, an hour apart, and got no SUBMIT in between had no job in all that time. */
 #include "broker/core/jobs/inner.h"
+#include "broker/model/bug.h"
 
 #define LOOK_MS       10000        /* between two questions */
 #define ASK_AGAIN_MS  (60 * 60000) /* before the same lane is asked about again */
@@ -96,5 +97,5 @@ void on_stored_idle(struct core *core, struct op *op)
 void on_stored_lane(struct core *core, struct op *op)
 {
     if (op->lane.drop && op->result != 0)
-        core_fail(core, "a lane that was dropped is not empty");
+        core_fail(core, BUG_TEXT("a lane that was dropped is not empty"));
 }

@@ -1,10 +1,10 @@
 /* jobs.c: jobs in memory: allocation, states, and leaving whatever place they are in. */
 #include "broker/core/jobs/jobs.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
+#include "broker/model/bug.h"
 
 #define SLAB_JOBS 512
 
@@ -13,7 +13,7 @@ struct job_slab {
     struct job jobs[SLAB_JOBS];
 };
 
-bool job_move(const struct core *core, struct job *job, enum job_event event)
+bool job_move(struct core *core, struct job *job, enum job_event event)
 {
     static const struct {
         bool can_be;
@@ -23,7 +23,10 @@ bool job_move(const struct core *core, struct job *job, enum job_event event)
 #define IGNORED(from, ev, reason) [JOB_##from][JOB_EV_##ev] = {.can_be = true, .why = WHY_##reason},
 #include "broker/core/jobs/job_states.def"
     };
-    assert(table[job->head.state][event].can_be);
+    if (!table[job->head.state][event].can_be) {
+        core_fail(core, BUG_TEXT("a job was to change in a way that its state does not allow"));
+        return false;
+    }
     enum ignore_reason why = table[job->head.state][event].why;
     if (why)
         ignore(core, why, job->head.id, job->head.run);

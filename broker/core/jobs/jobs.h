@@ -67,7 +67,7 @@ enum job_event {
 
 /* The only way to change a job's state, according to the table. Returns false and changes nothing
  * if the table says that the event is ignored. */
-bool job_move(const struct core *core, struct job *job, enum job_event event);
+bool job_move(struct core *core, struct job *job, enum job_event event);
 
 /* Creates a job in PLACE_NONE, and takes a reference to `spec`. NULL when out of memory. */
 struct job *job_new(struct core *core, const struct job_head *head, struct job_spec *spec);

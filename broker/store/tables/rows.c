@@ -1,6 +1,7 @@
 /* rows.c: reads and writes records through the engine, and keeps the reasons for errors. */
 #include <stdio.h>
 
+#include "broker/model/bug.h"
 #include "broker/store/inner.h"
 #include "proto/base/text/text.h"
 
@@ -31,7 +32,7 @@ int store_nomem(struct store *s)
 int store_misuse(struct store *s, const char *what, uint64_t number)
 {
     char text[STORE_WHY_BYTES];
-    snprintf(text, sizeof(text), "%s (%llu)", what, (unsigned long long)number);
+    snprintf(text, sizeof(text), BUG_TEXT("%s (%llu)"), what, (unsigned long long)number);
     reason(s, text);
     return MUSTER_EINVAL;
 }

@@ -117,8 +117,25 @@ static void each_pair(void **unused)
     core_destroy(&core);
 }
 
+static void another_pair_stops_the_broker(void **unused)
+{
+    uint32_t count;
+    struct core *core = core_new(&(struct core_options){0});
+    struct job job = {.head = {.id = 5, .state = JOB_COMPLETED}};
+    (void)unused;
+    assert_non_null(core);
+    assert_false(job_move(core, &job, JOB_EV_GRANT));
+    assert_int_equal(job.head.state, JOB_COMPLETED);
+    const struct action *a = core_actions(core, &count);
+    assert_int_equal(count, 1);
+    assert_int_equal(a->type, ACT_FATAL);
+    assert_non_null(strstr(a->failure.text, "start the broker again"));
+    core_destroy(&core);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_pair)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_pair),
+                                       cmocka_unit_test(another_pair_stops_the_broker)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,11 @@
+/* bug.h: what the broker says when it finds one of its invariants broken. It stops as after a
+ * failure of the store, without writing or sending what depends on it. Unlike assert(), these
+ * checks are in every build. Pass the text to core_fail(), or use store_misuse(). */
+#ifndef BROKER_MODEL_BUG_H
+#define BROKER_MODEL_BUG_H
+
+#define BUG_TEXT(what)                                                                             \
+    what ". This is a bug in muster, and nothing acknowledged is lost: start the broker again, "   \
+         "and report this message"
+
+#endif
