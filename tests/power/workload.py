@@ -154,6 +154,7 @@ class Workload:
         self.order("CANCEL", self.change(ids, state="cancelled"), ids=ids)
 
     def pause(self) -> None:
+        self.submit([0], queue="idle")  # only a queue that exists can be paused
         self.paused = not self.paused
         self.order("PAUSE", {("pause of", "idle"): self.paused or None}, queue="idle",
                    paused=int(self.paused))

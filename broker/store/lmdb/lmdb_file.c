@@ -243,21 +243,31 @@ void lmdb_file_clear(const char *directory)
         file_remove(directory, DATA_UNREADY);
 }
 
-/* Also syncs the parent, since the directory itself may be new. */
+/* Closes `fd`, and opens its parent if we may have created it there. Otherwise returns -1. */
+static int step_up(int fd)
+{
+    struct stat child, st;
+    int parent = openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (parent >= 0 &&
+        (fstat(fd, &child) != 0 || fstat(parent, &st) != 0 || st.st_dev != child.st_dev ||
+         st.st_ino == child.st_ino || faccessat(parent, ".", W_OK, AT_EACCESS) != 0)) {
+        close(parent);
+        parent = -1;
+    }
+    close(fd);
+    return parent;
+}
+
+/* Any of the directories above may be new, too, even if an earlier process has created it. */
 int lmdb_file_sync_directory(const char *directory, char *why, size_t why_size)
 {
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return file_failed(why, why_size, "open", directory);
     int error = fsync(fd) == 0 ? 0 : file_failed(why, why_size, "sync", directory);
-    int parent = openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    /* If we may not open the parent, we did not create the directory. */
-    if (parent >= 0) {
-        if (!error && fsync(parent) != 0 && errno != EINVAL)
-            error = file_failed(why, why_size, "sync the parent of", directory);
-        close(parent);
-    }
-    close(fd);
+    while ((fd = step_up(fd)) >= 0)
+        if (!error && fsync(fd) != 0 && errno != EINVAL)
+            error = file_failed(why, why_size, "sync a parent of", directory);
     return error;
 }
 

@@ -29,7 +29,7 @@ void lmdb_file_hand_over(const char *directory);
 bool lmdb_file_takes_new_blocks(const char *directory);
 /* Deletes what an interrupted --compact has left. */
 void lmdb_file_clear(const char *directory);
-/* Makes new directory entries durable. */
+/* Makes new entries of the directory durable, and the path that leads to it. */
 int lmdb_file_sync_directory(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Returns the allocated size of the data file in bytes; *ret_disk is the remaining space of the
  * filesystem. */
