@@ -252,6 +252,7 @@ void folder_remove_data(const char *directory)
 {
     file_remove(directory, DATA_FILE);
     file_remove(directory, DATA_UNREADY);
+    file_remove(directory, DATA_NEW);
     file_remove(directory, LMDB_LOCK_FILE);
     file_remove(directory, LOCK_FILE);
     (void)rmdir(directory);

@@ -18,6 +18,7 @@
 #define MANIFEST_FILE    "MANIFEST"
 #define MANIFEST_UNREADY "MANIFEST.unfinished"
 #define DATA_UNREADY     "data.mdb.unfinished"
+#define DATA_NEW         "data.mdb.new"   /* during the first start */
 #define DATA_MOVED       "data.mdb.moved" /* after its jobs were moved to PostgreSQL */
 
 /* A filesystem. */

@@ -379,6 +379,29 @@ static int check_file(const char *directory, char *why, size_t why_size)
     return error ? error : lmdb_check(path, CHECK_BYTES, why, why_size);
 }
 
+/* LMDB does not sync the first pages of a new file, and cannot open it without them. So the file
+ * only gets its name when they are on disk. */
+static int create_file(struct lmdb_engine *l, const char *directory, char *why, size_t why_size)
+{
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, directory, DATA_NEW, why, why_size);
+    if (error)
+        return error;
+    file_remove(directory, DATA_NEW); /* left by an interrupted start */
+    error = open_env(l, path, MDB_NOSUBDIR | MDB_NOLOCK);
+    mdb_env_close(l->env);
+    l->env = NULL;
+    if (error)
+        snprintf(why, why_size, "%s: %s", directory, l->base.error);
+    else
+        error = file_sync(path, why, why_size);
+    if (!error)
+        error = file_rename(directory, DATA_NEW, DATA_FILE, why, why_size);
+    if (error)
+        file_remove(directory, DATA_NEW);
+    return error;
+}
+
 static int open_engine(struct lmdb_engine *l, const struct store_options *options, char *why,
                        size_t why_size)
 {
@@ -387,12 +410,14 @@ static int open_engine(struct lmdb_engine *l, const struct store_options *option
         error = lmdb_file_claim(options->directory, CLAIM_WRITE, &l->lock_fd, why, why_size);
     if (!error)
         lmdb_file_clear(options->directory);
-    if (!error)
-        error = check_file(options->directory, why, why_size);
-    if (error)
-        return error;
     l->map_bytes = options->map_bytes ? options->map_bytes : MAP_BYTES;
     l->reserve = options->disk_reserve;
+    if (!error)
+        error = file_exists(options->directory, DATA_FILE)
+                    ? check_file(options->directory, why, why_size)
+                    : create_file(l, options->directory, why, why_size);
+    if (error)
+        return error;
     error = open_env(l, options->directory, options->copy ? MDB_NOSYNC : 0);
     if (!error)
         error = lmdb_failed(&l->base, mdb_env_get_fd(l->env, &l->data_fd), "opening data.mdb");
