@@ -12,10 +12,10 @@ from typing import Any, NamedTuple
 import disk
 from lib import wire
 from lib.programs import PATIENCE, bin_folder, die_with_us
-from promises import Broken, State
+from promises import Broken, Promises, State
 
 DATA = "var/lib/muster"  # a first start has to make all three
-SETTINGS = ("--disk-reserve=1MiB", "--retain-args=1MiB", "--lease=1h", "--log-level=warn")
+SETTINGS = ("--disk-reserve=1MiB", "--lease=1h", "--log-level=warn")
 
 
 class Refused(Broken):
@@ -117,10 +117,11 @@ def ask(client: wire.Client, symbol: str, **fields: Any) -> Any:
     return body
 
 
-def read_state(client: wire.Client) -> State:
+def read_state(client: wire.Client, promises: Promises) -> State:
+    numbers = promises.job_numbers()  # the first release kept no args of jobs that had ended
     state: State = {}
     for job in client.all_jobs():
-        number, payload = job["args"]
+        number, payload = job["args"] or (numbers.get(job["id"]), None)
         if ("job", number) in state:
             raise Broken(f"job {number} is there twice")
         waits = job["state"] in ("scheduled", "ready", "running")

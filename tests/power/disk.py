@@ -142,11 +142,14 @@ def rebuild(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | E
 
 def cut(root: Node, moment: int, rng: random.Random | None) -> dict[str, tuple[Node, File | None]]:
     """What is left if the power fails just before `moment`. Without `rng`, nothing is lost."""
-    fate = random_fate(rng) if rng else nothing_lost
+    file_fate = random_fate(rng) if rng else nothing_lost
+    # Often all names stay: a lost directory hides whatever has happened to its files.
+    directory_fate = file_fate if rng and rng.random() < 0.5 else nothing_lost
     states: dict[Node, File | Entries] = {}  # all names of a file have the same contents
 
     def walk(node: Node, path: str) -> Iterator[tuple[str, tuple[Node, File | None]]]:
         if node not in states:
+            fate = directory_fate if node.is_directory else file_fate
             states[node] = rebuild(node, moment, fate, rng or random.Random(0))
         state = states[node]
         yield path, (node, state if isinstance(state, File) else None)

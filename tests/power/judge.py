@@ -71,7 +71,7 @@ class Judge(Host):
         if verify_first:
             self.run("--verify")
         with self.client() as client:
-            state = read_state(client)
+            state = read_state(client, promises)
             promises.check(state, cut.moment, cut.moment)
             if client.welcome.epoch <= epoch:
                 raise Broken(f"epoch {client.welcome.epoch} follows epoch {epoch}")
@@ -83,7 +83,7 @@ class Judge(Host):
         """It is refused, has left nothing, or is whole."""
         try:
             with self.client() as client:
-                state = read_state(client)
+                state = read_state(client, cut.past.promises)
         except Refused as refusal:
             if "unfinished restore" not in str(refusal):
                 raise
@@ -101,8 +101,8 @@ class Judge(Host):
                 raise
             return
         with self.client(f"{path}.restored") as client:
-            cut.past.promises.check(read_state(client), promise.asked,
-                                    min(promise.acknowledged, cut.moment))
+            state = read_state(client, cut.past.promises)
+        cut.past.promises.check(state, promise.asked, min(promise.acknowledged, cut.moment))
 
 
 def check_new_job(client: wire.Client, state: State) -> None:

@@ -67,7 +67,7 @@ def upgrade(level: int, session: Session) -> None:
         workload = Workload(session, level)
         workload.steps(12)
         workload.raise_format()
-    session.cut_from_here()
+    session.sync_everything()
     with session.serving():
         workload = Workload(session)
         workload.submit_few()
@@ -90,7 +90,7 @@ def restore(session: Session) -> None:
         workload.steps(8)
         workload.back_up(BACKUP, meanwhile=lambda: None)
     shutil.rmtree(session.disk / pathlib.Path(DATA).parts[0])
-    session.boot(disk.read_image(session.disk), session.promises.after_cut(session.now()))
+    session.sync_everything()
     promise = session.promises.restore = Promise(session.now())
     session.run(f"--restore={session.disk / BACKUP}")
     promise.acknowledged = session.now() - 1

@@ -46,6 +46,10 @@ class Session(Host):
         self.log.write_bytes(b"")
         self.recording, self.promises, self.begin = Recording(self.disk), promises, 0
 
+    def sync_everything(self) -> None:
+        """Begins a new recording with the files as they are."""
+        self.boot(disk.read_image(self.disk), self.promises.after_cut(self.now()))
+
     def now(self) -> int:
         return self.log.stat().st_size
 

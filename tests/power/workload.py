@@ -50,9 +50,8 @@ class Workload:
 
     def look(self) -> None:
         """What the broker shows is a promise, too."""
-        promise = self.session.promise({})
-        state = read_state(self.client)
-        promises = self.session.promises
+        promise, promises = self.session.promise({}), self.session.promises
+        state = read_state(self.client, promises)
         promise.values = {**dict.fromkeys(promises.allowed(promise.asked, promise.asked)), **state}
         promise.acknowledged = self.session.now()
 
@@ -98,6 +97,8 @@ class Workload:
     # ---- running ----
 
     def change(self, ids: list[int], **fields: Any) -> State:
+        if self.level == 2 and fields.get("state") in ("completed", "cancelled"):
+            fields["payload"] = None  # not kept by the first release
         for job_id in ids:
             number, job = self.jobs[job_id]
             self.jobs[job_id] = number, job._replace(**fields)
