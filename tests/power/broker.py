@@ -1,6 +1,5 @@
 """Runs musterd on a folder, and asks it what it holds."""
 import contextlib
-import os
 import pathlib
 import select
 import shutil
@@ -58,8 +57,7 @@ class Host:
               ) -> "subprocess.Popen[bytes]":
         with open(self.folder / "log", "wb") as log:
             return subprocess.Popen([program or bin_folder() / "musterd", *flags], stderr=log,
-                                    stdout=subprocess.PIPE, env={**os.environ, **self.environment},
-                                    **more)
+                                    stdout=subprocess.PIPE, env=self.environment, **more)
 
     def failure(self, what: str, status: int, output: bytes = b"") -> Broken:
         text = (output + (self.folder / "log").read_bytes()).decode(errors="replace").strip()
@@ -118,7 +116,7 @@ def ask(client: wire.Client, symbol: str, **fields: Any) -> Any:
 
 
 def read_state(client: wire.Client, promises: Promises) -> State:
-    numbers = promises.job_numbers()  # the first release kept no args of jobs that had ended
+    numbers = promises.job_numbers()  # the releases kept no args of jobs that had ended
     state: State = {}
     for job in client.all_jobs():
         number, payload = job["args"] or (numbers.get(job["id"]), None)

@@ -16,10 +16,8 @@ class Cut:
     """The same past, seed and number give the same files."""
 
     def __init__(self, past: Past, seed: int, number: int) -> None:
-        self.past, self.seed, self.number = past, seed, number
-        moments = past.moments()
-        random.Random(seed).shuffle(moments)
-        self.moment = moments[number % len(moments)]
+        self.past, self.number = past, number
+        self.moment = past.moments[(seed + number) % len(past.moments)]
         rng = random.Random(f"{seed} {number}")
         self.left = disk.cut(past.recording.root, self.moment, rng)
         self.verify_first = rng.random() < 0.5
@@ -27,13 +25,13 @@ class Cut:
     def image(self) -> disk.Image:
         return {path: file for path, (_, file) in self.left.items()}
 
-    def digest(self, below: str = "") -> int:
+    def digest(self) -> int:
         """Files that are never synced, such as locks, do not make an image a new one."""
         return hash(tuple((path, file and file.digest()) for path, (node, file) in self.left.items()
-                          if path.startswith(below) and (node.synced or node.is_directory)))
+                          if node.synced or node.is_directory))
 
     def demands(self) -> int:
-        """The same files can be right at one moment and wrong at a later one."""
+        """The same files can be right at one moment, and lack something at a later one."""
         return sum(moment < self.moment for moment in self.past.promises.moments())
 
 

@@ -41,7 +41,7 @@ def record(scenario: str, seed: int) -> Past:
 
 def first_failure(past: Past, seed: int, count: int, images: set[int]) -> tuple[Cut, str] | None:
     """Checks cuts until `images` has `count` digests."""
-    checked = set()
+    checked: dict[int, int] = {}  # by digest: the highest demands
     with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
         judge = Judge(pathlib.Path(folder))
         for number in range(count * DRAWS_PER_CUT):
@@ -49,13 +49,13 @@ def first_failure(past: Past, seed: int, count: int, images: set[int]) -> tuple[
                 break
             cut = Cut(past, seed, number)
             digest = cut.digest()
-            if (digest, cut.demands()) in checked:
+            if checked.get(digest, -1) >= cut.demands():
                 continue
             try:
                 judge.check(cut)
             except FAILURES as error:
                 return cut, str(error)
-            checked.add((digest, cut.demands()))
+            checked[digest] = cut.demands()
             images.add(digest)
     return None
 

@@ -61,8 +61,8 @@ class Promises:
         for key in {**allowed, **state}:
             values = allowed.get(key, [None])
             if state.get(key) not in values:
-                raise Broken(f"{key[0]} {key[1]} is {show(state.get(key))}, but must be "
-                             + " or ".join(map(show, values)))
+                raise Broken(f"{key[0]} {key[1]} is ({show(state.get(key))}), but must be "
+                             + " or ".join(f"({show(value)})" for value in values))
 
     def after_cut(self, moment: int) -> "Promises":
         """What still holds in a recording that begins with the files of this cut."""
@@ -72,4 +72,6 @@ class Promises:
 
 
 def show(value: Any) -> str:
-    return "missing" if value is None else reprlib.repr(value)
+    if isinstance(value, tuple):
+        return ", ".join(f"{name}={reprlib.repr(part)}" for name, part in value._asdict().items())
+    return "missing" if value is None else str(value)

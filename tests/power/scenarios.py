@@ -108,7 +108,7 @@ def recovery(session: Session) -> None:
     """The power fails again while the broker starts on what a first cut has left."""
     work(session, session.rng.choice((1, 14)))
     past = session.finish()
-    moment = session.rng.choice(past.moments())
+    moment = session.rng.choice(past.moments)
     left = disk.cut(past.recording.root, moment, session.rng)
     session.boot({path: file for path, (_, file) in left.items()}, past.promises.after_cut(moment))
     recover(session)

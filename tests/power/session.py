@@ -1,6 +1,7 @@
 """A host whose brokers are recorded, from one power cut to the next."""
 import contextlib
 import dataclasses
+import functools
 import pathlib
 import random
 import subprocess
@@ -22,12 +23,15 @@ class Past:
     promises: Promises
     begin: int
 
+    @functools.cached_property
     def moments(self) -> list[int]:
         """Just before a sync ends, the most can be lost; just after an acknowledgement, the loss
         is the newest. Any other moment allows no other files and demands no more."""
         moments = {self.recording.end, *(sync.moment for sync in self.recording.syncs),
                    *(moment + 1 for moment in self.promises.moments())}
-        return sorted(moment for moment in moments if moment >= self.begin)
+        shuffled = sorted(moment for moment in moments if moment >= self.begin)
+        random.Random(0).shuffle(shuffled)
+        return shuffled
 
 
 class Session(Host):

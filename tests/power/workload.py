@@ -97,8 +97,8 @@ class Workload:
     # ---- running ----
 
     def change(self, ids: list[int], **fields: Any) -> State:
-        if self.level == 2 and fields.get("state") in ("completed", "cancelled"):
-            fields["payload"] = None  # not kept by the first release
+        if self.level < NEWEST_FORMAT and fields.get("state") in ("completed", "cancelled"):
+            fields["payload"] = None  # not kept by the releases
         for job_id in ids:
             number, job = self.jobs[job_id]
             self.jobs[job_id] = number, job._replace(**fields)
