@@ -10,10 +10,11 @@ from typing import Any, NamedTuple
 
 import disk
 from lib import wire
-from lib.programs import PATIENCE, bin_folder, die_with_us
+from lib.programs import PATIENCE, bin_folder
 from promises import Broken, Promises, State
 
 DATA = "var/lib/muster"  # a first start has to make all three
+DIE_WITH_US = ("setpriv", "--pdeathsig=KILL")  # much cheaper than a fork of Python
 SETTINGS = ("--disk-reserve=1MiB", "--lease=1h", "--log-level=warn")
 
 
@@ -53,11 +54,10 @@ class Host:
             shutil.rmtree(self.disk)
         disk.write_image(image, self.disk)
 
-    def start(self, flags: list[str], program: pathlib.Path | None, **more: Any
-              ) -> "subprocess.Popen[bytes]":
+    def start(self, *command: str | pathlib.Path) -> "subprocess.Popen[bytes]":
         with open(self.folder / "log", "wb") as log:
-            return subprocess.Popen([program or bin_folder() / "musterd", *flags], stderr=log,
-                                    stdout=subprocess.PIPE, env=self.environment, **more)
+            return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log,
+                                    env=self.environment)
 
     def failure(self, what: str, status: int, output: bytes = b"") -> Broken:
         text = (output + (self.folder / "log").read_bytes()).decode(errors="replace").strip()
@@ -65,7 +65,7 @@ class Host:
 
     def run(self, flag: str, data: str = DATA) -> None:
         """One of the commands that work on files, such as --verify."""
-        with self.start([flag, f"--data={self.disk / data}"], None) as process:
+        with self.start(bin_folder() / "musterd", flag, f"--data={self.disk / data}") as process:
             try:
                 output, _ = process.communicate(timeout=PATIENCE)
             finally:
@@ -81,7 +81,7 @@ class Host:
         words = [f"--data={self.disk / data}", f"--frontend={self.frontend}",
                  f"--backend={self.backend}", f"--feed={self.feed}",
                  *map("=".join, settings.items())]
-        with self.start(words, program, preexec_fn=die_with_us) as process:
+        with self.start(*DIE_WITH_US, program or bin_folder() / "musterd", *words) as process:
             try:
                 if not select.select([process.stdout], [], [], PATIENCE)[0]:
                     raise Broken(f"the broker is not ready after {PATIENCE} s")

@@ -320,16 +320,8 @@ int rename(const char *old, const char *new)
 
 /* ---- frames: an acknowledgement counts from the moment that the broker lets go of it ---- */
 
-int zmq_send(void *socket, const void *data, size_t bytes, int flags)
-{
-    if (!(flags & ZMQ_SNDMORE))
-        record((struct head){.kind = SENT, .bytes = bytes}, data);
-    return REAL(zmq_send)(socket, data, bytes, flags);
-}
-
 int zmq_msg_send(zmq_msg_t *frame, void *socket, int flags)
 {
-    if (!(flags & ZMQ_SNDMORE))
-        record((struct head){.kind = SENT, .bytes = zmq_msg_size(frame)}, zmq_msg_data(frame));
+    record((struct head){.kind = SENT, .bytes = zmq_msg_size(frame)}, zmq_msg_data(frame));
     return REAL(zmq_msg_send)(frame, socket, flags);
 }

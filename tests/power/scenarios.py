@@ -45,7 +45,7 @@ def growth(session: Session) -> None:
     def size() -> int:
         return sum(path.stat().st_size for path in (session.disk / DATA).iterdir())
 
-    with session.serving("--disk-reserve=13MiB"):
+    with session.serving("--disk-reserve=14MiB"):
         workload = Workload(session)
         before = size()
         for _ in range(200):
