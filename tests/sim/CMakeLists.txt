@@ -1,10 +1,19 @@
-# The simulated cluster.
-add_executable(
-  simulate
-  batch_peer.c client_peer.c deliver.c flow_peer.c hooks.c random.c scheduler_peer.c show.c
-  worker_peer.c model/model.c model/model_batches.c model/model_flow.c model/model_limits.c
-  model/model_schedules.c model/model_starts.c)
-target_link_libraries(simulate PRIVATE core_harness muster_flags)
+# A whole cluster in virtual time.
+file(GLOB sources CONFIGURE_DEPENDS *.c model/*.c oracle/*.c)
+add_executable(simulate ${sources})
+target_link_libraries(
+  simulate PRIVATE core_harness muster_run muster_worker muster_scheduler muster_flags)
 set_target_properties(simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME core.simulate COMMAND simulate 1 100)
+
+# Calls of these go to INSTEAD_OF(name). The simulator also has its own conn.c, loop.c and
+# store_thread.c, so that the linker does not take those from the libraries.
+set(replaced
+    clock_gettime eventfd gethostname getpid getrandom poll read write
+    pthread_cond_timedwait pthread_create pthread_join
+    transport_context zmq_ctx_term zmq_msg_recv router_counter router_receive router_send
+    feed_endpoint feed_flush feed_turn feed_watched core_sent log_line log_write probe_alive)
+list(TRANSFORM replaced PREPEND -Wl,--wrap=)
+target_link_options(simulate PRIVATE ${replaced})
+
+add_test(NAME core.simulate COMMAND simulate --seeds 200 --thorough)
 set_tests_properties(core.simulate PROPERTIES LABELS "core;slow" COST 10)

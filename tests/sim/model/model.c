@@ -6,20 +6,21 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "proto/base/wire_read.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_schedules.h"
 
-char model_where[128];
+static void (*tell_violation)(const char *text);
 
 void model_broken(const char *format, ...)
 {
+    char text[512];
     va_list args;
-    fprintf(stderr, "%s: ", model_where);
     va_start(args, format);
-    vfprintf(stderr, format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    fputc('\n', stderr);
+    tell_violation(text);
     abort();
 }
 
@@ -28,9 +29,11 @@ static unsigned long long ull(uint64_t value)
     return value;
 }
 
-void model_init(struct model *m)
+void model_init(struct model *m, void (*violated)(const char *text), model_runs_fn *each_run)
 {
-    *m = (struct model){0};
+    *m = (struct model){.each_run = each_run};
+    tell_violation = violated;
+    list_init(&m->unanswered);
     idmap_init(&m->jobs);
     strmap_init(&m->submits);
     list_init(&m->alive);
@@ -52,6 +55,7 @@ void model_fini(struct model *m)
     at = 0;
     for (struct submit_key *k; (k = strmap_next(&m->submits, &at));)
         free(k);
+    model_forget_requests(m);
     idmap_fini(&m->jobs);
     strmap_fini(&m->submits);
     model_schedules_fini(m);
@@ -112,6 +116,14 @@ void model_crashed(struct model *m)
 
 /* ---- what is committed ---- */
 
+/* Args and checkpoints are texts in msgpack. */
+static struct slice text_of(struct slice value)
+{
+    struct wire_token token;
+    bool text = wire_read(&(struct wire_reader){value}, &token) == 0 && token.kind == WIRE_STR;
+    return text ? token.bytes : slice_str("");
+}
+
 static struct known_job *add_job(struct model *m, const struct op *op, uint32_t at,
                                  struct slice args)
 {
@@ -121,7 +133,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
         model_broken("out of memory");
     if (model_job(m, id))
         model_broken("id %llu is issued twice", ull(id));
-    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(args));
+    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(text_of(args)));
     j->args[strcspn(j->args, " ")] = '\0';
     j->args_hash = hash_bytes(args);
     j->id = j->seq = id;
@@ -299,11 +311,13 @@ static uint32_t checkpoint_of(struct slice text)
 /* One of the last run is durable now; of an older one it was of no use any more. */
 void model_checkpoint_acked(struct model *m, const struct action *a, uint64_t key)
 {
-    struct known_job *j = model_job(m, slice_u64_at(a->checkpoint.ids, 0));
-    uint32_t run = slice_u32_at(a->checkpoint.runs, 0);
-    uint32_t value = model_checkpoint(run, slice_u32_at(a->checkpoint.numbers, 0));
-    if (j && !j->ended && j->run == run && j->granted_to == key && value > j->checkpoint)
-        j->checkpoint = value;
+    for (size_t i = 0; i < a->checkpoint.ids.len / 8; i++) {
+        struct known_job *j = model_job(m, slice_u64_at(a->checkpoint.ids, i));
+        uint32_t run = slice_u32_at(a->checkpoint.runs, i);
+        uint32_t value = model_checkpoint(run, slice_u32_at(a->checkpoint.numbers, i));
+        if (j && !j->ended && j->run == run && j->granted_to == key && value > j->checkpoint)
+            j->checkpoint = value;
+    }
 }
 
 void model_granted(struct model *m, const struct core *core, const struct job *job, uint64_t key)
@@ -332,9 +346,9 @@ void model_granted(struct model *m, const struct core *core, const struct job *j
     if (hash_bytes(g.args) != j->args_hash)
         model_broken("job %s is handed out with the args of another: %.*s", j->args,
                      SLICE_FMT(g.args));
-    if (checkpoint_of(g.checkpoint) < j->checkpoint)
+    if (checkpoint_of(text_of(g.checkpoint)) < j->checkpoint)
         model_broken("job %s is handed out with checkpoint %.*s, and %u was acknowledged", j->args,
-                     SLICE_FMT(g.checkpoint), j->checkpoint);
+                     SLICE_FMT(text_of(g.checkpoint)), j->checkpoint);
     j->granted_run = g.run;
     j->granted_to = key;
 }
@@ -422,26 +436,9 @@ void model_viewed(struct model *m, const struct job_view *v)
         model_broken("job %s is shown as ended, and that is not stored", j->args);
 }
 
-void model_client_gone(struct model *m, const uint8_t *session)
-{
-    size_t at = 0;
-    for (struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));)
-        if (memcmp(j->notify, session, SESSION_ID_BYTES) == 0)
-            j->wants_done = false;
-}
-
 /* ---- at rest ---- */
 
-uint64_t model_alive(const struct model *m)
-{
-    uint64_t alive = 0;
-    size_t at = 0;
-    for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));)
-        alive += !j->ended && (j->state != JOB_PARKED || model_holds_up(j));
-    return alive;
-}
-
-void model_at_rest(const struct model *m)
+void model_at_rest(const struct model *m, const uint8_t *const *sessions, unsigned count)
 {
     size_t at = 0;
     for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
@@ -449,7 +446,8 @@ void model_at_rest(const struct model *m)
             model_broken("job %s is stuck: %s, run %u, lane %u, flags %u", j->args,
                          j->blocked || j->in_line ? "blocked" : job_state_name(j->state), j->run,
                          j->lane, j->flags);
-        if (j->wants_done && j->told != 1)
-            model_broken("the end of job %s was told %u times", j->args, j->told);
+        for (unsigned i = 0; j->wants_done && j->told != 1 && i < count; i++)
+            if (memcmp(j->notify, sessions[i], SESSION_ID_BYTES) == 0)
+                model_broken("the end of job %s was told %u times", j->args, j->told);
     }
 }

@@ -10,9 +10,11 @@
 #include "proto/base/map.h"
 #include "tests/sim/model/model_limits.h"
 
-#define MODEL_LANES 64
-#define JOB_BATCHES 64
-#define NO_NAME     (-1)
+#define MODEL_LANES   64
+#define MODEL_PEERS   512 /* processes in a run */
+#define MODEL_BATCHES 8   /* on their way to the store */
+#define JOB_BATCHES   64
+#define NO_NAME       (-1)
 
 struct known_job {
     uint64_t id;
@@ -90,6 +92,13 @@ struct known_submit {
     uint64_t ids[BATCH_JOBS_MAX];
 };
 
+/* The broker's two clocks. */
+struct model_time {
+    uint64_t now_ms, wall_ms;
+};
+
+struct engine;
+
 struct model {
     struct idmap jobs;      /* id -> struct known_job */
     struct strmap submits;  /* session, number -> struct known_submit */
@@ -100,9 +109,16 @@ struct model {
     uint64_t started;                 /* runs that waited */
     uint64_t judged;                  /* changes of ledgers */
     /* set by the driver */
-    uint64_t now_ms;
-    uint64_t batch_opened_ms; /* of the batch being committed */
-    bool clock_set;           /* the wall clock was set at some time */
+    bool clock_set;                     /* the wall clock was set at some time */
+    const struct known_worker *workers; /* MODEL_WORKERS of them */
+    model_runs_fn *each_run;
+    /* model_steps.c */
+    const struct core *core;
+    uint64_t now_ms, wall_ms;
+    uint64_t opened_ms[MODEL_BATCHES]; /* by the batch's number */
+    uint64_t batch_opened_ms;          /* of the batch being committed */
+    uint8_t sessions[MODEL_PEERS][SESSION_ID_BYTES];
+    struct list unanswered;
     /* model_flow.c */
     uint64_t batch, batch_wall_ms;
     struct list alive; /* jobs that have not ended */
@@ -121,15 +137,42 @@ struct model {
     struct list stopping; /* members that were cancelled, and may still run */
 };
 
-/* Says what is broken, and where (the driver's seed and step), and aborts. */
+/* Tells `violated` what is broken. */
 _Noreturn void model_broken(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Text that model_broken puts first. */
-extern char model_where[128];
 
-void model_init(struct model *m);
+/* `violated` must not return. */
+void model_init(struct model *m, void (*violated)(const char *text), model_runs_fn *each_run);
 void model_fini(struct model *m);
 
 struct known_job *model_job(const struct model *m, uint64_t id);
+
+/* ---- model_steps.c, for the driver. `peer` is the process at the other end of the route. ---- */
+
+/* Before the core's step, before each of its actions is carried out, and after all of them. */
+void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer);
+void model_action(struct model *m, const struct action *a, uint64_t peer);
+void model_stepped(struct model *m, const struct event *e, bool recounts);
+/* The socket has taken an ACT_JOBS. */
+void model_jobs_sent(struct model *m, const struct action *a, uint64_t peer);
+void model_transaction(struct model *m, struct batch *const *batches, uint32_t count,
+                       struct engine *e, struct model_time time);
+void model_restarted(struct model *m, struct engine *e, struct model_time time);
+/* When all jobs have ended and all times have passed. */
+void model_left_nothing(const struct model *m, struct engine *e);
+void model_forget_requests(struct model *m);
+
+/* ---- model_starts.c ---- */
+
+/* After each step: notes the runs whose lease is over, or holds again. */
+void model_leases(struct model *m);
+void model_abandoned(struct model *m, const struct action *a);
+/* For every ACT_JOBS, and for one that is on its way to the worker. */
+void model_offered(struct model *m, const struct action *a);
+void model_started(struct model *m, const struct action *a);
+/* Nothing is on its way to the store. */
+void model_idle(struct model *m);
+
+/* ---- model.c ---- */
 
 void model_sealed(struct model *m, const struct batch *b);
 void model_committed(struct model *m, const struct batch *b);
@@ -140,11 +183,6 @@ void model_granted(struct model *m, const struct core *core, const struct job *j
 void model_reported(struct model *m, uint64_t id, uint32_t run, uint64_t key);
 /* They were acknowledged. */
 void model_results_acked(struct model *m, uint64_t id, uint32_t run, uint64_t key);
-/* A checkpoint as a number that rises with the job's runs, and in each of them. */
-static inline uint32_t model_checkpoint(uint32_t run, uint32_t number)
-{
-    return run * 1000 + number;
-}
 void model_checkpoint_acked(struct model *m, const struct action *a, uint64_t key);
 void model_submit_acked(struct model *m, const uint8_t *session, const struct action *a);
 /* A DONE row has reached its client. */
@@ -152,16 +190,7 @@ void model_told(struct model *m, const struct done_row *row);
 /* An event of the feed. */
 void model_published(struct model *m, const struct action *a);
 void model_viewed(struct model *m, const struct job_view *view);
-/* The client session is gone: nobody is owed anything by its jobs. */
-void model_client_gone(struct model *m, const uint8_t *session);
-/* Whether its group or a batch cannot end while the job is parked. */
-static inline bool model_holds_up(const struct known_job *j)
-{
-    return j->owns || j->batch != NO_NAME || j->after;
-}
-/* Jobs that are neither ended nor parked, or hold something up. */
-uint64_t model_alive(const struct model *m);
-/* At rest: everything has come to its end, and everybody was told. */
-void model_at_rest(const struct model *m);
+/* At rest: everything has come to its end, and these client sessions were told. */
+void model_at_rest(const struct model *m, const uint8_t *const *sessions, unsigned count);
 
 #endif

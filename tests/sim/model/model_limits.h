@@ -1,18 +1,17 @@
 /* model_limits.h: the limits and holds that were asked for, and the starts under them. A change may
  * be in force from its arrival on, and must be once the store has been idle. Times are those of the
- * harness. */
+ * broker. */
 #ifndef TESTS_CORE_MODEL_LIMITS_H
 #define TESTS_CORE_MODEL_LIMITS_H
 
 #include "broker/model/limit.h"
+#include "tests/sim/model/model_peers.h"
 
-#define NAMES            3           /* queues q0.. and kinds k0.. */
-#define GROUP_NAMES      (2 * NAMES) /* in each queue: g0.., and u0.. for unique keys */
 #define CONCURRENCY_MOST 4
 #define BURST_MOST       3
 #define PERIOD_MOST_MS   2000
 #define STARTS_KEPT      16
-#define CHANGES_MOST     64
+#define CHANGES_MOST     512
 #define NOT_YET          UINT64_MAX
 
 /* A queue, a kind, or a group. */
@@ -42,9 +41,6 @@ struct known_limits {
     uint32_t change_count;
     bool unsettled;
 };
-
-extern const char *const queue_names[NAMES], *const kind_names[NAMES];
-extern const char *const group_names[GROUP_NAMES];
 
 void known_limits_init(struct known_limits *l);
 /* A LIMIT_SET has reached the core, and is part of this batch. */

@@ -6,7 +6,7 @@
 
 #include "broker/core/state.h"
 #include "proto/base/err.h"
-#include "tests/lib/schedule_text.h"
+#include "proto/wire/wire.h"
 
 static unsigned long long ull(uint64_t value)
 {
@@ -56,7 +56,7 @@ static struct known_schedule *schedule_begins(struct model *m, uint32_t number)
 
 void model_commit_schedule(struct model *m, const struct op *op)
 {
-    struct schedule_def def;
+    struct msg_schedule def;
     uint32_t number = op->schedule.schedule;
     struct known_schedule *s = model_schedule(m, number);
     if (s && s->dropped)
@@ -68,12 +68,12 @@ void model_commit_schedule(struct model *m, const struct op *op)
         m->judged++;
         return;
     }
-    if (!schedule_text_read(op->schedule.definition, &def))
+    if (wire_decode_schedule(op->schedule.definition, &def, NULL, 0) != 0)
         model_broken("schedule %u is stored otherwise than it was put", number);
     if (!s)
         s = schedule_begins(m, number);
     snprintf(s->name, sizeof s->name, "%.*s", SLICE_FMT(def.name));
-    s->overlap = def.overlap;
+    s->overlap = (uint8_t)def.overlap;
 }
 
 void model_commit_state(struct model *m, const struct op *op)
@@ -367,4 +367,12 @@ void model_schedules_agree(const struct model *m, const struct core *core)
     if (count != core->schedules.by_number.count)
         model_broken("%u schedules are stored, and %zu in memory", count,
                      core->schedules.by_number.count);
+}
+
+void model_schedules_at_rest(const struct model *m)
+{
+    size_t at = 0;
+    for (const struct known_schedule *s; (s = idmap_next(&m->schedules, &at, NULL));)
+        if (!s->dropped && s->waiting_rows)
+            model_broken("schedule %s: a run still waits, and all jobs have ended", s->name);
 }

@@ -50,5 +50,6 @@ void model_ledger_told(const struct model *m, const char *name, const struct op 
 void model_schedule_published(const struct model *m, const struct action *a);
 /* Nothing is on its way: the core's memory says the same. */
 void model_schedules_agree(const struct model *m, const struct core *core);
+void model_schedules_at_rest(const struct model *m);
 
 #endif

@@ -3,27 +3,28 @@
 #include "broker/core/state.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
-#include "tests/sim/peers.h"
 
 /* ---- leases ---- */
 
-/* Calls `visit` for the runs that a worker has not ended, and for those on their way to it. */
-static void for_runs(struct world *w, const struct worker *k,
+struct visitor {
+    const struct model *model;
+    void (*visit)(struct known_job *j, void *ctx);
+    void *ctx;
+};
+
+static void visit_if_last(uint64_t id, uint32_t run, void *ctx)
+{
+    const struct visitor *v = ctx;
+    struct known_job *j = model_job(v->model, id);
+    if (j && j->granted_run == run)
+        v->visit(j, v->ctx);
+}
+
+static void for_runs(const struct model *m, unsigned worker,
                      void (*visit)(struct known_job *j, void *ctx), void *ctx)
 {
-    for (uint32_t i = 0; i < k->held_count; i++) {
-        struct known_job *j = model_job(&w->model, k->held[i].id);
-        if (!k->held[i].reported && j->granted_run == k->held[i].run)
-            visit(j, ctx);
-    }
-    LIST_FOREACH (it, &k->down) {
-        const struct message *m = CONTAINER_OF(it, const struct message, link);
-        for (uint32_t i = 0; m->type == ACT_JOBS && m->hello == k->hello && i < m->count; i++) {
-            struct known_job *j = model_job(&w->model, m->items[i].id);
-            if (j->granted_run == m->items[i].run)
-                visit(j, ctx);
-        }
-    }
+    if (m->workers[worker].runs)
+        m->each_run(worker, visit_if_last, &(struct visitor){m, visit, ctx});
 }
 
 static void lose(struct known_job *j, void *ctx)
@@ -32,31 +33,30 @@ static void lose(struct known_job *j, void *ctx)
     j->lease_over = true;
 }
 
-static void adopt(struct known_job *j, void *core)
+static void adopt(struct known_job *j, void *ctx)
 {
+    const struct core *core = ((const struct model *)ctx)->core;
     const struct job *job = j->lease_over ? job_find(core, j->id) : NULL;
     if (job && job->place == PLACE_OUT && job->head.run == j->granted_run && job->changes == 0)
         j->lease_over = false;
 }
 
-void model_leases(struct world *w)
+void model_leases(struct model *m)
 {
-    for (int i = 0; i < WORKERS; i++) {
-        const struct worker *k = &w->workers[i];
-        const struct session *s = session_find(w->h.core, k->session);
-        if (!k->route) /* not begun yet */
-            continue;
+    for (unsigned i = 0; i < MODEL_WORKERS; i++) {
+        const struct known_worker *k = &m->workers[i];
+        const struct session *s = session_find(m->core, k->session);
         if (!s || (s->state == SESSION_LAPSED && !s->awaited))
-            for_runs(w, k, lose, NULL);
+            for_runs(m, i, lose, NULL);
         else if (s->welcomed)
-            for_runs(w, k, adopt, w->h.core);
+            for_runs(m, i, adopt, m);
     }
 }
 
-void model_abandoned(struct world *w, const struct action *a)
+void model_abandoned(struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->refs.count; i++) {
-        struct known_job *j = model_job(&w->model, a->refs.ids[i]);
+        struct known_job *j = model_job(m, a->refs.ids[i]);
         if (j && j->granted_run == a->refs.runs[i])
             j->lease_over = true;
     }
@@ -86,15 +86,14 @@ static void count_beside(struct known_job *other, void *ctx)
         model_broken("job %s starts beside %s, for whose end it waits", b->job->args, other->args);
 }
 
-static void judge_start(struct world *w, const struct job *job)
+static void judge_start(struct model *m, const struct job *job)
 {
-    struct model *m = &w->model;
     struct known_job *j = model_job(m, job->head.id);
     struct beside b = {.job = j, .now_ms = m->now_ms};
-    for (int i = 0; i < WORKERS; i++)
-        for_runs(w, &w->workers[i], count_beside, &b);
+    for (unsigned i = 0; i < MODEL_WORKERS; i++)
+        for_runs(m, i, count_beside, &b);
     /* If JOBS has waited for a commit, it was handed out while that batch was open. */
-    const struct batch *waited = w->h.core->stored;
+    const struct batch *waited = m->core->stored;
     uint64_t decided_ms = waited && job->batch == waited->number ? j->changed_ms : m->now_ms;
     struct start start = {.job = j->args,
                           .passed_ms = decided_ms,
@@ -113,30 +112,29 @@ static void judge_start(struct world *w, const struct job *job)
         known_scope_judge(model_group(m, j), &start);
 }
 
-void model_started(struct world *w, const struct action *a)
+void model_started(struct model *m, const struct action *a)
 {
     struct job_grant g;
-    w->model.now_ms = w->h.now_ms;
-    model_leases(w);
+    model_leases(m);
     for (uint32_t i = 0; i < a->jobs.count; i++) {
-        struct known_job *j = model_job(&w->model, a->jobs.jobs[i]->head.id);
-        core_job_grant(w->h.core, a->jobs.jobs[i], &g);
+        struct known_job *j = model_job(m, a->jobs.jobs[i]->head.id);
+        core_job_grant(m->core, a->jobs.jobs[i], &g);
         j->lease_over = j->owed = false;
         j->may_have_started = true;
-        j->timeout_ms = w->h.now_ms + g.run_timeout_ms;
+        j->timeout_ms = m->now_ms + g.run_timeout_ms;
     }
     for (uint32_t i = 0; i < a->jobs.count; i++)
-        judge_start(w, a->jobs.jobs[i]);
+        judge_start(m, a->jobs.jobs[i]);
 }
 
-void model_offered(struct world *w, const struct action *a)
+void model_offered(struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++) {
-        const struct known_job *j = model_job(&w->model, a->jobs.jobs[i]->head.id);
+        const struct known_job *j = model_job(m, a->jobs.jobs[i]->head.id);
         if (!j)
             continue; /* model_granted() says so */
-        known_scope_charge(&w->model.limits.queues[j->queue], w->h.now_ms);
-        known_scope_charge(&w->model.limits.kinds[j->kind], w->h.now_ms);
+        known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
+        known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
     }
 }
 
@@ -147,12 +145,12 @@ struct openings {
     bool lanes[NAMES][NAMES], any;
 };
 
-static void find_free_slots(const struct world *w, struct openings *o)
+static void find_free_slots(const struct model *m, struct openings *o)
 {
-    for (int i = 0; i < WORKERS; i++) {
-        const struct worker *k = &w->workers[i];
-        const struct session *s = session_find(w->h.core, k->session);
-        if (!s || !session_hungers(s) || s->out >= s->slots || s->faults.count > 0)
+    for (unsigned i = 0; i < MODEL_WORKERS; i++) {
+        const struct known_worker *k = &m->workers[i];
+        const struct session *s = session_find(m->core, k->session);
+        if (!k->runs || !s || !session_hungers(s) || s->out >= s->slots || s->faults.count > 0)
             continue;
         o->any = true;
         for (int lane = 0; lane < NAMES * NAMES; lane++)
@@ -161,32 +159,31 @@ static void find_free_slots(const struct world *w, struct openings *o)
     }
 }
 
-static bool scope_open(const struct world *w, const struct known_scope *s, uint64_t used)
+static bool scope_open(const struct model *m, const struct known_scope *s, uint64_t used)
 {
-    const struct core *core = w->h.core;
+    const struct core *core = m->core;
     bool limited = limit_any(&s->limit) || s->held_ms;
     bool doubt = core->grace_until || core->doubt_count > 0;
-    return !(s->limit.capped && doubt) && !(limited && w->model.clock_set) &&
-           known_scope_allows(s, used, w->h.now_ms);
+    return !(s->limit.capped && doubt) && !(limited && m->clock_set) &&
+           known_scope_allows(s, used, m->now_ms);
 }
 
-static void apply_limits(const struct world *w, struct openings *o)
+static void apply_limits(const struct model *m, struct openings *o)
 {
     uint64_t in_queue[NAMES] = {0}, of_kind[NAMES] = {0};
-    LIST_FOREACH (it, &w->h.core->sessions) {
+    LIST_FOREACH (it, &m->core->sessions) {
         LIST_FOREACH (at, &CONTAINER_OF(it, const struct session, link)->jobs) {
             const struct job *job = CONTAINER_OF(at, const struct job, link);
-            const struct known_job *j = model_job(&w->model, job->head.id);
+            const struct known_job *j = model_job(m, job->head.id);
             in_queue[j->queue]++;
             of_kind[j->kind]++;
         }
     }
     for (int q = 0; q < NAMES; q++) {
-        const struct queue *queue = strmap_get(&w->h.core->queues, slice_str(queue_names[q]));
-        bool open =
-            queue && !queue->paused && scope_open(w, &w->model.limits.queues[q], in_queue[q]);
+        const struct queue *queue = strmap_get(&m->core->queues, slice_str(queue_names[q]));
+        bool open = queue && !queue->paused && scope_open(m, &m->limits.queues[q], in_queue[q]);
         for (int k = 0; k < NAMES; k++)
-            o->lanes[q][k] &= open && scope_open(w, &w->model.limits.kinds[k], of_kind[k]);
+            o->lanes[q][k] &= open && scope_open(m, &m->limits.kinds[k], of_kind[k]);
     }
 }
 
@@ -197,30 +194,30 @@ struct line { /* of a group */
     bool unstarted; /* a ready job has not started, and may have reserved a start */
 };
 
-static void judge_line(const struct world *w, const struct line *line)
+static void judge_line(const struct model *m, const struct line *line)
 {
     const struct known_job *j = line->blocked;
-    const struct known_scope *group = &w->model.limits.groups[j->queue][j->group];
-    const struct group_state *stored = &w->model.groups[j->queue][j->group];
+    const struct known_scope *group = &m->limits.groups[j->queue][j->group];
+    const struct group_state *stored = &m->groups[j->queue][j->group];
     uint64_t active = stored->active;
-    bool owned = stored->owner && !model_job(&w->model, stored->owner)->blocked;
+    bool owned = stored->owner && !model_job(m, stored->owner)->blocked;
     if (line->no_slot || owned || (line->ordered && active > 0) ||
-        (line->unstarted && group->limit.rate_count) || !scope_open(w, group, active))
+        (line->unstarted && group->limit.rate_count) || !scope_open(m, group, active))
         return;
     model_broken("a slot is free, and job %s of %s is blocked, with %llu active", j->args,
                  group->name, (unsigned long long)active);
 }
 
-static void judge_waiting(const struct world *w, const struct known_job *j,
+static void judge_waiting(const struct model *m, const struct known_job *j,
                           const struct openings *o, struct line *line)
 {
-    const struct job *job = job_find(w->h.core, j->id);
+    const struct job *job = job_find(m->core, j->id);
     bool open = o->lanes[j->queue][j->kind];
     bool waits = j->state == JOB_READY && !(job && job->session);
     if (waits && open && !(job && job->place == PLACE_DOUBT))
         model_broken("a slot is free, and job %s is ready", j->args);
     if (j->unique == UNIQUE_DEBOUNCED && j->state == JOB_SCHEDULED && !j->blocked && j->run == 1 &&
-        !w->model.clock_set && harness_wall_ms(&w->h) > j->created_ms + DEBOUNCE_MAX_MS)
+        !m->clock_set && m->wall_ms > j->created_ms + DEBOUNCE_MAX_MS)
         model_broken("job %s is postponed beyond its debounce_max", j->args);
     line->unstarted |= waits;
     if (j->blocked) {
@@ -230,24 +227,24 @@ static void judge_waiting(const struct world *w, const struct known_job *j,
     }
 }
 
-void model_idle(struct world *w)
+void model_idle(struct model *m)
 {
-    const struct core *core = w->h.core;
+    const struct core *core = m->core;
     struct openings o = {0};
     struct line lines[NAMES][GROUP_NAMES] = {0}, no_group = {0};
-    known_limits_settle(&w->model.limits, w->h.now_ms);
-    if (core_wants_turn(core) || w->h.now_ms >= core_next_deadline(core))
+    known_limits_settle(&m->limits, m->now_ms);
+    if (core_wants_turn(core) || m->now_ms >= core_next_deadline(core))
         return;
-    model_batches_idle(&w->model);
-    find_free_slots(w, &o);
+    model_batches_idle(m);
+    find_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
         return;
-    apply_limits(w, &o);
-    LIST_FOREACH (it, &w->model.alive) {
+    apply_limits(m, &o);
+    LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        judge_waiting(w, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
+        judge_waiting(m, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
     }
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         if (lines[i / GROUP_NAMES][i % GROUP_NAMES].blocked)
-            judge_line(w, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
+            judge_line(m, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
 }

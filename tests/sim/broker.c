@@ -1,0 +1,353 @@
+/* broker.c: musterd's start and turn, as in run/start.c and run/loop.c, around its own translate,
+ * core, apply and fence. Of PostgreSQL there is only the beat that renews the serving lease. */
+#include "tests/sim/broker.h"
+
+#include <stdlib.h>
+
+#include "broker/run/boot_schedules.h"
+#include "broker/run/drops.h"
+#include "broker/run/loop.h"
+#include "broker/run/out/apply.h"
+#include "broker/run/pg/fence.h"
+#include "tests/sim/disk.h"
+#include "tests/sim/network.h"
+#include "tests/sim/system.h"
+#include "tests/sim/trace.h"
+
+#define START_WALL_MS 1700000000000
+
+struct host {
+    struct process process;
+    struct broker *broker;
+    struct config config;
+    struct router sides[SIDE_COUNT];
+    uint64_t slept_ms;     /* of which the core knows */
+    uint64_t cut_until_ms; /* from the database */
+    bool beats;            /* nothing has interrupted the beat */
+};
+
+static struct host hosts[BROKERS];
+
+static struct host *host_of(struct process *p)
+{
+    return CONTAINER_OF(p, struct host, process);
+}
+
+static struct process *other_place(void)
+{
+    return world.brokers[world.broker == world.brokers[0]];
+}
+
+const struct core *broker_core(void)
+{
+    return world.broker->number ? host_of(world.broker)->broker->core : NULL;
+}
+
+struct model_time broker_time(void)
+{
+    return (struct model_time){process_now_ms(world.broker), process_wall_ms(world.broker)};
+}
+
+void broker_count_ends(const struct batch *b)
+{
+    for (const struct op *op = b->ops; op < b->ops + b->op_count; op++)
+        for (uint32_t i = 0; op->type == OP_END && i < op->end.count; i++)
+            world.tally.features[FEATURE_expiry] += op->end.rows[i].state == JOB_EXPIRED;
+}
+
+/* ---- steps ---- */
+
+/* loop.c's, with the model looking at each action before it is carried out. */
+void loop_step(struct broker *b, struct event *event)
+{
+    static void (*const apply[ACT_TYPE_COUNT])(struct broker *, const struct action *) = {
+#define ACTION(symbol, name) [ACT_##symbol] = apply_##name,
+#include "broker/core/action.def"
+    };
+    struct model *model = world.running == world.broker ? world.model : NULL;
+    uint32_t count;
+    event->now_ms = b->now_ms;
+    event->wall_ms = b->wall_ms;
+    event->waited_ms = b->waited_ms;
+    b->waited_ms = 0;
+    if (model)
+        model_event(model, b->core, event, network_peer(event->route));
+    core_step(b->core, event);
+    for (uint32_t i = 0; core_actions(b->core, &count), i < count; i++) {
+        const struct action a = core_actions(b->core, &count)[i];
+        if (a.type == ACT_FATAL)
+            violated("broker", "%s", a.failure.text ? a.failure.text : err_text(a.failure.error));
+        if (model)
+            model_action(model, &a, network_peer(a.route));
+        apply[a.type](b, &a);
+    }
+    if (model)
+        model_stepped(model, event, world.scrutiny.recounts);
+}
+
+void REAL(core_sent)(struct core *core, const struct action *a, bool sent);
+void INSTEAD_OF(core_sent)(struct core *core, const struct action *a, bool sent)
+{
+    if (sent)
+        MODEL(jobs_sent, a, network_peer(a->route));
+    REAL(core_sent)(core, a, sent);
+}
+
+static void step_plain(struct broker *b, enum event_type type)
+{
+    loop_step(b, &(struct event){.type = type});
+}
+
+/* ---- the serving lease ---- */
+
+static void beat(struct host *h)
+{
+    struct serving *serving = &h->broker->serving;
+    if (!world.plan.standby)
+        return;
+    h->beats = world.now_ms >= h->cut_until_ms && &h->process == world.broker;
+    serving_note(serving, SERVING_BEAT, h->beats ? NULL : "the database does not answer");
+    if (h->beats)
+        serving->until_ms = process_now_ms(&h->process) + h->process.clocks.slept_ms + SPEAK_MS;
+    else if (world.now_ms >= h->cut_until_ms)
+        serving->over = "another broker has taken over";
+}
+
+/* The fence waits for the lease. Meanwhile, the world goes on. */
+static void wait_in_fence(uint64_t ms)
+{
+    struct process *p = world.running;
+    world_run(world.now_ms + ms);
+    while (process_paused(p))
+        world_run(p->paused_until_ms);
+    system_wait = wait_in_fence;
+    beat(host_of(p));
+}
+
+/* Until now it has beaten, even if the loop had nothing to do. */
+static struct host *interrupt_beat(void)
+{
+    struct host *h = host_of(world.broker);
+    if (h->beats)
+        beat(h);
+    h->beats = false;
+    return h;
+}
+
+/* ---- turns ---- */
+
+static void read_store(struct broker *b)
+{
+    for (struct batch *batch = store_thread_take(NULL), *next; batch; batch = next) {
+        next = batch->next;
+        batch->next = NULL;
+        loop_step(b, &(struct event){.type = EV_STORED, .stored = {.batch = batch}});
+    }
+    broker_check_store(b);
+}
+
+static void take_frame(struct broker *b, struct blob *frame)
+{
+    struct event event;
+    b->translator.now_ms = b->now_ms;
+    if (fence_takes(b, frame))
+        return;
+    if (translate(&b->translator, &b->from, frame, &event, &b->refusal) != 0)
+        violated("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),
+                 b->refusal.why);
+    loop_step(b, &event);
+}
+
+static void read_side(struct broker *b, enum side side)
+{
+    struct blob *frame;
+    b->from.side = side;
+    while (b->exit_code == EXIT_NOT_YET && (side != SIDE_CLIENT || core_frontend_open(b->core)) &&
+           router_receive(b->sides[side], &b->from.route, &b->from.key, &frame)) {
+        take_frame(b, frame);
+        blob_unref(frame);
+    }
+}
+
+static void look_at_sleep(struct host *h)
+{
+    uint64_t ms = h->process.clocks.slept_ms - h->slept_ms;
+    h->slept_ms += ms;
+    if (ms)
+        loop_step(h->broker, &(struct event){.type = EV_SLEPT, .slept = {.ms = ms}});
+}
+
+static void serve(struct host *h)
+{
+    struct broker *b = h->broker;
+    look_at_sleep(h);
+    read_store(b);
+    read_side(b, SIDE_WORKER);
+    read_side(b, SIDE_CLIENT);
+    if (b->now_ms >= core_next_deadline(b->core))
+        step_plain(b, EV_TICK);
+    if (world.plan.standby)
+        outage_look(b);
+    if (core_wants_turn(b->core))
+        step_plain(b, EV_TURN);
+}
+
+/* Clients that were not read for lack of room are, as soon as there is some. */
+static uint64_t deadline_ms(const struct host *h)
+{
+    const struct broker *b = h->broker;
+    const struct list *unread = &h->process.inboxes[SIDE_CLIENT];
+    bool waiting = !list_empty(unread) &&
+                   CONTAINER_OF(unread->next, struct frame, link)->arrival_ms <= world.now_ms;
+    if (core_wants_turn(b->core) || (waiting && core_frontend_open(b->core)))
+        return b->now_ms;
+    return min_u64(core_next_deadline(b->core), world.plan.standby ? b->now_ms + 1000 : NEVER);
+}
+
+static uint64_t turn(struct process *p)
+{
+    struct host *h = host_of(p);
+    struct broker *b = h->broker;
+    if (h->beats)
+        beat(h);
+    system_wait = wait_in_fence;
+    broker_read_clocks(b);
+    if (b->exit_code == EXIT_NOT_YET && fence_may_send(b) && b->exit_code == EXIT_NOT_YET)
+        serve(h);
+    if (b->exit_code == EXIT_NOT_YET)
+        return deadline_ms(h);
+    TRACE(p, "ends");
+    process_stop(p);
+    if (p == world.broker && (other_place()->number || other_place()->wake_ms == NEVER))
+        process_start(p, world.calm ? 0 : some_ms(min_u64(2 * world.plan.lease_ms, 60000)));
+    return NEVER;
+}
+
+/* ---- start and end ---- */
+
+static struct core_options core_options(void)
+{
+    const struct seed_plan *p = &world.plan;
+    struct core_options o = CORE_OPTIONS_DEFAULT;
+    o.heartbeat_ms = p->pace_ms;
+    o.lease_ms = p->lease_ms;
+    o.restart_grace_ms = p->restart_grace_ms;
+    o.window_bytes = p->window_bytes ? p->window_bytes : o.window_bytes;
+    o.uncommitted_max = p->uncommitted_max ? p->uncommitted_max : o.uncommitted_max;
+    o.out_max = p->out_max ? p->out_max : o.out_max;
+    o.seed = rng_u64(&world.rng);
+    o.ignored = world.scrutiny.traces ? trace_ignored : NULL;
+    return o;
+}
+
+static void boot_core(struct broker *b)
+{
+    struct core_options options = core_options();
+    struct schedule_def *defs = NULL;
+    struct boot boot;
+    char why[WHY_BYTES] = "out of memory";
+    disk_open(&boot);
+    b->epoch = boot.epoch;
+    b->core = core_new(&options);
+    if (!b->core || !b->drops || !b->fence || boot_schedules_read(&boot, &defs, why, sizeof why))
+        violated("simulator", "the broker cannot start: %s", why);
+    if (b->epoch > 1 && world.oracle)
+        oracle_broker_restarted(world.oracle);
+    if (b->epoch > 1)
+        MODEL(restarted, store_engine(disk.store), broker_time());
+    loop_step(b, &(struct event){.type = EV_BOOT, .boot = {.boot = &boot}});
+    boot_free(&boot);
+    free(defs);
+    if (world.plan.watched)
+        loop_step(b, &(struct event){.type = EV_WATCH, .watch = {(1u << TOPIC_COUNT) - 1}});
+}
+
+static void start(struct process *p)
+{
+    struct host *h = host_of(p);
+    struct broker *b = h->broker = allocate(sizeof *b);
+    p->clocks = world.broker->clocks; /* the judges know one time */
+    world.broker = p;
+    h->slept_ms = p->clocks.slept_ms;
+    h->cut_until_ms = 0;
+    h->config = (struct config){.heartbeat = world.plan.pace_ms,
+                                .lease = world.plan.lease_ms,
+                                .max_payload = MAX_PAYLOAD_DEFAULT};
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        h->sides[side] = (struct router){p, side};
+        b->sides[side] = &h->sides[side];
+    }
+    b->config = &h->config;
+    b->signal_fd = -1;
+    b->exit_code = EXIT_NOT_YET;
+    b->translator.max_payload = MAX_PAYLOAD_DEFAULT;
+    b->drops = drops_new();
+    b->fence = fence_new();
+    jobs_frame_init(&b->jobs, BATCH_JOBS_MAX * (size_t)MAX_PAYLOAD_DEFAULT);
+    buf_init(&b->frame, REPLY_MAX + FRAME_OVERHEAD_BYTES);
+    buf_init(&b->body, REPLY_MAX);
+    (void)pthread_mutex_init(&b->serving.lock, NULL);
+    b->serving.until_ms = SERVING_ALWAYS;
+    beat(h);
+    broker_read_clocks(b);
+    b->started_ms = b->now_ms;
+    boot_core(b);
+}
+
+static void stop(struct process *p)
+{
+    struct broker *b = host_of(p)->broker;
+    core_destroy(&b->core);
+    drops_free(b->drops);
+    fence_free(b->fence);
+    jobs_frame_fini(&b->jobs);
+    buf_fini(&b->frame);
+    buf_fini(&b->body);
+    free(b);
+}
+
+void brokers_init(void)
+{
+    static const struct program program = {start, turn, stop};
+    for (unsigned i = 0; i < BROKERS; i++)
+        world.brokers[i] = world_add(&hosts[i].process, &program, "broker", i + 1);
+    world.broker = world.brokers[0];
+    world.broker->clocks = (struct clocks){.monotonic_ms = 1000, .wall_ms = START_WALL_MS};
+    process_start(world.broker, 0);
+}
+
+/* ---- faults ---- */
+
+/* It may be waiting in its fence, so it ends in a turn of its own. */
+void broker_crash(void)
+{
+    host_of(world.broker)->broker->exit_code = EXIT_STORE;
+    process_wake(world.broker, world.now_ms);
+}
+
+void broker_pause(uint64_t ms)
+{
+    struct process *p = &interrupt_beat()->process;
+    if (p->paused_until_ms < world.now_ms + ms)
+        p->paused_until_ms = world_trouble(ms);
+}
+
+void broker_cut_off(uint64_t ms)
+{
+    struct host *h = interrupt_beat();
+    if (h->cut_until_ms < world.now_ms + ms)
+        h->cut_until_ms = world_trouble(ms);
+}
+
+uint64_t broker_away_until_ms(void)
+{
+    uint64_t cut_ms = host_of(world.broker)->cut_until_ms,
+             paused_ms = world.broker->paused_until_ms;
+    return cut_ms > paused_ms ? cut_ms : paused_ms;
+}
+
+struct process *broker_standby(void)
+{
+    struct process *p = other_place();
+    return p->number || p->wake_ms != NEVER ? NULL : p;
+}

@@ -1,0 +1,215 @@
+/* client.c: a program around the whole client library: outbox, session, route and callbacks. */
+#include "tests/sim/client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/wire/wire.h"
+#include "tests/sim/library.h"
+#include "tests/sim/model/model.h"
+#include "tests/sim/trace.h"
+#include "tests/sim/work.h"
+
+#define REQUESTS_MOST 128
+
+struct submission {
+    struct list link;
+    struct buf args;
+    char label[NAME_BYTES];
+    uint32_t features;
+    int batch;
+};
+
+struct request {
+    struct call *call;
+    uint32_t features;
+    reply_fn *then;
+};
+
+struct host {
+    struct process process;
+    struct library library;
+    struct list submissions;
+    unsigned submitted;
+    struct request requests[REQUESTS_MOST];
+    unsigned request_count;
+};
+
+static struct host hosts[CLIENTS];
+
+static struct host *host_of(const struct process *p)
+{
+    return CONTAINER_OF(p, struct host, process);
+}
+
+static void count_features(uint32_t features)
+{
+    for (unsigned i = 0; i < FEATURES; i++)
+        world.tally.features[i] += features >> i & 1;
+}
+
+/* ---- jobs ---- */
+
+static void on_ack(void *user, const struct muster_ack *ack)
+{
+    const struct submission *s = user;
+    const uint32_t merging = FEATURE_BIT(keys) | FEATURE_BIT(unique);
+    char id[MUSTER_ID_TEXT_BYTES];
+    if (ack->error == MUSTER_ECLOSED)
+        return; /* it may still be stored */
+    muster_id_format(ack->id, id);
+    TRACE(world.running, "is told: %s %s %s", s->label,
+          ack->error       ? "is refused:"
+          : ack->duplicate ? "is a duplicate of"
+                           : "is stored as",
+          ack->error ? ack->text : id);
+    ORACLE(answered, world.running->number, buf_slice(&s->args), ack->error ? 0 : ack->id);
+    bool is_new = !ack->error && !ack->duplicate;
+    count_features(is_new ? s->features & ~merging : ack->id ? s->features & merging : 0);
+    world.tally.jobs += is_new;
+    if (is_new)
+        submits_acknowledged(ack->id, s->batch);
+}
+
+static void on_end(void *user, const struct muster_end *end)
+{
+    enum job_state state;
+    (void)user;
+    if (job_state_parse(slice_str(end->state), &state) != 0)
+        violated("simulator", "a job ends as \"%s\"", end->state);
+    TRACE(world.running, "is told: %s is %s", trace_job(end->id), end->state);
+    world.tally.features[FEATURE_notify]++;
+    ORACLE(told, world.running->number, end->id, (uint8_t)state,
+           slice_of(end->result, end->result_bytes));
+    MODEL(told, &(struct done_row){.id = end->id, .state = (uint8_t)state});
+}
+
+/* Its args are a text: its label, and the padding. */
+static struct submission *submission_new(struct host *h)
+{
+    static char text[NAME_BYTES + PADDING_BYTES];
+    struct submission *s = allocate(sizeof *s);
+    int length =
+        snprintf(s->label, sizeof s->label, "j%" PRIu64 ".%u", h->process.number, ++h->submitted);
+    memcpy(text, s->label, (size_t)length);
+    memset(text + length, ' ', world.plan.padding);
+    buf_init(&s->args, 2 * sizeof text);
+    wire_str(&s->args, slice_of(text, (size_t)length + world.plan.padding));
+    list_push_back(&h->submissions, &s->link);
+    return s;
+}
+
+bool client_submit_job(struct process *p, struct new_job *job, uint32_t features, int batch)
+{
+    struct host *h = host_of(p);
+    struct submission *s = submission_new(h);
+    s->features = features;
+    s->batch = batch;
+    job->args = buf_slice(&s->args);
+    job->nonblocking = true;
+    job->user = s;
+    job->on_ack = on_ack;
+    job->on_end = features & FEATURE_BIT(notify) ? on_end : NULL;
+    s->features &= ~FEATURE_BIT(notify);
+    int error = client_submit(h->library.handle, job);
+    if (error && error != MUSTER_EFULL)
+        violated("simulator", "the library refuses a job: %s", err_text(error));
+    if (error)
+        return false;
+    TRACE(p, "submits %s", s->label);
+    ORACLE(submitted, p->number, job->args);
+    process_wake(p, world.now_ms);
+    return true;
+}
+
+/* ---- requests ---- */
+
+void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
+{
+    struct host *h = host_of(p);
+    if (h->request_count == REQUESTS_MOST)
+        return;
+    struct request *r = &h->requests[h->request_count++];
+    *r = (struct request){.features = features, .then = then};
+    if (client_ask(h->library.handle, request, 0, -1, &r->call) != 0)
+        violated("simulator", "the library refuses a %s", msg_type_name(request->type));
+    process_wake(p, world.now_ms);
+}
+
+static void take_replies(struct host *h, bool gives_up)
+{
+    unsigned kept = 0;
+    for (unsigned i = 0; i < h->request_count; i++) {
+        struct request r = h->requests[i];
+        muster_reply_t *reply = NULL;
+        if (!gives_up && r.call->state != CALL_DONE) {
+            h->requests[kept++] = r;
+            continue;
+        }
+        if (client_take(h->library.handle, r.call, 0, &reply) == 0) {
+            count_features(r.features);
+            if (r.then)
+                r.then(reply);
+        }
+        muster_reply_destroy(&reply);
+    }
+    h->request_count = kept;
+}
+
+/* ---- the process ---- */
+
+static uint64_t turn(struct process *p)
+{
+    uint64_t deadline_ms = library_turn(&host_of(p)->library);
+    take_replies(host_of(p), false);
+    return deadline_ms;
+}
+
+static void start(struct process *p)
+{
+    struct host *h = host_of(p);
+    h->submitted = 0;
+    list_init(&h->submissions);
+    library_open(&h->library);
+}
+
+/* It says GOODBYE, unless a crash has taken its connection. */
+static void stop(struct process *p)
+{
+    struct host *h = host_of(p);
+    take_replies(h, true);
+    (void)muster_client_destroy(&h->library.handle);
+    ORACLE(process_ended, p->number);
+    LIST_FOREACH_SAFE (it, &h->submissions) {
+        struct submission *s = CONTAINER_OF(it, struct submission, link);
+        buf_fini(&s->args);
+        free(s);
+    }
+}
+
+void clients_init(void)
+{
+    static const struct program program = {start, turn, stop};
+    for (unsigned i = 0; i < world.plan.clients; i++) {
+        world.clients[i] = world_add(&hosts[i].process, &program, "client", i + 1);
+        process_start(world.clients[i], 0);
+    }
+}
+
+bool client_has_requests(const struct process *p)
+{
+    return host_of(p)->request_count > 0;
+}
+
+bool client_idle(const struct process *p)
+{
+    const struct client *c = host_of(p)->library.inside;
+    return p->number && !client_has_requests(p) && c->added == c->settled &&
+           !c->routes[0].core.ends_awaited;
+}
+
+const uint8_t *client_session(const struct process *p)
+{
+    return host_of(p)->library.inside->routes[0].core.who.session;
+}

@@ -1,0 +1,162 @@
+/* disk.c: commits that take time, fail, or find the disk full. */
+#include "tests/sim/disk.h"
+
+#include <stdio.h>
+
+#include "broker/run/store_thread.h"
+#include "broker/store/inner.h"
+#include "tests/lib/store_mem.h"
+#include "tests/sim/broker.h"
+#include "tests/sim/trace.h"
+
+#define PUTS_MOST 6 /* before the one that fails */
+
+struct disk disk;
+
+static struct engine *engine;
+static const struct engine_type *memory;
+
+static int room(struct engine *e, uint64_t need, struct room *ret)
+{
+    int error = memory->room(e, need, ret);
+    ret->free = world.now_ms < disk.full_until_ms ? 0 : ret->free;
+    return error;
+}
+
+/* ---- commits ---- */
+
+static void arm(enum mishap mishap)
+{
+    uint32_t after = 1 + one_of(PUTS_MOST);
+    if (mishap == MISHAP_NO_SPACE)
+        engine_fault(engine, FAULT_PUT, after, 1, MUSTER_ENOSPACE);
+    else if (mishap == MISHAP_IO_ERROR && chance(50))
+        engine_fault(engine, FAULT_PUT, after, 1, MUSTER_EIO);
+    else if (mishap == MISHAP_IO_ERROR)
+        engine_fault(engine, FAULT_COMMIT, 1, 1, MUSTER_EIO);
+}
+
+static void commit(void)
+{
+    struct batch **batches = disk.batches + disk.durable;
+    enum mishap mishap = world.calm ? MISHAP_NONE : disk.mishap;
+    disk.mishap = MISHAP_NONE;
+    arm(mishap);
+    disk.error = store_commit(disk.store, batches, disk.committing, disk.why, sizeof disk.why);
+    memset(engine->faults, 0, sizeof engine->faults);
+    if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
+        violated("simulator", "the store fails: %s", disk.why);
+    if (!disk.error) {
+        for (uint32_t i = 0; i < disk.committing; i++)
+            batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
+        MODEL(transaction, batches, disk.committing, engine, broker_time());
+        for (uint32_t i = 0; i < disk.committing; i++) {
+            trace_batch(&disk.process, batches[i]);
+            broker_count_ends(batches[i]);
+        }
+        disk.durable += disk.committing;
+        world.tally.commits++;
+    }
+    disk.committing = 0;
+    if (mishap == MISHAP_CRASH)
+        broker_crash();
+    process_wake(world.broker, world.now_ms);
+}
+
+static uint64_t commit_ms(void)
+{
+    bool slow = world.now_ms < disk.slow_until_ms;
+    return slow ? some_ms(disk.slow_until_ms - world.now_ms) : below(world.plan.commit_ms + 1);
+}
+
+static uint64_t turn(struct process *p)
+{
+    (void)p;
+    if (!world.broker->number || disk.error)
+        return NEVER;
+    if (world.now_ms < broker_away_until_ms())
+        return broker_away_until_ms();
+    if (disk.committing && world.now_ms >= disk.done_ms)
+        commit();
+    if (!disk.committing && disk.count > disk.durable) {
+        disk.committing = disk.count - disk.durable;
+        disk.begun_ms = world.now_ms;
+        disk.done_ms = world.now_ms + 1 + commit_ms();
+    }
+    return disk.committing ? disk.done_ms : NEVER;
+}
+
+static void nothing(struct process *p)
+{
+    (void)p;
+}
+
+/* ---- opening ---- */
+
+void disk_init(void)
+{
+    static const struct program program = {nothing, turn, nothing};
+    static struct engine_type fillable;
+    disk = (struct disk){0};
+    process_start(world_add(&disk.process, &program, "store", 0), 0);
+    if (engine_mem(&engine, 0) != 0)
+        violated("simulator", "out of memory");
+    memory = engine->type;
+    fillable = *memory;
+    fillable.room = room;
+    engine->type = &fillable;
+}
+
+void disk_fini(void)
+{
+    store_close(&disk.store);
+}
+
+void disk_open(struct boot *ret)
+{
+    struct store_options options = STORE_OPTIONS_DEFAULT;
+    options.now_ms = process_wall_ms(world.broker);
+    if (disk.store)
+        (void)store_detach(&disk.store);
+    disk.count = disk.durable = disk.committing = 0;
+    disk.error = 0;
+    if (store_open_engine(&disk.store, engine, &options, disk.why, sizeof disk.why) != 0 ||
+        store_boot(disk.store, ret, disk.why, sizeof disk.why) != 0)
+        violated("simulator", "the store cannot be opened: %s", disk.why);
+}
+
+/* ---- store_thread.h. The database takes nothing from a broker that has been replaced. ---- */
+
+void store_thread_give(struct store_thread *t, struct batch *batch)
+{
+    (void)t;
+    if (world.running != world.broker)
+        return;
+    if (disk.count == DISK_BATCHES)
+        violated("simulator", "the broker has too many batches on their way");
+    disk.batches[disk.count++] = batch;
+    process_wake(&disk.process, world.now_ms);
+}
+
+struct batch *store_thread_take(struct store_thread *t)
+{
+    struct batch *first = disk.batches[0];
+    (void)t;
+    if (world.running != world.broker || !disk.durable)
+        return NULL;
+    for (uint32_t i = 0; i < disk.durable; i++)
+        disk.batches[i]->next = i + 1 < disk.durable ? disk.batches[i + 1] : NULL;
+    disk.count -= disk.durable;
+    memmove(disk.batches, disk.batches + disk.durable, disk.count * sizeof(struct batch *));
+    disk.durable = 0;
+    return first;
+}
+
+int store_thread_error(struct store_thread *t, char *why, size_t why_size)
+{
+    (void)t;
+    if (world.running != world.broker || !disk.error)
+        return 0;
+    snprintf(why, why_size, "%s", disk.why);
+    return disk.error;
+}

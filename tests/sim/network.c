@@ -1,0 +1,316 @@
+/* network.c: frames between processes. The oracle reads those at the broker's sockets. */
+#include "tests/sim/network.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/net/router.h"
+#include "broker/run/in/translate.h"
+#include "proto/base/map.h"
+#include "proto/conn/conn.h"
+#include "proto/wire/wire.h"
+#include "tests/sim/system.h"
+#include "tests/sim/trace.h"
+
+#define CONNECT_MS   2000  /* after which an attempt is given up */
+#define KEEPALIVE_MS 45000 /* as in transport.h */
+
+static struct idmap connections; /* by route */
+
+static uint64_t later(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* ---- frames ---- */
+
+static struct frame *frame_of(const struct list *link)
+{
+    return CONTAINER_OF(link, struct frame, link);
+}
+
+static void frame_free(struct frame *f)
+{
+    list_remove(&f->link);
+    blob_unref(f->blob);
+    free(f);
+}
+
+static void decode(struct slice bytes, struct msg *ret)
+{
+    char why[WHY_BYTES];
+    if (wire_decode(bytes, ret, why, sizeof why) != 0)
+        violated("simulator", "a frame cannot be read: %s", why);
+}
+
+/* When something arrives that is sent now. A partition holds it back, as TCP tries again. */
+static uint64_t arrival_ms(const struct process *peer, uint64_t cut_until_ms)
+{
+    bool slow = world.now_ms < peer->slow_until_ms;
+    uint64_t ms = slow ? some_ms(world.plan.pace_ms) : below(world.plan.network_ms + 1);
+    if (slow)
+        (void)world_trouble(ms);
+    return later(world.now_ms, cut_until_ms) + ms;
+}
+
+static void post(struct connection *c, struct process *to, struct slice bytes, uint64_t at_ms)
+{
+    struct list *inbox = &to->inboxes[to == c->broker ? c->side : 0], *before = inbox->prev;
+    struct frame *f = allocate(sizeof *f);
+    *f = (struct frame){.connection = c, .arrival_ms = at_ms, .blob = blob_copy(bytes)};
+    f->type = bytes.data[1]; /* a frame is an array that begins with its type */
+    while (before != inbox && frame_of(before)->arrival_ms > at_ms)
+        before = before->prev;
+    list_insert_before(before->next, &f->link);
+    process_wake(to, at_ms);
+    world.digest = (world.digest + at_ms) * 31 + hash_bytes(bytes);
+    world.tally.frames++;
+}
+
+static struct frame *arrived(const struct list *inbox)
+{
+    bool has = !list_empty(inbox) && frame_of(inbox->next)->arrival_ms <= world.now_ms;
+    return has ? frame_of(inbox->next) : NULL;
+}
+
+/* Drops the frames of a connection, or of all, that arrive at `from_ms` or later. */
+static void drop(struct list *inbox, const struct connection *c, uint64_t from_ms)
+{
+    LIST_FOREACH_SAFE (it, inbox) {
+        if ((!c || frame_of(it)->connection == c) && frame_of(it)->arrival_ms >= from_ms)
+            frame_free(frame_of(it));
+    }
+}
+
+uint64_t network_next_ms(const struct process *p)
+{
+    const struct connection *c = p->connection;
+    uint64_t next_ms = c ? min_u64(c->made_ms, c->broken_ms) : NEVER;
+    for (size_t i = 0; i < COUNT_OF(p->inboxes); i++) {
+        if (list_empty(&p->inboxes[i]))
+            continue;
+        uint64_t at_ms = frame_of(p->inboxes[i].next)->arrival_ms;
+        if (at_ms > world.now_ms || c) /* a broker knows itself when it reads on */
+            next_ms = min_u64(next_ms, at_ms);
+    }
+    return next_ms;
+}
+
+/* ---- connections ---- */
+
+uint64_t network_peer(route_t route)
+{
+    const struct connection *c = route ? idmap_get(&connections, route) : NULL;
+    return c ? c->peer_number : 0;
+}
+
+/* What is on its way to the broker may still be read, even after the next connection's frames. */
+static void lose_broker(struct connection *c, uint64_t known_ms)
+{
+    if (c->broker && chance(50))
+        drop(&c->broker->inboxes[c->side], c, world.now_ms + below(world.plan.network_ms + 1));
+    c->broker = NULL;
+    c->broken_ms = min_u64(c->broken_ms, known_ms);
+    if (c->peer)
+        process_wake(c->peer, c->broken_ms);
+}
+
+void network_reset(struct connection *c)
+{
+    drop(&c->peer->inboxes[0], c, world.now_ms + below(world.plan.network_ms + 1));
+    c->closed_ms = arrival_ms(c->peer, 0);
+    lose_broker(c, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+}
+
+static void hang_up(struct process *peer, bool lingers)
+{
+    struct connection *c = peer->connection;
+    if (!c)
+        return;
+    c->closed_ms = later(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    c->peer = NULL;
+    peer->connection = NULL;
+    drop(&peer->inboxes[0], NULL, 0);
+    if (!lingers)
+        lose_broker(c, NEVER);
+}
+
+void network_leave(struct process *p)
+{
+    bool silently = !world.calm && chance(30);
+    hang_up(p, false);
+    for (size_t i = 0; i < COUNT_OF(p->inboxes); i++)
+        drop(&p->inboxes[i], NULL, 0);
+    for (unsigned i = 0; i < world.process_count; i++) {
+        struct connection *c = world.processes[i]->connection;
+        if (c && c->broker == p)
+            lose_broker(c, silently ? world_trouble(KEEPALIVE_MS)
+                                    : arrival_ms(c->peer, c->peer->cut_down_until_ms));
+    }
+}
+
+void network_fini(void)
+{
+    size_t at = 0;
+    for (struct connection *c; (c = idmap_next(&connections, &at, NULL));)
+        free(c);
+    idmap_fini(&connections);
+    idmap_init(&connections);
+}
+
+/* ---- conn.h ---- */
+
+static bool is_worker(const struct process *p)
+{
+    return p->program == world.workers[0]->program;
+}
+
+/* Peers know both addresses, and may reach a broker that has been replaced. */
+static struct process *reachable_broker(const struct process *peer)
+{
+    struct process *broker = world.brokers[one_of(BROKERS)];
+    broker = process_awake(broker) ? broker : world.broker;
+    bool cut = world.now_ms < later(peer->cut_up_until_ms, peer->cut_down_until_ms);
+    return process_awake(broker) && !cut ? broker : NULL;
+}
+
+void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
+               const struct curve_client *curve)
+{
+    *c = (struct conn){.zmq = zmq, .type = type, .endpoint = endpoint, .curve = curve};
+}
+
+void conn_open(struct conn *conn, uint64_t now)
+{
+    struct process *peer = world.running;
+    struct connection *c = allocate(sizeof *c);
+    (void)now;
+    hang_up(peer, false);
+    *c = (struct connection){.route = connections.count + 1,
+                             .side = is_worker(peer) ? SIDE_WORKER : SIDE_CLIENT,
+                             .peer = peer,
+                             .peer_number = peer->number,
+                             .broker = reachable_broker(peer),
+                             .closed_ms = NEVER};
+    c->made_ms = c->broker ? arrival_ms(peer, 0) : NEVER;
+    c->broken_ms = c->broker ? NEVER : world.now_ms + below(CONNECT_MS);
+    if (idmap_put(&connections, c->route, c) != 0)
+        violated("simulator", "out of memory");
+    conn->socket = peer;
+    peer->connection = c;
+}
+
+enum conn_news conn_step(struct conn *conn, uint64_t now)
+{
+    struct process *peer = world.running;
+    struct connection *c = peer->connection;
+    (void)now;
+    if (!c || world.now_ms < min_u64(c->made_ms, c->broken_ms))
+        return CONN_NOTHING;
+    if (world.now_ms >= c->made_ms) {
+        TRACE(peer, "is connected on route %llu", (unsigned long long)c->route);
+        c->made_ms = NEVER;
+        conn->trouble = CONN_WELL;
+        return CONN_UP;
+    }
+    TRACE(peer, "has no connection");
+    conn->trouble = CONN_BROKEN;
+    snprintf(conn->why, sizeof conn->why, "no connection");
+    hang_up(peer, false);
+    return CONN_DOWN;
+}
+
+uint64_t conn_due(const struct conn *c)
+{
+    (void)c;
+    return NEVER; /* network_next_ms() knows */
+}
+
+int conn_items(const struct conn *c, zmq_pollitem_t *items)
+{
+    (void)c;
+    (void)items;
+    return 0;
+}
+
+void conn_close(struct conn *c, int linger_ms)
+{
+    (void)c;
+    hang_up(world.running, linger_ms > 0);
+}
+
+void conn_fini(struct conn *c, int linger_ms)
+{
+    conn_close(c, linger_ms);
+}
+
+bool conn_send(struct conn *conn, struct slice frame)
+{
+    struct process *peer = world.running;
+    struct connection *c = peer->connection;
+    (void)conn;
+    if (!c || !c->broker)
+        return c != NULL;
+    c->up_ms = later(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    post(c, c->broker, frame, c->up_ms);
+    return true;
+}
+
+int INSTEAD_OF(zmq_msg_recv)(zmq_msg_t *ret, void *socket, int flags)
+{
+    struct process *peer = socket;
+    struct frame *f = arrived(&peer->inboxes[0]);
+    (void)flags;
+    if (!f)
+        return -1;
+    struct slice bytes = f->blob->bytes;
+    if (zmq_msg_close(ret) != 0 || zmq_msg_init_size(ret, bytes.len) != 0)
+        violated("simulator", "out of memory");
+    memcpy(zmq_msg_data(ret), bytes.data, bytes.len);
+    trace_frame(peer, "reads", f->connection, bytes);
+    frame_free(f);
+    return 0;
+}
+
+/* ---- router.h ---- */
+
+bool INSTEAD_OF(router_receive)(struct router *r, uint64_t *ret_route,
+                                struct principal **ret_sender, struct blob **ret_frame)
+{
+    struct frame *f = arrived(&r->broker->inboxes[r->side]);
+    struct msg m;
+    if (!f)
+        return false;
+    trace_frame(r->broker, "reads", f->connection, f->blob->bytes);
+    if (world.oracle && r->broker == world.broker) {
+        decode(f->blob->bytes, &m);
+        oracle_frame_in(world.oracle, f->connection->route, &m);
+    }
+    *ret_route = f->connection->route;
+    *ret_sender = &principal_anyone;
+    *ret_frame = blob_ref(f->blob);
+    frame_free(f);
+    return true;
+}
+
+bool INSTEAD_OF(router_send)(struct router *r, uint64_t route, struct slice frame)
+{
+    struct connection *c = idmap_get(&connections, route);
+    bool taken = world.now_ms < c->closed_ms && world.now_ms >= c->full_until_ms;
+    struct msg m;
+    trace_frame(r->broker, taken ? "sends" : "cannot send", c, frame);
+    if (taken && world.oracle) {
+        decode(frame, &m);
+        oracle_frame_out(world.oracle, route, &m);
+    }
+    if (taken && c->peer && c->broker) {
+        c->down_ms = later(c->down_ms, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+        post(c, c->peer, frame, c->down_ms);
+    }
+    return taken;
+}
+
+uint64_t INSTEAD_OF(router_counter)(void)
+{
+    return 0;
+}

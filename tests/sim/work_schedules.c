@@ -1,0 +1,141 @@
+/* work_schedules.c: people who change schedules and run them by hand, beside the schedulers and
+ * with what they heard some time ago. */
+#include "client/schedules/answers.h"
+#include "tests/sim/client.h"
+#include "tests/sim/library.h"
+#include "tests/sim/work.h"
+
+#define SCHEDULES    3
+#define FIRES_MOST   3
+#define LEDGER_LIMIT 500
+
+static const char *const names[SCHEDULES] = {"s0", "s1", "s2"};
+
+static struct {
+    uint64_t epoch;
+    struct {
+        uint64_t revision, through_ms;
+    } schedules[SCHEDULES];
+} known;
+
+void schedules_work_init(void)
+{
+    memset(&known, 0, sizeof known);
+}
+
+static void hear_schedules(const muster_reply_t *reply)
+{
+    struct schedules_answer answer;
+    struct told_schedule told;
+    if (schedules_answer_read(buf_slice(&reply->body), &answer) != 0)
+        violated("simulator", "the answer to SCHEDULES cannot be read");
+    known.epoch = answer.epoch;
+    while (schedules_answer_next(&answer, &told) > 0) {
+        known.schedules[told.name.data[1] - '0'].revision = told.revision;
+        known.schedules[told.name.data[1] - '0'].through_ms = told.through_ms;
+    }
+}
+
+static void put(struct process *client)
+{
+    struct msg_schedule s = {.name = slice_str(names[one_of(SCHEDULES)])};
+    struct msg m = {.type = MSG_SCHEDULE_PUT};
+    uint8_t length[4];
+    struct buf bytes;
+    s.every_s = 1 + below(5);
+    s.queue = slice_str(queue_names[one_of(world.plan.names)]);
+    s.kind = slice_str(kind_names[one_of(world.plan.names)]);
+    s.overlap = below(OVERLAP_COUNT);
+    s.catch_up = below(CATCH_UP_COUNT);
+    s.catch_up_window_ms = chance(50) ? 3000 : 20000;
+    s.jitter_ms = chance(15) ? 1500 : 0;
+    s.delay_ms = chance(10) ? 700 : 0;
+    s.paused = chance(8);
+    s.max_attempts = 1 + below(3);
+    s.backoff_base_ms = s.backoff_cap_ms = world.plan.pace_ms;
+    buf_init(&bytes, FRAME_OVERHEAD_BYTES);
+    if (wire_encode_schedule(&bytes, &s) != 0)
+        violated("simulator", "out of memory");
+    column_put_u32(length, 0, (uint32_t)bytes.len);
+    m.schedule_put = (struct msg_schedule_put){.source = slice_str("file"),
+                                               .count = 1,
+                                               .lengths = slice_of(length, sizeof length),
+                                               .schedules = buf_slice(&bytes)};
+    client_request(client, &m, 0, NULL);
+    buf_fini(&bytes);
+}
+
+static void act(struct process *client, enum schedule_action action, unsigned schedule)
+{
+    struct slice name = slice_str(names[schedule]);
+    struct msg m = {.type = MSG_SCHEDULE_ACT};
+    m.schedule_act = (struct msg_schedule_act){.action = action, .names = {&name, .count = 1}};
+    client_request(client, &m, 0, NULL);
+}
+
+/* A backfill, a trigger, or what a scheduler in another time zone would take to be due. */
+static void fire(struct process *client, enum fire_mode mode)
+{
+    uint8_t revisions[8 * FIRES_MOST], previous[8 * FIRES_MOST], nominals[8 * FIRES_MOST];
+    uint8_t asks[FIRES_MOST];
+    struct msg m = {.type = MSG_FIRE, .fire = {.epoch = known.epoch, .mode = mode}};
+    m.fire.count = 1 + below(FIRES_MOST);
+    for (size_t i = 0; i < m.fire.count; i++) {
+        unsigned schedule = one_of(SCHEDULES);
+        uint64_t through_ms = known.schedules[schedule].through_ms;
+        uint64_t second =
+            mode == FIRE_DUE ? through_ms / 1000 + 1 : world.wall_ms / 1000 - below(12);
+        asks[i] = (uint8_t)(mode == FIRE_DUE ? one_of(FIRE_ASK_COUNT) : FIRE_RUN);
+        uint64_t nominal_ms = second * 1000 + (asks[i] == FIRE_GAP ? NOMINAL_GAP_MS : 0);
+        column_put_u64(revisions, i, known.schedules[schedule].revision);
+        column_put_u64(previous, i, through_ms);
+        column_put_u64(nominals, i, mode == FIRE_TRIGGER ? 0 : nominal_ms);
+    }
+    m.fire.revisions = slice_of(revisions, 8 * m.fire.count);
+    m.fire.previous_ms = slice_of(previous, mode == FIRE_DUE ? 8 * m.fire.count : 0);
+    m.fire.nominals_ms = slice_of(nominals, 8 * m.fire.count);
+    m.fire.asks = slice_of(asks, mode == FIRE_DUE ? m.fire.count : 0);
+    m.fire.has = mode == FIRE_BACKFILL ? MSG_BIT(fire, overlap) : 0;
+    m.fire.overlap = mode == FIRE_BACKFILL ? below(OVERLAP_ALLOW + 1) : 0;
+    client_request(client, &m, 0, NULL);
+}
+
+static void ask_ledger(struct process *client)
+{
+    struct msg m = {.type = MSG_LEDGER};
+    m.ledger =
+        (struct msg_ledger){.name = slice_str(names[one_of(SCHEDULES)]), .limit = LEDGER_LIMIT};
+    client_request(client, &m, 0, NULL);
+}
+
+/* One of a few files, so that old ones come back. */
+static void name_file(struct process *client)
+{
+    struct msg m = {.type = MSG_SCHEDULE_FILE, .schedule_file = {.source = slice_str("file")}};
+    m.schedule_file.hash = below(4);
+    m.schedule_file.changed = chance(20);
+    client_request(client, &m, 0, NULL);
+}
+
+void schedule_something(struct process *client)
+{
+    unsigned dice = one_of(100);
+    if (dice < 25 || !known.epoch)
+        put(client);
+    else if (dice < 40)
+        act(client, SCHEDULE_PAUSE + one_of(3), one_of(SCHEDULES));
+    else if (dice < 80)
+        fire(client, one_of(FIRE_MODE_COUNT));
+    else if (dice < 95)
+        ask_ledger(client);
+    else
+        name_file(client);
+    client_request(client, &(struct msg){.type = MSG_SCHEDULES}, 0, hear_schedules);
+}
+
+void schedules_tidy(struct process *client)
+{
+    for (unsigned i = 0; i < SCHEDULES; i++)
+        act(client, SCHEDULE_RESUME, i);
+    ask_ledger(client);
+}

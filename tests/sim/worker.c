@@ -1,0 +1,373 @@
+/* worker.c: the worker library's link and session, with a pool whose handlers only take time, and
+ * end as the dice say. */
+#include "tests/sim/worker.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/wire/wire.h"
+#include "tests/sim/network.h"
+#include "tests/sim/trace.h"
+#include "worker/lib/handler/run.h"
+#include "worker/lib/worker.h"
+
+#define SLOTS_MOST    3
+#define DELAY_MOST_MS 3000  /* that a handler asks for */
+#define GIVE_UP_MS    30000 /* of a drain whose handlers have ended */
+
+struct slot {
+    struct job *job; /* NULL: free */
+    uint64_t end_ms, checkpoint_ms;
+};
+
+struct host {
+    struct process process;
+    struct worker worker;
+    struct link link;
+    struct pool pool;
+    struct pool_place place;
+    struct slot slots[SLOTS_MOST];
+    struct job *waiting; /* linked by `next`, oldest first */
+    struct slice queues[NAMES], kinds[NAMES];
+    uint64_t broken_until_ms; /* the world's time */
+    uint64_t give_up_ms;
+};
+
+static struct host hosts[WORKERS];
+
+static struct host *host_of(const struct process *p)
+{
+    return CONTAINER_OF(p, struct host, process);
+}
+
+static struct oracle_run run_for_oracle(const struct host *h, const struct job *job)
+{
+    return (struct oracle_run){h->process.number, job->id, job->run};
+}
+
+/* ---- handlers ---- */
+
+/* A short text as one msgpack value. */
+static struct slice text_value(uint8_t *room, int length)
+{
+    room[0] = (uint8_t)(0xa0 | length);
+    return slice_of(room, 1 + (size_t)length);
+}
+
+static void complete(struct job *job)
+{
+    enum { RESULT_BYTES = 32 };
+    job->result = allocate(RESULT_BYTES);
+    int length = snprintf((char *)job->result + 1, RESULT_BYTES - 1, "%" PRIx64 ".%" PRIu32,
+                          job->id, job->run);
+    job->result_len = (uint32_t)text_value(job->result, length).len;
+    job->outcome = OUTCOME_COMPLETED;
+}
+
+static void fail(struct job *job, enum outcome outcome, const char *code)
+{
+    struct job_note *note = job_note(job);
+    job->outcome = (uint8_t)outcome;
+    snprintf(note->code, sizeof note->code, "%s", code);
+    note->delay_ms = chance(70) ? 1 + below(DELAY_MOST_MS) : 0;
+    if (outcome == OUTCOME_SNOOZED && note->delay_ms && USES(holds))
+        note->hold = (uint8_t)(chance(50) ? MUSTER_HOLD_GROUP : one_of(MUSTER_HOLD_QUEUE + 1));
+}
+
+static void decide(const struct host *h, struct job *job)
+{
+    static const enum outcome mishaps[] = {OUTCOME_FAILED, OUTCOME_FAILED,  OUTCOME_FAILED,
+                                           OUTCOME_PARKED, OUTCOME_SNOOZED, OUTCOME_DISCARDED};
+    job->decided = job->stop == STOP_NONE || chance(20);
+    if (!job->decided)
+        return;
+    if (world.now_ms < h->broken_until_ms)
+        fail(job, OUTCOME_FAILED, "not_executable");
+    else if (!world.calm && USES(holds) && chance(10))
+        fail(job, OUTCOME_SNOOZED, "later");
+    else if (!world.calm && USES(retries) && chance(30))
+        fail(job, mishaps[one_of(COUNT_OF(mishaps))], "mishap");
+    else
+        complete(job);
+}
+
+static void write_checkpoint(struct job *job)
+{
+    uint8_t room[16];
+    uint32_t number = job->report ? job->report->number + 1 : 1;
+    int length =
+        snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32, model_checkpoint(job->run, number));
+    if (report_checkpoint(job, text_value(room, length)) != 0 ||
+        report_progress(job, &(struct progress){.done = number}) != 0)
+        violated("simulator", "out of memory");
+}
+
+static void count_run(const struct job *job)
+{
+    uint64_t *seen = world.tally.features, nominal_ms;
+    world.tally.runs++;
+    seen[FEATURE_retries] += job->attempt > 1;
+    seen[FEATURE_groups] += job_group(job).len > 0;
+    seen[FEATURE_batches] += job_after(job).len > 0;
+    seen[FEATURE_checkpoints] += job_checkpoint(job).len > 0;
+    seen[FEATURE_schedules] += job_schedule(job, &nominal_ms).len > 0;
+}
+
+static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64_t now_ms)
+{
+    bool lasts = !world.calm && chance(5);
+    uint64_t ms = some_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    *slot = (struct slot){job, now_ms + ms, NEVER};
+    if (USES(checkpoints) && chance(50))
+        slot->checkpoint_ms = now_ms + below(ms);
+    job->started_us = job->alive_us = now_ms * 1000;
+    job->place = &h->place;
+    count_run(job);
+    TRACE(&h->process, "begins %s run %" PRIu32, trace_job(job->id), job->run);
+    ORACLE(handler_began, run_for_oracle(h, job), job->args);
+}
+
+static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
+{
+    struct job *job = slot->job;
+    slot->job = NULL;
+    decide(h, job);
+    run_conclude(job);
+    job->run_us = (uint32_t)min_u64(now_ms * 1000 - job->started_us, UINT32_MAX);
+    job->place = NULL;
+    world.tally.features[FEATURE_timeouts] += job->outcome == OUTCOME_TIMEOUT;
+    TRACE(&h->process, "ends %s run %" PRIu32 ": %s", trace_job(job->id), job->run,
+          trace_outcome(job->outcome));
+    ORACLE(handler_ended, run_for_oracle(h, job), job->outcome,
+           slice_of(job->result, job->result_len));
+    worker_core_finished(&h->link.core, job);
+}
+
+/* ---- the pool ---- */
+
+static void submit(struct pool *pool, struct job_bundle *bundle)
+{
+    struct job **end = &CONTAINER_OF(pool, struct host, pool)->waiting;
+    while (*end)
+        end = &(*end)->next;
+    for (uint32_t i = 0; i < bundle->count; end = &bundle->jobs[i++].next)
+        *end = &bundle->jobs[i];
+}
+
+/* A handler needs some time to stop. */
+static void ask_to_stop(struct pool *pool, struct job *job)
+{
+    struct host *h = CONTAINER_OF(pool, struct host, pool);
+    uint64_t end_ms = process_now_ms(&h->process) + some_ms(world.plan.pace_ms);
+    for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
+        s->end_ms = s->job == job ? min_u64(s->end_ms, end_ms) : s->end_ms;
+}
+
+static void reported(struct pool *pool, struct report *r)
+{
+    worker_core_reported(&CONTAINER_OF(pool, struct host, pool)->link.core, r);
+}
+
+static void tend(struct host *h, struct slot *s, uint64_t now_ms)
+{
+    if (now_ms * 1000 >= job_deadline_us(s->job) && job_expire(s->job, now_ms * 1000))
+        ask_to_stop(&h->pool, s->job);
+    if (now_ms >= s->checkpoint_ms) {
+        write_checkpoint(s->job);
+        s->checkpoint_ms = chance(60) ? now_ms + 1 + some_ms(world.plan.job_ms) : NEVER;
+    }
+    if (now_ms >= s->end_ms)
+        end_run(h, s, now_ms);
+}
+
+/* Gives the waiting jobs to free slots, and returns those that the session has taken back. */
+static void start_waiting(struct host *h, uint64_t now_ms)
+{
+    struct slot *slot = h->slots, *end = h->slots + h->link.who.slots;
+    for (struct job **at = &h->waiting, *job; (job = *at);) {
+        while (slot < end && slot->job)
+            slot++;
+        if (slot == end && job->stage == STAGE_WAITING) {
+            at = &job->next;
+            continue;
+        }
+        *at = job->next;
+        if (job_claim(job, STAGE_RUNNING))
+            begin_run(h, slot, job, now_ms);
+        else
+            worker_core_finished(&h->link.core, job);
+    }
+}
+
+static uint64_t pool_deadline_ms(const struct host *h)
+{
+    uint64_t next_ms = NEVER;
+    for (const struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++) {
+        if (s->job)
+            next_ms = min_u64(next_ms, min_u64(s->end_ms, s->checkpoint_ms));
+        if (s->job && s->job->stop < STOP_TIMEOUT)
+            next_ms = min_u64(next_ms, job_deadline_us(s->job) / 1000);
+    }
+    return next_ms;
+}
+
+/* ---- the process ---- */
+
+static uint64_t turn(struct process *p)
+{
+    struct host *h = host_of(p);
+    uint64_t now_ms = process_now_ms(p);
+    while (link_read(&h->link, now_ms))
+        ;
+    for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
+        if (s->job)
+            tend(h, s, now_ms);
+    start_waiting(h, now_ms);
+    worker_core_tick(&h->link.core, now_ms);
+    uint64_t pool_ms = pool_deadline_ms(h);
+    if (h->link.core.draining && pool_ms == NEVER && h->give_up_ms == NEVER)
+        h->give_up_ms = now_ms + GIVE_UP_MS;
+    if (!worker_core_ended(&h->link.core) && now_ms < h->give_up_ms)
+        return min_u64(min_u64(link_due(&h->link), pool_ms), h->give_up_ms);
+    TRACE(p, "has drained");
+    world.tally.features[FEATURE_drains]++;
+    process_stop(p);
+    process_start(p, some_ms(world.plan.pace_ms));
+    return NEVER;
+}
+
+static void on_log(void *user, bool trouble, const char *text)
+{
+    (void)trouble;
+    TRACE(user, "logs: %s", text);
+}
+
+/* The first worker takes everything. */
+static void choose_identity(struct host *h, struct worker_identity *who, struct known_worker *known)
+{
+    unsigned own_queue = one_of(world.plan.names), own_kind = one_of(world.plan.names);
+    *who = (struct worker_identity){.name = slice_str(h->process.name),
+                                    .slots = 1 + one_of(SLOTS_MOST),
+                                    .strict = chance(20),
+                                    .queues = h->queues,
+                                    .kinds = h->kinds};
+    known->runs = true;
+    for (size_t i = 0; i < sizeof who->session; i++)
+        known->session[i] = who->session[i] = (uint8_t)below(256);
+    for (unsigned i = 0; i < NAMES; i++) {
+        known->queues[i] = h == hosts || i == own_queue || chance(50);
+        known->kinds[i] = h == hosts || i == own_kind || chance(50);
+        if (known->queues[i])
+            h->queues[who->queue_count++] = slice_str(queue_names[i]);
+        if (known->kinds[i])
+            h->kinds[who->kind_count++] = slice_str(kind_names[i]);
+    }
+}
+
+static void start(struct process *p)
+{
+    static const struct pool_ops ops = {
+        .submit = submit, .stop = ask_to_stop, .reported = reported};
+    static char endpoint[] = "the broker", *endpoints[] = {endpoint};
+    struct host *h = host_of(p);
+    *h =
+        (struct host){.process = *p, .pool.ops = &ops, .place.pool = &h->pool, .give_up_ms = NEVER};
+    h->worker = (struct worker){.brokers = {endpoints, 1}, .pool = &h->pool, .user = p};
+    h->worker.on_log = world.scrutiny.traces ? on_log : NULL;
+    p->clocks.monotonic_ms = 1 + (int64_t)below(1u << 30);
+    choose_identity(h, &h->worker.who, &world.known_workers[h - hosts]);
+    link_init(&h->link, &h->worker, NULL, 0, rng_u64(&world.rng));
+    if (chance(30))
+        h->link.core.part_jobs = 1 + one_of(2);
+}
+
+static void stop(struct process *p)
+{
+    struct host *h = host_of(p);
+    link_fini(&h->link);
+    ORACLE(process_ended, p->number);
+    world.known_workers[h - hosts].runs = false;
+}
+
+void workers_init(void)
+{
+    static const struct program program = {start, turn, stop};
+    for (unsigned i = 0; i < world.plan.workers; i++) {
+        world.workers[i] = world_add(&hosts[i].process, &program, "worker", i + 1);
+        process_start(world.workers[i], some_ms(world.plan.pace_ms));
+    }
+}
+
+/* ---- from outside ---- */
+
+bool worker_idle(const struct process *p)
+{
+    const struct worker_core *c = &host_of(p)->link.core;
+    return p->number && c->state == LINK_SERVING && !c->draining && !c->held_jobs &&
+           !c->abandoned && results_empty(&c->results);
+}
+
+uint64_t workers_some_job(struct slice *ret_batch)
+{
+    unsigned count = world.plan.workers * SLOTS_MOST, first = one_of(count);
+    *ret_batch = SLICE_EMPTY;
+    for (unsigned i = first; i < first + count; i++) {
+        const struct host *h = &hosts[i % count / SLOTS_MOST];
+        const struct job *job = h->process.number ? h->slots[i % SLOTS_MOST].job : NULL;
+        if (job) {
+            *ret_batch = job_batch_name(job);
+            return job->id;
+        }
+    }
+    return 0;
+}
+
+void worker_drain(struct process *p)
+{
+    TRACE(p, "is told to drain");
+    worker_core_drain(&host_of(p)->link.core);
+    process_wake(p, world.now_ms);
+}
+
+void worker_resize(struct process *p)
+{
+    struct link *l = &host_of(p)->link;
+    l->core.usable = p == world.workers[0] || chance(50) ? UINT32_MAX : one_of(l->who.slots + 1);
+    TRACE(p, "changes what it offers");
+    if (chance(50))
+        worker_core_changed(&l->core, process_now_ms(p));
+    process_wake(p, world.now_ms);
+}
+
+void worker_break_host(struct process *p, uint64_t ms)
+{
+    host_of(p)->broken_until_ms = world_trouble(ms);
+}
+
+static void visit_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)
+{
+    LIST_FOREACH (it, bundles) {
+        const struct job_bundle *b = CONTAINER_OF(it, const struct job_bundle, link);
+        for (const struct job *job = b->jobs; job < b->jobs + b->count; job++)
+            if (job->fate == FATE_HELD)
+                visit(job->id, job->run, ctx);
+    }
+}
+
+void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx)
+{
+    const struct host *h = &hosts[worker];
+    visit_bundles(&h->link.core.old, visit, ctx);
+    visit_bundles(&h->link.core.fresh, visit, ctx);
+    LIST_FOREACH (it, &h->process.inboxes[0]) {
+        const struct frame *f = CONTAINER_OF(it, const struct frame, link);
+        char why[128];
+        struct msg m;
+        if (f->type != MSG_JOBS || wire_decode(f->blob->bytes, &m, why, sizeof why) != 0)
+            continue;
+        for (uint32_t i = 0; m.jobs.hello == h->link.core.hello && i < m.jobs.count; i++)
+            visit(job_ref_id(m.jobs.ids, m.jobs.first_id, i),
+                  m.jobs.runs.len ? slice_u32_at(m.jobs.runs, i) : 1, ctx);
+    }
+}

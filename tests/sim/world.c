@@ -1,0 +1,142 @@
+/* world.c: processes, and whose turn is next. */
+#include "tests/sim/world.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "tests/sim/network.h"
+#include "tests/sim/trace.h"
+
+#define OVERDUE_MOST 1000
+
+struct world world;
+
+void violated(const char *judge, const char *format, ...)
+{
+    va_list args;
+    (void)fflush(stdout);
+    fprintf(stderr, "seed %" PRIu64 ": %s: ", world.seed, judge);
+    va_start(args, format);
+    vfprintf(stderr, format, args);
+    va_end(args);
+    fputc('\n', stderr);
+    _exit(1);
+}
+
+void *allocate(size_t bytes)
+{
+    void *memory = calloc(1, bytes);
+    if (!memory)
+        violated("simulator", "out of memory");
+    return memory;
+}
+
+struct process *world_add(struct process *p, const struct program *program, const char *name,
+                          unsigned index)
+{
+    *p = (struct process){.program = program, .wake_ms = NEVER};
+    snprintf(p->name, sizeof p->name, index ? "%s%u" : "%s", name, index);
+    for (size_t i = 0; i < COUNT_OF(p->inboxes); i++)
+        list_init(&p->inboxes[i]);
+    world.processes[world.process_count++] = p;
+    return p;
+}
+
+uint64_t world_trouble(uint64_t ms)
+{
+    if (world.trouble_until_ms < world.now_ms + ms)
+        world.trouble_until_ms = world.now_ms + ms;
+    return world.now_ms + ms;
+}
+
+struct process *process_enter(struct process *p)
+{
+    struct process *before = world.running;
+    world.running = p;
+    return before;
+}
+
+void process_start(struct process *p, uint64_t after_ms)
+{
+    p->wake_ms = world_trouble(after_ms);
+}
+
+void process_stop(struct process *p)
+{
+    struct process *before = process_enter(p);
+    if (p->number) {
+        p->program->stop(p);
+        network_leave(p);
+    }
+    p->number = p->paused_until_ms = 0;
+    p->wake_ms = NEVER;
+    process_enter(before);
+}
+
+void process_wake(struct process *p, uint64_t at_ms)
+{
+    if (p->number && at_ms < p->wake_ms)
+        p->wake_ms = at_ms;
+}
+
+/* A real process whose deadline has passed would spin, and its clock would go on. */
+static void sleep_until(struct process *p, uint64_t deadline_ms)
+{
+    uint64_t now_ms = process_now_ms(p);
+    p->overdue = deadline_ms > now_ms ? 0 : p->overdue + 1;
+    if (p->overdue == OVERDUE_MOST)
+        violated("simulator", "%s asks again and again for a time that has passed", p->name);
+    if (deadline_ms != NEVER)
+        process_wake(p, world.now_ms + (p->overdue ? 1 : deadline_ms - now_ms));
+    process_wake(p, network_next_ms(p));
+}
+
+static void take_turn(struct process *p)
+{
+    struct process *before = process_enter(p);
+    p->wake_ms = NEVER;
+    p->in_turn = true;
+    if (!p->number) {
+        p->number = ++world.started;
+        TRACE(p, "starts as process %" PRIu64, p->number);
+        p->program->start(p);
+    }
+    uint64_t deadline_ms = p->program->turn(p);
+    p->in_turn = false;
+    if (p->number)
+        sleep_until(p, deadline_ms);
+    process_enter(before);
+}
+
+static struct process *next_to_wake(uint64_t until_ms)
+{
+    struct process *next = NULL;
+    for (unsigned i = 0; i < world.process_count; i++) {
+        struct process *p = world.processes[i];
+        if (p->wake_ms <= until_ms && !p->in_turn && (!next || p->wake_ms < next->wake_ms))
+            next = p;
+    }
+    return next;
+}
+
+static void advance(uint64_t to_ms)
+{
+    if (to_ms > world.now_ms)
+        world.now_ms = to_ms;
+    world.wall_ms = process_wall_ms(world.broker);
+}
+
+void world_run(uint64_t until_ms)
+{
+    for (struct process *p; (p = next_to_wake(until_ms));) {
+        advance(p->wake_ms);
+        if (process_paused(p))
+            p->wake_ms = p->paused_until_ms;
+        else
+            take_turn(p);
+    }
+    advance(until_ms);
+}
