@@ -82,7 +82,7 @@ def simulate(seeds: int) -> Catch | None:
         done = run(BUILD / "tests/simulate", "--seeds", seeds, "--jobs", 1, "--judge", judge)
         if done.returncode == 0:
             continue
-        found = re.search(r"^seed (\d+): (oracle|model|broker): (.*)", done.stdout, re.MULTILINE)
+        found = re.search(r"^seed (\d+): ([a-z]+): (.*)", done.stdout, re.MULTILINE)
         if not found:
             how = signal.Signals(-done.returncode).name if done.returncode < 0 else "an error"
             raise Error(f"the simulator ends with {how}, and no verdict:\n{done.stdout[-2000:]}")

@@ -15,7 +15,7 @@ static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t 
         return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len;
     if (state == JOB_EXPIRED)
         return m->expires_in_ms;
-    return j->run || m->total_timeout_ms;
+    return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */
 }
 
 static void judge_end(const struct oracle *o, const struct seen_job *j, uint8_t state,
@@ -145,10 +145,11 @@ void oracle_finish(struct oracle *o, struct store *store)
     size_t at = 0;
     read_jobs(o, store);
     for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));)
-        if (!j->in_store && !(was_ordered(j, DELETE) && has_cause(o, j, JOB_PARKED)))
+        if (!j->in_store && !(was_ordered(j, DELETE) && may_be_parked(j)))
             violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)
         judge_call(o, c);
     verify_store(o, store);
+    o->at_rest = true;
 }

@@ -22,8 +22,10 @@ enum order { CANCEL = 1, DELETE = 2, RETRY = 4, HURRY = 8, FROM_START = 16 };
 
 struct seen_session {
     uint64_t connection, hello; /* the current ones */
+    uint64_t hello_begun;       /* the highest, of which parts may be missing */
     uint64_t lease_ends_ms;
-    uint64_t credit;      /* the highest */
+    uint64_t poll;   /* the request number of a scheduler's last SCHEDULES; 0: it is no scheduler */
+    uint64_t credit; /* the highest */
     struct idmap submits; /* number -> struct origin[] */
 };
 
@@ -58,6 +60,7 @@ struct seen_run {
     uint32_t number, attempt;
     struct seen_session *holder;
     uint64_t timeout_ms;
+    uint64_t listed; /* the last HELLO that has it */
     bool lease_lost; /* the broker may have taken the job away */
     bool began, returned;
     bool reported; /* in RESULTS */
@@ -91,14 +94,16 @@ struct oracle {
     struct strmap calls;      /* args -> struct call */
     struct idmap ended;       /* the processes that have */
     struct list origins;
-    struct strmap by_args;  /* -> struct origin */
-    struct strmap by_key;   /* queue and idempotency key -> struct seen_job */
-    struct idmap jobs;      /* id -> struct seen_job */
-    struct list out;        /* jobs whose newest run may be under its lease */
-    struct strmap scopes;   /* limits.c */
-    struct idmap requests;  /* limits.c */
-    struct strmap nominals; /* schedules.c */
-    uint64_t lease_ms;
+    struct strmap by_args;    /* -> struct origin */
+    struct strmap by_key;     /* queue and idempotency key -> struct seen_job */
+    struct idmap jobs;        /* id -> struct seen_job */
+    struct list out;          /* jobs whose newest run may be under its lease */
+    struct strmap scopes;     /* limits.c */
+    struct idmap requests;    /* limits.c */
+    struct strmap nominals;   /* schedules.c */
+    struct idmap intervals;   /* schedules.c */
+    uint64_t lease_ms, fired; /* nominal times in all FIREs */
+    bool at_rest;
     bool clock_set, defaults_set; /* at any time */
 };
 
@@ -170,6 +175,8 @@ bool has_reported(const struct seen_job *j, enum outcome outcome);
 
 /* ---- the rules for a start ---- */
 
+/* Whether it can have been parked since its newest run began. */
+bool may_be_parked(const struct seen_job *j);
 void judge_retry(const struct oracle *o, const struct start *start);
 void judge_delay(const struct oracle *o, const struct start *start);
 
@@ -186,6 +193,8 @@ void judge_order(const struct oracle *o, const struct seen_job *j);
 void judge_batches(const struct oracle *o, const struct seen_job *j);
 
 void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
+void saw_schedules(struct oracle *o, struct slice body);
+void saw_fire(struct oracle *o, const struct seen_session *s, const struct msg_fire *m);
 void judge_nominal_time(struct oracle *o, const struct start *start);
 
 /* ---- ends.c ---- */

@@ -43,7 +43,7 @@ void oracle_broker_restarted(struct oracle *o)
 {
     size_t at = 0;
     for (struct seen_session *s; (s = strmap_next(&o->sessions, &at));) {
-        s->connection = s->hello = 0;
+        s->connection = s->hello = s->hello_begun = 0;
         lease_extend(o, s, o->options.restart_grace_ms);
     }
 }
@@ -56,24 +56,38 @@ static bool lists(struct slice ids, struct slice runs, const struct seen_job *j)
     return false;
 }
 
-void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
+/* The broker gives a run to others that its worker does not list. */
+static void release_unlisted(struct oracle *o, const struct seen_session *s)
 {
-    struct seen_session *s = entry_for(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
-    if (m->number <= s->hello)
-        return;
-    s->hello = m->number;
-    s->connection = connection;
-    need_memory(o, idmap_put(&o->connections, connection, s) == 0);
-    lease_renew(o, s);
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
-        if (j->run->holder != s || lists(m->held_ids, m->held_runs, j))
+        if (j->run->holder != s || j->run->listed == s->hello)
             continue;
         if (j->run->began && lease_holds(o, j->run))
             violation(o, PROMISE_LEASE, j->id, "is forgotten by its worker in run %u",
                       j->run->number);
         lose(j);
     }
+}
+
+void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
+{
+    struct seen_session *s = entry_for(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
+    if (m->number <= s->hello || m->number < s->hello_begun)
+        return;
+    s->hello_begun = m->number;
+    LIST_FOREACH (it, &o->out) {
+        const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
+        if (j->run->holder == s && lists(m->held_ids, m->held_runs, j))
+            j->run->listed = m->number;
+    }
+    if (m->part + 1 < m->parts)
+        return;
+    s->hello = m->number;
+    s->connection = connection;
+    need_memory(o, idmap_put(&o->connections, connection, s) == 0);
+    lease_renew(o, s);
+    release_unlisted(o, s);
 }
 
 void saw_abandon(struct oracle *o, const struct msg_abandon *m)

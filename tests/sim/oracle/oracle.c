@@ -5,6 +5,8 @@
 #include "proto/base/text/text.h"
 #include "tests/sim/oracle/inner.h"
 
+#define JOB_BYTES_MOST 1024 /* in the broker's memory, without args */
+
 void violation(const struct oracle *o, enum promise promise, uint64_t id, const char *format, ...)
 {
     static const char *const texts[] = {
@@ -99,6 +101,7 @@ void oracle_free(struct oracle *o)
     idmap_fini(&o->ended);
     idmap_fini(&o->jobs);
     idmap_fini(&o->requests);
+    idmap_fini(&o->intervals);
     batch_free(o->arena);
     free(o);
 }
@@ -147,6 +150,12 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
         lease_renew(o, s);
         saw_checkpoint(o, &m->checkpoint);
         break;
+    case MSG_SCHEDULES:
+        s->poll = m->schedules.hold_ms || s->poll ? m->request : 0;
+        break;
+    case MSG_FIRE:
+        saw_fire(o, s, &m->fire);
+        break;
     case MSG_SUBMIT:
         saw_submit(o, s, &m->submit);
         break;
@@ -187,6 +196,8 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
         break;
     case MSG_REPLY:
         saw_reply(o, connection, m);
+        if (m->request == s->poll && !m->reply.code.len)
+            saw_schedules(o, m->reply.body);
         break;
     default:
         break;
@@ -205,10 +216,17 @@ void oracle_clock_set(struct oracle *o)
     o->clock_set = true;
 }
 
-#define MEMORY_MOST (8u << 20)
-
+/* Any time of a FIRE may become a job. */
 void oracle_memory(struct oracle *o, size_t bytes)
 {
-    if (bytes > MEMORY_MOST)
-        violation(o, PROMISE_MEMORY, 0, "the broker has %zu bytes", bytes);
+    uint64_t most = o->fired * JOB_BYTES_MOST;
+    LIST_FOREACH (it, &o->origins) {
+        const struct origin *from = CONTAINER_OF(it, const struct origin, link);
+        const struct seen_job *j = idmap_get(&o->jobs, from->id);
+        if (!j || !has_reported(j, OUTCOME_COMPLETED) || !j->run->counted)
+            most += from->args.len + JOB_BYTES_MOST;
+    }
+    if (bytes > (o->at_rest ? 0 : most))
+        violation(o, PROMISE_MEMORY, 0, "the broker has %zu bytes for jobs%s", bytes,
+                  o->at_rest ? ", and none is left" : ", more than the unfinished ones need");
 }

@@ -63,7 +63,8 @@ void oracle_clock_set(struct oracle *o);
 
 /* ---- bounds, and the end ---- */
 
-/* Call it now and then with the bytes that the broker has allocated, without the store's rows. */
+/* Call it now and then, and after oracle_finish(), with the bytes of the broker's jobs in memory.
+ */
 void oracle_memory(struct oracle *o, size_t bytes);
 /* Call it when the cluster is at rest after the faults, or when its time for that is up, with no
  * commit under way: every job must have ended or be parked. It reads and verifies the store. */

@@ -34,6 +34,17 @@ static uint64_t least_wait_ms(const struct start *start)
     return has_failed(last) ? least_backoff_ms(m, start->attempt - 1) : m->backoff_base_ms;
 }
 
+bool may_be_parked(const struct seen_job *j)
+{
+    const struct seen_run *r = j->run;
+    const struct msg_submit *m = j->origin ? j->origin->options : NULL;
+    if (r && r->counted && (r->outcome == OUTCOME_COMPLETED || r->outcome == OUTCOME_DISCARDED))
+        return false;
+    if (!m || m->total_timeout_ms)
+        return true;
+    return r && (!r->counted || r->outcome == OUTCOME_PARKED || r->attempt >= m->max_attempts);
+}
+
 void judge_retry(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
@@ -41,7 +52,7 @@ void judge_retry(const struct oracle *o, const struct start *start)
     if (last->outcome == OUTCOME_COMPLETED || last->outcome == OUTCOME_DISCARDED)
         violation(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
                   last->number);
-    if (was_ordered(j, RETRY | HURRY))
+    if (start->attempt == 1 && was_ordered(j, RETRY) && may_be_parked(j))
         return;
     if (last->outcome == OUTCOME_PARKED)
         violation(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
@@ -49,7 +60,7 @@ void judge_retry(const struct oracle *o, const struct start *start)
         violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
                   start->attempt, last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
-    if (!o->clock_set && waited_ms < least_wait_ms(start))
+    if (!o->clock_set && !was_ordered(j, HURRY) && waited_ms < least_wait_ms(start))
         violation(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
                   waited_ms, least_wait_ms(start));
 }

@@ -1,4 +1,5 @@
-/* schedules.c: the runs of schedules. */
+/* schedules.c: the nominal times that schedulers report, and their runs. */
+#include "client/schedules/answers.h"
 #include "tests/sim/oracle/inner.h"
 
 /* A schedule that was deleted and made again is another one. */
@@ -12,6 +13,46 @@ void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
     struct slice name;
     for (size_t at = 0; m->action == SCHEDULE_DELETE && strs_next(&m->names, &at, &name);)
         ++*deletions_of(o, name);
+}
+
+/* An epoch and a revision stand for one definition. */
+static uint64_t version_of(uint64_t epoch, uint64_t revision)
+{
+    return epoch << 32 | revision;
+}
+
+void saw_schedules(struct oracle *o, struct slice body)
+{
+    struct schedules_answer answer;
+    struct told_schedule told;
+    if (schedules_answer_read(body, &answer) != 0)
+        violation(o, PROMISE_SCHEDULES, 0, "the answer to SCHEDULES cannot be read");
+    while (schedules_answer_next(&answer, &told) > 0) {
+        struct msg_schedule *s = keep_new(o, sizeof *s);
+        uint64_t version = version_of(answer.epoch, told.revision);
+        if (wire_decode_schedule(keep(o, told.definition), s, NULL, 0) == 0 && s->every_s)
+            need_memory(o, idmap_put(&o->intervals, version, s) == 0);
+    }
+}
+
+/* The broker knows no rules, and would accept a FIRE that leaves a time out. */
+void saw_fire(struct oracle *o, const struct seen_session *scheduler, const struct msg_fire *m)
+{
+    o->fired += m->count;
+    for (uint32_t i = 0; scheduler->poll && m->mode == FIRE_DUE && i < m->count; i++) {
+        const struct msg_schedule *s =
+            idmap_get(&o->intervals, version_of(m->epoch, slice_u64_at(m->revisions, i)));
+        if (!s || s->start_ms)
+            continue;
+        uint64_t previous_ms = slice_u64_at(m->previous_ms, i), every_ms = s->every_s * 1000;
+        uint64_t nominal_ms = slice_u64_at(m->nominals_ms, i);
+        uint64_t times = nominal_ms / every_ms - previous_ms / every_ms;
+        uint32_t count = u32_or(m->counts, i, 0);
+        if (nominal_ms % every_ms != (count ? NOMINAL_SPAN_MS : 0) || times != (count ? count : 1))
+            violation(o, PROMISE_SCHEDULES, 0,
+                      "a scheduler goes from %" PRIu64 " to %" PRIu64 " for %.*s", previous_ms,
+                      nominal_ms, SLICE_FMT(s->name));
+    }
 }
 
 void judge_nominal_time(struct oracle *o, const struct start *start)
