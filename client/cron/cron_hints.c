@@ -254,11 +254,11 @@ static void tell(const struct attempt *a, struct cron_error *error)
     struct cron_error ignored;
     char names[CRON_QUARTZ_SIZE];
     bool good = !cron_read(slice_of(a->text, a->len), &cron, &ignored);
-    const char *last = strrchr(a->text, ' ');
+    size_t at[FIELDS_MAX], len[FIELDS_MAX], count = split(a, at, len);
     int kept = (int)a->len;
     *names = '\0';
-    if (good && a->quartz && last && cron_quartz_weekdays(slice_of(a->text, a->len), &cron, names))
-        kept = (int)(last + 1 - a->text);
+    if (good && a->quartz && cron_quartz_weekdays(slice_of(a->text, a->len), &cron, names))
+        kept = (int)at[count - 1];
     if (!good && !*a->every && !a->certain)
         return;
     error->field = CRON_FIELDS;
