@@ -12,7 +12,7 @@ static void boot_worker(struct core *core, const struct boot_worker *w)
         core_fail(core, "out of memory for the sessions");
         return;
     }
-    s->name = text_own(w->name);
+    s->name = core_own(core, w->name);
     s->lost_ms = w->lost_ms;
     s->drained = w->drained;
     if (!w->lapsed) {
@@ -38,10 +38,8 @@ static void boot_queues(struct core *core, const struct boot *boot)
 {
     for (uint32_t i = 0; i < boot->queue_count && !core->failed; i++) {
         struct queue *q = queue_get(core, boot->queues[i].name);
-        if (!q) {
-            core_fail(core, "out of memory for the queues");
+        if (!q)
             return;
-        }
         q->exists = true;
         q->paused = boot->queues[i].paused;
     }

@@ -78,7 +78,7 @@ static void free_batch(struct batch *b)
     batch_free(b);
 }
 
-/* Frees what STORED would have taken over. */
+/* Also frees what STORED has not taken over. */
 static void drop_unstored(struct batch *b)
 {
     for (uint32_t i = 0; b && i < b->op_count; i++) {
@@ -95,7 +95,7 @@ static void free_batches(struct core *core)
     drop_unstored(core->open);
     for (uint32_t i = 0; i < core->in_flight_count; i++)
         drop_unstored(core->in_flight[i]);
-    free_batch(core->stored);
+    drop_unstored(core->stored);
     while (core->spare) {
         struct batch *b = core->spare;
         core->spare = b->next;
@@ -160,7 +160,6 @@ void core_destroy(struct core **ref)
 /* Whatever the last step's actions refer to is no longer needed. */
 static void begin_step(struct core *core)
 {
-    core->actions.count = 0;
     batch_reset(core->scratch);
     struct batch *b = core->stored;
     if (!b)
@@ -215,13 +214,17 @@ void core_step(struct core *core, const struct event *event)
 #define EVENT(symbol, name) [EV_##symbol] = core_on_##name,
 #include "broker/core/event.def"
     };
+    core->actions.count = 0;
+    if (core->failed)
+        return;
     begin_step(core);
     work_for(core, event->type, event->route);
     set_time(core, event);
     if (core->now_ms >= core->meter_due_ms)
         meters_tick(core);
-    if (!core->failed)
-        handlers[event->type](core, event);
+    handlers[event->type](core, event);
+    if (core->failed)
+        core_tell_failure(core, 0);
     core->asked_ms = core_next_deadline(core);
 }
 

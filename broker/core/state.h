@@ -41,6 +41,7 @@ struct core {
     struct core_options options;
     struct rng rng;
     bool booted, failed;
+    const char *failure; /* why it has failed */
     uint64_t epoch;
 
     /* time */

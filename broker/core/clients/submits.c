@@ -210,13 +210,14 @@ static void take_in(struct core *core, struct client *c, const struct event *e, 
     struct submit_note *note = batch_alloc(core_batch(core), sizeof *note);
     struct band *band = band_get(core, lane, (uint8_t)e->submit.asked.priority);
     struct job_spec *spec = note && band ? spec_for(core, c, e) : NULL;
-    if (!spec || batch_hold(core_batch(core), e->submit.frame) != 0) {
+    struct op *op = core_op(core, OP_SUBMIT);
+    if (!spec || core->failed || batch_hold(core_batch(core), e->submit.frame) != 0) {
+        spec_release(spec);
         core_fail(core, "out of memory for a SUBMIT");
         return;
     }
     note->frame = e->submit.frame;
     note->spec = spec;
-    struct op *op = core_op(core, OP_SUBMIT);
     fill_op(core, op, c, e, lane, note);
     uint64_t first_id = op->submit.first_id = core_draw_ids(core, e->submit.count);
     bool ready = op->submit.state == JOB_READY;
@@ -234,7 +235,8 @@ void submit_own(struct core *core, const struct own_job *job)
     struct submit_note *note = batch_alloc(core_batch(core), sizeof *note);
     uint8_t *length = batch_alloc(core_batch(core), 4);
     struct band *band = band_get(core, job->lane, job->priority);
-    if (!note || !length || !band || batch_hold(core_batch(core), job->blob) != 0) {
+    struct op *op = core_op(core, OP_SUBMIT);
+    if (!note || !length || core->failed || batch_hold(core_batch(core), job->blob) != 0) {
         spec_release(job->spec);
         core_fail(core, "out of memory for a job");
         return;
@@ -242,7 +244,6 @@ void submit_own(struct core *core, const struct own_job *job)
     column_put_u32(length, 0, (uint32_t)job->args.len);
     note->frame = job->blob;
     note->spec = job->spec;
-    struct op *op = core_op(core, OP_SUBMIT);
     op->submit.spec = job->spec;
     op->submit.lane = job->lane->number;
     op->submit.count = 1;
@@ -454,6 +455,7 @@ void on_stored_submit(struct core *core, struct op *op)
     else
         answer(core, op);
     spec_release(note->spec);
+    op->submit.spec = NULL;
 }
 
 static void welcome(struct core *core, struct client *c, uint64_t request)

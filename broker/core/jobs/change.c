@@ -402,12 +402,14 @@ void change_requeue(struct core *core, struct job *job)
     update(core, job, job->head.seq, false)->update.requeue = true;
 }
 
+/* Never NULL, like core_op(): a job that has ended must leave its place. */
 static struct end_row *end_op(struct core *core)
 {
+    static struct end_row lost;
     struct end_row *row = batch_alloc(core_batch(core), sizeof *row);
     if (!row) {
         core_fail(core, "out of memory for the end of a job");
-        return NULL;
+        return &lost;
     }
     struct op *op = core_op(core, OP_END);
     op->end.rows = row;
@@ -459,8 +461,6 @@ void change_end(struct core *core, struct job *job, enum job_event event, const 
     if (!job_move(core, job, event))
         return;
     struct end_row *row = end_op(core);
-    if (!row)
-        return;
     row->worker = worker_of(core, job, end);
     if (row->worker.len > 0) {
         row->attempt = attempt_of(core, job, outcomes[event], end);
@@ -486,8 +486,6 @@ void change_delete(struct core *core, struct job *job)
     if (!job_move(core, job, JOB_EV_DELETE))
         return;
     struct end_row *row = end_op(core);
-    if (!row)
-        return;
     fill_row(core, job, row);
     row->state = JOB_STATE_COUNT;
     row->by_hand = true;

@@ -319,11 +319,16 @@ static void started(struct core *core, const struct session *s, struct job *cons
 void core_sent(struct core *core, const struct action *action, bool sent)
 {
     struct session *s = action->jobs.session;
+    uint32_t complete = core->actions.count;
+    if (core->failed)
+        return;
     if (sent) {
         started(core, s, action->jobs.jobs, action->jobs.count);
-        return;
+    } else {
+        for (uint32_t i = 0; i < action->jobs.count; i++)
+            take_back(core, action->jobs.jobs[i]);
+        session_refresh(core, s);
     }
-    for (uint32_t i = 0; i < action->jobs.count; i++)
-        take_back(core, action->jobs.jobs[i]);
-    session_refresh(core, s);
+    if (core->failed)
+        core_tell_failure(core, complete);
 }

@@ -11,7 +11,7 @@ void tell_ignored(const struct core *core, enum ignore_reason why, uint64_t id, 
 static inline void ignore(const struct core *core, enum ignore_reason why, uint64_t id,
                           uint32_t run)
 {
-    if (core->options.ignored)
+    if (core->options.ignored && !core->failed)
         tell_ignored(core, why, id, run);
 }
 
@@ -45,13 +45,18 @@ void *core_memory(struct core *core, uint64_t after, size_t size);
 struct slice core_copy(struct core *core, uint64_t after, struct slice bytes);
 /* Copies bytes into the open batch, for its operations. */
 struct slice core_keep(struct core *core, struct slice bytes);
+/* Like text_own(); when out of memory, the core fails. */
+struct slice core_own(struct core *core, struct slice text);
 /* Adds the approximate number of rows that a client's question in the open batch needs. */
 void core_add_read_cost(struct core *core, uint64_t read_cost);
 /* Seals the open batch and hands it to the store, unless there are enough already. */
 void core_seal(struct core *core);
 /* Whether core_seal would do something. */
 bool core_sealable(const struct core *core);
+/* The broker has to stop. The step may go on with what it has, since nothing of it is sent. */
 void core_fail(struct core *core, const char *text);
+/* Replaces the actions after the first `kept`, which may be incomplete, with ACT_FATAL. */
+void core_tell_failure(struct core *core, uint32_t kept);
 /* Draws `count` consecutive IDs and returns the first. */
 uint64_t core_draw_ids(struct core *core, uint32_t count);
 /* Publishes an event about a job. NULL: nobody is watching. */

@@ -61,12 +61,9 @@ static void queue_free(struct queue *q)
     free(q);
 }
 
-struct queue *queue_get(struct core *core, struct slice name)
+static struct queue *queue_new(struct core *core, struct slice name)
 {
-    struct queue *q = queue_find(core, name);
-    if (q)
-        return q;
-    q = calloc(1, sizeof *q);
+    struct queue *q = calloc(1, sizeof *q);
     if (!q)
         return NULL;
     q->name = text_own(name);
@@ -77,6 +74,14 @@ struct queue *queue_get(struct core *core, struct slice name)
         queue_free(q);
         return NULL;
     }
+    return q;
+}
+
+struct queue *queue_get(struct core *core, struct slice name)
+{
+    struct queue *q = queue_find(core, name);
+    if (!q && !(q = queue_new(core, name)))
+        core_fail(core, "out of memory for a queue");
     return q;
 }
 
@@ -161,6 +166,7 @@ struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind,
     struct lane *lane = calloc(1, sizeof *lane);
     if (!lane || !lanes_grow(core, number)) {
         free(lane);
+        core_fail(core, "out of memory for a lane");
         return NULL;
     }
     uint8_t room[NAME_MAX_BYTES * 2 + 1];
@@ -174,6 +180,7 @@ struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind,
         text_disown(lane->kind);
         text_disown(lane->key);
         free(lane);
+        core_fail(core, "out of memory for a lane");
         return NULL;
     }
     core->lanes[number] = lane;

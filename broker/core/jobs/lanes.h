@@ -77,7 +77,7 @@ struct lane {
 };
 
 struct queue *queue_find(const struct core *core, struct slice name);
-/* Finds or creates a queue; NULL when out of memory. */
+/* Finds or creates a queue. NULL: the core has failed. */
 struct queue *queue_get(struct core *core, struct slice name);
 /* A session names the queue; the next function undoes that. */
 void queue_name(struct queue *queue);
@@ -85,7 +85,7 @@ void queue_unname(struct core *core, struct queue *queue);
 struct lane *lane_find(const struct core *core, struct slice queue, struct slice kind);
 struct lane *lane_at(const struct core *core, uint32_t number);
 /* Creates the lane `number`, or with the next free number if it is 0. NULL: LANES_MAX is reached,
- * or out of memory. */
+ * or the core has failed. */
 struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind, uint32_t number);
 /* No job in memory or in the store may belong to it. */
 void lane_drop(struct core *core, struct lane *lane);

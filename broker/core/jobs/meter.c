@@ -36,6 +36,7 @@ struct meter *meter_open(struct core *core, struct queue *queue)
         return queue->meter;
     struct meter *m = calloc(1, sizeof *m);
     if (!m) {
+        core_fail(core, "out of memory for a queue's figures");
         core->nobodys_meter.latencies = &core->shared_latencies;
         return &core->nobodys_meter;
     }
@@ -49,8 +50,8 @@ struct meter *meter_open(struct core *core, struct queue *queue)
 
 static struct span *span_of(struct core *core, struct queue *queue, enum latency latency)
 {
-    if (!queue->spans)
-        queue->spans = calloc(1, sizeof *queue->spans);
+    if (!queue->spans && !(queue->spans = calloc(1, sizeof *queue->spans)))
+        core_fail(core, "out of memory for a queue's figures");
     return &(queue->spans ? queue->spans : &core->nobodys_spans)->latency[latency];
 }
 

@@ -44,8 +44,8 @@ struct meter_memo {
     uint64_t *total, *sum_us; /* in the queue's spans */
 };
 
-/* Returns the queue's meter, and creates it if necessary. Never NULL: when out of memory, returns
- * one that nobody reads. */
+/* Returns the queue's meter, and creates it if necessary. Never NULL: when out of memory, the core
+ * fails, and this returns one that nobody reads. */
 struct meter *meter_open(struct core *core, struct queue *queue);
 /* Makes core->memos[latency] point to where this latency is counted, until the next tick. */
 void meter_look(struct core *core, struct queue *queue, enum latency latency, uint64_t us);

@@ -4,15 +4,19 @@
 #include "broker/core/jobs/inner.h"
 #include "proto/base/text/text.h"
 
-/* The last place of core->actions is kept for this. */
 void core_fail(struct core *core, const char *text)
 {
-    struct held_actions *list = &core->actions;
-    if (core->failed)
-        return;
+    if (!core->failed)
+        core->failure = text;
     core->failed = true;
-    list->items[list->count++] =
-        (struct action){.type = ACT_FATAL, .failure = {.error = MUSTER_ENOMEM, .text = text}};
+}
+
+/* The last place of core->actions is kept for this. */
+void core_tell_failure(struct core *core, uint32_t kept)
+{
+    core->actions.items[kept] = (struct action){
+        .type = ACT_FATAL, .failure = {.error = MUSTER_ENOMEM, .text = core->failure}};
+    core->actions.count = kept + 1;
 }
 
 static struct batch *take_batch(struct core *core)
@@ -71,7 +75,7 @@ static struct batch *batch_by_number(struct core *core, uint64_t number)
     return NULL;
 }
 
-/* Leaves one place free for core_fail(). */
+/* Leaves one place free for core_tell_failure(). */
 static bool has_room(struct held_actions *list)
 {
     if (list->count + 1 < list->cap)
@@ -174,10 +178,10 @@ bool core_sealable(const struct core *core)
 
 /* Questions about the queues' figures go to the end, so that the figures include the whole batch.
  * Then the events of the batch come before the answer, and later events are not included in it. */
-static void asks_last(struct batch *b)
+static void asks_last(struct core *core, struct batch *b)
 {
     uint32_t kept = 0, asks = 0;
-    struct op *last = batch_alloc(b, b->op_count * sizeof *last);
+    struct op *last = core_memory(core, b->number, b->op_count * sizeof *last);
     for (uint32_t i = 0; last && i < b->op_count; i++) {
         if (b->ops[i].type == OP_QUEUES)
             last[asks++] = b->ops[i];
@@ -194,7 +198,7 @@ void core_seal(struct core *core)
     if (!core_sealable(core))
         return;
     if (core->open_asks)
-        asks_last(b);
+        asks_last(core, b);
     b->wall_ms = core->wall_ms;
     b->smooth_ahead_ms = (int64_t)(core_smooth_ms(core) - core->wall_ms);
     b->id_high = core->id_counter << 8 | core->options.shard;
@@ -234,6 +238,14 @@ struct slice core_keep(struct core *core, struct slice bytes)
     struct slice copy = batch_copy(core_batch(core), bytes);
     if (copy.len == 0) /* an empty filter would select all jobs */
         core_fail(core, "out of memory for an operation");
+    return copy;
+}
+
+struct slice core_own(struct core *core, struct slice text)
+{
+    struct slice copy = text_own(text);
+    if (!copy.data)
+        core_fail(core, "out of memory for a name");
     return copy;
 }
 

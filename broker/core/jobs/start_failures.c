@@ -128,12 +128,14 @@ void start_failures_add(struct core *core, struct session *s, const struct job *
 {
     struct slice kind = lane_at(core, job->head.lane)->kind;
     struct start_failure *f = strmap_get(&s->faults, kind);
-    if (!f && !(f = add(core, s, kind)))
-        return; /* out of memory; the job has already gone elsewhere */
+    if (!f && !(f = add(core, s, kind))) {
+        core_fail(core, "out of memory for a session");
+        return;
+    }
     text_disown(f->code);
     text_disown(f->message);
-    f->code = text_own(end->code);
-    f->message = text_own(end->message);
+    f->code = core_own(core, end->code);
+    f->message = core_own(core, end->message);
     f->failed_ms = core_serving_ms(core);
     if (is_shunned(f)) {
         if (f->trial != job->head.id)

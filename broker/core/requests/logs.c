@@ -64,11 +64,13 @@ static void ask_worker(struct core *core, const struct event *e, const struct jo
                                 .run = job->head.run,
                                 .attempt = attempt_now(job),
                                 .deadline = core->now_ms + e->log.hold_ms + ANSWER_MS};
-    struct log_question *q = NULL;
-    if (s->route && core->log_question_count < QUESTIONS_MAX)
-        q = malloc(sizeof *q);
-    if (!q) { /* the client may ask again */
+    if (!s->route || core->log_question_count >= QUESTIONS_MAX) { /* the client may ask again */
         reply_running(core, &like, like.offset, SLICE_EMPTY);
+        return;
+    }
+    struct log_question *q = malloc(sizeof *q);
+    if (!q) {
+        core_fail(core, "out of memory for a waiting request");
         return;
     }
     *q = like;

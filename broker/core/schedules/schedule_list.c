@@ -137,9 +137,13 @@ static void one_by_name(struct core *core, const struct event *e)
 static bool hold(struct core *core, const struct poll *like, uint32_t hold_ms)
 {
     struct schedule_set *set = &core->schedules;
-    struct poll *p = set->poll_count < POLLS_MAX ? malloc(sizeof *p) : NULL;
-    if (!p)
+    if (set->poll_count >= POLLS_MAX)
         return false;
+    struct poll *p = malloc(sizeof *p);
+    if (!p) {
+        core_fail(core, "out of memory for a waiting request");
+        return false;
+    }
     *p = *like;
     p->deadline = core->now_ms + hold_ms;
     if (p->deadline < set->polls_due)

@@ -83,9 +83,11 @@ static struct schedule *schedule_new(struct core *core, uint32_t number, struct 
                                      const struct schedule_def *def)
 {
     struct schedule *s = calloc(1, sizeof *s);
-    if (!s)
+    if (!s) {
+        core_fail(core, "out of memory for a schedule");
         return NULL;
-    list_init(&s->link);
+    }
+    list_push_back(&core->schedules.all, &s->link); /* it is freed with the core */
     list_init(&s->waiting_link);
     list_init(&s->deleted_link);
     list_init(&s->notes);
@@ -96,7 +98,6 @@ static struct schedule *schedule_new(struct core *core, uint32_t number, struct 
         strmap_put(&core->schedules.by_name, s->name, s) != 0 ||
         idmap_put(&core->schedules.by_number, number, s) != 0) {
         core_fail(core, "out of memory for a schedule");
-        list_push_back(&core->schedules.all, &s->link); /* it is freed with the core */
         return NULL;
     }
     return s;

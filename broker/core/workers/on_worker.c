@@ -30,11 +30,11 @@ static bool label_queues(struct core *core, struct session *s, const struct even
     for (uint32_t i = 0; i < count; i++) {
         struct slice weights = e->worker_hello.weights;
         struct queue *q = queue_get(core, e->worker_hello.queues[i]);
+        if (!q)
+            return false;
         if (serves(s, q))
             continue; /* listed twice */
-        struct slice name = text_own(e->worker_hello.queues[i]);
-        if (!q || !name.data)
-            return false;
+        struct slice name = core_own(core, e->worker_hello.queues[i]);
         struct session_queue *sq = &s->queues[s->queue_count];
         s->queue_names[s->queue_count++] = name;
         *sq = (struct session_queue){.queue = q, .weight = 1};
@@ -68,8 +68,8 @@ static bool label_kinds(struct session *s, const struct event *e)
 static bool label(struct core *core, struct session *s, const struct event *e)
 {
     session_labels_free(core, s);
-    s->name = text_own(e->worker_hello.name);
-    s->host = text_own(e->worker_hello.host);
+    s->name = core_own(core, e->worker_hello.name);
+    s->host = core_own(core, e->worker_hello.host);
     s->pid = e->worker_hello.pid;
     s->slots = e->worker_hello.slots;
     s->strict = e->worker_hello.strict;
@@ -94,8 +94,10 @@ static bool held_room(struct core *core, struct held *h, uint32_t more)
     uint32_t *ms = realloc(h->ms, cap * sizeof *ms);
     if (ms)
         h->ms = ms;
-    if (!ids || !runs || !ms)
+    if (!ids || !runs || !ms) {
+        core_fail(core, "out of memory for a HELLO");
         return false;
+    }
     core->held_ids += cap - h->cap;
     h->cap = cap;
     return true;

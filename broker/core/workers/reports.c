@@ -53,7 +53,7 @@ static void keep_progress(struct core *core, struct job *job, const struct progr
 static void publish_progress(struct core *core, const struct job *job, const struct session *s)
 {
     struct action *a = publish_job(core, TOPIC_PROGRESS, 0, &job->head, s->name, SLICE_EMPTY);
-    if (!a)
+    if (!a || core->failed)
         return;
     a->event.attempt = job->head.attempts + 1; /* as people see it, unlike in job.* events */
     a->event.progress = *job->progress;
