@@ -78,7 +78,8 @@ static int read_defaults(struct booting *x, const struct cursor *c)
     if (!defaults_decode(&d, c->key, to))
         return store_damaged(x->s, TABLE_DEFAULTS, c->key);
     to->name = page_copy(x->page, to->name);
-    return to->name.len && page_spec(x->page, &to->asked.spec) ? 0 : store_nomem(x->s);
+    page_spec(x->page, &to->asked.spec);
+    return 0;
 }
 
 static int read_limit(struct booting *x, const struct cursor *c)
@@ -89,7 +90,7 @@ static int read_limit(struct booting *x, const struct cursor *c)
     if (!limit_row_decode(c->key, c->value, to))
         return store_damaged(x->s, TABLE_LIMIT, c->key);
     to->name = page_copy(x->page, to->name);
-    return to->name.len ? 0 : store_nomem(x->s);
+    return 0;
 }
 
 static int read_table(struct booting *x, enum table table, size_t size,
@@ -135,7 +136,8 @@ static int read_doubt(struct booting *x, const struct cursor *c)
         return error;
     if (advanced)
         to->head.flags |= JOB_ADVANCED;
-    return page_spec(x->page, &to->spec) ? 0 : store_nomem(x->s);
+    page_spec(x->page, &to->spec);
+    return 0;
 }
 
 static int read_below_mark(struct booting *x, struct cursor *c, const struct boot_mark *m)
@@ -235,7 +237,9 @@ int boot_read(struct store *s, struct boot *ret)
         error = read_all_doubt(&x);
     if (!error)
         error = turns_boot(s, x.page, ret);
-    return error ? error : boot_schedules(s, x.page, ret);
+    if (!error)
+        error = boot_schedules(s, x.page, ret);
+    return error ? error : page_error(x.page);
 }
 
 void boot_free(struct boot *boot)

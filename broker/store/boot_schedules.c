@@ -59,9 +59,6 @@ static int read_one(struct store *s, struct page *page, const struct cursor *c,
                                  .source = page_copy(page, r.source),
                                  .definition = page_copy(page, r.definition),
                                  .last = state.last};
-    if (to->name.len != r.name.len || to->source.len != r.source.len ||
-        to->definition.len != r.definition.len)
-        return store_nomem(s);
     error = still_waits(s, number, &to->waiting_ms);
     return error ? error : copy_runs(s, page, state.runs, to);
 }
@@ -97,7 +94,7 @@ static int read_source(struct store *s, struct page *page, const struct cursor *
     struct slice hashes = dec_rest(&d);
     to->source = page_copy(page, slice_of(c->key.data + prefix, c->key.len - prefix));
     to->hashes = page_copy(page, hashes);
-    return to->source.data && to->hashes.data ? 0 : store_nomem(s);
+    return 0;
 }
 
 /* Like read_all(). */

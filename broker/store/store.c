@@ -74,6 +74,8 @@ static int tx_commit(struct store *s, struct batch *last)
         error = clients_flush(s);
     if (!error)
         error = state_flush(s);
+    if (!error)
+        error = history_committing(s);
     if (error)
         return error;
     if (s->wrote) {

@@ -65,6 +65,8 @@ static int check_filing(struct verify *v, struct slice key, struct slice queue,
     struct limit limit;
     struct line_record first;
     int error = line_first(v->reader, g, &first);
+    if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EDAMAGED)
+        return error;
     if (g->filed_len == KEY_TURN_BYTES &&
         (error || memcmp(key_turn(&k, &first, g->state.active).data, g->filed, g->filed_len) != 0))
         return verify_demand(v, TABLE_GROUP, key, error, false,
@@ -103,6 +105,8 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
     error = row_get(v->reader, TABLE_STOPPING, key_u64(&k, g.state.owner), &d);
     if (!error)
         return 0; /* it was cancelled, and its run may still go on */
+    if (error != MUSTER_ENOTFOUND)
+        return verify_demand(v, TABLE_GROUP, key, error, true, "");
     error = job_get(v->reader, g.state.owner, &owner);
     bool good = !error && owner.spec.ordered && slice_eq(group_of(v, &owner, &k), key);
     return verify_demand(v, TABLE_GROUP, key, error, good,

@@ -22,14 +22,11 @@ static int answer_with(struct unblocking *u, const struct record *job)
     bool with_args = page_used(u->page) < ARGS_BYTES;
     struct record *r = &op->unblock.records[op->unblock.count++];
     *r = (struct record){.head = job->head, .spec = job->spec};
-    if (!page_spec(u->page, &r->spec))
-        return store_nomem(u->s);
+    page_spec(u->page, &r->spec);
     if (!with_args)
         return 0;
     op->unblock.with_args++;
     r->args = page_copy(u->page, job->args);
-    if (r->args.len != job->args.len)
-        return store_nomem(u->s);
     return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
 }
 

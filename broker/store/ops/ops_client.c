@@ -129,6 +129,8 @@ static int move_dones(struct store *s, struct client *c)
         if (!page)
             return store_nomem(s);
         error = next_done(s, c->session, last, page, &row);
+        if (!error)
+            error = page_error(page);
         if (!error && row.number != last + 1)
             error = move_done(s, c->session, &row, last + 1);
         page_free(page);

@@ -100,6 +100,8 @@ static int gather_attempts(struct store *s, struct ending *x, uint64_t id)
     if (!page)
         return store_nomem(s);
     int error = attempts_read(s, id, page, &all, &count);
+    if (!error)
+        error = page_error(page);
     for (uint32_t i = 0; i < count && !error; i++) {
         all[i].log = log_tail(all[i].log, LOG_EARLIER_BYTES);
         uint8_t *place = buf_reserve(&s->gather, attempt_bound(&all[i]));

@@ -66,7 +66,7 @@ static int add_group(struct store *s, struct op *op, struct page *page, struct s
 {
     struct group_view *view = &op->groups.views[op->groups.count++];
     view->name = page_copy(page, name);
-    return view->name.len ? fill_view(s, op->groups.queue, g, view) : store_nomem(s);
+    return fill_view(s, op->groups.queue, g, view);
 }
 
 static int walk(struct store *s, struct op *op, struct page *page)
@@ -90,7 +90,7 @@ static int walk(struct store *s, struct op *op, struct page *page)
             break;
         if (looks == LOOK_MAX || op->groups.count == op->groups.limit) {
             op->groups.last = page_copy(page, slice_of(from.bytes + prefix, from.len - prefix - 1));
-            return op->groups.last.len ? 0 : store_nomem(s);
+            return 0;
         }
         error = is_wanted(s, op, &g.state) ? add_group(s, op, page, name, &g.state) : 0;
         key_after(&from, key_slice(&k));

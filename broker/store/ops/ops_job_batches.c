@@ -5,15 +5,12 @@
 
 #define PAGE_BYTES (4u << 20) /* after which a page takes no more */
 
-static int fill_view(struct store *s, struct page *page, struct slice name,
-                     const struct job_batch *batch, struct job_batch_view *ret)
+static void fill_view(struct page *page, struct slice name, const struct job_batch *batch,
+                      struct job_batch_view *ret)
 {
     *ret = (struct job_batch_view){.name = page_copy(page, name), .batch = *batch};
     ret->batch.queue = page_copy(page, batch->queue);
     ret->batch.after = page_copy(page, batch->after);
-    bool copied = ret->name.len == name.len && ret->batch.queue.len == batch->queue.len &&
-                  ret->batch.after.len == batch->after.len;
-    return copied ? 0 : store_nomem(s);
 }
 
 int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
@@ -34,8 +31,11 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
     if (!chosen_name.len) /* the sweep has not reached it yet */
         return 0;
     struct job_batch_view *view = page_alloc(page, sizeof *view);
+    if (!view)
+        return store_nomem(s);
+    fill_view(page, chosen_name, &chosen, view);
     job->awaited = view;
-    return view ? fill_view(s, page, chosen_name, &chosen, view) : store_nomem(s);
+    return 0;
 }
 
 int members_begin(struct store *s, struct slice wanted, uint64_t *after)
@@ -77,7 +77,6 @@ static int add_holders(struct store *s, struct op *op, struct page *page, int st
         struct batch_holder *to = &op->batches.holders[op->batches.holder_count++];
         *to = (struct batch_holder){job->id, job->head.state, page_copy(page, job->queue),
                                     page_copy(page, job->kind)};
-        error = to->queue.len && to->kind.len ? 0 : store_nomem(s);
     }
     blob_unref(found.memory);
     return error;
@@ -97,8 +96,8 @@ static int find_one(struct store *s, struct op *op, struct page *page)
     op->batches.holders = page_alloc(page, HOLDERS_MAX * sizeof *op->batches.holders);
     if (!op->batches.holders)
         return store_nomem(s);
-    error = fill_view(s, page, op->batches.name, &batch, &op->batches.views[op->batches.count++]);
-    error = error ? error : add_holders(s, op, page, JOB_PARKED, batch.parked);
+    fill_view(page, op->batches.name, &batch, &op->batches.views[op->batches.count++]);
+    error = add_holders(s, op, page, JOB_PARKED, batch.parked);
     return error ? error : add_holders(s, op, page, LIST_PENDING, batch.pending);
 }
 
@@ -119,13 +118,10 @@ static int walk(struct store *s, struct op *op, struct page *page)
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (looks == LOOK_MAX || op->batches.count == op->batches.limit) {
             op->batches.last = page_copy(page, slice_of(from.bytes, from.len - 1));
-            return op->batches.last.len ? 0 : store_nomem(s);
+            return 0;
         }
         if (access_covers(op->access, batch.queue) && state_fits(op, &batch))
-            error = fill_view(s, page, key_slice(&name), &batch,
-                              &op->batches.views[op->batches.count++]);
-        if (error)
-            return error;
+            fill_view(page, key_slice(&name), &batch, &op->batches.views[op->batches.count++]);
         key_after(&from, key_slice(&name));
     }
 }
@@ -174,8 +170,6 @@ static int walk_results(struct store *s, struct op *op, struct page *page,
             continue;
         struct kept_result *to = &op->batch_results.rows[op->batch_results.count++];
         *to = (struct kept_result){r.id, page_copy(page, r.queue), page_copy(page, r.result)};
-        if (to->queue.len != r.queue.len || to->result.len != r.result.len)
-            return store_nomem(s);
     }
 }
 

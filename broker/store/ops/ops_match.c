@@ -41,7 +41,8 @@ static int add(struct matching *m, const struct record *r)
     struct record *to = &op->match.records[op->match.count++];
     *to = *r;
     to->args = SLICE_EMPTY;
-    return page_spec(m->page, &to->spec) ? 0 : store_nomem(m->s);
+    page_spec(m->page, &to->spec);
+    return 0;
 }
 
 /* Finds the plain jobs of one lane and priority. Rows are sorted by sequence number, which is the

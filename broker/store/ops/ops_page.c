@@ -29,8 +29,7 @@ static int rows_add(struct store *s, struct rows *rows, struct page *page, const
     int error = args ? checkpoint_read(s, r->head.id, page, &to->checkpoint) : 0;
     if (error)
         return error;
-    if (!page_spec(page, &to->spec) || (args && to->args.len != r->args.len))
-        return store_nomem(s);
+    page_spec(page, &to->spec);
     rows->count++;
     rows->bytes += to->args.len + to->checkpoint.len + job_spec_bytes(&to->spec);
     return 0;

@@ -32,8 +32,7 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
     ret->args = page_copy(page, r->args);
     ret->queue = page_copy(page, lane->queue_name);
     ret->kind = page_copy(page, lane->kind);
-    if (!page_spec(page, &ret->spec) || ret->args.len != r->args.len)
-        return store_nomem(s);
+    page_spec(page, &ret->spec);
     error = checkpoint_read(s, r->head.id, page, &ret->checkpoint);
     if (!error && r->head.flags & JOB_HAS_ROW)
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);

@@ -37,11 +37,8 @@ static int give_back(struct store *s, struct op *op, const struct job_head *head
     *r = (struct record){.head = *head, .spec = present->spec};
     r->args = page_copy(page, present->args);
     op->update.record = r;
-    int error = checkpoint_read(s, head->id, page, &r->checkpoint);
-    op->memory = page_blob(page);
-    if (error)
-        return error;
-    return page_spec(page, &r->spec) && r->args.len == present->args.len ? 0 : store_nomem(s);
+    page_spec(page, &r->spec);
+    return page_answer(page, op, checkpoint_read(s, head->id, page, &r->checkpoint));
 }
 
 static void count_cause(struct queue *queue, const struct op *op, const struct job_head *old,

@@ -27,8 +27,6 @@ int checkpoint_read(struct store *s, uint64_t id, struct page *page, struct slic
     struct saved saved;
     int error = get(s, id, &saved);
     *ret = error ? SLICE_EMPTY : page_copy(page, saved.value);
-    if (!error && ret->len != saved.value.len)
-        return store_nomem(s);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 

@@ -354,15 +354,18 @@ static void forget_packed(struct history *h)
     memset(h->checked, 0, sizeof(h->checked));
 }
 
-/* If there is no memory for an index entry, its job counts as trimmed, which history may do at any
- * time. */
+int history_committing(struct store *s)
+{
+    struct history *h = &s->history;
+    history_sort(h->pending, h->pending_count);
+    return history_index_reserve(&h->index, h->pending, h->pending_count) ? store_nomem(s) : 0;
+}
+
 void history_committed(struct store *s)
 {
     struct history *h = &s->history;
     uint64_t before = h->jobs + h->pending_count;
-    history_sort(h->pending, h->pending_count);
-    if (history_index_add(&h->index, h->pending, h->pending_count, (uint32_t)h->first_new) != 0)
-        before -= h->pending_count;
+    (void)!history_index_add(&h->index, h->pending, h->pending_count, (uint32_t)h->first_new);
     h->first = h->first_new;
     h->next_committed = h->next;
     h->jobs = h->jobs_new;

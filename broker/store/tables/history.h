@@ -101,6 +101,8 @@ int history_flush(struct store *s) MUSTER_MUSTCHECK;
 int history_trim(struct store *s) MUSTER_MUSTCHECK;
 /* Whether jobs finish so fast that they are kept for less than a minute. */
 bool history_turns_over(const struct history *h, uint64_t now_ms);
+/* Call last before the commit: it allocates what history_committed() needs. */
+int history_committing(struct store *s) MUSTER_MUSTCHECK;
 /* Call after the transaction. */
 void history_committed(struct store *s);
 void history_aborted(struct store *s);

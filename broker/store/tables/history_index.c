@@ -90,14 +90,9 @@ static void compact(struct history_entry *entries, size_t *count, uint32_t first
     *count = kept;
 }
 
-static int add_young(struct history_index *x, const struct history_entry *entries, size_t count,
-                     uint32_t first)
+static void add_young(struct history_index *x, const struct history_entry *entries, size_t count,
+                      uint32_t first)
 {
-    int error = reserve(&x->young, &x->young_cap, x->young_count + count);
-    if (!error && x->young_count + count > YOUNG_MIN + x->count / 16)
-        error = reserve(&x->entries, &x->cap, x->count + x->young_count + count);
-    if (error)
-        return error;
     merge(x->young, &x->young_count, entries, count);
     if (x->young_count > YOUNG_MIN + x->count / 16) {
         compact(x->entries, &x->count, first);
@@ -105,26 +100,36 @@ static int add_young(struct history_index *x, const struct history_entry *entrie
         merge(x->entries, &x->count, x->young, x->young_count);
         x->young_count = 0;
     }
-    return 0;
+}
+
+static bool goes_to_young(const struct history_index *x, uint64_t id)
+{
+    return x->count - history_place(x->entries, x->count, id) > NEAR_THE_END;
+}
+
+int history_index_reserve(struct history_index *x, const struct history_entry *entries,
+                          size_t count)
+{
+    if (!count)
+        return 0;
+    int error = reserve(&x->entries, &x->cap, x->count + x->young_count + count);
+    if (!error && goes_to_young(x, entries[0].id))
+        error = reserve(&x->young, &x->young_cap, x->young_count + count);
+    return error;
 }
 
 int history_index_add(struct history_index *x, const struct history_entry *entries, size_t count,
                       uint32_t first)
 {
-    if (!count)
-        return 0;
-    size_t at = history_place(x->entries, x->count, entries[0].id);
-    int error;
-    if (x->count - at > NEAR_THE_END) {
-        error = add_young(x, entries, count, first);
-    } else {
-        error = reserve(&x->entries, &x->cap, x->count + count);
-        if (!error)
-            merge(x->entries, &x->count, entries, count);
-    }
-    if (!error)
-        x->live += count;
-    return error;
+    int error = history_index_reserve(x, entries, count);
+    if (error || !count)
+        return error;
+    if (goes_to_young(x, entries[0].id))
+        add_young(x, entries, count, first);
+    else
+        merge(x->entries, &x->count, entries, count);
+    x->live += count;
+    return 0;
 }
 
 void history_index_trimmed(struct history_index *x, uint64_t jobs, uint32_t first)

@@ -26,6 +26,9 @@ struct history_index {
 
 void history_index_init(struct history_index *x);
 void history_index_fini(struct history_index *x);
+/* Returns 0 if adding these entries next cannot fail; otherwise MUSTER_ENOMEM. */
+int history_index_reserve(struct history_index *x, const struct history_entry *entries,
+                          size_t count) MUSTER_MUSTCHECK;
 /* Adds entries that are sorted by id, and drops existing ones that it comes across if their row is
  * before `first` (lower half of a row number). Returns 0, or MUSTER_ENOMEM if nothing was added. */
 int history_index_add(struct history_index *x, const struct history_entry *entries, size_t count,

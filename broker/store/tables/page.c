@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/err.h"
+
 #define CHUNK_BYTES 65536
 #define ALIGNMENT   16
 
@@ -16,6 +18,7 @@ struct page {
     struct blob blob;
     struct chunk *chunks; /* the first one is in use */
     size_t used;
+    bool incomplete; /* an allocation has failed */
 };
 
 static void release(struct blob *b)
@@ -60,8 +63,10 @@ static void *take(struct page *p, size_t size)
     struct chunk *c = p->chunks;
     if (!c || size > c->cap - c->used)
         c = chunk_add(p, size);
-    if (!c)
+    if (!c) {
+        p->incomplete = true;
         return NULL;
+    }
     void *place = c->data + c->used;
     c->used += size;
     p->used += size;
@@ -80,14 +85,12 @@ struct slice page_copy(struct page *p, struct slice bytes)
     return place ? slice_of(memcpy(place, bytes.data, bytes.len), bytes.len) : SLICE_EMPTY;
 }
 
-bool page_spec(struct page *p, struct job_spec *spec)
+void page_spec(struct page *p, struct job_spec *spec)
 {
-    size_t wanted = job_spec_bytes(spec);
     struct slice *slices[JOB_SPEC_SLICES];
     job_spec_slices(spec, slices);
     for (size_t i = 0; i < JOB_SPEC_SLICES; i++)
         *slices[i] = page_copy(p, *slices[i]);
-    return job_spec_bytes(spec) == wanted;
 }
 
 struct blob *page_blob(struct page *p)
@@ -106,8 +109,15 @@ void page_free(struct page *p)
         blob_unref(&p->blob);
 }
 
+int page_error(const struct page *p)
+{
+    return p->incomplete ? MUSTER_ENOMEM : 0;
+}
+
 int page_answer(struct page *p, struct op *op, int error)
 {
+    if (!error)
+        error = page_error(p);
     if (error)
         page_free(p);
     else

@@ -10,17 +10,19 @@ struct page; /* starts with its struct blob */
 struct page *page_new(void); /* NULL if out of memory */
 /* Returns aligned and zeroed memory that lives as long as the blob; NULL if out of memory. */
 void *page_alloc(struct page *p, size_t size);
-/* Returns a copy; if out of memory, its data is NULL and its length 0. */
+/* Returns a copy; if out of memory, it is empty, and the page keeps the error. */
 struct slice page_copy(struct page *p, struct slice bytes);
-/* Copies the data of the spec's slices; false if out of memory. */
-bool page_spec(struct page *p, struct job_spec *spec);
+/* Copies the data of the spec's slices in the same way. */
+void page_spec(struct page *p, struct job_spec *spec);
 /* Returns the only reference to the caller. blob->bytes.len is the allocated size. */
 struct blob *page_blob(struct page *p);
 /* Bytes used so far. */
 size_t page_used(const struct page *p);
 void page_free(struct page *p);
+/* MUSTER_ENOMEM if any allocation has failed; otherwise 0. */
+int page_error(const struct page *p);
 /* Ends an operation whose answer is in the page: attaches the page, or frees it after an error.
- * Returns `error`. */
+ * Returns `error`, or that of the page. */
 int page_answer(struct page *p, struct op *op, int error);
 
 #endif
