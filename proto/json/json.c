@@ -258,20 +258,8 @@ static bool refuse_lookalike(struct slice text, size_t end, char *why, size_t wh
     return true;
 }
 
-/* When memory runs out, jansson gives no reason, or calls a valid string invalid. */
-static bool out_of_memory(const json_error_t *error, size_t len)
-{
-    void *volatile as_much = malloc(len + 1);
-    free(as_much);
-    return !*error->text || !as_much;
-}
-
 static int refuse(const json_error_t *error, struct slice text, char *why, size_t why_size)
 {
-    if (out_of_memory(error, text.len)) {
-        snprintf(why, why_size, "%s", err_text(MUSTER_ENOMEM));
-        return MUSTER_ENOMEM;
-    }
     if (json_error_code(error) == json_error_invalid_utf8)
         return refuse_byte(text, why, why_size);
     if (refuse_lookalike(text, (size_t)error->position, why, why_size))
@@ -295,11 +283,13 @@ static int parse_large(const char *text, size_t len, size_t flags, struct buf *o
         return MUSTER_EINVAL;
     }
     mask_integers(copy, len, mark);
-    json_t *tree = json_loadb(copy, len, flags, &problem);
+    json_t *tree;
+    int error = json_load(slice_of(copy, len), flags, &tree, &problem);
     free(copy);
-    if (!tree)
-        return refuse(&problem, slice_of(text, len), why, why_size);
-    int error = write_tree(tree, mark, out, why, why_size);
+    if (error)
+        return error == MUSTER_EINVAL ? refuse(&problem, slice_of(text, len), why, why_size)
+                                      : error;
+    error = write_tree(tree, mark, out, why, why_size);
     json_decref(tree);
     return error;
 }
@@ -312,13 +302,16 @@ static int parse_text(const char *text, size_t len, size_t flags, struct buf *ou
         snprintf(why, why_size, "a NUL byte; inside a string it is written as \\u0000");
         return MUSTER_EINVAL;
     }
-    json_t *tree = json_loadb(text, len, flags, &problem);
-    if (!tree) {
+    json_t *tree;
+    int error = json_load(slice_of(text, len), flags, &tree, &problem);
+    if (error == MUSTER_ENOMEM)
+        return error;
+    if (error) {
         if (json_error_code(&problem) == json_error_numeric_overflow)
             return parse_large(text, len, flags, out, why, why_size);
         return refuse(&problem, slice_of(text, len), why, why_size);
     }
-    int error = write_tree(tree, NULL, out, why, why_size);
+    error = write_tree(tree, NULL, out, why, why_size);
     json_decref(tree);
     return error;
 }
@@ -330,6 +323,8 @@ static int parse(const char *text, size_t len, size_t flags, struct buf *out, ch
 {
     struct slice rest = slice_of(text, len);
     int error = parse_text(text, len, flags, out, why, why_size);
+    if (error == MUSTER_ENOMEM)
+        snprintf(why, why_size, "%s", err_text(error));
     if (error != MUSTER_EINVAL)
         return error;
     const char *other = encoding_begin(&rest);

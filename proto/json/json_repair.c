@@ -110,7 +110,7 @@ static bool is_word(uint8_t c)
 }
 
 /* Whether neither 64 bits nor the parser can hold the number. */
-static bool is_beyond(struct slice word)
+static bool is_beyond(struct slice word, struct buf *out)
 {
     json_error_t problem = {0};
     uint64_t large;
@@ -120,9 +120,11 @@ static bool is_beyond(struct slice word)
         return true;
     if (word.data[0] != '-' && (word.data[0] < '0' || word.data[0] > '9'))
         return false;
-    number = json_loadb((const char *)word.data, word.len, JSON_DECODE_ANY, &problem);
+    int error = json_load(word, JSON_DECODE_ANY, &number, &problem);
     json_decref(number);
-    return !number && json_error_code(&problem) == json_error_numeric_overflow &&
+    if (error == MUSTER_ENOMEM)
+        out->error = error;
+    return error == MUSTER_EINVAL && json_error_code(&problem) == json_error_numeric_overflow &&
            !json_is_large((const char *)word.data, word.len, &large);
 }
 
@@ -138,7 +140,7 @@ static size_t word_length(struct slice s)
 static void mend_word(struct mender *m)
 {
     size_t len = word_length(m->left);
-    bool quoted = is_beyond(slice_of(m->left.data, len));
+    bool quoted = is_beyond(slice_of(m->left.data, len), m->out);
     if (quoted)
         (void)buf_append(m->out, "\"", 1);
     copy(m, len);
@@ -205,7 +207,7 @@ int json_widen(struct slice text, struct buf *out)
 
     while (m.left.len && !out->error) {
         size_t len = word_length(m.left);
-        bool beyond = len >= INTEGER_BEYOND && is_beyond(slice_of(m.left.data, len));
+        bool beyond = len >= INTEGER_BEYOND && is_beyond(slice_of(m.left.data, len), out);
 
         if (*m.left.data == '"')
             len = json_string_end((const char *)m.left.data, m.left.len, 0);

@@ -7,6 +7,7 @@
 #include "proto/base/map.h"
 #include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/text.h"
+#include "proto/json/json.h"
 
 static const char hello_rule[] = "the first line is like {\"hello\":1,\"kinds\":[\"email.send\"]}";
 static const char version_rule[] = "this worker only knows \"hello\":1; update muster-worker";
@@ -107,7 +108,8 @@ const char *app_hello_read(struct slice line, const char *token, struct app_hell
     const char *rule;
 
     (void)encoding_begin(&line);
-    *ret = (struct app_hello){.tree = json_loadb((const char *)line.data, line.len, 0, NULL)};
+    *ret = (struct app_hello){0};
+    (void)json_load(line, 0, &ret->tree, NULL);
     if (!json_is_integer(member(ret, "hello")))
         rule = hello_rule;
     else if (token && !is_token(text_of(member(ret, "token")), slice_str(token)))

@@ -2,6 +2,7 @@
 #include "client/web/events/subscriber.h"
 
 #include "client/web/events/events.h"
+#include "proto/json/json.h"
 
 static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
 {
@@ -11,8 +12,8 @@ static void on_event(struct feed_listener *l, const struct ring_record *record, 
     if (!text)
         return;
     size_t bytes = record->text.len - (size_t)(text - record->text.data);
-    json_t *event = json_loadb((const char *)text, bytes, JSON_DISABLE_EOF_CHECK, NULL);
-    if (event)
+    json_t *event;
+    if (json_load(slice_of(text, bytes), JSON_DISABLE_EOF_CHECK, &event, NULL) == 0)
         s->told(s, event);
     json_decref(event);
 }

@@ -6,7 +6,6 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
-#include <jansson.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -115,9 +114,11 @@ void inbox_wait(struct inbox *i, int fd, int ms)
 
 static atomic_int failures_left;
 
-static void *allocate(size_t size)
+void *__real_malloc(size_t size);
+void *__wrap_malloc(size_t size);
+void *__wrap_malloc(size_t size)
 {
-    return failures_left > 0 && failures_left-- > 0 ? NULL : malloc(size);
+    return failures_left > 0 && failures_left-- > 0 ? NULL : __real_malloc(size);
 }
 
 /* A job is not refused because there was no memory for a moment. */
@@ -128,12 +129,10 @@ static void memory_is_short_once(void **state)
     (void)state;
     refused = 0;
     failures_left = 1;
-    json_set_alloc_funcs(allocate, free);
     assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
     struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
     int ready = poll(&given, 1, 10000);
     intake_stop(&intake);
-    json_set_alloc_funcs(malloc, free);
     assert_int_equal(refused, 0);
     assert_int_equal(failures_left, 0);
     assert_int_equal(ready, 1);
