@@ -5,6 +5,18 @@ target_link_libraries(fake_broker PUBLIC muster_proto PkgConfig::ZMQ PkgConfig::
 add_library(store_mem STATIC store_mem.c)
 target_link_libraries(store_mem PUBLIC muster_store PRIVATE muster_flags)
 
+# Programs that link these have the named functions wrapped.
+add_library(sweep STATIC sweep.c)
+target_link_libraries(sweep PUBLIC muster_base PRIVATE muster_flags)
+foreach(name malloc calloc realloc strdup idmap_put strmap_put)
+  target_link_options(sweep INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
+endforeach()
+add_library(sweep_store STATIC sweep_store.c)
+target_link_libraries(sweep_store PUBLIC sweep muster_store PRIVATE muster_flags)
+foreach(name batch_alloc batch_op batch_copy batch_hold page_alloc)
+  target_link_options(sweep_store INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
+endforeach()
+
 # Loaded into other programs, which may have no sanitizer: so without our flags.
 foreach(name count_malloc hold_sync sleep_clock wall_clock)
   add_library(${name} MODULE ${name}.c)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/store/inner.h"
 #include "tests/lib/schedule_text.h"
 #include "tests/lib/store_mem.h"
 
@@ -16,6 +17,18 @@ static void check(int error, const char *what, const char *why)
         return;
     fprintf(stderr, "harness: %s: %s: %s\n", what, err_code(error), why);
     abort();
+}
+
+/* For errors that end a broker. Returns false after one. */
+static bool survives(struct harness *h, int error, const char *what, const char *why)
+{
+    if (!error)
+        return true;
+    if (!h->hooks->failed)
+        check(error, what, why);
+    h->down = true;
+    h->hooks->failed(h->ctx, error, why);
+    return false;
 }
 
 /* Schedule definitions are stored in this test library's own format. */
@@ -34,11 +47,12 @@ static void read_defs(struct harness *h)
 static void boot(struct harness *h)
 {
     char why[256] = "";
-    check(store_boot(h->store, &h->boot, why, sizeof why), "store_boot", why);
+    if (!survives(h, store_boot(h->store, &h->boot, why, sizeof why), "store_boot", why))
+        return;
     read_defs(h);
     h->core = core_new(&h->options);
-    if (!h->core)
-        check(MUSTER_ENOMEM, "core_new", "");
+    if (!survives(h, h->core ? 0 : MUSTER_ENOMEM, "core_new", "out of memory"))
+        return;
     struct event e = {.type = EV_BOOT, .boot = {.boot = &h->boot}};
     harness_step(h, &e);
 }
@@ -75,9 +89,21 @@ void harness_stop(struct harness *h)
     store_close(&h->store);
 }
 
+/* A store that has failed is of no more use. */
+static void reopen_store(struct harness *h)
+{
+    char why[256] = "";
+    struct store_options options = h->store->options;
+    struct engine *engine = store_detach(&h->store);
+    check(store_open_engine(&h->store, engine, &options, why, sizeof why), "opening again", why);
+}
+
 void harness_crash(struct harness *h)
 {
     kill_core(h);
+    if (h->down)
+        reopen_store(h);
+    h->down = false;
     boot(h);
 }
 
@@ -91,8 +117,8 @@ static void carry_out(struct harness *h, const struct action *a)
             h->hooks->sealed(h->ctx, a->batch);
         return;
     }
-    if (a->type == ACT_FATAL)
-        check(a->failure.error, "the core has failed", a->failure.text);
+    if (a->type == ACT_FATAL && !survives(h, a->failure.error, "the core", a->failure.text))
+        return;
     if (h->hooks->action)
         h->hooks->action(h->ctx, a);
     if (a->type == ACT_JOBS)
@@ -101,6 +127,8 @@ static void carry_out(struct harness *h, const struct action *a)
 
 void harness_step(struct harness *h, struct event *event)
 {
+    if (h->down)
+        return;
     event->now_ms = h->now_ms;
     event->wall_ms = harness_wall_ms(h);
     core_step(h->core, event);
@@ -110,7 +138,7 @@ void harness_step(struct harness *h, struct event *event)
         struct action a = core_actions(h->core, &count)[i];
         carry_out(h, &a);
     }
-    if (h->hooks->stepped)
+    if (h->hooks->stepped && !h->down)
         h->hooks->stepped(h->ctx, event);
 }
 
@@ -136,6 +164,8 @@ void harness_ask(struct harness *h, route_t route, uint64_t request, const struc
 
 void harness_turn(struct harness *h)
 {
+    if (h->down)
+        return;
     if (h->now_ms >= core_next_deadline(h->core))
         harness_plain(h, EV_TICK);
     if (core_wants_turn(h->core))
@@ -147,12 +177,13 @@ void harness_commit(struct harness *h, uint32_t count)
     char why[256] = "";
     if (count > h->queued_count)
         count = h->queued_count;
-    if (count == 0)
+    if (count == 0 || h->down)
         return;
     if (h->hooks->committing)
         for (uint32_t i = 0; i < count; i++)
             h->hooks->committing(h->ctx, h->queued[i]);
-    check(store_commit(h->store, h->queued, count, why, sizeof why), "store_commit", why);
+    if (!survives(h, store_commit(h->store, h->queued, count, why, sizeof why), "the store", why))
+        return;
     for (uint32_t i = 0; i < count; i++) {
         h->durable[h->durable_count++] = h->queued[i];
         if (h->hooks->committed)
@@ -176,7 +207,7 @@ bool harness_deliver(struct harness *h)
 void harness_settle(struct harness *h)
 {
     harness_turn(h);
-    while (h->queued_count > 0 || h->durable_count > 0) {
+    while (!h->down && (h->queued_count > 0 || h->durable_count > 0)) {
         harness_commit(h, h->queued_count);
         while (harness_deliver(h))
             ;
@@ -187,7 +218,7 @@ void harness_settle(struct harness *h)
 void harness_advance(struct harness *h, uint64_t ms, bool settle)
 {
     uint64_t until = h->now_ms + ms;
-    for (uint32_t idle = 0;;) {
+    for (uint32_t idle = 0; !h->down;) {
         uint64_t next = core_next_deadline(h->core);
         idle = next > h->now_ms ? 0 : idle + 1;
         if (idle == IDLE_TURNS)

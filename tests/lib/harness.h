@@ -28,6 +28,8 @@ struct harness_hooks {
     void (*committed)(void *ctx, struct batch *batch);
     /* The core has processed an event, and its actions have been carried out. */
     void (*stepped)(void *ctx, const struct event *event);
+    /* The core or the store has failed, and the broker would exit. NULL: the test does. */
+    void (*failed)(void *ctx, int error, const char *why);
 };
 
 struct harness {
@@ -40,6 +42,7 @@ struct harness {
     int64_t wall_offset;
     struct batch *queued[HARNESS_BATCHES], *durable[HARNESS_BATCHES];
     uint32_t queued_count, durable_count;
+    bool down; /* it has failed; nothing happens until harness_crash() */
     const struct harness_hooks *hooks;
     void *ctx;
 };

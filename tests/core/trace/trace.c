@@ -1,26 +1,39 @@
 /* trace.c: plays a script against a core and compares what is said with what the script expects.
  *
- *   core_trace FILE            0: as expected
- *   core_trace --write FILE    writes what was said into the script, to be read and judged */
+ *   core_trace FILE              0: as expected
+ *   core_trace --write FILE      writes what was said into the script, to be read and judged
+ *   core_trace --fail FILE...    with failing allocations and engine; see trace_failures.c */
 #include "tests/core/trace/trace.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 static struct buf script; /* the script with what was really said */
-static unsigned wrong;
+
+static bool accept_all(struct trace *t, struct slice said, struct slice expected)
+{
+    (void)t;
+    (void)said;
+    (void)expected;
+    return true;
+}
+
+static bool compare(struct trace *t, struct slice said, struct slice expected)
+{
+    if (!slice_eq(said, expected)) {
+        fprintf(stderr, "%s:%u: expected\n%.*sbut it said\n%.*s", t->file, t->line,
+                SLICE_FMT(expected), SLICE_FMT(said));
+        t->wrong++;
+    }
+    return true;
+}
 
 /* Lines beginning with > after a command are what it expects. */
-static void compare(struct trace *t, const struct buf *expected, bool writes)
+static bool end_command(struct trace *t, const struct buf *expected, trace_judge *judge)
 {
-    struct slice said = buf_slice(&t->out);
-    buf_append(&script, said.data, said.len);
-    if (!writes && !slice_eq(said, buf_slice(expected))) {
-        fprintf(stderr, "%s:%u: expected\n%.*sbut it said\n%.*s", t->file, t->line,
-                SLICE_FMT(buf_slice(expected)), SLICE_FMT(said));
-        wrong++;
-    }
+    buf_append(&script, t->out.data, t->out.len);
+    bool goes_on = judge(t, buf_slice(&t->out), buf_slice(expected));
     buf_reset(&t->out);
+    return goes_on;
 }
 
 static void play(struct trace *t, const char *line)
@@ -40,19 +53,21 @@ static void play(struct trace *t, const char *line)
         harness_settle(&t->h);
 }
 
-static void run(struct trace *t, FILE *file, bool writes)
+void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
 {
     static char line[4096];
     struct buf expected;
     bool open = false;
     buf_init(&expected, 1 << 20);
-    for (unsigned at = 1; fgets(line, sizeof line, file); at++) {
-        if (line[0] == '>') {
+    buf_reset(&script);
+    for (unsigned at = 1;; at++) {
+        bool more = fgets(line, sizeof line, file);
+        if (more && line[0] == '>') {
             buf_printf(&expected, "%s", line);
             continue;
         }
-        if (open)
-            compare(t, &expected, writes);
+        if ((open && !end_command(t, &expected, judge)) || !more)
+            break;
         buf_reset(&expected);
         buf_printf(&script, "%s", line);
         t->line = at;
@@ -60,8 +75,6 @@ static void run(struct trace *t, FILE *file, bool writes)
         if (open)
             play(t, line);
     }
-    if (open)
-        compare(t, &expected, writes);
     buf_fini(&expected);
 }
 
@@ -74,25 +87,38 @@ static int write_back(const char *path)
     return fclose(file) == 0 && written == script.len ? 0 : 1;
 }
 
+static int run_once(struct trace *t, FILE *file, bool writes)
+{
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    trace_boot(t, &options);
+    buf_reset(&t->out);
+    trace_run_script(t, file, writes ? accept_all : compare);
+    harness_stop(&t->h);
+    return writes ? write_back(t->file) : t->wrong != 0;
+}
+
 int main(int argc, char **argv)
 {
     static struct trace t;
-    struct core_options options = CORE_OPTIONS_DEFAULT;
-    bool writes = argc > 2 && strcmp(argv[1], "--write") == 0;
-    t.file = argv[argc - 1];
-    FILE *file = argc > 1 ? fopen(t.file, "r") : NULL;
-    if (!file) {
-        fprintf(stderr, "usage: core_trace [--write] FILE\n");
+    bool writes = argc == 3 && strcmp(argv[1], "--write") == 0;
+    bool fails = argc > 2 && strcmp(argv[1], "--fail") == 0;
+    int status = 0;
+    if (!writes && !fails && argc != 2) {
+        fprintf(stderr, "usage: core_trace [--write] FILE, or core_trace --fail FILE...\n");
         return 2;
     }
     buf_init(&t.out, 1 << 24);
     buf_init(&script, 1 << 24);
-    trace_boot(&t, &options);
-    buf_reset(&t.out);
-    run(&t, file, writes);
-    fclose(file);
-    harness_stop(&t.h);
-    int status = writes ? write_back(t.file) : wrong != 0;
+    for (int i = 1 + (writes || fails); i < argc; i++) {
+        t.file = argv[i];
+        FILE *file = fopen(t.file, "r");
+        if (!file) {
+            fprintf(stderr, "core_trace: cannot read %s; expected a trace\n", t.file);
+            return 2;
+        }
+        status |= fails ? trace_sweep(&t, file) != 0 : run_once(&t, file, writes);
+        fclose(file);
+    }
     buf_fini(&t.out);
     buf_fini(&script);
     return status;

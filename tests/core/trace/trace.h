@@ -3,6 +3,8 @@
 #ifndef TESTS_CORE_TRACE_TRACE_H
 #define TESTS_CORE_TRACE_TRACE_H
 
+#include <stdio.h>
+
 #include "proto/base/buf.h"
 #include "tests/lib/events.h"
 #include "tests/lib/harness.h"
@@ -62,7 +64,9 @@ struct through { /* what a peer was told last of how far a schedule is judged */
 struct trace {
     const char *file;
     unsigned line;
+    unsigned wrong; /* commands with other answers than expected */
     struct harness h;
+    bool repeats;          /* it has been checked before, so the core is not recounted */
     bool settles;          /* after each command */
     uint32_t refuse;       /* so many SUBMITs and verdicts more are refused by the store */
     bool refusing;         /* the store says with each commit that it has no room */
@@ -82,6 +86,15 @@ struct trace {
 /* Ends the program: the script is wrong. */
 _Noreturn void trace_wrong(const struct trace *t, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* trace.c: `judge` gets the answers to each command, and returns false to end the script. */
+typedef bool trace_judge(struct trace *t, struct slice said, struct slice expected);
+void trace_run_script(struct trace *t, FILE *file, trace_judge *judge);
+
+/* trace_failures.c: returns in how many rounds the broker was wrong. */
+unsigned trace_sweep(struct trace *t, FILE *file);
+/* The harness's hook. */
+void trace_failed(void *ctx, int error, const char *why);
 
 /* trace_words.c */
 void command_cut(struct trace *t, struct command *c, const char *line);

@@ -7,6 +7,7 @@
 #include "tests/core/check.h"
 #include "tests/core/trace/trace.h"
 #include "tests/lib/say.h"
+#include "tests/lib/sweep.h"
 
 #define REFUSED 0x80 /* in a SUBMIT's priority, or a verdict: the store finds it impossible */
 
@@ -55,7 +56,9 @@ static void on_action(void *ctx, const struct action *a)
 
 static void on_ignored(void *ctx, const struct ignored *i)
 {
+    struct sweep *armed = sweep_arm(NULL); /* we are within the core's step */
     say_line(ctx, NULL, NULL, i);
+    sweep_arm(armed);
 }
 
 static void on_sealed(void *ctx, struct batch *b)
@@ -103,7 +106,7 @@ static void on_stepped(void *ctx, const struct event *e)
 {
     struct trace *t = ctx;
     char why[256];
-    if (!core_check(t->h.core, why))
+    if (!t->repeats && !core_check(t->h.core, why))
         trace_wrong(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
 }
 
@@ -121,7 +124,8 @@ const struct harness_hooks trace_hooks = {.store = on_store,
                                           .sealed = on_sealed,
                                           .committing = on_committing,
                                           .committed = on_committed,
-                                          .stepped = on_stepped};
+                                          .stepped = on_stepped,
+                                          .failed = trace_failed};
 
 void trace_boot(struct trace *t, const struct core_options *options)
 {
@@ -237,7 +241,8 @@ static void restored(struct trace *t, const struct command *c)
 {
     core_op(t->h.core, OP_WORKER)->worker.lapsed = true;
     harness_settle(&t->h);
-    crash(t, c);
+    if (!t->h.down)
+        crash(t, c);
 }
 
 static void full(struct trace *t, const struct command *c)

@@ -1,7 +1,6 @@
 # The core with many jobs, one client and one worker.
 add_library(core_crowd STATIC core/crowd.c)
 target_link_libraries(core_crowd PUBLIC core_harness)
-muster_unit(core_crowd core/memory WRAP calloc realloc batch_copy)
 muster_unit(
   core_crowd
   core/clients/dones core/clients/waits core/inspect/health core/jobs/due core/jobs/job_states
@@ -13,7 +12,7 @@ muster_unit(
 add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/schedules.c)
 target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUND}>
                                          PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(store_fixture PUBLIC store_mem muster_core PkgConfig::CMOCKA)
+target_link_libraries(store_fixture PUBLIC store_mem sweep_store muster_core PkgConfig::CMOCKA)
 muster_unit(
   store_fixture
   store/backup/backup store/backup/verify_flow store/batch store/crash store/engine/engine
@@ -32,5 +31,5 @@ muster_unit(
   run/start run/store_thread)
 if(PQ_FOUND)
   muster_unit("store_fixture;PkgConfig::PQ" store/pg/pg)
-  muster_unit("muster_run;core_harness" run/pg/intake)
+  muster_unit("muster_run;core_harness" run/pg/intake WRAP malloc)
 endif()

@@ -13,9 +13,18 @@
 #include "broker/store/lmdb/lmdb_engine.h"
 
 #include "tests/lib/store_mem.h"
+#include "tests/lib/sweep_store.h"
 #include "tests/unit/broker/store/pg_server.h"
 
-#define START_MS 1700000000000ull
+#define START_MS       1700000000000ull
+#define REHEARSALS     100
+#define REHEARSED_JOBS 500
+
+/* MUSTER_SKIP='*(postgresql)' leaves out the tests with such names. */
+__attribute__((constructor)) static void skip_tests(void)
+{
+    cmocka_set_skip_filter(getenv("MUSTER_SKIP"));
+}
 
 static void open_store(struct fixture *fx)
 {
@@ -140,10 +149,20 @@ struct op *fx_op(struct fixture *fx, enum op_type type)
     return batch_op(fx->b, type);
 }
 
+/* In memory, what a test asks of the store is first tried with failing calls. Long tests
+ * would take too long, and reach nothing new. */
+static void try_failures(struct fixture *fx, int (*work)(struct store *, void *), void *arg)
+{
+    bool small = fx->id - (START_MS << 14) < 256 * REHEARSED_JOBS;
+    if (!fx->lmdb && !fx->store->dead && small && fx->rehearsals++ < REHEARSALS)
+        rehearse(fx->store, work, arg);
+}
+
 int fx_try_commit(struct fixture *fx)
 {
     fx->b->wall_ms = fx->wall_ms;
     fx->b->id_high = fx->id;
+    try_failures(fx, rehearse_commit, fx->b);
     int error = store_commit(fx->store, &fx->b, 1, fx->why, sizeof(fx->why));
     fx->b->number = 1; /* the next operation begins anew */
     return error;
@@ -385,9 +404,20 @@ uint64_t fx_rows(struct fixture *fx, enum table table)
     return rows;
 }
 
+static int boot_and_free(struct store *s, void *arg)
+{
+    struct boot boot;
+    char why[STORE_WHY_BYTES];
+    (void)arg;
+    int error = store_boot(s, &boot, why, sizeof why);
+    boot_free(&boot);
+    return error;
+}
+
 struct boot fx_boot(struct fixture *fx)
 {
     struct boot boot;
+    try_failures(fx, boot_and_free, NULL);
     if (store_boot(fx->store, &boot, fx->why, sizeof(fx->why)) != 0)
         fail_msg("boot: %s", fx->why);
     return boot;
@@ -396,7 +426,7 @@ struct boot fx_boot(struct fixture *fx)
 static int verify(struct store *s, void *arg)
 {
     struct verify *v = arg;
-    v->engine = s->engine;
+    *v = (struct verify){.engine = s->engine};
     int error = engine_begin(s->engine);
     if (error)
         return error;
@@ -408,6 +438,7 @@ static int verify(struct store *s, void *arg)
 int fx_try_verify(struct fixture *fx)
 {
     struct verify v = {0};
+    try_failures(fx, verify, &v);
     int error = store_guarded(fx->store, verify, &v);
     snprintf(fx->why, sizeof(fx->why), "%s", error ? err_text(error) : v.first);
     return error ? error : v.problems ? MUSTER_EDAMAGED : 0;

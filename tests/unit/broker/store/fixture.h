@@ -17,7 +17,7 @@ struct fixture {
     char dir[64];
     struct pg_options pg; /* pg.address NULL: it is not in PostgreSQL */
     struct serving serving;
-    int waited;
+    int waited, rehearsals;
     struct store *store;
     struct engine *engine; /* of the store */
     struct store_options options;

@@ -7,11 +7,11 @@
 #include <cmocka.h>
 
 #include <jansson.h>
-#include <limits.h>
 #include <stdlib.h>
 
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
+#include "tests/lib/sweep.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 
@@ -382,44 +382,69 @@ static void test_printed_trees(void **state)
 
 /* ---- without memory ---- */
 
-static unsigned long allocations_left = ULONG_MAX; /* of jansson; then nobody gets any */
-
-void *__real_malloc(size_t size);
-void *__wrap_malloc(size_t size);
-void *__wrap_malloc(size_t size)
+static int convert(const char *text, struct buf *out)
 {
-    return allocations_left ? __real_malloc(size) : NULL;
+    char why[200];
+    return json_to_msgpack(text, strlen(text), out, why, sizeof why);
 }
 
-static void *allocate(size_t size)
+static int convert_near(const char *text, struct buf *out)
 {
-    return allocations_left && --allocations_left ? __real_malloc(size) : NULL;
+    char why[200];
+    return json_to_msgpack_near(text, strlen(text), out, why, sizeof why);
 }
 
-/* Wherever the memory ends, the text is not called wrong. */
+static int convert_wide(const char *text, struct buf *out)
+{
+    char why[200];
+    return json_to_msgpack_wide(text, strlen(text), out, why, sizeof why);
+}
+
+static int print(const char *packed, struct buf *out)
+{
+    return msgpack_to_json(slice_str(packed), out);
+}
+
+static int print_tree(const char *packed, struct buf *out)
+{
+    json_t *tree = msgpack_to_printed(slice_str(packed));
+    int error = tree ? json_print(tree, out) : MUSTER_ENOMEM;
+    json_decref(tree);
+    return error;
+}
+
+/* Whichever allocation fails, the result is right or an error, and the input is not called wrong.
+ */
 static void test_no_memory(void **state)
 {
-    static const char text[] = "{\"a\": [1, 2.5, \"text\"], \"b\": {\"c\": null}}";
-    char why[200];
-    struct buf packed;
-    int error = MUSTER_ENOMEM;
-    unsigned long most = 0;
+    static const char packed[] = "\x83\xa1k\x93\x01\xc4\x01x\xa2\xff!\x07\xc0\x91\x01"
+                                 "\xcf\xff\xff\xff\xff\xff\xff\xff\xff";
+    static const struct {
+        int (*run)(const char *, struct buf *);
+        const char *input;
+    } cases[] = {
+        {convert, "{\"a\": [1, 2.5, \"a text for which the parser's buffer grows\"], \"b\": {}}"},
+        {convert, "[\"its end is hit\", 123456789012345678, 18446744073709551615]"},
+        {convert_near, "{\"a\": [NaN, \"\\ud800\", 123456789012345678901234567890]}"},
+        {convert_wide, "[123456789012345678901234567890]"},
+        {print, packed},
+        {print_tree, packed},
+    };
     (void)state;
-    buf_init(&packed, 1 << 20);
-    assert_int_equal(buf_append(&packed, text, sizeof text), 0); /* which has its memory already */
-    json_set_alloc_funcs(allocate, free);
-    while (error && ++most < 1000) {
-        buf_reset(&packed);
-        allocations_left = most;
-        error = json_to_msgpack(text, sizeof text - 1, &packed, why, sizeof why);
-        allocations_left = ULONG_MAX;
-        if (error && error != MUSTER_ENOMEM)
-            fail_msg("%lu: %s: %s", most, err_code(error), why);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct buf right, out;
+        buf_init(&right, 1 << 20);
+        buf_init(&out, 1 << 20);
+        assert_int_equal(cases[i].run(cases[i].input, &right), 0);
+        for (struct sweep s = {0}; sweep_next(&s); buf_fini(&out)) {
+            sweep_arm(&s);
+            int error = cases[i].run(cases[i].input, &out);
+            sweep_arm(NULL);
+            if (error ? error != MUSTER_ENOMEM : !slice_eq(buf_slice(&out), buf_slice(&right)))
+                fail_msg("case %zu, allocation %u: %s", i, s.failing, err_code(error));
+        }
+        buf_fini(&right);
     }
-    json_set_alloc_funcs(malloc, free);
-    assert_int_equal(error, 0);
-    assert_in_range(most, 5, 100);
-    buf_fini(&packed);
 }
 
 int main(void)

@@ -15,6 +15,7 @@
 #include "proto/wire/wire.h"
 #include "proto/wire/wire_table.h"
 #include "tests/lib/strs_at.h"
+#include "tests/lib/sweep.h"
 
 #define FRAME_MAX 8192
 
@@ -159,6 +160,32 @@ static void test_valid(void **state)
         assert_int_equal(seen[type], wire_descs[type].name != NULL);
 }
 
+static void check_without_memory(const json_t *row)
+{
+    struct slice frame = only_frame(row);
+    struct msg msg;
+    char why[128];
+    for (struct sweep s = {0}; sweep_next(&s);) {
+        struct buf out;
+        buf_init(&out, FRAME_MAX);
+        sweep_arm(&s);
+        int decoded = wire_decode(frame, &msg, why, sizeof(why));
+        int encoded = wire_encode(&out, &msg);
+        sweep_arm(NULL);
+        assert_int_equal(decoded, 0);
+        assert_int_equal(encoded, s.round == 1 ? 0 : MUSTER_ENOMEM);
+        buf_fini(&out);
+    }
+    free_bytes(frame);
+}
+
+/* Decoding needs no memory, and encoding never passes a part of a frame off as the whole. */
+static void test_no_memory(void **state)
+{
+    (void)state;
+    assert_true(each_row("valid.jsonl", check_without_memory) >= 40);
+}
+
 static void check_invalid(const json_t *row)
 {
     const json_t *frames = json_object_get(row, "frames");
@@ -249,9 +276,8 @@ static void test_changes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_valid),
-        cmocka_unit_test(test_invalid),
-        cmocka_unit_test(test_cuts),
+        cmocka_unit_test(test_valid),   cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_invalid), cmocka_unit_test(test_cuts),
         cmocka_unit_test(test_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,176 @@
+/* trace_failures.c: plays a script again and again, while allocations and calls of the engine fail
+ * (sweep.h). The script says what is right, so a broker that stops must have said the beginning of
+ * that, and must start again from what it stored when nothing failed. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/backup/verify.h"
+#include "broker/store/inner.h"
+#include "broker/store/tables/meta.h"
+#include "tests/core/trace/trace.h"
+#include "tests/lib/sweep_store.h"
+
+#define COMMITS_MAX 4096
+
+static struct sweep *sweep;           /* NULL: nothing is to fail */
+static uint32_t commits;              /* in this round */
+static uint64_t digests[COMMITS_MAX]; /* of the store after each commit, when nothing fails */
+
+static uint64_t digest_of(struct engine *e)
+{
+    uint64_t digest = 0;
+    if (engine_begin(e) != 0)
+        abort();
+    for (enum table table = 0; table < TABLE_COUNT; table++) {
+        struct cursor c;
+        if (cursor_open(&c, e, table) != 0)
+            abort();
+        for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c))
+            if (!slice_is(c.key, META_ID)) /* it is random */
+                digest = digest * 31 + hash_bytes(c.key) * 7 + hash_bytes(c.value);
+        cursor_close(&c);
+    }
+    engine_abort(e);
+    return digest;
+}
+
+/* After a call that may have committed. A start that fails may have stored its epoch. */
+static void note_digest(struct store *s)
+{
+    uint32_t before = commits;
+    commits += sweep_engine_take_commits();
+    if (sweep && sweep->round == 1 && commits != before)
+        digests[commits % COMMITS_MAX] = digest_of(s->engine);
+}
+
+/* ---- calls fail only within the broker: the linker sends the harness through here ---- */
+
+#define WRAP(type, name, parameters)                                                               \
+    type __real_##name parameters;                                                                 \
+    type __wrap_##name parameters;                                                                 \
+    type __wrap_##name parameters
+
+WRAP(struct core *, core_new, (const struct core_options *options))
+{
+    sweep_arm(sweep);
+    struct core *core = __real_core_new(options);
+    sweep_arm(NULL);
+    return core;
+}
+
+WRAP(void, core_step, (struct core * core, const struct event *event))
+{
+    sweep_arm(sweep);
+    __real_core_step(core, event);
+    sweep_arm(NULL);
+}
+
+WRAP(void, core_sent, (struct core * core, const struct action *action, bool sent))
+{
+    sweep_arm(sweep);
+    __real_core_sent(core, action, sent);
+    sweep_arm(NULL);
+}
+
+WRAP(int, store_open_mem, (struct store * *ret, const struct store_options *options))
+{
+    int error = __real_store_open_mem(ret, options);
+    if (!error) {
+        sweep_engine((*ret)->engine);
+        digests[++commits % COMMITS_MAX] = digest_of((*ret)->engine);
+    }
+    return error;
+}
+
+WRAP(int, store_boot, (struct store * s, struct boot *ret, char *why, size_t why_size))
+{
+    sweep_arm(sweep);
+    int error = __real_store_boot(s, ret, why, why_size);
+    sweep_arm(NULL);
+    note_digest(s);
+    return error;
+}
+
+WRAP(int, store_commit, (struct store * s, struct batch **all, size_t n, char *why, size_t size))
+{
+    sweep_arm(sweep);
+    int error = __real_store_commit(s, all, n, why, size);
+    sweep_arm(NULL);
+    note_digest(s);
+    return error;
+}
+
+/* ---- judging ---- */
+
+static void complain(struct trace *t, const char *what)
+{
+    fprintf(stderr, "%s:%u: call %u has failed%s, and %s\n", t->file, t->line, sweep->failing,
+            sweep->lasting ? " with all later ones" : "", what);
+    t->wrong++;
+}
+
+void trace_failed(void *ctx, int error, const char *why)
+{
+    if (!sweep || !sweep->failed || (error != MUSTER_ENOMEM && error != MUSTER_EIO) || !why[0])
+        trace_wrong(ctx, "the broker has failed: %s: %s", err_code(error), why);
+}
+
+/* A broker may be silent because it has stopped, but never wrong. */
+static bool judge(struct trace *t, struct slice said, struct slice expected)
+{
+    bool begins = said.len <= expected.len && slice_eq(said, slice_of(expected.data, said.len));
+    if (t->h.down ? begins : slice_eq(said, expected))
+        return !t->h.down;
+    complain(t, "the script expected");
+    fprintf(stderr, "%.*sbut it said\n%.*s", SLICE_FMT(expected), SLICE_FMT(said));
+    return false;
+}
+
+static bool is_whole(struct engine *e)
+{
+    struct verify v = {.engine = e};
+    int error = engine_begin(e);
+    if (!error)
+        error = verify_records(&v);
+    engine_abort(e);
+    return !error && !v.problems;
+}
+
+static void play_round(struct trace *t, FILE *file, struct sweep *s)
+{
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    sweep = s;
+    commits = 0;
+    rewind(file);
+    trace_boot(t, &options);
+    buf_reset(&t->out);
+    if (!t->h.down)
+        trace_run_script(t, file, judge);
+    struct engine *engine = t->h.store->engine;
+    if (!t->wrong && digest_of(engine) != digests[commits % COMMITS_MAX])
+        complain(t, "the store has other rows than without that");
+    sweep = NULL;
+    harness_crash(&t->h);
+    sweep = s;
+    if (!t->wrong && !is_whole(engine))
+        complain(t, "the store is damaged");
+    harness_stop(&t->h);
+}
+
+unsigned trace_sweep(struct trace *t, FILE *file)
+{
+    const char *name = t->file;
+    struct buf out = t->out;
+    unsigned wrong = 0;
+    for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);) {
+        memset(t, 0, sizeof *t);
+        t->file = name;
+        t->out = out;
+        t->repeats = true;
+        play_round(t, file, &s);
+        out = t->out;
+        wrong += t->wrong;
+    }
+    sweep = NULL;
+    return wrong;
+}

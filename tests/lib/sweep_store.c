@@ -1,0 +1,181 @@
+/* sweep_store.c: stands between the store and its engine, and between both and a batch's memory. */
+#include "tests/lib/sweep_store.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/inner.h"
+#include "broker/store/tables/page.h"
+
+enum harm { HARM_ERROR, HARM_DAMAGE, HARM_LOSS, HARM_COUNT };
+
+static const struct engine_type *real;
+static struct engine_type swept;
+static enum harm harm;
+static uint32_t commits;
+static const struct sweep *rehearsal;
+static struct sweep *reading; /* the sweep that only reads of rows count for */
+
+_Noreturn static void stop(const char *what)
+{
+    fprintf(stderr, "rehearsal: call %u has failed%s, and %s\n", rehearsal->failing,
+            rehearsal->lasting ? " with all later ones" : "", what);
+    abort();
+}
+
+/* What becomes of a row that was found. */
+static int harmed(int error, struct slice *value)
+{
+    if (error || !reading)
+        return error;
+    sweep_arm(reading);
+    bool hit = sweep_fails();
+    sweep_arm(NULL);
+    if (hit && harm == HARM_LOSS)
+        return MUSTER_ENOTFOUND;
+    if (hit && value->len)
+        value->len--;
+    return 0;
+}
+
+static int swept_begin(struct engine *e)
+{
+    return sweep_fails() ? MUSTER_EIO : real->begin(e);
+}
+
+static int swept_commit(struct engine *e)
+{
+    if (rehearsal && rehearsal->failed && harm == HARM_ERROR)
+        stop("the store commits");
+    bool fails = sweep_fails();
+    if (fails || rehearsal) {
+        real->abort(e);
+        return fails ? MUSTER_EIO : 0;
+    }
+    commits++;
+    return real->commit(e);
+}
+
+static int swept_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
+{
+    return sweep_fails() ? MUSTER_EIO : harmed(real->get(e, table, key, ret), ret);
+}
+
+static int swept_pick(struct engine *e, enum table table, struct slice key, struct slice *ret)
+{
+    return sweep_fails() ? MUSTER_EIO : harmed(real->pick(e, table, key, ret), ret);
+}
+
+static int swept_seek(struct cursor *c, struct slice key)
+{
+    return sweep_fails() ? MUSTER_EIO : harmed(real->seek(c, key), &c->value);
+}
+
+static int swept_next(struct cursor *c)
+{
+    return sweep_fails() ? MUSTER_EIO : harmed(real->next(c), &c->value);
+}
+
+static int swept_before(struct cursor *c, struct slice key)
+{
+    return sweep_fails() ? MUSTER_EIO : harmed(real->before(c, key), &c->value);
+}
+
+static int swept_drop(struct engine *e, enum table table)
+{
+    return sweep_fails() ? MUSTER_EIO : real->drop(e, table);
+}
+
+static void swept_destroy(struct engine *e)
+{
+    if (!rehearsal)
+        real->destroy(e);
+}
+
+/* Putting a row and opening a cursor allocate, so they fail as they are. */
+void sweep_engine(struct engine *engine)
+{
+    real = engine->type;
+    swept = *real;
+    swept.begin = swept_begin;
+    swept.commit = swept_commit;
+    swept.get = swept_get;
+    swept.pick = swept_pick;
+    swept.seek = swept_seek;
+    swept.next = swept_next;
+    swept.before = swept_before;
+    swept.drop = swept_drop;
+    swept.destroy = swept_destroy;
+    engine->type = &swept;
+}
+
+uint32_t sweep_engine_take_commits(void)
+{
+    uint32_t taken = commits;
+    commits = 0;
+    return taken;
+}
+
+static int open_and_work(const struct store *like, int (*work)(struct store *, void *), void *arg)
+{
+    struct store *second;
+    char why[STORE_WHY_BYTES];
+    int error = store_open_engine(&second, like->engine, &like->options, why, sizeof why);
+    if (error)
+        return error;
+    second->epoch = like->epoch;
+    error = work(second, arg);
+    if (!store_detach(&second))
+        stop("the store crashes");
+    return error;
+}
+
+static void rehearse_harm(struct store *store, int (*work)(struct store *, void *), void *arg)
+{
+    struct sweep s = {.new_stacks_only = true, .kind = harm};
+    for (rehearsal = &s; sweep_next(&s);) {
+        reading = harm == HARM_ERROR ? NULL : &s;
+        sweep_arm(reading ? NULL : &s);
+        int error = open_and_work(store, work, arg);
+        sweep_arm(NULL);
+        if (harm == HARM_ERROR && s.failed && !error)
+            stop("the store reports success");
+    }
+    rehearsal = reading = NULL;
+}
+
+void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg)
+{
+    struct engine *engine = store->engine, before = *engine;
+    memset(engine->faults, 0, sizeof engine->faults);
+    sweep_engine(engine);
+    for (harm = HARM_ERROR; harm < HARM_COUNT; harm++)
+        rehearse_harm(store, work, arg);
+    *engine = before;
+}
+
+int rehearse_commit(struct store *store, void *batch)
+{
+    struct batch *b = batch;
+    char why[STORE_WHY_BYTES] = "";
+    struct sweep *armed = sweep_arm(NULL);
+    struct slice ops = text_own(slice_of(b->ops, b->op_count * sizeof *b->ops));
+    sweep_arm(armed);
+    int error = store_commit(store, &b, 1, why, sizeof why);
+    if (error && !why[0])
+        stop("the store does not say why");
+    for (uint32_t i = 0; i < b->op_count; i++) {
+        blob_unref(b->ops[i].memory);
+        memcpy(&b->ops[i], ops.data + i * sizeof *b->ops, sizeof *b->ops);
+    }
+    b->flow = NULL;
+    text_disown(ops);
+    return error;
+}
+
+SWEEP_WRAP(void *, batch_alloc, (struct batch * b, size_t size), (b, size), true, NULL)
+SWEEP_WRAP(struct op *, batch_op, (struct batch * b, enum op_type type), (b, type), true, NULL)
+SWEEP_WRAP(struct slice, batch_copy, (struct batch * b, struct slice bytes), (b, bytes), true,
+           SLICE_EMPTY)
+SWEEP_WRAP(int, batch_hold, (struct batch * b, struct blob *blob), (b, blob), true, MUSTER_ENOMEM)
+SWEEP_WRAP(void *, page_alloc, (struct page * p, size_t size), (p, size), true, NULL)

@@ -1,0 +1,21 @@
+/* sweep_store.h: a sweep (sweep.h) in which the calls of an engine in memory fail, too, and those
+ * that take memory from a batch. For one thread and one engine at a time. */
+#ifndef TESTS_LIB_SWEEP_STORE_H
+#define TESTS_LIB_SWEEP_STORE_H
+
+#include "broker/store/store.h"
+#include "tests/lib/sweep.h"
+
+/* From now on, each call of the engine asks sweep_fails(), and fails with MUSTER_EIO. */
+void sweep_engine(struct engine *engine);
+/* How many transactions it has committed since the last call. */
+uint32_t sweep_engine_take_commits(void);
+
+/* Sweeps opening a second store on the engine of `store`, and `work` on it; nothing is stored. Ends
+ * the program if a call fails and the work does not, or if it tries to commit afterwards. Then
+ * sweeps again with damaged and with missing rows, which must not crash it. */
+void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg);
+/* Such work: commits a struct batch, and takes the answers out of it again. */
+int rehearse_commit(struct store *store, void *batch);
+
+#endif
