@@ -116,13 +116,7 @@ static int read_table(struct booting *x, enum table table, size_t size,
 static int read_doubt(struct booting *x, const struct cursor *c)
 {
     struct record r;
-    bool ref;
-    int error = ready_decode(x->s, c->key, c->value, &r, &ref);
-    if (!error && ref) {
-        error = job_get(x->s, r.head.id, &r);
-        if (error == MUSTER_ENOTFOUND)
-            error = store_damaged(x->s, TABLE_READY, c->key);
-    }
+    int error = ready_job(x->s, c->key, c->value, &r);
     if (error || r.head.flags & JOB_SPENT)
         return error;
     struct record *to = add(x);

@@ -148,6 +148,10 @@ int ready_put_inline(struct store *s, const struct job_head *head, const struct 
  * to a row by id (*ret_ref is true). */
 int ready_decode(struct store *s, struct slice key, struct slice value, struct record *ret,
                  bool *ret_ref) MUSTER_MUSTCHECK;
+/* The whole job of a row in READY, or in DUE. MUSTER_EDAMAGED if it does not belong there. */
+int ready_job(struct store *s, struct slice key, struct slice value,
+              struct record *ret) MUSTER_MUSTCHECK;
+int due_job(struct store *s, struct slice key, struct record *ret) MUSTER_MUSTCHECK;
 
 /* Call before writing anything that older programs cannot read: from this transaction on, they
  * refuse the data file. */

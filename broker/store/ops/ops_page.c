@@ -35,17 +35,6 @@ static int rows_add(struct store *s, struct rows *rows, struct page *page, const
     return 0;
 }
 
-/* Reads the job at the cursor, and follows a reference. */
-static int read_row(struct store *s, const struct cursor *c, struct record *ret)
-{
-    bool ref;
-    int error = ready_decode(s, c->key, c->value, ret, &ref);
-    if (error || !ref)
-        return error;
-    error = job_get(s, ret->head.id, ret);
-    return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_READY, c->key) : error;
-}
-
 static bool in_lane(const struct cursor *c, const struct key *prefix)
 {
     return c->key.len == KEY_READY_BYTES && memcmp(c->key.data, prefix->bytes, 5) == 0;
@@ -69,7 +58,7 @@ static int read_lane(struct store *s, struct op *op, struct cursor *c, struct pa
             op->page.end = false;
             return 0;
         }
-        error = read_row(s, c, &r);
+        error = ready_job(s, c->key, c->value, &r);
         if (!error)
             error = rows_add(s, rows, page, &r, true);
         if (error)
@@ -95,11 +84,9 @@ static int read_due(struct store *s, struct op *op, struct cursor *c, struct pag
             op->due.end = false;
             return 0;
         }
-        if (c->key.len != 16)
-            return store_damaged(s, TABLE_DUE, c->key);
-        error = job_get(s, key_u64_at(c->key, 8), &r);
+        error = due_job(s, c->key, &r);
         if (error)
-            return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_DUE, c->key) : error;
+            return error;
         error = rows_add(s, rows, page, &r, false);
         if (!error)
             error = cursor_next(c);
@@ -159,7 +146,7 @@ static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *la
         return 0;
     int error = cursor_seek(c, key_ready(&k, lane->lane, priority, lane->after[priority] + 1));
     for (uint32_t i = 0; !error && in_lane(c, &k) && i < lane->max_rows; i++) {
-        error = read_row(s, c, &r);
+        error = ready_job(s, c->key, c->value, &r);
         if (error)
             return error;
         lane->rows[lane->row_count++] =

@@ -47,7 +47,7 @@ int write_set_apply(struct slice changes, struct engine *to)
         uint32_t head = slice_u32_at(changes, 0), key_len = head >> 16;
         uint32_t value_len = slice_u32_at(changes, 1);
         changes = slice_of(changes.data + HEAD_BYTES, changes.len - HEAD_BYTES);
-        if (key_len > KEY_BYTES_MAX || changes.len < key_len || changes.len - key_len < value_len)
+        if (!key_len || key_len > KEY_BYTES_MAX || changes.len < (uint64_t)key_len + value_len)
             return MUSTER_EDAMAGED;
         if ((head & 0xff) >= TABLE_COUNT)
             return MUSTER_ENEWER;

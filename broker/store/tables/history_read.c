@@ -335,6 +335,8 @@ static void take_ids(const struct packed_row *row, uint64_t number, struct histo
             .id = slice_u64_at(row->ids, i), .row = (uint32_t)number, .place = i};
 }
 
+#define GAP_MAX 1024 /* missing rows between two; each takes memory */
+
 static int load_row(struct store *s, const struct cursor *c, struct history_entry **entries,
                     size_t *count)
 {
@@ -342,8 +344,8 @@ static int load_row(struct store *s, const struct cursor *c, struct history_entr
     struct packed_row row;
     struct dec d;
     uint64_t number = c->key.len == 8 ? key_u64_at(c->key, 0) : 0;
-    bool good =
-        number >= h->next && frame_open(TABLE_HISTORY, c->key, c->value, &d) && row_parse(&d, &row);
+    bool follows = number >= h->next && number <= (h->bytes ? h->next + GAP_MAX : INT64_MAX);
+    bool good = follows && frame_open(TABLE_HISTORY, c->key, c->value, &d) && row_parse(&d, &row);
     if (!good)
         return store_damaged(s, TABLE_HISTORY, c->key);
     struct history_entry *bigger = realloc(*entries, (*count + row.count + 1) * sizeof(*bigger));

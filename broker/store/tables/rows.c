@@ -170,6 +170,12 @@ int ready_put_inline(struct store *s, const struct job_head *head, const struct 
                      head, spec, args);
 }
 
+static bool ready_key_is_of(struct slice key, const struct job_head *h)
+{
+    return h->state == JOB_READY && h->lane == key_u32_at(key, 0) && h->priority == key.data[4] &&
+           h->seq == key_u64_at(key, 5);
+}
+
 int ready_decode(struct store *s, struct slice key, struct slice value, struct record *ret,
                  bool *ret_ref)
 {
@@ -182,7 +188,28 @@ int ready_decode(struct store *s, struct slice key, struct slice value, struct r
         ret->head.id = dec_u64(&d);
         return d.bad ? store_damaged(s, TABLE_READY, key) : 0;
     }
-    bool good = job_decode(&d, ret) && ret->head.lane == key_u32_at(key, 0) &&
-                ret->head.priority == key.data[4] && ret->head.seq == key_u64_at(key, 5);
-    return good ? 0 : store_damaged(s, TABLE_READY, key);
+    return job_decode(&d, ret) && ready_key_is_of(key, &ret->head)
+               ? 0
+               : store_damaged(s, TABLE_READY, key);
+}
+
+int ready_job(struct store *s, struct slice key, struct slice value, struct record *ret)
+{
+    bool ref;
+    int error = ready_decode(s, key, value, ret, &ref);
+    if (error || !ref)
+        return error;
+    error = job_get(s, ret->head.id, ret);
+    bool wrong = error ? error == MUSTER_ENOTFOUND : !ready_key_is_of(key, &ret->head);
+    return wrong ? store_damaged(s, TABLE_READY, key) : error;
+}
+
+int due_job(struct store *s, struct slice key, struct record *ret)
+{
+    const struct job_head *h = &ret->head;
+    int error = key.len == 16 ? job_get(s, key_u64_at(key, 8), ret) : MUSTER_ENOTFOUND;
+    bool wrong = error ? error == MUSTER_ENOTFOUND
+                       : h->state != JOB_SCHEDULED || h->flags & JOB_BLOCKED ||
+                             h->due_ms != key_u64_at(key, 0) || !lane_row_find(s, h->lane);
+    return wrong ? store_damaged(s, TABLE_DUE, key) : error;
 }
