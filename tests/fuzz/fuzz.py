@@ -22,7 +22,8 @@ NAMES = sorted(path.stem.removeprefix("fuzz_") for path in corpus.HERE.glob("fuz
 CONFIGURATION = ["-DCMAKE_C_COMPILER=clang", "-DMUSTER_SANITIZE=ON", "-DCMAKE_BUILD_TYPE=Fuzz",
                  "-DCMAKE_C_FLAGS_FUZZ=-O1 -g1 -fsanitize=fuzzer-no-link"]
 LIMITS = ["-max_len=8192", "-timeout=10", "-malloc_limit_mb=256", "-rss_limit_mb=1024",
-          "-entropic_scale_per_exec_time=1"]  # slow inputs get fewer turns
+          "-entropic_scale_per_exec_time=1",  # slow inputs get fewer turns
+          "-entropic_feature_frequency_threshold=4"]  # or counting takes half of the time
 ROW = "{:<10} {:>8} {:>12} {:>7} {:>9}"
 
 

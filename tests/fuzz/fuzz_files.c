@@ -73,11 +73,17 @@ static void read_calendar(struct slice content)
     calendar_fini(&again);
 }
 
-static void open_history(struct queue_history_file *file, struct queue_history *history)
+/* Getting 13 MB for each input would take most of the time. Opening resets each row and column. */
+static struct queue_history *open_history(struct queue_history_file *file)
 {
-    CHECK(queue_history_init(history) == 0);
+    static struct queue_history history;
+    if (!history.rows)
+        CHECK(queue_history_init(&history) == 0);
+    strmap_fini(&history.names);
+    history = (struct queue_history){.rows = history.rows, .columns = history.columns, .used = 1};
     queue_history_file_init(file, fuzz_folder());
-    CHECK(queue_history_file_open(file, history) && queue_history_index(history) == 0);
+    CHECK(queue_history_file_open(file, &history) && queue_history_index(&history) == 0);
+    return &history;
 }
 
 /* Lets the real writer store any column and any row. Returns the row. */
@@ -92,6 +98,7 @@ static struct queue_history_row *write_history(struct queue_history_file *file,
     column->length = (uint32_t)name.len;
     take(&name, column->name, sizeof column->name);
     take(input, &column->since_s, sizeof column->since_s);
+    memset(row, 0, sizeof *row);
     take(input, &row->step, sizeof row->step);
     row->used = fuzz_take_byte(input) * 2u % QUEUE_HISTORY_COLUMNS + 1;
     take(input, row->cells, row->used * sizeof *row->cells);
@@ -105,23 +112,22 @@ static struct queue_history_row *write_history(struct queue_history_file *file,
 static void read_history(struct slice input)
 {
     struct queue_history_file file;
-    struct queue_history written, read;
     uint32_t offset = 0;
     (void)fuzz_path("history");
-    open_history(&file, &written);
-    const struct queue_history_row *row = write_history(&file, &written, &input);
+    struct queue_history_row *row = write_history(&file, open_history(&file), &input);
+    const struct queue_history_row written = *row;
+    memset(row, 0, sizeof *row);
     take(&input, &offset, 3);
     CHECK(pwrite(file.fd, input.data, input.len, offset) == (ssize_t)input.len);
     queue_history_file_fini(&file);
 
-    open_history(&file, &read);
-    CHECK(input.len || !row->step || !memcmp(row, read.rows + (row - written.rows), sizeof *row));
-    queue_history_sample(&read, NOW_S + 10);
-    queue_history_add(&read, slice_str("mail"), &row->cells[0]);
-    queue_history_sampled(&read);
+    struct queue_history *history = open_history(&file);
+    CHECK(input.len || !written.step ||
+          slice_eq(slice_of(row, sizeof *row), slice_of(&written, sizeof written)));
+    queue_history_sample(history, NOW_S + 10);
+    queue_history_add(history, slice_str("mail"), &written.cells[0]);
+    queue_history_sampled(history);
     queue_history_file_fini(&file);
-    queue_history_fini(&written);
-    queue_history_fini(&read);
 }
 
 void fuzz(struct slice input)

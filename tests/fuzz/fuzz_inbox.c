@@ -86,10 +86,12 @@ static struct slice take_text(struct slice *line)
 static struct inbox_row row_of(struct slice line)
 {
     struct inbox_row row = {.before = ""};
-    struct slice *texts[] = {&row.kind, &row.args,      &row.options,
-                             &row.key,  &row.group_key, &row.unique_key};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        *texts[i] = take_text(&line);
+    row.kind = take_text(&line);
+    row.args = take_text(&line);
+    row.options = take_text(&line);
+    row.key = take_text(&line);
+    row.group_key = take_text(&line);
+    row.unique_key = take_text(&line);
     while (line.len)
         row.waited_ms = row.waited_ms * 10 + fuzz_take_byte(&line) % 16;
     return row;

@@ -5,20 +5,17 @@
  * w  a write set from the log in PostgreSQL, which is applied to that store
  *
  * A changed store is verified, opened, booted, read and written. Each step may call it damaged. */
-#include "broker/core/core.h"
-#include "broker/run/boot_schedules.h"
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow_rows.h"
 #include "broker/store/pg/write_set.h"
 #include "proto/base/compare.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/small_store.h"
+#include "tests/fuzz/store_exercise.h"
 #include "tests/lib/store_mem.h"
 
 #define MAX_BYTES (1 << 20)
 #define EDITS_MAX 8
-#define ROWS      32 /* that a read asks for */
-#define DAY_MS    86400000ull
 
 /* ---- single records ---- */
 
@@ -139,120 +136,6 @@ static void edit(struct engine *engine, struct slice *input)
     buf_fini(&value);
 }
 
-/* ---- using a store ---- */
-
-static struct op *add_read(struct batch *b, enum op_type type)
-{
-    struct op *op = batch_op(b, type);
-    CHECK(op);
-    return op;
-}
-
-static void add_reads(struct batch *b)
-{
-    static const int states[] = {LIST_ANY, JOB_PARKED, JOB_COMPLETED, LIST_WITH_FAILURES};
-    struct op *op;
-    for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
-        op = add_read(b, OP_LIST);
-        op->list.state = states[i];
-        op->list.before = i % 2 ? UINT64_MAX : 0;
-        op->list.limit = ROWS;
-    }
-    op = add_read(b, OP_PAGE);
-    op->page.lane = 1;
-    op->page.priority = PRIORITY_DEFAULT;
-    op->page.max_rows = ROWS;
-    op = add_read(b, OP_MATCH);
-    op->match.upto = UINT64_MAX;
-    op->match.limit = ROWS;
-    memset(add_read(b, OP_CLIENT)->client.session, 1, SESSION_ID_BYTES);
-    op = add_read(b, OP_DONE);
-    memset(op->done.session, 1, SESSION_ID_BYTES);
-    op->done.limit = ROWS;
-    op = add_read(b, OP_LEDGER);
-    op->ledger.schedule = 1;
-    op->ledger.before_ms = UINT64_MAX;
-    op->ledger.limit = ROWS;
-    op = add_read(b, OP_GROUPS);
-    op->groups.queue = slice_str("q");
-    op->groups.limit = ROWS;
-    op = add_read(b, OP_BATCHES);
-    op->batches.name = slice_str("b");
-    op->batches.state = BATCH_STATE_COUNT;
-    op->batches.limit = ROWS;
-    op = add_read(b, OP_BATCH_RESULTS);
-    op->batch_results.name = slice_str("b");
-    op->batch_results.limit = ROWS;
-    add_read(b, OP_BATCH_TOTALS);
-}
-
-static bool succeeded(int error, const char *why)
-{
-    if (error && (error != MUSTER_EDAMAGED && error != MUSTER_ENEWER))
-        fuzz_fail(__FILE__, __LINE__, why);
-    return !error;
-}
-
-static bool commit(struct store *store, struct batch *batch)
-{
-    char why[STORE_WHY_BYTES] = "";
-    return succeeded(store_commit(store, &batch, 1, why, sizeof why), why);
-}
-
-/* Gives the event to the core, and then each batch that it seals. Returns false if core or store
- * have given up. */
-static bool step(struct core *core, struct store *store, struct event event)
-{
-    struct batch *sealed = NULL;
-    uint32_t count;
-    core_step(core, &event);
-    const struct action *actions = core_actions(core, &count);
-    for (uint32_t i = 0; i < count; i++) {
-        if (actions[i].type == ACT_FATAL)
-            return false;
-        sealed = actions[i].type == ACT_STORE ? actions[i].batch : sealed;
-    }
-    event.type = EV_STORED;
-    event.stored.batch = sealed;
-    return !sealed || (commit(store, sealed) && step(core, store, event));
-}
-
-/* Jobs fall due, workers lapse, and old rows are deleted. */
-static void run_core(struct store *store, const struct boot *boot, uint64_t wall_ms)
-{
-    struct core *core = core_new(&CORE_OPTIONS_DEFAULT);
-    struct event event = {.type = EV_BOOT, .now_ms = 1, .wall_ms = wall_ms, .boot.boot = boot};
-    bool alive = step(core, store, event);
-    for (unsigned i = 0; alive && i < 12; i++) {
-        uint64_t passed_ms = i / 4 * DAY_MS;
-        event = (struct event){.type = i % 2 ? EV_TURN : EV_TICK,
-                               .now_ms = 1 + passed_ms,
-                               .wall_ms = wall_ms + passed_ms};
-        alive = step(core, store, event);
-    }
-    core_destroy(&core);
-}
-
-static void use(struct engine *engine, const struct store_options *options)
-{
-    struct store *store;
-    struct boot boot = {0};
-    struct schedule_def *defs = NULL;
-    char why[STORE_WHY_BYTES] = "";
-    if (!succeeded(store_open_engine(&store, engine, options, why, sizeof why), why))
-        return;
-    struct batch *reads = batch_new();
-    reads->wall_ms = options->now_ms;
-    add_reads(reads);
-    if (succeeded(store_boot(store, &boot, why, sizeof why), why) &&
-        succeeded(boot_schedules_read(&boot, &defs, why, sizeof why), why) && commit(store, reads))
-        run_core(store, &boot, options->now_ms);
-    batch_free(reads);
-    free(defs);
-    boot_free(&boot);
-    store_close(&store);
-}
-
 static void check_store(struct slice input, bool edits)
 {
     static struct fixture *small;
@@ -265,13 +148,16 @@ static void check_store(struct slice input, bool edits)
     struct verify verify = {0};
     CHECK(engine_mem(&verify.engine, 0) == 0 && engine_begin(verify.engine) == 0);
     CHECK(write_set_apply(buf_slice(&rows), verify.engine) == 0);
+    bool changed = input.len > 0;
     for (unsigned i = 0; edits && input.len && i < EDITS_MAX; i++)
         edit(verify.engine, &input);
-    if (!edits)
-        succeeded(write_set_apply(input, verify.engine), "a write set is applied or damaged");
-    succeeded(verify_records(&verify), "verifying only finds damage");
+    int error = edits ? 0 : write_set_apply(input, verify.engine);
+    CHECK(!error || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER);
+    error = verify_records(&verify);
+    CHECK(!error || error == MUSTER_EDAMAGED);
     CHECK(engine_commit(verify.engine) == 0);
-    use(verify.engine, &small->options);
+    bool worked = store_exercise(verify.engine, &small->options);
+    CHECK(changed || (worked && !verify.problems));
 }
 
 void fuzz(struct slice input)

@@ -1,0 +1,206 @@
+/* store_exercise.c: reads from every table, and lets the real core work with the store. */
+#include "tests/fuzz/store_exercise.h"
+
+#include "broker/core/core.h"
+#include "broker/core/jobs/jobs.h"
+#include "broker/run/boot_schedules.h"
+#include "broker/store/inner.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/lib/events.h"
+
+#define ROWS      32 /* that a read or a worker asks for */
+#define STEPS_MAX 1000
+#define DAY_MS    86400000ull
+#define CLIENT    9 /* its route */
+
+struct run {
+    struct core *core;
+    struct store *store;
+    uint64_t start_ms, now_ms; /* Unix time; since then */
+    bool stopped;              /* core or store have given up */
+    struct result_text results[ROWS];
+    uint32_t held;
+};
+
+static struct op *add_read(struct batch *b, enum op_type type)
+{
+    struct op *op = batch_op(b, type);
+    CHECK(op);
+    return op;
+}
+
+static void add_reads(struct batch *b)
+{
+    static const int states[] = {LIST_ANY, JOB_PARKED, JOB_COMPLETED, LIST_WITH_FAILURES};
+    struct op *op;
+    for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
+        op = add_read(b, OP_LIST);
+        op->list.state = states[i];
+        op->list.before = i % 2 ? UINT64_MAX : 0;
+        op->list.limit = ROWS;
+    }
+    op = add_read(b, OP_PAGE);
+    op->page.lane = 1;
+    op->page.priority = PRIORITY_DEFAULT;
+    op->page.max_rows = ROWS;
+    op = add_read(b, OP_MATCH);
+    op->match.upto = UINT64_MAX;
+    op->match.limit = ROWS;
+    memset(add_read(b, OP_CLIENT)->client.session, 1, SESSION_ID_BYTES);
+    op = add_read(b, OP_DONE);
+    memset(op->done.session, 1, SESSION_ID_BYTES);
+    op->done.limit = ROWS;
+    op = add_read(b, OP_LEDGER);
+    op->ledger.schedule = 1;
+    op->ledger.before_ms = UINT64_MAX;
+    op->ledger.limit = ROWS;
+    op = add_read(b, OP_GROUPS);
+    op->groups.queue = slice_str("q");
+    op->groups.limit = ROWS;
+    op = add_read(b, OP_BATCHES);
+    op->batches.name = slice_str("b");
+    op->batches.state = BATCH_STATE_COUNT;
+    op->batches.limit = ROWS;
+    op = add_read(b, OP_BATCH_RESULTS);
+    op->batch_results.name = slice_str("b");
+    op->batch_results.limit = ROWS;
+    add_read(b, OP_BATCH_TOTALS);
+}
+
+/* Lack of memory would mean that a length in the store was believed. */
+static bool succeeded(int error, const char *why)
+{
+    CHECK(!error || (error != MUSTER_ENOMEM && *why));
+    return !error;
+}
+
+static void check_state(const struct record *jobs, uint32_t count, enum job_state state)
+{
+    for (uint32_t i = 0; i < count; i++)
+        CHECK(jobs[i].head.state == state);
+}
+
+/* The core relies on the state of the jobs that it reads. */
+static bool commit(struct store *store, struct batch *batch)
+{
+    char why[STORE_WHY_BYTES] = "";
+    if (!succeeded(store_commit(store, &batch, 1, why, sizeof why), why))
+        return false;
+    for (const struct op *op = batch->ops; op && op < batch->ops + batch->op_count; op++) {
+        if (op->type == OP_PAGE)
+            check_state(op->page.records, op->page.count, JOB_READY);
+        else if (op->type == OP_DUE)
+            check_state(op->due.records, op->due.count, JOB_SCHEDULED);
+    }
+    return true;
+}
+
+static void take_jobs(struct run *r, const struct action *a)
+{
+    static const uint8_t outcomes[] = {OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_PARKED};
+    for (uint32_t i = 0; i < a->jobs.count && r->held < ROWS; i++, r->held++) {
+        const struct job_head *head = &a->jobs.jobs[i]->head;
+        r->results[r->held] = (struct result_text){
+            .id = head->id, .run = head->run, .outcome = outcomes[r->held % 3], .code = "E"};
+    }
+    core_sent(r->core, a, true);
+}
+
+/* Gives the event to the core, commits the batch that it seals, and so on until it rests. */
+static void step(struct run *r, struct event event)
+{
+    for (unsigned steps = 0; !r->stopped; steps++) {
+        struct batch *sealed = NULL;
+        uint32_t count;
+        CHECK(steps < STEPS_MAX);
+        event.now_ms = r->now_ms;
+        event.wall_ms = r->start_ms + r->now_ms;
+        core_step(r->core, &event);
+        for (uint32_t i = 0; core_actions(r->core, &count), i < count; i++) {
+            const struct action a = core_actions(r->core, &count)[i];
+            r->stopped |= a.type == ACT_FATAL;
+            if (a.type == ACT_STORE)
+                sealed = a.batch;
+            else if (a.type == ACT_JOBS)
+                take_jobs(r, &a);
+        }
+        r->stopped |= sealed && !commit(r->store, sealed);
+        if (!sealed && !core_wants_turn(r->core))
+            return;
+        event = (struct event){.type = sealed ? EV_STORED : EV_TURN, .stored.batch = sealed};
+    }
+}
+
+static void send(struct run *r, struct event event)
+{
+    step(r, event);
+    event_release(&event);
+}
+
+/* A new worker takes jobs, and answers in several ways. */
+static void work(struct run *r, uint8_t number)
+{
+    const uint8_t session[SESSION_ID_BYTES] = {number};
+    const struct slice queue = slice_str("q"), kind = slice_str("*");
+    const struct hello_text hello = {.session = session,
+                                     .number = 1,
+                                     .results_next = 1,
+                                     .parts = 1,
+                                     .slots = ROWS,
+                                     .name = "w",
+                                     .queues = &queue,
+                                     .kinds = &kind,
+                                     .queue_count = 1,
+                                     .kind_count = 1};
+    r->held = 0;
+    send(r, event_hello(number, &hello));
+    step(r, (struct event){
+                .type = EV_CREDIT, .route = number, .credit = {.hello = 1, .credit = ROWS}});
+    if (r->held)
+        send(r, event_results(number, 1, 1, r->results, r->held));
+}
+
+/* A day passes after each round of work: jobs fall due, and old rows are deleted. */
+static bool run_core(struct store *store, const struct boot *boot, uint64_t start_ms)
+{
+    static const uint8_t session[SESSION_ID_BYTES] = "client";
+    struct run r = {core_new(&CORE_OPTIONS_DEFAULT), store, start_ms, .now_ms = 1};
+    step(&r, (struct event){.type = EV_BOOT, .boot.boot = boot});
+    for (uint8_t round = 1; round <= 2; round++) {
+        work(&r, round);
+        r.now_ms += DAY_MS;
+        step(&r, (struct event){.type = EV_TICK});
+    }
+    step(&r, (struct event){.type = EV_CLIENT_HELLO,
+                            .route = CLIENT,
+                            .client_hello = {.session = session, .number = 1}});
+    step(&r, (struct event){.type = EV_PARKED,
+                            .route = CLIENT,
+                            .request = 1,
+                            .parked = {.action = PARKED_RETRY, .all = true}});
+    step(&r, (struct event){
+                 .type = EV_CANCEL_ALL, .route = CLIENT, .request = 2, .cancel_all.state = -1});
+    core_destroy(&r.core);
+    return !r.stopped;
+}
+
+bool store_exercise(struct engine *engine, const struct store_options *options)
+{
+    struct store *store;
+    struct boot boot = {0};
+    struct schedule_def *defs = NULL;
+    char why[STORE_WHY_BYTES] = "";
+    if (!succeeded(store_open_engine(&store, engine, options, why, sizeof why), why))
+        return false;
+    struct batch *reads = batch_new();
+    reads->wall_ms = options->now_ms;
+    add_reads(reads);
+    bool worked = succeeded(store_boot(store, &boot, why, sizeof why), why) &&
+                  succeeded(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
+                  commit(store, reads) && run_core(store, &boot, options->now_ms);
+    batch_free(reads);
+    free(defs);
+    boot_free(&boot);
+    store_close(&store);
+    return worked;
+}
