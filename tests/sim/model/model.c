@@ -263,6 +263,7 @@ void model_committed(struct model *m, const struct batch *b)
 {
     m->batch = b->number;
     m->batch_wall_ms = b->wall_ms;
+    m->disk_full = b->refuse != 0;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         model_batches_before(m, op);

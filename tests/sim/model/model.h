@@ -76,7 +76,7 @@ struct known_job {
 struct known_batch {
     uint64_t age; /* 1 for the one that began first; 0: it has not */
     bool sealed, cancelled;
-    uint64_t members, completed, lost, results, source, position;
+    uint64_t members, completed, lost, results, results_dropped, source, position;
     uint64_t ever_awaited; /* by its members: a set of batches */
     struct {               /* counted anew from the jobs */
         uint64_t pending, parked, waiters, awaited;
@@ -133,6 +133,7 @@ struct model {
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;
+    bool disk_full; /* in this transaction */
     bool batches_may_go;  /* set by the driver: their day is about to pass */
     struct list stopping; /* members that were cancelled, and may still run */
 };

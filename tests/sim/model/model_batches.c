@@ -246,7 +246,7 @@ void model_batches_end(struct model *m, struct known_job *j, const struct end_ro
     bool completed = row->state == JOB_COMPLETED;
     b->completed += completed || not_needed;
     b->lost += !completed && !not_needed;
-    b->results += completed && j->keep_result;
+    *(m->disk_full ? &b->results_dropped : &b->results) += completed && j->keep_result;
     j->ended_at = ++m->moment;
     j->seen_running = row->ran;
     if (row->by_hand && (row->ran || row->doubt))
@@ -330,6 +330,7 @@ static void compare(int n, const struct known_batch *b, const struct job_batch *
                   {"lost", row->lost, b->lost},
                   {"waiters", row->waiters, b->alive.waiters},
                   {"results", row->results, b->results},
+                  {"results_dropped", row->results_dropped, b->results_dropped},
                   {"source", row->source, b->source},
                   {"position", row->position, b->position}};
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
