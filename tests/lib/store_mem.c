@@ -14,7 +14,7 @@
 
 struct node {
     struct slice key, value; /* stored after the links */
-    unsigned levels;
+    unsigned levels; /* of a head: how many are in use */
     struct node *next[];
 };
 
@@ -71,10 +71,11 @@ static struct node *node_new(struct slice key, struct slice value, unsigned leve
 /* Finds the first node with a key >= `key`. `before` gets the last node below it on each level. */
 static struct node *find(struct node *head, struct slice key, struct node *before[LEVELS])
 {
-    struct node *at = head;
-    for (unsigned level = LEVELS; level-- > 0;) {
-        while (at->next[level] && compare(at->next[level]->key, key) < 0)
+    struct node *at = head, *beyond = NULL; /* the last one that was not below it */
+    for (unsigned level = head->levels; level-- > 0;) {
+        while (at->next[level] != beyond && compare(at->next[level]->key, key) < 0)
             at = at->next[level];
+        beyond = at->next[level];
         if (before)
             before[level] = at;
     }
@@ -90,6 +91,8 @@ static struct node *find_exact(struct node *head, struct slice key)
 static void link_node(struct mem_engine *m, enum table table, struct node *n)
 {
     struct node *before[LEVELS];
+    if (m->heads[table]->levels < n->levels)
+        m->heads[table]->levels = n->levels;
     find(m->heads[table], n->key, before);
     for (unsigned level = 0; level < n->levels; level++) {
         n->next[level] = before[level]->next[level];
@@ -252,7 +255,7 @@ static int mem_next(struct cursor *c)
 
 static int mem_before(struct cursor *c, struct slice key)
 {
-    struct node *head = mem_of(c->engine)->heads[c->table], *before[LEVELS];
+    struct node *head = mem_of(c->engine)->heads[c->table], *before[LEVELS] = {0};
     find(head, key, before);
     return stand_on(c, before[0] == head ? NULL : before[0]);
 }
@@ -325,6 +328,7 @@ int engine_mem(struct engine **ret, uint64_t capacity)
             mem_destroy(&m->base);
             return MUSTER_ENOMEM;
         }
+        m->heads[t]->levels = 1;
     }
     *ret = &m->base;
     return 0;
