@@ -39,7 +39,7 @@ static uint32_t some_bits(unsigned count)
  * Slow seeds could not afford that. */
 static void choose_pace(struct seed_plan *p)
 {
-    static const uint64_t paces_ms[] = {200, 1000, 1000, 1000, 5000, 20000, 60000, 180000};
+    static const uint64_t paces_ms[] = {200, 1000, 1000, 1000, 5000, 20000, 60000, 240000};
     p->pace_ms = paces_ms[one_of(COUNT_OF(paces_ms))];
     if (p->pace_ms > 1000)
         p->features &= ~FEATURE_BIT(schedules);
@@ -76,8 +76,8 @@ static void choose_plan(struct seed_plan *p)
         FAULT_BIT(outage) | FAULT_BIT(takeover_paused) | FAULT_BIT(takeover_cut_off);
     p->faults = some_bits(FAULT_KINDS) | FAULT_BIT(reset);
     p->features = some_bits(FEATURES);
-    p->fault_percent = 2 + one_of(25);
-    p->happenings = 40 + one_of(160);
+    p->fault_percent = 3 + one_of(30);
+    p->happenings = 25 + one_of(chance(10) ? 300 : 60);
     p->standby = chance(30);
     p->watched = chance(50);
     if (!p->standby)

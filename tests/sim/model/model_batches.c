@@ -370,7 +370,8 @@ void model_batches_recount(struct model *m, struct engine *e)
     note_who_may_go(m, true);
     (void)read_rows(e, TABLE_BATCH, rows);
     for (int n = 0; n < JOB_BATCHES; n++) {
-        compare(n, &m->batches[n], &rows[n]);
+        if (m->batches[n].age || rows[n].number)
+            compare(n, &m->batches[n], &rows[n]);
         results += m->batches[n].results;
     }
     if (read_rows(e, TABLE_RESULT, NULL) != results)

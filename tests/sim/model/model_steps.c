@@ -279,12 +279,17 @@ void model_stepped(struct model *m, const struct event *e, bool recounts)
 void model_transaction(struct model *m, struct batch *const *batches, uint32_t count,
                        struct engine *e, struct model_time time)
 {
+    bool writes = false;
     m->now_ms = time.now_ms;
     m->wall_ms = time.wall_ms;
     for (uint32_t i = 0; i < count; i++) {
         m->batch_opened_ms = m->opened_ms[batches[i]->number % MODEL_BATCHES];
         model_committed(m, batches[i]);
+        for (uint32_t o = 0; o < batches[i]->op_count; o++)
+            writes |= op_writes(&batches[i]->ops[o]);
     }
+    if (!writes)
+        return;
     model_batches_recount(m, e);
     model_flow_recount(m, e);
 }
