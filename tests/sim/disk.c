@@ -9,6 +9,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/trace.h"
 
+#define FEW_JOBS  5
 #define PUTS_MOST 6 /* before the one that fails */
 
 struct disk disk;
@@ -116,6 +117,7 @@ void disk_open(struct boot *ret)
 {
     struct store_options options = STORE_OPTIONS_DEFAULT;
     options.now_ms = process_wall_ms(world.broker);
+    options.retain_jobs = world.plan.forgets ? FEW_JOBS : options.retain_jobs;
     if (disk.store)
         (void)store_detach(&disk.store);
     disk.count = disk.durable = disk.committing = 0;

@@ -20,7 +20,9 @@
 
 #define MINUTE_MS       UINT64_C(60000)
 #define HOUR_MS         (60 * MINUTE_MS)
-#define ALL_TIMES_MS    15000 /* longer than any rate or hold */
+#define REST_MS         (20 * MINUTE_MS) /* for the calm: rates are as low as a job in 2 s */
+#define REST_PACES      500              /* and one slot may have to run all jobs */
+#define ALL_TIMES_MS    15000            /* longer than any rate or hold */
 #define FAULT_BIT(name) (1u << FAULT_##name)
 
 /* ---- the plan ---- */
@@ -77,9 +79,10 @@ static void choose_plan(struct seed_plan *p)
     p->faults = some_bits(FAULT_KINDS) | FAULT_BIT(reset);
     p->features = some_bits(FEATURES);
     p->fault_percent = 3 + one_of(30);
-    p->happenings = 25 + one_of(chance(10) ? 300 : 60);
+    p->happenings = 25 + one_of(chance(8) ? 300 : 50);
     p->standby = chance(30);
     p->watched = chance(50);
+    p->forgets = chance(10);
     if (!p->standby)
         p->faults &= ~of_standby;
     if (chance(60)) /* after a jump, nobody judges what depends on time */
@@ -140,10 +143,12 @@ static void do_some_work(void)
 static void weigh_broker(void)
 {
     struct core_stats stats = {0};
-    if (!world.oracle || !broker_core())
+    const struct core *core = broker_core();
+    if (!world.oracle || !core)
         return;
-    core_get_stats(broker_core(), &stats);
-    oracle_memory(world.oracle, stats.resident_bytes + stats.uncommitted_bytes);
+    core_get_stats(core, &stats);
+    oracle_memory(world.oracle, stats.resident_bytes + stats.uncommitted_bytes +
+                                    core->jobs.count * sizeof(struct job));
 }
 
 /* Things come in bursts, so that they meet in one turn or commit. */
@@ -222,7 +227,7 @@ static bool come_to_rest(void)
 {
     struct process *client = world.clients[0];
     uint64_t through_ms = world.wall_ms, round_ms = 1000 + world.plan.pace_ms;
-    uint64_t limit_ms = world.now_ms + HOUR_MS + 500 * world.plan.pace_ms;
+    uint64_t limit_ms = world.now_ms + REST_MS + REST_PACES * world.plan.pace_ms;
     for (unsigned quiet_rounds = 0; quiet_rounds < 2;) {
         if (world.now_ms > limit_ms)
             return false;
@@ -273,7 +278,9 @@ static void judge_rest(bool rests)
     for (unsigned i = 0; i < world.plan.clients; i++)
         sessions[i] = client_session(world.clients[i]);
     run_until_committed(ALL_TIMES_MS);
-    ORACLE(finish, disk.store);
+    if (!world.plan.forgets) /* it looks for every job in the history */
+        ORACLE(finish, disk.store);
+    weigh_broker();
     MODEL(at_rest, sessions, world.plan.clients);
     if (!rests)
         violated("simulator", "the cluster does not come to rest");

@@ -43,14 +43,19 @@ static struct slice some_ids(uint8_t column[8 * IDS_MOST])
 
 void ask_something(struct process *client)
 {
-    static const enum msg_type types[] = {MSG_GET,     MSG_WAIT,  MSG_LIST,     MSG_QUEUES,
-                                          MSG_WORKERS, MSG_STATS, MSG_SNAPSHOT, MSG_LIMITS};
+    static const enum msg_type types[] = {MSG_GET,     MSG_WAIT,   MSG_LIST,     MSG_QUEUES,
+                                          MSG_WORKERS, MSG_STATS,  MSG_SNAPSHOT, MSG_LIMITS,
+                                          MSG_LOG,     MSG_GROUPS, MSG_BATCHES};
     struct msg m = {.type = types[one_of(COUNT_OF(types))]};
     uint8_t ids[8 * IDS_MOST];
     if (m.type == MSG_GET)
         m.get.ids = some_ids(ids);
     if (m.type == MSG_WAIT)
         m.wait = (struct msg_wait){.ids = some_ids(ids), .hold_ms = WAIT_MS};
+    if (m.type == MSG_LOG)
+        m.log = (struct msg_log){.id = slice_u64_at(some_ids(ids), 0), .hold_ms = below(WAIT_MS)};
+    if (m.type == MSG_GROUPS)
+        m.groups.queue = some_name(queue_names);
     if (m.type == MSG_LIST) {
         m.list.limit = 10;
         m.list.queue = chance(30) ? some_name(queue_names) : SLICE_EMPTY;

@@ -63,6 +63,7 @@ struct seed_plan {
     uint32_t padding; /* bytes that args are longer by */
     bool standby;     /* the store is shared, as a database is */
     bool watched;     /* somebody follows the feed */
+    bool forgets;     /* the history keeps only a few jobs */
     uint64_t lease_ms, restart_grace_ms;
     uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
     uint32_t out_max;                       /* the same */

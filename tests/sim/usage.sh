@@ -1,0 +1,39 @@
+#!/bin/sh
+# usage.sh SIMULATE CORE_TRACE: a replay is the same in another process, and what is not valid gets
+# a message that says what was expected.
+set -eu
+simulate=$1
+core_trace=$2
+folder=$(mktemp -d)
+trap 'rm -r "$folder"' EXIT
+
+# refused TEXT COMMAND...
+refused() {
+    text=$1
+    shift
+    status=0
+    "$@" 2>"$folder/said" || status=$?
+    [ "$status" = 2 ] && grep -qF -- "$text" "$folder/said" && return
+    echo "$*: expected status 2 and \"$text\", but got $status and:"
+    cat "$folder/said"
+    exit 1
+}
+
+"$simulate" --seed 1 >"$folder/first"
+"$simulate" --seed 1 >"$folder/second"
+cmp "$folder/first" "$folder/second"
+grep -q 'broker1 *sends JOBS' "$folder/first"
+
+for seed in '' x -1 1.5 ' 1' 99999999999999999999; do
+    refused 'expected a whole number from 0' "$simulate" --seed "$seed"
+done
+refused 'expected a whole number from 1' "$simulate" --seeds 0
+refused 'expected oracle, model or both' "$simulate" --judge nobody
+refused 'expected an option' "$simulate" 17
+
+refused 'expected a trace' "$core_trace" "$folder/missing"
+refused 'expected a text with commands' "$core_trace" "$folder"
+for case in 'a command of:dance' 'a command before:> WELCOME' 'a duration:advance soon' 'a text:#'; do
+    echo "${case#*:}" >"$folder/trace"
+    refused "trace:1: expected ${case%%:*}" "$core_trace" "$folder/trace"
+done
