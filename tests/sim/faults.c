@@ -191,7 +191,7 @@ static bool lose_database(struct process *p, uint64_t ms)
 static bool take_over(void (*silence)(uint64_t ms), uint64_t ms)
 {
     struct process *standby = broker_standby();
-    if (!standby)
+    if (!standby || process_paused(world.broker)) /* it would inherit a clock that stands */
         return false;
     uint64_t after_ms = SILENCE_MS + below(500);
     silence(after_ms + 1 + ms);

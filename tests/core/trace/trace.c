@@ -45,7 +45,7 @@ static void play(struct trace *t, const char *line)
         return;
     if (!trace_peer_command(t, &c) && !trace_schedule_command(t, &c) &&
         !trace_broker_command(t, &c))
-        trace_wrong(t, "there is no command %s", c.words[0]);
+        trace_wrong(t, "expected a command of tests/core/README.md, not \"%.40s\"", c.words[0]);
     if (goes_on)
         return;
     harness_turn(&t->h);
@@ -57,11 +57,15 @@ void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
 {
     static char line[4096];
     struct buf expected;
-    bool open = false;
+    bool open = false, any = false;
     buf_init(&expected, 1 << 20);
     buf_reset(&script);
     for (unsigned at = 1;; at++) {
         bool more = fgets(line, sizeof line, file);
+        if (more && line[0] == '>' && !open) {
+            t->line = at;
+            trace_wrong(t, "expected a command before this answer");
+        }
         if (more && line[0] == '>') {
             buf_printf(&expected, "%s", line);
             continue;
@@ -72,10 +76,13 @@ void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
         buf_printf(&script, "%s", line);
         t->line = at;
         open = line[0] != '#' && line[0] != '\n';
+        any |= open;
         if (open)
             play(t, line);
     }
     buf_fini(&expected);
+    if (!any)
+        trace_wrong(t, "expected a text with commands of tests/core/README.md, and found none");
 }
 
 static int write_back(const char *path)
@@ -103,9 +110,11 @@ int main(int argc, char **argv)
     bool writes = argc == 3 && strcmp(argv[1], "--write") == 0;
     bool fails = argc > 2 && strcmp(argv[1], "--fail") == 0;
     int status = 0;
-    if (!writes && !fails && argc != 2) {
-        fprintf(stderr, "usage: core_trace [--write] FILE, or core_trace --fail FILE...\n");
-        return 2;
+    if (!writes && !fails && (argc != 2 || argv[1][0] == '-')) {
+        bool asked = argc == 2 && strcmp(argv[1], "--help") == 0;
+        fputs("usage: core_trace [--write] FILE, or core_trace --fail FILE...\n",
+              asked ? stdout : stderr);
+        return asked ? 0 : 2;
     }
     buf_init(&t.out, 1 << 24);
     buf_init(&script, 1 << 24);
@@ -113,7 +122,9 @@ int main(int argc, char **argv)
         t.file = argv[i];
         FILE *file = fopen(t.file, "r");
         if (!file) {
-            fprintf(stderr, "core_trace: cannot read %s; expected a trace\n", t.file);
+            fprintf(stderr,
+                    "core_trace: cannot read %s; expected a trace, as in tests/core/traces/\n",
+                    t.file);
             return 2;
         }
         status |= fails ? trace_sweep(&t, file) != 0 : run_once(&t, file, writes);

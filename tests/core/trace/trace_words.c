@@ -58,7 +58,7 @@ uint64_t trace_number(const struct trace *t, const char *text)
     char *end;
     uint64_t value = strtoull(text, &end, 10);
     if (end == text || *end)
-        trace_wrong(t, "%s is no number", text);
+        trace_wrong(t, "expected a number, not \"%s\"", text);
     return value;
 }
 
@@ -66,7 +66,7 @@ uint64_t trace_time(const struct trace *t, const char *text)
 {
     uint64_t ms;
     if (duration_parse(text, &ms) != 0)
-        trace_wrong(t, "%s is no duration", text);
+        trace_wrong(t, "expected a duration such as 250ms or 10s, not \"%s\"", text);
     return ms;
 }
 
@@ -89,7 +89,7 @@ const char *command_word(const struct trace *t, const struct command *c, uint32_
     for (uint32_t i = 1; i < c->count; i++)
         if (!strchr(c->words[i], '=') && n-- == 0)
             return c->words[i];
-    trace_wrong(t, "%s wants more", c->words[0]);
+    trace_wrong(t, "expected more words after %s; see tests/core/README.md", c->words[0]);
 }
 
 uint32_t command_plain(const struct command *c)
