@@ -48,6 +48,12 @@ static bool fill_socket(struct process *p, uint64_t ms)
     return p->connection;
 }
 
+static bool repeat_frames(struct process *p, uint64_t ms)
+{
+    extend(&p->repeats_until_ms, ms);
+    return true;
+}
+
 static bool cut_up(struct process *p, uint64_t ms)
 {
     extend(&p->cut_up_until_ms, ms);
@@ -109,6 +115,15 @@ static bool break_host(struct process *p, uint64_t ms)
     return true;
 }
 
+/* It comes back with results for jobs whose next runs have been lost, too. */
+static bool crash_heirs(struct process *p, uint64_t ms)
+{
+    ms += MAX_LOSSES * (world.plan.lease_ms + world.plan.pace_ms);
+    for (unsigned i = 0; i < world.plan.workers; i++)
+        extend(&world.workers[i]->fragile_until_ms, ms);
+    return cut_up(p, ms);
+}
+
 /* ---- the broker ---- */
 
 /* At once, or when the next commit is durable and nobody knows yet. */
@@ -167,6 +182,12 @@ static bool fail_commit(struct process *p, uint64_t ms)
     (void)ms;
     disk.mishap = MISHAP_IO_ERROR;
     return true;
+}
+
+/* Whatever was sent meanwhile must not depend on it. */
+static bool hang_commit(struct process *p, uint64_t ms)
+{
+    return slow_commits(p, ms) && fail_commit(p, ms);
 }
 
 /* The store sees it coming, or runs into it in the middle of a commit. */

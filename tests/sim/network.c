@@ -244,6 +244,13 @@ void conn_fini(struct conn *c, int linger_ms)
     conn_close(c, linger_ms);
 }
 
+/* The protocol allows it at any time, although our libraries do it only after a HELLO. */
+static bool may_be_repeated(struct slice frame)
+{
+    uint8_t type = frame.data[1];
+    return type == MSG_SUBMIT || type == MSG_RESULTS || type == MSG_CHECKPOINT;
+}
+
 bool conn_send(struct conn *conn, struct slice frame)
 {
     struct process *peer = world.running;
@@ -253,6 +260,8 @@ bool conn_send(struct conn *conn, struct slice frame)
         return c != NULL;
     c->up_ms = later(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
     post(c, c->broker, frame, c->up_ms);
+    if (world.now_ms < peer->repeats_until_ms && may_be_repeated(frame))
+        post(c, c->broker, frame, c->up_ms);
     return true;
 }
 

@@ -214,6 +214,21 @@ static uint64_t pool_deadline_ms(const struct host *h)
 
 /* ---- the process ---- */
 
+static bool has_taken_over(const struct host *h)
+{
+    for (const struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
+        if (s->job && s->job->run > s->job->attempt)
+            return world.now_ms >= h->process.cut_up_until_ms;
+    return false;
+}
+
+static uint64_t replace(struct process *p)
+{
+    process_stop(p);
+    process_start(p, some_ms(world.plan.pace_ms));
+    return NEVER;
+}
+
 static uint64_t turn(struct process *p)
 {
     struct host *h = host_of(p);
@@ -224,6 +239,11 @@ static uint64_t turn(struct process *p)
         if (s->job)
             tend(h, s, now_ms);
     start_waiting(h, now_ms);
+    if (world.now_ms < p->fragile_until_ms && has_taken_over(h)) {
+        TRACE(p, "crashes");
+        network_leave(p);
+        return replace(p);
+    }
     worker_core_tick(&h->link.core, now_ms);
     uint64_t pool_ms = pool_deadline_ms(h);
     if (h->link.core.draining && pool_ms == NEVER && h->give_up_ms == NEVER)
@@ -232,9 +252,7 @@ static uint64_t turn(struct process *p)
         return min_u64(min_u64(link_due(&h->link), pool_ms), h->give_up_ms);
     TRACE(p, "has drained");
     world.tally.features[FEATURE_drains]++;
-    process_stop(p);
-    process_start(p, some_ms(world.plan.pace_ms));
-    return NEVER;
+    return replace(p);
 }
 
 static void on_log(void *user, bool trouble, const char *text)

@@ -97,7 +97,9 @@ struct process {
     /* network.c */
     struct connection *connection; /* of a peer */
     struct list inboxes[2];        /* frames by arrival; a broker has one for each side */
-    uint64_t slow_until_ms, cut_up_until_ms, cut_down_until_ms;
+    uint64_t slow_until_ms, cut_up_until_ms, cut_down_until_ms, repeats_until_ms;
+    /* worker.c */
+    uint64_t fragile_until_ms; /* it crashes when it begins a job that another has had */
 };
 
 struct world {
