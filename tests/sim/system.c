@@ -7,10 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/net/feed.h"
-#include "broker/run/probe.h"
 #include "client/lib/client.h"
-#include "proto/conn/transport.h"
 #include "tests/sim/world.h"
 
 #define NO_FILE INT_MAX
@@ -116,6 +113,11 @@ void *INSTEAD_OF(transport_context)(void)
 int INSTEAD_OF(zmq_ctx_term)(void *context)
 {
     (void)context;
+    return 0;
+}
+
+uint64_t INSTEAD_OF(resources_memory)(void)
+{
     return 0;
 }
 
