@@ -14,7 +14,7 @@
 
 struct node {
     struct slice key, value; /* stored after the links */
-    unsigned levels; /* of a head: how many are in use */
+    unsigned levels;         /* of a head: how many are in use */
     struct node *next[];
 };
 

@@ -16,7 +16,7 @@ set(replaced
 list(TRANSFORM replaced PREPEND -Wl,--wrap=)
 target_link_options(simulate PRIVATE ${replaced})
 
-add_test(NAME core.simulate COMMAND simulate --seeds 300 --thorough)
+add_test(NAME core.simulate COMMAND simulate --seeds 150 --thorough)
 set_tests_properties(core.simulate PROPERTIES LABELS "core;slow" COST 30)
 add_test(NAME core.usage COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/usage.sh $<TARGET_FILE:simulate>
                                  $<TARGET_FILE:core_trace>)

@@ -253,7 +253,9 @@ static struct process *choose_victim(enum victim victim)
         return world.workers[one_of(world.plan.workers)];
     if (victim == VICTIM_CLIENT)
         return world.clients[one_of(world.plan.clients)];
-    return victim == VICTIM_SCHEDULER ? world.schedulers[one_of(SCHEDULERS)] : world.broker;
+    if (victim == VICTIM_SCHEDULER)
+        return world.schedulers[world.schedulers[1] ? one_of(SCHEDULERS) : 0];
+    return world.broker;
 }
 
 void inject_fault(void)

@@ -83,8 +83,7 @@ static void choose_plan(struct seed_plan *p)
     p->standby = chance(30);
     p->watched = chance(50);
     p->forgets = chance(10);
-    if (!p->standby)
-        p->faults &= ~of_standby;
+    p->faults = p->standby ? p->faults | of_standby : p->faults & ~of_standby;
     if (chance(60)) /* after a jump, nobody judges what depends on time */
         p->faults &= ~FAULT_BIT(broker_clock);
     choose_pace(p);

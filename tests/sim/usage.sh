@@ -33,7 +33,7 @@ refused 'expected an option' "$simulate" 17
 
 refused 'expected a trace' "$core_trace" "$folder/missing"
 refused 'expected a text with commands' "$core_trace" "$folder"
-for case in 'a command of:dance' 'a command before:> WELCOME' 'a duration:advance soon' 'a text:#'; do
+for case in 'a command of:dance' 'a command before:> JOBS' 'a duration:advance soon' 'a text:#'; do
     echo "${case#*:}" >"$folder/trace"
     refused "trace:1: expected ${case%%:*}" "$core_trace" "$folder/trace"
 done

@@ -133,7 +133,7 @@ struct model {
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;
-    bool disk_full; /* in this transaction */
+    bool disk_full;       /* in this transaction */
     bool batches_may_go;  /* set by the driver: their day is about to pass */
     struct list stopping; /* members that were cancelled, and may still run */
 };
