@@ -208,8 +208,3 @@ bool client_idle(const struct process *p)
     return p->number && !client_has_requests(p) && c->added == c->settled &&
            !c->routes[0].core.ends_awaited;
 }
-
-const uint8_t *client_session(const struct process *p)
-{
-    return host_of(p)->library.inside->routes[0].core.who.session;
-}

@@ -17,6 +17,5 @@ void client_request(struct process *p, struct msg *request, uint32_t features, r
 bool client_has_requests(const struct process *p);
 /* It waits for nothing. */
 bool client_idle(const struct process *p);
-const uint8_t *client_session(const struct process *p);
 
 #endif

@@ -46,7 +46,7 @@ static void commit(void)
     disk.error = store_commit(disk.store, batches, disk.committing, disk.why, sizeof disk.why);
     memset(engine->faults, 0, sizeof engine->faults);
     if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
-        violated("simulator", "the store fails: %s", disk.why);
+        violated("broker", "%s", disk.why);
     if (!disk.error) {
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;

@@ -273,14 +273,9 @@ static void run_until_committed(uint64_t ms)
 
 static void judge_rest(bool rests)
 {
-    const uint8_t *sessions[CLIENTS];
-    for (unsigned i = 0; i < world.plan.clients; i++)
-        sessions[i] = client_session(world.clients[i]);
     run_until_committed(ALL_TIMES_MS);
-    if (!world.plan.forgets) /* it looks for every job in the history */
-        ORACLE(finish, disk.store);
+    ORACLE(finish, disk.store);
     weigh_broker();
-    MODEL(at_rest, sessions, world.plan.clients);
     if (!rests)
         violated("simulator", "the cluster does not come to rest");
     MODEL(left_nothing, store_engine(disk.store));
@@ -320,6 +315,7 @@ static void call_judges(void)
             oracle_new(&(struct oracle_options){.now_ms = &world.now_ms,
                                                 .restart_grace_ms = world.plan.restart_grace_ms,
                                                 .wall_ms = &world.wall_ms,
+                                                .forgets = world.plan.forgets,
                                                 .violated = oracle_violated});
     if (!world.scrutiny.model)
         return;

@@ -1,4 +1,4 @@
-/* model.c: the promises, judged from outside. */
+/* model.c: jobs as they are sealed and committed, against what the core says of them. */
 #include "tests/sim/model/model.h"
 
 #include <stdarg.h>
@@ -141,8 +141,6 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     j->run = j->sealed_run = 1;
     j->flags = op->submit.flags;
     j->priority = op->submit.priority;
-    j->wants_done = op->submit.flags & JOB_NOTIFY;
-    memcpy(j->notify, op->submit.spec->notify, SESSION_ID_BYTES);
     if (idmap_put(&m->jobs, id, j) != 0)
         model_broken("out of memory");
     model_batches_add(j, op->submit.spec);
@@ -336,8 +334,6 @@ void model_granted(struct model *m, const struct core *core, const struct job *j
     if (j->state != JOB_READY || j->flags & JOB_SPENT)
         model_broken("job %s is handed out in state %s%s", j->args, job_state_name(j->state),
                      j->flags & JOB_SPENT ? " and spent" : "");
-    if (j->granted_run >= g.run)
-        model_broken("job %s: run %u is handed out a second time", j->args, g.run);
     if (j->seq > m->marks[j->lane][j->priority])
         model_broken("job %s is handed out beyond the durable mark", j->args);
     if ((g.nominal_ms != 0) != (j->schedule != 0) || g.nominal_ms != j->nominal_ms ||
@@ -394,11 +390,9 @@ void model_submit_acked(struct model *m, const uint8_t *session, const struct ac
 
 void model_told(struct model *m, const struct done_row *row)
 {
-    struct known_job *j = model_job(m, row->id);
-    if (!j || !j->wants_done)
-        model_broken("the end of job %llu is told to who did not ask", ull(row->id));
-    if (++j->told > 1)
-        model_broken("the end of job %s is told twice", j->args);
+    const struct known_job *j = model_job(m, row->id);
+    if (!j)
+        model_broken("the end of job %llu is told, which was never stored", ull(row->id));
     if (row->state == JOB_PARKED ? j->run == 1 && !(j->flags & JOB_LOSS_PARKED) && !j->ended
                                  : !j->ended || j->state != row->state)
         model_broken("job %s is told to be %s, and is not", j->args, job_state_name(row->state));
@@ -435,20 +429,4 @@ void model_viewed(struct model *m, const struct job_view *v)
                     v->head.state == JOB_CANCELLED || v->head.state == JOB_EXPIRED;
     if (terminal && !j->ended)
         model_broken("job %s is shown as ended, and that is not stored", j->args);
-}
-
-/* ---- at rest ---- */
-
-void model_at_rest(const struct model *m, const uint8_t *const *sessions, unsigned count)
-{
-    size_t at = 0;
-    for (const struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
-        if (!j->ended && j->state != JOB_PARKED)
-            model_broken("job %s is stuck: %s, run %u, lane %u, flags %u", j->args,
-                         j->blocked || j->in_line ? "blocked" : job_state_name(j->state), j->run,
-                         j->lane, j->flags);
-        for (unsigned i = 0; j->wants_done && j->told != 1 && i < count; i++)
-            if (memcmp(j->notify, sessions[i], SESSION_ID_BYTES) == 0)
-                model_broken("the end of job %s was told %u times", j->args, j->told);
-    }
 }

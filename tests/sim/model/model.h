@@ -1,6 +1,6 @@
-/* model.h: what is known of every job from outside the core: what was committed, sent, reported and
- * acknowledged. It judges each of these against the promises, and ends the process at the first
- * that is broken. */
+/* model.h: what is known of every job between core and store: what was committed, sent, reported
+ * and acknowledged. So it finds a fault at once that the oracle sees only if a crash follows. It
+ * ends the process at the first. */
 #ifndef TESTS_CORE_MODEL_H
 #define TESTS_CORE_MODEL_H
 
@@ -27,9 +27,6 @@ struct known_job {
     uint8_t priority, state;
     uint32_t failures, given_back; /* given back: by hosts that could not start it, in a row */
     bool ended;
-    uint8_t notify[SESSION_ID_BYTES];
-    bool wants_done; /* its client session is owed its end */
-    uint32_t told;   /* how often a DONE told it */
     /* as sealed, perhaps lost by a crash */
     bool sealed_end;
     uint32_t sealed_run;
@@ -191,7 +188,5 @@ void model_told(struct model *m, const struct done_row *row);
 /* An event of the feed. */
 void model_published(struct model *m, const struct action *a);
 void model_viewed(struct model *m, const struct job_view *view);
-/* At rest: everything has come to its end, and these client sessions were told. */
-void model_at_rest(const struct model *m, const uint8_t *const *sessions, unsigned count);
 
 #endif

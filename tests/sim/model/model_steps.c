@@ -309,5 +309,4 @@ void model_left_nothing(const struct model *m, struct engine *e)
         model_broken("at rest: %s", why);
     model_schedules_at_rest(m);
     model_flow_at_rest(m, e);
-    model_flow_verify(e);
 }

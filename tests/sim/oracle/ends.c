@@ -44,6 +44,8 @@ void saw_done(struct oracle *o, const struct msg_done *m)
         if (j->done_number && j->done_number != number)
             violation(o, PROMISE_ENDS_ONCE, j->id, "has the ends %" PRIu64 " and %" PRIu64,
                       j->done_number, number);
+        if (j->origin && !j->origin->options->notify)
+            violation(o, PROMISE_TOLD, j->id, "has its end told, for which nobody has asked");
         judge_end(o, j, m->states.data[i], result);
         j->done_number = number;
         j->done_state = m->states.data[i];
@@ -131,7 +133,11 @@ static void judge_call(const struct oracle *o, const struct call *c)
 {
     const struct origin *from = strmap_get(&o->by_args, c->args);
     const struct seen_job *j = from ? idmap_get(&o->jobs, from->id) : NULL;
-    if (idmap_get(&o->ended, c->process) || (from && from->repeated))
+    if (from && from->repeated)
+        return;
+    if (c->refused && j && j->origin == from)
+        violation(o, PROMISE_TOLD, j->id, "is stored, and was reported as refused");
+    if (idmap_get(&o->ended, c->process))
         return;
     if (c->unanswered)
         violation(o, PROMISE_LIVENESS, j ? j->id : 0,
@@ -140,12 +146,19 @@ static void judge_call(const struct oracle *o, const struct call *c)
         violation(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
 }
 
+static bool may_be_gone(const struct oracle *o, const struct seen_job *j)
+{
+    bool ended = has_reported(j, OUTCOME_COMPLETED) || has_cause(o, j, JOB_CANCELLED) ||
+                 has_cause(o, j, JOB_EXPIRED);
+    return (ended && o->options.forgets) || (was_ordered(j, DELETE) && may_be_parked(j));
+}
+
 void oracle_finish(struct oracle *o, struct store *store)
 {
     size_t at = 0;
     read_jobs(o, store);
     for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));)
-        if (!j->in_store && !(was_ordered(j, DELETE) && may_be_parked(j)))
+        if (!j->in_store && !may_be_gone(o, j))
             violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)

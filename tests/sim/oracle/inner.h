@@ -47,6 +47,7 @@ struct call {
     uint64_t process;
     struct slice args;
     unsigned unanswered;
+    bool refused;
 };
 
 struct seen_checkpoint {

@@ -16,6 +16,7 @@ struct oracle_options {
     const uint64_t *now_ms;    /* the simulation's own time, which never jumps */
     const uint64_t *wall_ms;   /* the broker's wall clock, in Unix ms */
     uint64_t restart_grace_ms; /* the broker's setting */
+    bool forgets;              /* the store's history keeps only some jobs */
     /* Gets the promise, the job and the time as one line. Must not return. */
     void (*violated)(const char *text);
 };
@@ -34,7 +35,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
 
 /* The library has accepted a job from the program. */
 void oracle_submitted(struct oracle *o, uint64_t process, struct slice args);
-/* It has answered with the job's id, or with 0 for an error. */
+/* It has answered with the job's id, or with 0: it is refused, and surely not stored. */
 void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint64_t id);
 /* It has told the program of a job's end. `state` is as in DONE. */
 void oracle_told(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,

@@ -17,6 +17,7 @@ void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint
     const struct origin *from = strmap_get(&o->by_args, args);
     if (c->unanswered-- == 0)
         violation(o, PROMISE_TOLD, id, "is answered twice in process %" PRIu64, process);
+    c->refused = !id;
     if (id && !(from && (from->repeated || from->acked_id == id)))
         violation(o, PROMISE_TOLD, id, "is reported as stored, which the broker has not said");
 }
