@@ -1,6 +1,7 @@
 /* dispatch.c: decides which job goes to which session. The free slots of all workers are filled
  * before anything is prefetched. */
 #include "broker/core/jobs/inner.h"
+#include "broker/model/bug.h"
 
 /* How many bands one pick may pass over because the session does not handle their kinds. */
 #define ASIDE_MAX 256
@@ -203,6 +204,8 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         job->unsent = true;
         lane_at(core, job->head.lane)->queue->uncommitted_ends--;
     } else {
+        if (job->head.seq > band->mark_stored) /* after a crash, its run would be granted again */
+            core_fail(core, BUG_TEXT("a job was to be handed out beyond its durable mark"));
         grant(core, job, s);
         gather(core, s, job);
     }

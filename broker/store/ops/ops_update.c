@@ -97,6 +97,15 @@ static int record_attempt(struct store *s, const struct op *op, uint64_t *ret_by
     return error;
 }
 
+/* A run that is over must never be granted again. That of a spent job is replaced when it is. */
+static int check_token(struct store *s, const struct op *op, const struct job_head *stored)
+{
+    const struct job_head *head = &op->update.head;
+    if (op->update.ran && !(head->flags & JOB_SPENT) && head->run <= stored->run)
+        return store_misuse(s, "a job keeps the number of a run that is over", head->id);
+    return 0;
+}
+
 int op_update(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
@@ -114,6 +123,8 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         op->result = MUSTER_ENOTFOUND;
         return 0;
     }
+    if (!error)
+        error = check_token(s, op, &present.head);
     if (!error)
         error = lane_of_record(s, present.head.lane, TABLE_JOB, key_u64(&k, head.id), &lane);
     if (error)
