@@ -36,7 +36,7 @@ ssize_t INSTEAD_OF(getrandom)(void *ret, size_t bytes, unsigned flags)
 
 pid_t INSTEAD_OF(getpid)(void)
 {
-    return (pid_t)world.running->number;
+    return world.running ? (pid_t)world.running->number : 1; /* gcov asks at the exit */
 }
 
 int INSTEAD_OF(gethostname)(char *ret, size_t size)

@@ -114,8 +114,13 @@ class Program:
             os.kill(self.pid, number)
 
     def kill(self):
-        """Sends SIGKILL to this process only."""
-        self.signal(signal.SIGKILL)
+        """Sends SIGKILL to this process only; under ./run coverage, a broker saves its counts."""
+        try:  # see tests/coverage/save_counts.c
+            with open(f"{os.environ['MUSTER_UNSAVED']}/{self.pid}", "r+b", buffering=0) as pipe:
+                pipe.write(b"x")
+            self.signal(signal.SIGCONT)
+        except (KeyError, OSError):
+            self.signal(signal.SIGKILL)
         return self.wait()
 
     def wait(self, timeout=PATIENCE):
