@@ -215,8 +215,10 @@ void core_step(struct core *core, const struct event *event)
 #include "broker/core/event.def"
     };
     core->actions.count = 0;
-    if (core->failed)
+    if (core->failed) {
+        core_tell_failure(core, 0);
         return;
+    }
     begin_step(core);
     work_for(core, event->type, event->route);
     set_time(core, event);

@@ -41,7 +41,7 @@ struct core {
     struct core_options options;
     struct rng rng;
     bool booted, failed;
-    const char *failure; /* why it has failed */
+    const char *failure; /* why it has failed, until that is told */
     uint64_t epoch;
 
     /* time */

@@ -55,7 +55,7 @@ void core_seal(struct core *core);
 bool core_sealable(const struct core *core);
 /* The broker has to stop. The step may go on with what it has, since nothing of it is sent. */
 void core_fail(struct core *core, const char *text);
-/* Replaces the actions after the first `kept`, which may be incomplete, with ACT_FATAL. */
+/* Replaces the actions after the first `kept`, which may be incomplete, with ACT_FATAL, once. */
 void core_tell_failure(struct core *core, uint32_t kept);
 /* Draws `count` consecutive IDs and returns the first. */
 uint64_t core_draw_ids(struct core *core, uint32_t count);

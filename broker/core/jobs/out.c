@@ -14,9 +14,12 @@ void core_fail(struct core *core, const char *text)
 /* The last place of core->actions is kept for this. */
 void core_tell_failure(struct core *core, uint32_t kept)
 {
+    if (!core->failure)
+        return;
     core->actions.items[kept] = (struct action){
         .type = ACT_FATAL, .failure = {.error = MUSTER_ENOMEM, .text = core->failure}};
     core->actions.count = kept + 1;
+    core->failure = NULL;
 }
 
 static struct batch *take_batch(struct core *core)

@@ -126,6 +126,7 @@ static void another_pair_stops_the_broker(void **unused)
     assert_non_null(core);
     assert_false(job_move(core, &job, JOB_EV_GRANT));
     assert_int_equal(job.head.state, JOB_COMPLETED);
+    core_step(core, &(struct event){.type = EV_TICK});
     const struct action *a = core_actions(core, &count);
     assert_int_equal(count, 1);
     assert_int_equal(a->type, ACT_FATAL);
