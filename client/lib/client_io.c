@@ -271,9 +271,9 @@ bool client_io_turn(struct client *c)
     return c->routes[0].core.phase != CLIENT_CLOSED; /* if one is, all are */
 }
 
-void *client_io_main(void *arg)
+void *client_io_main(void *client)
 {
-    struct client *c = arg;
+    struct client *c = client;
     while (client_io_turn(c)) {
         pause_until(c, client_io_deadline(c));
         for (size_t i = 0; i < c->route_count; i++)

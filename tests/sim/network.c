@@ -138,7 +138,10 @@ static void hang_up(struct process *peer, bool lingers)
 void network_leave(struct process *p)
 {
     bool silently = !world.calm && chance(30);
-    hang_up(p, false);
+    if (p->connection) {
+        hang_up(p, false);
+        return;
+    }
     for (size_t i = 0; i < COUNT_OF(p->inboxes); i++)
         drop(&p->inboxes[i], NULL, 0);
     for (unsigned i = 0; i < world.process_count; i++) {
