@@ -201,7 +201,7 @@ static bool schedules_judged(const struct core *core, uint64_t through_ms)
 static bool is_quiet(void)
 {
     const struct core *core = broker_core();
-    bool quiet = core && core_check_idle(core) && core->out == 0;
+    bool quiet = core && core_check_idle(core) && core->out == 0 && !core->grace_until;
     for (unsigned i = 0; i < world.plan.workers; i++)
         quiet = quiet && worker_idle(world.workers[i]);
     for (unsigned i = 0; i < world.plan.clients; i++)

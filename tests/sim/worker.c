@@ -244,6 +244,8 @@ static uint64_t turn(struct process *p)
         network_leave(p);
         return replace(p);
     }
+    if (world.calm) /* a job that other hosts could not start waits for this one's slots */
+        h->link.core.usable = UINT32_MAX;
     worker_core_tick(&h->link.core, now_ms);
     uint64_t pool_ms = pool_deadline_ms(h);
     if (h->link.core.draining && pool_ms == NEVER && h->give_up_ms == NEVER)
