@@ -206,7 +206,11 @@ static void say(const struct process *who, const struct batch *b, const struct i
         say_batch(&line, &namer, b);
     else
         say_ignored(&line, &namer, ignored);
-    trace_line(who, "%.*s", SLICE_FMT(buf_slice(&line)));
+    begin_line(who);
+    for (size_t i = 0; i < line.len; i++)
+        if (line.data[i] >= ' ' && line.data[i] < 0x7f) /* values have msgpack's header */
+            putchar(line.data[i]);
+    putchar('\n');
     buf_fini(&line);
 }
 
