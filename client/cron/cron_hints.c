@@ -221,7 +221,7 @@ static void take_hashes(struct attempt *a)
             continue;
         if (field[1] == '(' && close) {
             bool steps = close[1] == '/';
-            size_t end = steps ? (size_t)(close - field) : strcspn(field, "-");
+            size_t end = steps ? (size_t)(close - field) : strcspn(field, "-)");
             cut(a, at[i] + end, (size_t)(close - field) + 1 - end, "");
             cut(a, at[i], 2, "");
         } else {
