@@ -24,7 +24,7 @@ FILES_SHOWN = 12
 
 # Of the tests with real processes, only those that reach something that the others do not.
 INTEGRATION = ("backup", "bad_start", "batch_commands", "data_directory", "limit_messages",
-               "postgres_connections", "postgres_moves", "sql_schema")
+               "postgres_connections", "postgres_moves", "sql_schema", "sql_views")
 TESTS = "|".join((r"^core\.", r"^unit\.broker\.(core|store|run\.(in|out))\.",
                   r"^unit\.proto\.wire\.", r"^fuzz\.(files|store|wire)$",
                   rf"^integration\.({'|'.join(INTEGRATION)})$"))
@@ -78,9 +78,10 @@ def forget_counts() -> None:
 
 
 def run_tests(tests: str, jobs: int) -> bool:
+    """Without the store's unit tests on PostgreSQL, which each start a server and add little."""
     UNSAVED.mkdir(exist_ok=True)
     return run("ctest", "--test-dir", BUILD, "-R", tests, "-j", jobs, "--output-on-failure",
-               MUSTER_UNSAVED=str(UNSAVED))
+               MUSTER_UNSAVED=str(UNSAVED), MUSTER_SKIP="*(postgresql)")
 
 
 def measure(summary: pathlib.Path) -> bool:
@@ -121,7 +122,8 @@ def report(files: list[dict]) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./run coverage", description=__doc__.split(": ", 1)[1])
     parser.add_argument("--add", metavar="REGEX", help=(
-        "run only the ctest tests that match, and add to the counts of the last run"))
+        "run only the ctest tests that match, and add to the counts of the last run; "
+        "those of sources that have changed since are lost"))
     args = parser.parse_args()
     tests, jobs, summary = args.add or TESTS, os.cpu_count() or 1, BUILD / "summary.json"
     if not shutil.which("gcovr"):

@@ -7,7 +7,7 @@
 #include "broker/store/inner.h"
 #include "broker/store/tables/page.h"
 
-enum harm { HARM_ERROR, HARM_DAMAGE, HARM_LOSS, HARM_COUNT };
+enum harm { HARM_ERROR, HARM_DAMAGE, HARM_CUT, HARM_LOSS, HARM_COUNT };
 
 static const struct engine_type *real;
 static struct engine_type swept;
@@ -23,19 +23,36 @@ _Noreturn static void stop(const char *what)
     abort();
 }
 
+/* The first half of the row, with a checksum that fits. Rows that were read before stay valid. */
+static struct slice cut_short(enum table table, struct slice key, struct slice value)
+{
+    static struct buf rows[64];
+    static unsigned count;
+    struct buf *row = &rows[count++ % 64];
+    struct dec content;
+    struct enc e;
+    row->max = SIZE_MAX;
+    if (!frame_open(table, key, value, &content) || frame_begin(row, value.len, &e) != 0)
+        return value;
+    enc_raw(&e, slice_of(content.at, (size_t)(content.end - content.at) / 2));
+    frame_end(row, &e, table, key);
+    return buf_slice(row);
+}
+
 /* What becomes of a row that was found. */
-static int harmed(int error, struct slice *value)
+static int harmed(int error, enum table table, const struct slice *key, struct slice *value)
 {
     if (error || !reading)
         return error;
+    reading->kind = (unsigned)harm * TABLE_COUNT + table;
     sweep_arm(reading);
     bool hit = sweep_fails();
     sweep_arm(NULL);
-    if (hit && harm == HARM_LOSS)
-        return MUSTER_ENOTFOUND;
-    if (hit && value->len)
+    if (hit && harm == HARM_CUT)
+        *value = cut_short(table, *key, *value);
+    if (hit && harm == HARM_DAMAGE && value->len)
         value->len--;
-    return 0;
+    return hit && harm == HARM_LOSS ? MUSTER_ENOTFOUND : 0;
 }
 
 static int swept_begin(struct engine *e)
@@ -58,27 +75,27 @@ static int swept_commit(struct engine *e)
 
 static int swept_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->get(e, table, key, ret), ret);
+    return sweep_fails() ? MUSTER_EIO : harmed(real->get(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_pick(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->pick(e, table, key, ret), ret);
+    return sweep_fails() ? MUSTER_EIO : harmed(real->pick(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_seek(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->seek(c, key), &c->value);
+    return sweep_fails() ? MUSTER_EIO : harmed(real->seek(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_next(struct cursor *c)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->next(c), &c->value);
+    return sweep_fails() ? MUSTER_EIO : harmed(real->next(c), c->table, &c->key, &c->value);
 }
 
 static int swept_before(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->before(c, key), &c->value);
+    return sweep_fails() ? MUSTER_EIO : harmed(real->before(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_drop(struct engine *e, enum table table)
@@ -132,7 +149,7 @@ static int open_and_work(const struct store *like, int (*work)(struct store *, v
 
 static void rehearse_harm(struct store *store, int (*work)(struct store *, void *), void *arg)
 {
-    struct sweep s = {.new_stacks_only = true, .kind = harm};
+    struct sweep s = {.new_stacks_only = true};
     for (rehearsal = &s; sweep_next(&s);) {
         reading = harm == HARM_ERROR ? NULL : &s;
         sweep_arm(reading ? NULL : &s);

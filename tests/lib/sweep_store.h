@@ -13,7 +13,7 @@ uint32_t sweep_engine_take_commits(void);
 
 /* Sweeps opening a second store on the engine of `store`, and `work` on it; nothing is stored. Ends
  * the program if a call fails and the work does not, or if it tries to commit afterwards. Then
- * sweeps again with damaged and with missing rows, which must not crash it. */
+ * sweeps again with damaged, shortened and missing rows, which must not crash it. */
 void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg);
 /* Such work: commits a struct batch, and takes the answers out of it again. */
 int rehearse_commit(struct store *store, void *batch);

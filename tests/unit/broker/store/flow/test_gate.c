@@ -234,6 +234,42 @@ static void test_a_job_in_line_for_another_lane_is_damage(void **state)
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
+static void test_groups_are_listed_in_pages_and_shown_with_their_jobs(void **state)
+{
+    static const struct {
+        const char *after, *only;
+        bool limited;
+        uint32_t limit;
+        const char *found, *last;
+    } cases[] = {
+        {"", "", false, 9, "000058317919", ""}, {"", "", false, 2, "00005831", "5831"},
+        {"5831", "", false, 2, "7919", ""},     {"", "5831", false, 9, "5831", ""},
+        {"", "5000", false, 9, "", ""},         {"", "", true, 9, "", ""},
+    };
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    limit_each_group(fx, (struct limit){.capped = true, .concurrency = 1});
+    uint64_t last = submit(fx, 6, 3, 4)->submit.first_id + 5 * ID_STEP;
+    fx_commit(fx);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct op *op = fx_op(fx, OP_GROUPS);
+        op->groups.queue = slice_str("default");
+        op->groups.after = slice_str(cases[i].after);
+        op->groups.only = slice_str(cases[i].only);
+        op->groups.limited = cases[i].limited;
+        op->groups.limit = cases[i].limit;
+        fx_commit(fx);
+        assert_int_equal(op->groups.count, strlen(cases[i].found) / 4);
+        for (size_t n = 0; n < op->groups.count; n++)
+            assert_true(slice_eq(op->groups.views[n].name, slice_of(cases[i].found + 4 * n, 4)));
+        assert_true(slice_is(op->groups.last, cases[i].last));
+    }
+    struct op shown = fx_jobs(fx, last);
+    assert_true(slice_is(shown.jobs.views[0].group->name, "5831"));
+    assert_int_equal(shown.jobs.views[0].group->limit.concurrency, 1);
+    blob_unref(shown.memory);
+}
+
 int main(void)
 {
 #define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
@@ -246,6 +282,7 @@ int main(void)
         ON(memory, test_a_turn_of_no_group_is_damage),
         ON(memory, test_a_group_that_cannot_be_is_damage),
         ON(memory, test_a_job_in_line_for_another_lane_is_damage),
+        ON(memory, test_groups_are_listed_in_pages_and_shown_with_their_jobs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

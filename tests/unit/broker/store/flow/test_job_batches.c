@@ -373,6 +373,106 @@ static void test_a_parked_member_that_is_deleted_by_age_is_lost(void **state)
     assert_int_equal(flags_of(fx, id), FAILS);
 }
 
+static const struct slice other_queue = {(const uint8_t *)"other", 5};
+static const struct access elsewhere = {.patterns = &other_queue, .count = 1};
+
+/* a1 has completed and keeps two results, a2 has a parked and a pending member, b1 goes on. */
+static uint64_t three_batches(struct fixture *fx)
+{
+    struct op *op = submit(fx, "a1", "", 2);
+    uint64_t first = op->submit.first_id;
+    op->submit.spec->keep_result = 1;
+    become(fx, members(fx, "a2", 2), JOB_PARKED);
+    members(fx, "b1", 1);
+    waiter(fx, "", "a1", RUN_IF_COMPLETED); /* seals it */
+    for (uint64_t i = 0; i < 2; i++)
+        fx_end(fx, first + i * ID_STEP, 1, JOB_COMPLETED)->result = slice_str("\x07");
+    commit(fx);
+    return first;
+}
+
+static void test_batches_are_listed_by_name_state_and_right(void **state)
+{
+    enum { ANY = BATCH_STATE_COUNT };
+    static const struct {
+        const char *name, *after;
+        uint8_t state;
+        uint32_t limit;
+        const struct access *access;
+        int result;
+        const char *found, *last;
+        uint32_t holders;
+    } cases[] = {
+        {"*", "", ANY, 9, NULL, 0, "a1a2b1", "", 0},
+        {"*", "", ANY, 2, NULL, 0, "a1a2", "a2", 0},
+        {"*", "a2", ANY, 2, NULL, 0, "b1", "", 0},
+        {"a*", "", ANY, 9, NULL, 0, "a1a2", "", 0},
+        {"a*", "a1", ANY, 9, NULL, 0, "a2", "", 0},
+        {"b*", "a1", ANY, 9, NULL, 0, "b1", "", 0},
+        {"*", "", BATCH_COMPLETED, 9, NULL, 0, "a1", "", 0},
+        {"*", "", ANY, 9, &elsewhere, 0, "", "", 0},
+        {"a1", "", ANY, 1, NULL, 0, "a1", "", 0},
+        {"a2", "", ANY, 1, NULL, 0, "a2", "", 2},
+        {"a2", "", BATCH_COMPLETED, 1, NULL, 0, "", "", 0},
+        {"a2", "", ANY, 1, &elsewhere, MUSTER_EDENIED, "", "", 0},
+        {"a", "", ANY, 1, NULL, MUSTER_ENOTFOUND, "", "", 0},
+    };
+    struct fixture *fx = *state;
+    three_batches(fx);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct op *op = fx_op(fx, OP_BATCHES);
+        op->access = cases[i].access;
+        op->batches.name = slice_str(cases[i].name);
+        op->batches.after = slice_str(cases[i].after);
+        op->batches.state = cases[i].state;
+        op->batches.limit = cases[i].limit;
+        fx_commit(fx);
+        assert_int_equal(op->result, cases[i].result);
+        assert_int_equal(op->batches.count, strlen(cases[i].found) / 2);
+        for (size_t n = 0; n < op->batches.count; n++)
+            assert_true(slice_eq(op->batches.views[n].name, slice_of(cases[i].found + 2 * n, 2)));
+        assert_true(slice_is(op->batches.last, cases[i].last));
+        assert_int_equal(op->batches.holder_count, cases[i].holders);
+    }
+}
+
+static struct op *results_of(struct fixture *fx, const char *name, uint64_t after,
+                             const struct access *access)
+{
+    struct op *op = fx_op(fx, OP_BATCH_RESULTS);
+    op->access = access;
+    op->batch_results.name = slice_str(name);
+    op->batch_results.after = after;
+    op->batch_results.limit = 1;
+    fx_commit(fx);
+    return op;
+}
+
+static void test_results_are_read_in_pages(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t first = three_batches(fx);
+    const struct op *op = results_of(fx, "a1", 0, NULL);
+    assert_int_equal(op->batch_results.rows[0].id, first);
+    assert_true(slice_is(op->batch_results.rows[0].result, "\x07"));
+    op = results_of(fx, "a1", op->batch_results.last, NULL);
+    assert_int_equal(op->batch_results.rows[0].id, first + ID_STEP);
+    assert_int_equal(op->batch_results.last, 0);
+    assert_int_equal(results_of(fx, "a1", 0, &elsewhere)->result, MUSTER_EDENIED);
+    assert_int_equal(results_of(fx, "none", 0, NULL)->result, MUSTER_ENOTFOUND);
+}
+
+static void test_a_waiter_shows_the_batch_that_it_waits_for(void **state)
+{
+    struct fixture *fx = *state;
+    three_batches(fx);
+    uint64_t id = waiter(fx, "", "b1", RUN_IF_COMPLETED);
+    commit(fx);
+    struct op shown = fx_jobs(fx, id);
+    assert_true(slice_is(shown.jobs.views[0].awaited->name, "b1"));
+    blob_unref(shown.memory);
+}
+
 int main(void)
 {
 #define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
@@ -382,14 +482,20 @@ int main(void)
         ON(memory, test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state),
         ON(memory, test_a_waiter_that_is_not_needed_counts_as_completed),
         ON(lmdb, test_a_cancelled_run_is_pending_until_it_has_stopped),
+        ON(memory, test_a_cancelled_run_is_pending_until_it_has_stopped),
         ON(lmdb, test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group),
+        ON(memory, test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group),
         ON(lmdb, test_a_long_line_goes_in_slices_and_holds_up_no_other),
         ON(memory, test_refusals_change_nothing_and_duplicates_stay_duplicates),
         ON(memory, test_a_sealed_batch_waits_only_for_younger_ones),
         ON(memory, test_an_import_adds_what_is_missing_and_nothing_twice),
         ON(lmdb, test_batches_are_cancelled_in_slices_unless_they_have_completed),
+        ON(memory, test_batches_are_cancelled_in_slices_unless_they_have_completed),
         ON(memory, test_results_are_counted_instead_of_kept_on_a_full_disk),
         ON(memory, test_a_parked_member_that_is_deleted_by_age_is_lost),
+        ON(memory, test_batches_are_listed_by_name_state_and_right),
+        ON(memory, test_results_are_read_in_pages),
+        ON(memory, test_a_waiter_shows_the_batch_that_it_waits_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
