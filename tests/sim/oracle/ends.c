@@ -140,8 +140,8 @@ static void judge_call(const struct oracle *o, const struct call *c)
     if (idmap_get(&o->ended, c->process))
         return;
     if (c->unanswered)
-        violation(o, PROMISE_LIVENESS, j ? j->id : 0,
-                  "process %" PRIu64 " has no answer to a submit", c->process);
+        violation(o, PROMISE_LIVENESS, 0, "process %" PRIu64 " has no answer to a submit",
+                  c->process);
     if (j && from->options->notify && !j->told)
         violation(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
 }
