@@ -53,6 +53,9 @@ void core_sent(struct core *core, const struct action *action, bool sent);
 void core_done_unsent(struct core *core, const struct action *action, uint64_t number);
 /* The peer's socket did not accept this ACT_SUBMIT_ACK. */
 void core_ack_unsent(struct core *core, const struct action *action);
+/* A worker's socket did not accept an acknowledgement, CANCEL or ABANDON. The worker is asked for a
+ * HELLO when it next sends something, since that repeats them all. */
+void core_worker_missed(struct core *core, const struct action *action);
 
 /* Returns when it wants the next EV_TICK (monotonic ms); UINT64_MAX: never. */
 uint64_t core_next_deadline(const struct core *core);

@@ -83,7 +83,7 @@ void session_unroute(struct core *core, struct session *s)
     if (s->route)
         idmap_remove(&core->sessions_by_route, s->route);
     s->route = 0;
-    s->welcomed = s->welcome_owed = false;
+    s->welcomed = s->welcome_owed = s->missed = false;
 }
 
 void session_drop_held(struct core *core, struct session *s)
@@ -111,6 +111,13 @@ void session_free(struct core *core, struct session *s)
     free(s);
 }
 
+void core_worker_missed(struct core *core, const struct action *action)
+{
+    struct session *s = session_on(core, action->route);
+    if (s)
+        s->missed = true;
+}
+
 void session_touch(struct core *core, struct session *s)
 {
     if (s->state == SESSION_LAPSED)
@@ -118,6 +125,8 @@ void session_touch(struct core *core, struct session *s)
     s->heard = core_serving_ms(core);
     list_remove(&s->link);
     list_push_back(&core->sessions, &s->link);
+    if (s->missed && !s->hello_pending)
+        core_emit(core, ACT_WORKER_UNKNOWN, s->route, 0);
     bool refresh = s->full;
     s->full = false;
     if (s->state == SESSION_SUSPECT) {

@@ -49,6 +49,7 @@ struct session {
     bool shows_logs;    /* it accepts LOG */
     bool watches_stall; /* it enforces `stall`; older workers do not */
     bool full;          /* its socket accepts no more; wait until it sends something */
+    bool missed;        /* see core_worker_missed() */
     bool serving;       /* included in the servers of its lanes */
     bool awaited;       /* it was stored before the broker started, and has been silent since */
     bool drained;       /* a person does not want it to get jobs; drain.c */

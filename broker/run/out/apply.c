@@ -153,10 +153,17 @@ void apply_jobs(struct broker *b, const struct action *a)
     core_sent(b->core, a, filled && send(b, SIDE_WORKER, a, &msg));
 }
 
+/* For what a worker would never ask for again. */
+static void tell_worker(struct broker *b, const struct action *a, struct msg *msg)
+{
+    if (!send(b, SIDE_WORKER, a, msg))
+        core_worker_missed(b->core, a);
+}
+
 void apply_results_ack(struct broker *b, const struct action *a)
 {
     struct msg msg = {.type = MSG_RESULTS_ACK, .results_ack = {.number = a->number}};
-    (void)send(b, SIDE_WORKER, a, &msg);
+    tell_worker(b, a, &msg);
 }
 
 void apply_checkpoint_ack(struct broker *b, const struct action *a)
@@ -166,7 +173,7 @@ void apply_checkpoint_ack(struct broker *b, const struct action *a)
     msg.checkpoint_ack.runs = a->checkpoint.runs;
     msg.checkpoint_ack.numbers = a->checkpoint.numbers;
     sql_views_note_ids(b->sql_views, a->checkpoint.ids, b->wall_ms);
-    (void)send(b, SIDE_WORKER, a, &msg);
+    tell_worker(b, a, &msg);
 }
 
 void apply_ask_log(struct broker *b, const struct action *a)
@@ -199,14 +206,14 @@ void apply_abandon(struct broker *b, const struct action *a)
 {
     struct msg msg = {.type = MSG_ABANDON};
     if (ref_columns(b, a, &msg.abandon.ids, &msg.abandon.runs))
-        (void)send(b, SIDE_WORKER, a, &msg);
+        tell_worker(b, a, &msg);
 }
 
 void apply_stop_jobs(struct broker *b, const struct action *a)
 {
     struct msg msg = {.type = MSG_CANCEL};
     if (ref_columns(b, a, &msg.cancel.ids, &msg.cancel.runs))
-        (void)send(b, SIDE_WORKER, a, &msg);
+        tell_worker(b, a, &msg);
 }
 
 /* ---- to clients ---- */

@@ -50,6 +50,8 @@ static void on_action(void *ctx, const struct action *a)
     struct trace *t = ctx;
     if (a->type == ACT_JOBS)
         learn_runs(t, a);
+    if ((a->type == ACT_RESULTS_ACK || a->type == ACT_STOP_JOBS) && !on_jobs(t, a))
+        core_worker_missed(t->h.core, a);
     say_line(t, a, NULL, NULL);
     trace_schedules_said(t, a);
 }
