@@ -63,6 +63,7 @@ struct seen_run {
     uint64_t timeout_ms;
     uint64_t listed; /* the last HELLO that has it */
     bool lease_lost; /* the broker may have taken the job away */
+    bool has_total;  /* it may have a total_timeout, which a jump of the clock can end */
     bool began, returned;
     bool reported; /* in RESULTS */
     bool counted;  /* and these were acknowledged under its lease */

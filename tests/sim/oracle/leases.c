@@ -4,7 +4,8 @@
 
 bool lease_holds(const struct oracle *o, const struct seen_run *r)
 {
-    return !r->lease_lost && now_ms(o) < r->holder->lease_ends_ms && now_ms(o) < r->timeout_ms;
+    return !r->lease_lost && now_ms(o) < r->holder->lease_ends_ms && now_ms(o) < r->timeout_ms &&
+           !(r->has_total && o->clock_set);
 }
 
 bool is_running(const struct oracle *o, const struct seen_job *j)
