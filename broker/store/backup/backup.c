@@ -204,7 +204,7 @@ static int make_target(struct copying *c)
     int error = file_path(path, c->b->directory, BACKUP_UNREADY, c->why, c->why_size);
     if (!error)
         error = file_write(path, "", 0, c->why, c->why_size);
-    c->begun = !error || error == MUSTER_ENOSPACE;
+    c->begun = !error;
     return error ? error : engine_lmdb_file(&c->to, path, FILE_WRITE, c->why, c->why_size);
 }
 

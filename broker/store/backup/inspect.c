@@ -93,8 +93,8 @@ static int verify(struct verify *v, char *why, size_t why_size)
         snprintf(why, why_size, "it was written by a newer version (format %llu); use that version",
                  (unsigned long long)format);
         error = MUSTER_ENEWER;
-    } else if (!error) {
-        error = verify_records(v);
+    } else {
+        error = error ? error : verify_records(v);
         if (error)
             snprintf(why, why_size, "%s", v->engine->error[0] ? v->engine->error : err_text(error));
     }

@@ -172,7 +172,10 @@ static int fill(struct restoring *x)
         (void)unlink(to);
         return error;
     }
-    return lmdb_file_sync_directory(x->r->data, x->why, x->why_size);
+    error = lmdb_file_sync_directory(x->r->data, x->why, x->why_size);
+    if (error)
+        file_remove(x->r->data, DATA_FILE);
+    return error;
 }
 
 /* A data directory is like a backup that was taken when its broker last wrote to it. */

@@ -219,7 +219,10 @@ int file_write(const char *path, const char *text, size_t len, char *why, size_t
         return error;
     if (write_all(fd, (const uint8_t *)text, len) != 0)
         error = file_failed(why, why_size, "write", path);
-    return close_synced(fd, path, error, why, why_size);
+    error = close_synced(fd, path, error, why, why_size);
+    if (error)
+        (void)unlink(path);
+    return error;
 }
 
 int file_sync(const char *path, char *why, size_t why_size)

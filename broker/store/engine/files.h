@@ -55,7 +55,7 @@ int file_sum(const char *path, uint64_t *ret_bytes, uint32_t *ret_sum, file_step
 /* Copies a file to a new one (0600) and syncs it. The checksum is that of the bytes read. */
 int file_copy(const char *from, const char *to, uint64_t *ret_bytes, uint32_t *ret_sum,
               file_step *step, void *user, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Writes a small new file (0600) and syncs it. */
+/* Writes a small new file (0600) and syncs it. If that fails, the file is removed. */
 int file_write(const char *path, const char *text, size_t len, char *why,
                size_t why_size) MUSTER_MUSTCHECK;
 int file_sync(const char *path, char *why, size_t why_size) MUSTER_MUSTCHECK;
