@@ -295,9 +295,8 @@ uint64_t core_next_deadline(const struct core *core)
     next = sooner(next, figures_deadline(core));
     next = sooner(next, limiters_deadline(core));
     next = sooner(next, unblock_deadline(core));
-    if (core->open && core->open->op_count > 0 && !core->open_urgent &&
-        core->in_flight_count < IN_FLIGHT_MAX)
-        next = sooner(next, core->open_since_ms + LAZY_MS);
+    if (!core->open_urgent)
+        next = sooner(next, core_seal_ms(core));
     if (core->grace_until)
         next = sooner(next, core->awaited ? core->grace_until + core->skipped_ms : core->now_ms);
     else if (core->doubt_count > 0)

@@ -12,6 +12,9 @@
 
 struct core;
 
+/* How long an idle store may leave ends that nobody waits for to the next commit. */
+#define END_DELAY_MS 5
+
 struct core_options {
     uint64_t heartbeat_ms; /* interval of heartbeats in both directions */
     uint64_t lease_ms;     /* silence after which a session's jobs run elsewhere */
@@ -20,6 +23,7 @@ struct core_options {
     uint32_t out_max;         /* maximum number of jobs at workers: 1 million */
     uint64_t uncommitted_max; /* bytes of submits that are not durable; see core_frontend_open() */
     uint64_t commit_limit_ms; /* a commit that takes longer makes the broker unhealthy */
+    uint64_t end_delay_ms;    /* END_DELAY_MS; 0: ends are committed at once, like other changes */
     uint64_t seed;            /* for its random numbers */
     uint8_t shard;
     /* Called within core_step for everything that had no effect, with the reason. It must not call
@@ -65,6 +69,8 @@ uint64_t core_next_deadline(const struct core *core);
 bool core_frontend_open(const struct core *core);
 /* Whether there are changes or work for EV_TURN. */
 bool core_wants_turn(const struct core *core);
+/* Whether ends of jobs wait for the next commit. It comes by core_next_deadline(). */
+bool core_delays_ends(const struct core *core);
 
 /* ---- what the caller may read between steps ---- */
 

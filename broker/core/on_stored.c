@@ -23,6 +23,8 @@ static void take_batch(struct core *core, struct batch *b)
             break;
         }
     core->stored = b;
+    if (core->ends_due_ms) /* whoever is answered now may soon bring the next commit */
+        core->ends_due_ms = core->now_ms + core->options.end_delay_ms;
     core->read_cost -= b->read_cost;
 }
 

@@ -69,6 +69,7 @@ struct core {
     bool open_urgent;    /* somebody waits for it */
     bool open_asks;      /* it contains questions about the figures of queues */
     uint64_t open_since_ms;
+    uint64_t ends_due_ms; /* when the open batch is sealed for its ends; 0: it has none that wait */
     struct batch *spare;  /* free, to be reused */
     struct batch *stored; /* the one that is STORED in this step; reset when the next one begins */
     struct batch *in_flight[IN_FLIGHT_MAX];

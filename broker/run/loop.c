@@ -224,7 +224,7 @@ static void update_sql_views(struct broker *b)
 static bool is_drained(const struct broker *b)
 {
     bool idle = store_thread_in_flight(b->store) == 0 && !core_wants_turn(b->core) &&
-                !backup_task_runs(b->backup);
+                !core_delays_ends(b->core) && !backup_task_runs(b->backup);
     return idle || b->now_ms >= b->stop_ms;
 }
 

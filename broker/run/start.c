@@ -258,6 +258,7 @@ static int open_core(struct parts *p, const struct config *c)
 {
     struct broker *b = &p->broker;
     struct core_options options = CORE_OPTIONS_DEFAULT;
+    options.end_delay_ms = END_DELAY_MS;
     options.shard = (uint8_t)c->shard;
     options.heartbeat_ms = c->heartbeat;
     options.lease_ms = c->lease;

@@ -229,6 +229,7 @@ static struct core_options core_options(void)
 {
     const struct seed_plan *p = &world.plan;
     struct core_options o = CORE_OPTIONS_DEFAULT;
+    o.end_delay_ms = END_DELAY_MS;
     o.heartbeat_ms = p->pace_ms;
     o.lease_ms = p->lease_ms;
     o.restart_grace_ms = p->restart_grace_ms;

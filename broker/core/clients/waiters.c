@@ -96,6 +96,7 @@ bool waiters_hold(struct core *core, const struct request *r, const struct job_v
         core_fail(core, "out of memory for a waiting request");
         return true;
     }
+    core_hurry_ends(core); /* they may have arrived while the store read these jobs */
     w->request = *r;
     w->ids = ids;
     w->deadline = core->now_ms + r->hold_ms;

@@ -21,6 +21,10 @@ static inline void ignore(const struct core *core, enum ignore_reason why, uint6
 struct batch *core_batch(struct core *core);
 /* Adds an operation to the open batch. Never NULL, as above. */
 struct op *core_op(struct core *core, enum op_type type);
+/* Adds an OP_END that nobody waits for, so it may wait for the next commit. */
+struct op *core_op_delayed_end(struct core *core);
+/* Somebody may wait for those ends after all. */
+void core_hurry_ends(struct core *core);
 /* Adds an action that is sent when batch `after` is durable (0 or a durable one: at once). Fill it
  * in before the next call. */
 struct action *core_emit_after(struct core *core, uint64_t after, enum action_type type,
@@ -51,6 +55,8 @@ struct slice core_own(struct core *core, struct slice text);
 void core_add_read_cost(struct core *core, uint64_t read_cost);
 /* Seals the open batch and hands it to the store, unless there are enough already. */
 void core_seal(struct core *core);
+/* From when on core_seal() does that; UINT64_MAX: something else has to happen first. */
+uint64_t core_seal_ms(const struct core *core);
 /* Whether core_seal would do something. */
 bool core_sealable(const struct core *core);
 /* The broker has to stop. The step may go on with what it has, since nothing of it is sent. */

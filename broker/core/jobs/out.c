@@ -62,6 +62,28 @@ struct op *core_op(struct core *core, enum op_type type)
     return &lost;
 }
 
+struct op *core_op_delayed_end(struct core *core)
+{
+    (void)core_batch(core);
+    bool urgent = core->open_urgent || !core->options.end_delay_ms;
+    struct op *op = core_op(core, OP_END);
+    core->open_urgent = urgent;
+    if (!core->ends_due_ms)
+        core->ends_due_ms = core->now_ms + core->options.end_delay_ms;
+    return op;
+}
+
+bool core_delays_ends(const struct core *core)
+{
+    return core->ends_due_ms && !core->open_urgent;
+}
+
+void core_hurry_ends(struct core *core)
+{
+    if (core->ends_due_ms)
+        core->open_urgent = true;
+}
+
 void core_add_read_cost(struct core *core, uint64_t read_cost)
 {
     core_batch(core)->read_cost += read_cost;
@@ -120,6 +142,8 @@ static struct held_actions *held_by(struct core *core, uint64_t after)
 struct action *core_emit_after(struct core *core, uint64_t after, enum action_type type,
                                route_t route, uint64_t request)
 {
+    if (after == core->batch_last && type != ACT_RESULTS_ACK && type != ACT_PUBLISH)
+        core_hurry_ends(core);
     struct action *a = push_action(core, held_by(core, after));
     a->type = type;
     a->route = route;
@@ -172,11 +196,20 @@ void *core_memory(struct core *core, uint64_t after, size_t size)
     return memory;
 }
 
-bool core_sealable(const struct core *core)
+uint64_t core_seal_ms(const struct core *core)
 {
     if (!core->open || core->open->op_count == 0 || core->in_flight_count == IN_FLIGHT_MAX)
-        return false;
-    return core->open_urgent || core->now_ms >= core->open_since_ms + LAZY_MS;
+        return UINT64_MAX;
+    if (core->open_urgent)
+        return 0;
+    if (core->ends_due_ms)
+        return core->in_flight_count == 0 ? core->ends_due_ms : UINT64_MAX;
+    return core->open_since_ms + LAZY_MS;
+}
+
+bool core_sealable(const struct core *core)
+{
+    return core->now_ms >= core_seal_ms(core);
 }
 
 /* Questions about the queues' figures go to the end, so that the figures include the whole batch.
@@ -209,6 +242,7 @@ void core_seal(struct core *core)
         core->health.answered_ms = core_serving_ms(core);
     core->in_flight[core->in_flight_count++] = b;
     core->open = NULL;
+    core->ends_due_ms = 0;
     core->stats.batches++;
     core_emit(core, ACT_STORE, 0, 0)->batch = b;
 }

@@ -165,8 +165,30 @@ static void count_in_lanes(struct core *core, struct session *s, bool in)
     }
 }
 
+bool job_is_awaited(const struct core *core, const struct job *job)
+{
+    const struct lane *lane = lane_at(core, job->head.lane);
+    return job->head.flags & (JOB_NOTIFY | JOB_SCHEDULE | JOB_GROUPED) ||
+           job->spec->unique_key.len || job_has_batches(job->spec) || lane->limiter ||
+           lane->queue->limiter || idmap_get(&core->waiters, job->head.id);
+}
+
+/* A worker keeps further results until the last ones are acknowledged, and their jobs use up its
+ * credit meanwhile. One that drains has no credit, and leaves after the acknowledgement. */
+static bool awaits_ack(const struct core *core, const struct session *s)
+{
+    if (s->out >= s->credit || s->out > DELAYED_JOBS_MAX)
+        return true;
+    LIST_FOREACH (it, &s->jobs)
+        if (job_is_awaited(core, CONTAINER_OF(it, const struct job, link)))
+            return true;
+    return false;
+}
+
 void session_refresh(struct core *core, struct session *s)
 {
+    if (core_delays_ends(core) && s->batch == core->batch_last && awaits_ack(core, s))
+        core_hurry_ends(core);
     bool serving = session_serves(s);
     if (serving != s->serving) {
         s->serving = serving;

@@ -33,6 +33,9 @@ struct start_failure {
     uint64_t since_ms;                /* Unix ms: the first one */
 };
 
+/* With more jobs than this in a RESULTS or at its worker, a commit is worth its cost. */
+#define DELAYED_JOBS_MAX 64
+
 struct session {
     uint8_t id[SESSION_ID_BYTES];
     struct slice name, host; /* own memory */
@@ -110,8 +113,11 @@ void session_drop_held(struct core *core, struct session *s);
 void session_unroute(struct core *core, struct session *s);
 /* It has sent something, which renews the lease. */
 void session_touch(struct core *core, struct session *s);
-/* Updates its lanes and core->hungry according to what it can take now. */
+/* Updates its lanes and core->hungry according to what it can take now, and hurries a commit that
+ * it has to wait for. */
 void session_refresh(struct core *core, struct session *s);
+/* Whether a client or another job may be waiting for the end of this one. */
+bool job_is_awaited(const struct core *core, const struct job *job);
 bool session_handles(const struct session *s, const struct lane *lane);
 /* Publishes that a person has drained or resumed it, and how many jobs are still running there,
  * when batch `after` is durable. */

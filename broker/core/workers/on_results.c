@@ -1,6 +1,8 @@
 /* on_results.c: handles the outcomes of runs. Only the last run of a job can change it. */
 #include "broker/core/workers/inner.h"
 
+#define DELAYED_BYTES_MAX 65536 /* more results than this may fill the worker's window */
+
 struct results { /* a RESULTS that is being processed */
     struct session *s;
     const struct event *e;
@@ -11,6 +13,7 @@ struct results { /* a RESULTS that is being processed */
     uint32_t missing_count;
     size_t result_at; /* offset of this job's result */
     bool kept;        /* the open batch holds the frame */
+    bool awaited;     /* somebody waits for one of the rows */
 };
 
 struct run_end run_end_of(const struct event *e, uint32_t at, struct slice result)
@@ -175,6 +178,7 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
     const struct detail *d = r->e->results.details ? &r->e->results.details[at] : NULL;
     struct end_row *row = &r->rows[r->row_count++];
     hold_frame(core, r);
+    r->awaited = r->awaited || job_is_awaited(core, job);
     if (r->s->faults.count > 0)
         start_failures_ran(core, r->s, job);
     if ((d && (d->exit_status >= 0 || d->log.len)) || job->progress) {
@@ -248,7 +252,7 @@ static void finish(struct core *core, struct results *r)
 {
     struct session *s = r->s;
     if (r->row_count > 0) {
-        struct op *op = core_op(core, OP_END);
+        struct op *op = r->awaited ? core_op(core, OP_END) : core_op_delayed_end(core);
         op->end.rows = r->rows;
         op->end.count = r->row_count;
     }
@@ -293,6 +297,8 @@ void core_on_results(struct core *core, const struct event *e)
     }
     if (next) {
         struct results r = {.s = s, .e = e};
+        r.awaited =
+            e->results.jobs.count > DELAYED_JOBS_MAX || e->results.results.len > DELAYED_BYTES_MAX;
         if (!prepare(core, &r)) {
             core_fail(core, "out of memory for results");
             return;
