@@ -3,12 +3,13 @@
  * the parser with longjmp(), and what the parser still holds is freed here. */
 #include <setjmp.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/json/json.h"
 
 struct parser {
     jmp_buf back;
-    struct buf held; /* pointers that jansson has not freed */
+    struct buf log; /* each pointer when it is allocated, and again when it is freed */
 };
 
 static _Thread_local struct parser *parser; /* NULL: this thread is not parsing */
@@ -16,26 +17,39 @@ static _Thread_local struct parser *parser; /* NULL: this thread is not parsing 
 static void *allocate(size_t size)
 {
     void *memory = malloc(size);
-    if (parser && (!memory || buf_append(&parser->held, &memory, sizeof memory) != 0)) {
+    if (parser && (!memory || buf_append(&parser->log, &memory, sizeof memory) != 0)) {
         free(memory);
         longjmp(parser->back, 1);
     }
     return memory;
 }
 
-/* The parser mostly frees what it has just allocated. */
+/* Searching the log here would take quadratic time when the parser frees a large tree. */
 static void release(void *memory)
 {
-    void **held = parser ? (void **)(void *)parser->held.data : NULL;
-    size_t count = parser ? parser->held.len / sizeof *held : 0;
-    for (size_t i = count; i-- > 0;) {
-        if (held[i] == memory) {
-            held[i] = held[count - 1];
-            parser->held.len -= sizeof *held;
-            break;
-        }
-    }
+    if (parser && buf_append(&parser->log, &memory, sizeof memory) != 0)
+        longjmp(parser->back, 1);
     free(memory);
+}
+
+static int compare(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(void *));
+}
+
+/* The parser still holds what is in the log an odd number of times. */
+static void free_held(struct buf *log)
+{
+    void **pointers = (void **)(void *)log->data;
+    size_t count = log->len / sizeof *pointers;
+    if (count)
+        qsort(log->data, count, sizeof *pointers, compare);
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 < count && pointers[i] == pointers[i + 1])
+            i++;
+        else
+            free(pointers[i]);
+    }
 }
 
 /* Before there are threads. libmuster does not contain this file. */
@@ -55,14 +69,13 @@ static int parse(struct slice text, size_t flags, json_t **ret, json_error_t *pr
 int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *problem)
 {
     struct parser p;
-    buf_init(&p.held, SIZE_MAX);
+    buf_init(&p.log, SIZE_MAX);
     *ret = NULL;
     parser = &p;
     int error = parse(text, flags, ret, problem);
     parser = NULL;
-    void **held = (void **)(void *)p.held.data;
-    for (size_t i = 0; error == MUSTER_ENOMEM && i < p.held.len / sizeof *held; i++)
-        free(held[i]);
-    buf_fini(&p.held);
+    if (error == MUSTER_ENOMEM)
+        free_held(&p.log);
+    buf_fini(&p.log);
     return error;
 }

@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
@@ -380,6 +381,22 @@ static void test_printed_trees(void **state)
     }
 }
 
+/* The parser frees all that it has built. In quadratic time, that would take minutes. */
+static void test_late_mistake(void **state)
+{
+    struct buf text;
+    json_t *tree;
+    (void)state;
+    buf_init(&text, 1 << 20);
+    assert_int_equal(buf_append(&text, "[", 1), 0);
+    while (text.len < 600000)
+        assert_int_equal(buf_append(&text, "0,", 2), 0);
+    alarm(10);
+    assert_int_equal(json_load(buf_slice(&text), 0, &tree, NULL), MUSTER_EINVAL);
+    alarm(0);
+    buf_fini(&text);
+}
+
 /* ---- without memory ---- */
 
 static int convert(const char *text, struct buf *out)
@@ -457,7 +474,7 @@ int main(void)
         cmocka_unit_test(test_exec_rules),   cmocka_unit_test(test_to_json_refuses),
         cmocka_unit_test(test_tree),         cmocka_unit_test(test_encodings),
         cmocka_unit_test(test_least),        cmocka_unit_test(test_printed_trees),
-        cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_late_mistake), cmocka_unit_test(test_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
