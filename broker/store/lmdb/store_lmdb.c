@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/store/engine/files.h"
@@ -372,13 +373,6 @@ static int open_env(struct lmdb_engine *l, const char *path, unsigned flags)
     }
 }
 
-static int check_file(const char *directory, char *why, size_t why_size)
-{
-    char path[FILE_PATH_BYTES];
-    int error = file_path(path, directory, DATA_FILE, why, why_size);
-    return error ? error : lmdb_check(path, CHECK_BYTES, why, why_size);
-}
-
 /* LMDB does not sync the first pages of a new file, and cannot open it without them. So the file
  * only gets its name when they are on disk. */
 static int create_file(struct lmdb_engine *l, const char *directory, char *why, size_t why_size)
@@ -402,6 +396,21 @@ static int create_file(struct lmdb_engine *l, const char *directory, char *why, 
     return error;
 }
 
+/* A file that cannot be looked at may still be there, and a new one would replace it. */
+static int check_or_create_file(struct lmdb_engine *l, const char *directory, char *why,
+                                size_t why_size)
+{
+    struct stat st;
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, directory, DATA_FILE, why, why_size);
+    if (error)
+        return error;
+    if (lstat(path, &st) == 0)
+        return lmdb_check(path, CHECK_BYTES, why, why_size);
+    return errno == ENOENT ? create_file(l, directory, why, why_size)
+                           : file_failed(why, why_size, "read", path);
+}
+
 static int open_engine(struct lmdb_engine *l, const struct store_options *options, char *why,
                        size_t why_size)
 {
@@ -413,9 +422,7 @@ static int open_engine(struct lmdb_engine *l, const struct store_options *option
     l->map_bytes = options->map_bytes ? options->map_bytes : MAP_BYTES;
     l->reserve = options->disk_reserve;
     if (!error)
-        error = file_exists(options->directory, DATA_FILE)
-                    ? check_file(options->directory, why, why_size)
-                    : create_file(l, options->directory, why, why_size);
+        error = check_or_create_file(l, options->directory, why, why_size);
     if (error)
         return error;
     error = open_env(l, options->directory, options->copy ? MDB_NOSYNC : 0);

@@ -30,6 +30,7 @@ static char source[96], target[96], why[STORE_WHY_BYTES];
 SYSTEM(int, open, (const char *path, int flags, mode_t mode), (path, flags, mode))
 SYSTEM(int, mkdir, (const char *path, mode_t mode), (path, mode))
 SYSTEM(int, rename, (const char *from, const char *to), (from, to))
+SYSTEM(int, lstat, (const char *path, struct stat *ret), (path, ret))
 SYSTEM(int, fstat, (int fd, struct stat *ret), (fd, ret))
 SYSTEM(int, fstatvfs, (int fd, struct statvfs *ret), (fd, ret))
 SYSTEM(int, flock, (int fd, int how), (fd, how))
