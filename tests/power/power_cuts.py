@@ -126,6 +126,8 @@ def drop_syncs(options: argparse.Namespace) -> None:
         syncs = past.recording.syncs
         sorts = {sync.sort for sync in syncs if sync.moment >= past.begin
                  and any(change.safe_from == sync.moment for change in sync.covered)}
+        if not sorts:
+            raise Broken(f"scenario {scenario}, seed {options.seed}: no sync was recorded")
         for sort in sorted(sorts):
             past.recording.settle([sync for sync in syncs
                                    if sync.sort != sort or sync.moment < past.begin])
