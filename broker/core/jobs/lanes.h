@@ -42,6 +42,8 @@ struct band {
     uint32_t marked_coming; /* jobs at or below `mark` that are being stored */
     uint64_t mark;          /* the latest one requested */
     uint64_t mark_stored;   /* the durable one; nothing after it is handed out */
+    uint64_t mark_batch;    /* the batch that has the operation for `mark`, */
+    uint32_t mark_op;       /* and its index there */
     uint64_t edge;          /* seq up to which rows are in memory, handed out or gone */
     bool complete;          /* there are no rows after the edge */
     bool loading;           /* a page is being read */

@@ -33,6 +33,20 @@ void mark_leave(struct band *band, struct job *job)
     job->marked = false;
 }
 
+/* A batch is stored as a whole, so one operation is enough, however often the mark moves. */
+static struct op *mark_op(struct core *core, struct band *band)
+{
+    struct batch *b = core_batch(core);
+    if (!core->failed && band->mark_batch == b->number)
+        return &b->ops[band->mark_op];
+    band->mark_batch = b->number;
+    band->mark_op = b->op_count;
+    struct op *op = core_op(core, OP_MARK);
+    op->mark.lane = band->lane->number;
+    op->mark.priority = band->priority;
+    return op;
+}
+
 void mark_raise(struct core *core, struct band *band, uint64_t seq)
 {
     if (seq <= band->mark)
@@ -43,10 +57,7 @@ void mark_raise(struct core *core, struct band *band, uint64_t seq)
         mark_enter(band, band->unmarked);
         band->unmarked = next == &band->waiting ? NULL : CONTAINER_OF(next, struct job, link);
     }
-    struct op *op = core_op(core, OP_MARK);
-    op->mark.lane = band->lane->number;
-    op->mark.priority = band->priority;
-    op->mark.seq = seq;
+    mark_op(core, band)->mark.seq = seq;
 }
 
 uint32_t marks_cover_submit(struct core *core, struct band *band, uint64_t first_seq,
