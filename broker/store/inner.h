@@ -36,6 +36,7 @@ struct client {
     bool exists, dirty;
     uint64_t stored_hour; /* in CLIENT_USE; only valid if it exists */
     uint64_t gapless;     /* SUBMITs up to this number are known to be stored or confirmed */
+    uint64_t unused_from; /* no SUBMIT from this number on has an outcome; 0: not known */
     struct client_record record;
 };
 

@@ -54,21 +54,34 @@ static int answer_again(struct store *s, struct batch *b, struct op *op, struct 
     return 0;
 }
 
+/* MUSTER_ENOTFOUND: there is none. Numbers usually rise, so one search serves a transaction. */
+static int outcome_get(struct store *s, struct client *c, uint64_t number, struct key *ret_key,
+                       struct dec *ret)
+{
+    struct key k;
+    if (c->unused_from && number >= c->unused_from)
+        return MUSTER_ENOTFOUND;
+    struct slice key = key_numbered(&k, c->session, number);
+    int error = row_first(s, TABLE_SUBMITTED, key, SESSION_ID_BYTES, ret_key, ret);
+    if (error == MUSTER_ENOTFOUND)
+        c->unused_from = number;
+    return error || slice_eq(key, key_slice(ret_key)) ? error : MUSTER_ENOTFOUND;
+}
+
 /* Whether the SUBMIT was confirmed or has a stored outcome, and must not be repeated. */
 static int seen_before(struct store *s, struct batch *b, struct op *op, struct client *c)
 {
     struct key k;
     struct dec d;
-    struct slice key = key_numbered(&k, op->submit.session, op->submit.number);
     if (!c->exists)
         return 0;
-    int error = row_get(s, TABLE_SUBMITTED, key, &d);
+    int error = outcome_get(s, c, op->submit.number, &k, &d);
     if (error == MUSTER_ENOTFOUND) {
         op->result = op->submit.number <= c->record.confirmed ? MUSTER_EINUSE : 0;
         return 0;
     }
     op->result = MUSTER_EINUSE;
-    return error ? error : answer_again(s, b, op, key, &d);
+    return error ? error : answer_again(s, b, op, key_slice(&k), &d);
 }
 
 /* Refuses a SUBMIT with in_order while a lower number is neither stored nor confirmed. */
@@ -101,6 +114,8 @@ static int note_number(struct store *s, const struct op *op, struct client *c)
                               .outcomes = op->submit.outcomes,
                               .ids = op->submit.ids};
     int error = 0;
+    if (c->unused_from && n.number >= c->unused_from)
+        c->unused_from = n.number + 1;
     if (op->submit.confirmed > c->record.confirmed) {
         error = numbers_drop(s, TABLE_SUBMITTED, op->submit.session, op->submit.confirmed);
         c->record.confirmed = op->submit.confirmed;

@@ -115,6 +115,10 @@ int numbers_drop(struct store *s, enum table table, const uint8_t *session, uint
         error = row_del(s, table, key_numbered(&k, session, number));
         if (error)
             return error;
+        while (!error && number++ < last) /* up to the next gap, which is rare */
+            error = row_del(s, table, key_numbered(&k, session, number));
+        if (error != MUSTER_ENOTFOUND)
+            return error;
     }
 }
 

@@ -180,6 +180,23 @@ static void a_submit_that_comes_again_changes_nothing(void **state)
     assert_int_equal(fx_rows(fx, TABLE_SUBMITTED), 1);
 }
 
+static void numbers_count_once_in_any_order(void **state)
+{
+    struct fixture *fx = *state;
+    static const uint64_t numbers[] = {5, 2, 5, 6, 6, 9, 7, 9, 2, UINT64_MAX, UINT64_MAX, 7, 8, 1};
+    const size_t count = sizeof numbers / sizeof numbers[0];
+    fx_lane(fx, 1, "default", "mail");
+    for (int commit = 0; commit < 2; commit++) {
+        for (size_t i = 0; i < count; i++)
+            fx_session(fx_submit(fx, 1, 1, "a"), 7, numbers[i], 0);
+        fx_commit(fx);
+        assert_int_equal(fx_counters(fx, "default").submitted, 8);
+    }
+    fx_session(fx_submit(fx, 1, 1, "a"), 7, 10, 7); /* 3 and 4 are missing */
+    fx_commit(fx);
+    assert_int_equal(fx_rows(fx, TABLE_SUBMITTED), 4);
+}
+
 static void a_session_remembers_outcomes_until_confirmed(void **state)
 {
     struct fixture *fx = *state;
@@ -290,6 +307,7 @@ int main(void)
         BOTH(keys_claim_once),
         BOTH(keys_of_one_submit_collide),
         BOTH(a_submit_that_comes_again_changes_nothing),
+        BOTH(numbers_count_once_in_any_order),
         BOTH(a_session_remembers_outcomes_until_confirmed),
         BOTH(columns_that_do_not_fit_are_refused),
         BOTH(large_args_come_back),
