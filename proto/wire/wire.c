@@ -100,7 +100,7 @@ void wire_raw(struct buf *out, struct slice value)
     (void)buf_append(out, value.data, value.len);
 }
 
-static bool is_sent(const struct wire_field *field, const uint8_t *message)
+static inline bool is_sent(const struct wire_field *field, const uint8_t *message)
 {
     uint64_t has;
     memcpy(&has, message, sizeof(has));
@@ -145,14 +145,15 @@ static void encode_field(struct buf *out, const struct wire_field *field, const 
 
 static void encode_map(struct buf *out, const struct wire_desc *desc, const uint8_t *message)
 {
+    const struct wire_field *sent[64]; /* each field has a bit in `has` */
     uint32_t pairs = 0;
-    for (size_t i = 0; i < desc->field_count; i++)
-        pairs += is_sent(&desc->fields[i], message);
-    wire_map(out, pairs);
     for (size_t i = 0; i < desc->field_count; i++) {
         if (is_sent(&desc->fields[i], message))
-            encode_field(out, &desc->fields[i], message);
+            sent[pairs++] = &desc->fields[i];
     }
+    wire_map(out, pairs);
+    for (uint32_t i = 0; i < pairs; i++)
+        encode_field(out, sent[i], message);
 }
 
 int wire_encode(struct buf *out, const struct msg *msg)

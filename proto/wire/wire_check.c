@@ -102,9 +102,9 @@ static int columns(const struct rule *rule, const uint8_t *message, const struct
     uint64_t count = num_of(message, rule->a);
     for (size_t i = 0; i < desc->field_count; i++) {
         const struct wire_field *field = &desc->fields[i];
-        size_t width = wire_column_width(field->kind);
         struct operand column = {field->name, field->offset, field->key};
-        if (!width || !has(message, column))
+        size_t width = has(message, column) ? wire_column_width(field->kind) : 0;
+        if (!width)
             continue;
         size_t entries = bytes_of(message, column).len / width;
         if (entries != count)
