@@ -6,11 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/map.h"
 #include "proto/base/text/duration.h"
 #include "proto/base/text/timestamp.h"
 #include "proto/base/text/utf8.h"
 #include "proto/model/backoff.h"
 #include "proto/model/traceparent.h"
+
+#define HASH_FACTOR 0x9E3779B97F4A7C15u /* odd, so that no bit of a value is lost */
 
 #define UNSAID_NAME(unsaid)                                                                        \
     {                                                                                              \
@@ -272,21 +275,45 @@ bool job_options_equal(const struct job_options *a, const struct job_options *b)
     return same;
 }
 
-void job_options_copy(struct job_options *to, const struct job_options *from,
-                      char texts[JOB_OPTIONS_TEXT_BYTES])
+static inline uint64_t hash_option(uint64_t hash, enum job_option_kind kind,
+                                   const struct job_value *value)
 {
+    if (kind == JOB_OPTION_IS_KEY)
+        return hash;
+    bool text = JOB_OPTION_HAS_TEXT(kind) && value->text;
+    return hash * HASH_FACTOR +
+           (text ? hash_bytes(slice_of(value->text, value->number)) : value->number);
+}
+
+uint64_t job_options_hash(const struct job_options *options)
+{
+    uint64_t hash = (uint64_t)options->own << 32 | options->flow;
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+    hash = hash_option(hash, JOB_OPTION_IS_##KIND, &options->values[JOB_OPTION_##key]);
+#include "proto/model/job_options.def"
+    return hash;
+}
+
+int job_options_copy(struct job_options *to, const struct job_options *from, struct buf *texts)
+{
+    size_t bytes = 0;
     *to = *from;
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
-        struct job_value *value = &to->values[i];
         if (job_option_rows[i].kind == JOB_OPTION_IS_KEY)
-            *value = (struct job_value){0};
+            to->values[i] = (struct job_value){0};
+        bytes += to->values[i].text ? to->values[i].number + 1 : 0;
+    }
+    buf_reset(texts);
+    char *at = (char *)buf_reserve(texts, bytes);
+    for (struct job_value *value = to->values; at && bytes; value++) {
         if (!value->text)
             continue;
-        memcpy(texts, value->text, value->number);
-        texts[value->number] = '\0';
-        value->text = texts;
-        texts += value->number + 1;
+        value->text = memcpy(at, value->text, value->number);
+        at[value->number] = '\0';
+        at += value->number + 1;
+        bytes -= value->number + 1;
     }
+    return texts->error;
 }
 
 static void encode_backoff(const char *text, struct msg_submit *ret)

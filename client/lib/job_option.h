@@ -2,6 +2,7 @@
 #ifndef CLIENT_LIB_JOB_OPTION_H
 #define CLIENT_LIB_JOB_OPTION_H
 
+#include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
@@ -10,17 +11,6 @@
 
 #define JOB_OPTION_TEXT_BYTES (AFTER_MAX_BYTES + 1) /* the longest text */
 #define JOB_OPTION_WHY_SIZE   BATCH_WHY_SIZE
-
-/* For all texts that job_options_copy() copies. */
-enum {
-    JOB_OPTIONS_TEXT_BYTES = 0
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    +(JOB_OPTION_IS_##KIND == JOB_OPTION_IS_BACKOFF ? 3 * DURATION_TEXT_BYTES                      \
-      : JOB_OPTION_IS_##KIND == JOB_OPTION_IS_KEY   ? 0                                            \
-      : JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND)   ? (most) + 1                                   \
-                                                    : 0)
-#include "proto/model/job_options.def"
-};
 
 /* The first option of groups and unique jobs, and the first of batches, which follow them. Jobs
  * with any of these go to the lowest shard. */
@@ -69,9 +59,11 @@ const char *job_options_too_new(const struct job_options *options, uint64_t capa
 /* Whether all values are allowed by the table. A number 0 means not set. */
 int job_options_check(const struct job_options *options) MUSTER_MUSTCHECK;
 bool job_options_equal(const struct job_options *a, const struct job_options *b);
-/* Copies checked options, and their texts into `texts`. */
-void job_options_copy(struct job_options *to, const struct job_options *from,
-                      char texts[JOB_OPTIONS_TEXT_BYTES]);
+/* The same for options that are equal. */
+uint64_t job_options_hash(const struct job_options *options);
+/* Copies checked options; their texts replace what is in `texts`. Returns 0 or its error. */
+int job_options_copy(struct job_options *to, const struct job_options *from,
+                     struct buf *texts) MUSTER_MUSTCHECK;
 /* Adds checked options to a SUBMIT, which borrows the texts. */
 void job_options_encode(const struct job_options *options, struct msg_submit *ret);
 

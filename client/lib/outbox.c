@@ -5,13 +5,14 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
-#include "proto/base/map.h"
 
-#define SPARE_MAX 256
-/* A spare batch keeps at most this much in a buffer. */
-#define SPARE_BUFFER_BYTES (4 * BATCH_BYTES_TARGET)
-#define BATCH_BUFFER_MAX   (1u << 30) /* far above any broker's limit */
-#define TEMPLATE_BYTES     2048       /* of a SUBMIT without its columns and `after` */
+/* Spare batches, enough for a window of small ones. The first keep more in each buffer. */
+#define SPARE_MAX         CLIENT_WINDOW_SUBMITS
+#define SPARE_LARGE_MAX   256
+#define SPARE_LARGE_BYTES (4 * BATCH_BYTES_TARGET)
+#define SPARE_SMALL_BYTES 1024
+#define BATCH_BUFFER_MAX  (1u << 30) /* far above any broker's limit */
+#define TEMPLATE_BYTES    2048       /* of a SUBMIT without its columns and `after` */
 
 static const uint8_t empty_map[] = {0x80};
 
@@ -26,6 +27,7 @@ void outbox_init(struct outbox *o)
     list_init(&o->open);
     list_init(&o->closed);
     list_init(&o->spare);
+    idmap_init(&o->by_hash);
 }
 
 static void batch_free(struct outbox_batch *b)
@@ -35,6 +37,7 @@ static void batch_free(struct outbox_batch *b)
         buf_fini(&b->columns[i].lengths);
         buf_fini(&b->columns[i].values);
     }
+    buf_fini(&b->template.texts);
     buf_fini(&b->frame);
     free(b->jobs);
     free(b);
@@ -46,6 +49,7 @@ void outbox_fini(struct outbox *o)
     for (size_t i = 0; i < 3; i++)
         LIST_FOREACH_SAFE (it, lists[i])
             batch_free(batch_of(it));
+    idmap_fini(&o->by_hash);
 }
 
 /* ---- templates ---- */
@@ -61,9 +65,10 @@ static bool template_fits(const struct outbox_template *t, const struct new_job 
 static int template_set(struct outbox_template *t, const struct new_job *job)
 {
     int error = name_valid(slice_str(job->kind)) ? job_options_check(&job->options) : MUSTER_EINVAL;
+    if (!error)
+        error = job_options_copy(&t->options, &job->options, &t->texts);
     if (error)
         return error;
-    job_options_copy(&t->options, &job->options, t->texts);
     memcpy(t->kind, job->kind, strlen(job->kind) + 1);
     t->notify = job->on_end != NULL;
     t->temporary_keys = job->temporary_key;
@@ -92,6 +97,7 @@ static struct outbox_batch *batch_new(struct outbox *o)
         buf_init(&b->columns[i].lengths, BATCH_JOBS_MAX * sizeof(uint32_t));
         buf_init(&b->columns[i].values, BATCH_BUFFER_MAX);
     }
+    buf_init(&b->template.texts, BATCH_BUFFER_MAX);
     buf_init(&b->frame, BATCH_BUFFER_MAX + FRAME_OVERHEAD_BYTES);
     return b;
 }
@@ -99,10 +105,7 @@ static struct outbox_batch *batch_new(struct outbox *o)
 /* Takes it out of the open ones. */
 static void unopen(struct outbox *o, struct outbox_batch *b)
 {
-    struct outbox_batch **at = &o->buckets[b->hash % OUTBOX_BUCKETS];
-    while (*at != b)
-        at = &(*at)->next;
-    *at = b->next;
+    idmap_remove(&o->by_hash, b->hash);
     if (o->last == b)
         o->last = NULL;
     if (o->in_order == b)
@@ -126,11 +129,12 @@ void outbox_give_back(struct outbox_batch *b)
         batch_free(b);
         return;
     }
+    size_t kept = o->spare_count < SPARE_LARGE_MAX ? SPARE_LARGE_BYTES : SPARE_SMALL_BYTES;
     for (size_t i = 0; i < OUTBOX_COLUMNS; i++) {
-        buf_clear(&b->columns[i].lengths, SPARE_BUFFER_BYTES);
-        buf_clear(&b->columns[i].values, SPARE_BUFFER_BYTES);
+        buf_clear(&b->columns[i].lengths, kept);
+        buf_clear(&b->columns[i].values, kept);
     }
-    buf_clear(&b->frame, SPARE_BUFFER_BYTES);
+    buf_clear(&b->frame, kept);
     b->count = b->awaited = 0;
     b->bytes = 0;
     b->listening = false;
@@ -143,31 +147,23 @@ size_t outbox_batch_bytes(const struct outbox_batch *b)
     return TEMPLATE_BYTES + b->template.options.values[JOB_OPTION_after].number + b->bytes;
 }
 
-/* Of what usually differs. */
+/* Of all that template_fits() compares. */
 static uint64_t hash_of(const struct new_job *job)
 {
-    const struct job_value *values = job->options.values, *queue = &values[JOB_OPTION_queue];
-    uint64_t hash = hash_bytes(slice_str(job->kind)) * 31;
-    hash += hash_bytes(slice_of(queue->text, queue->number));
-    hash = hash * 31 + values[JOB_OPTION_priority].number;
-    hash = hash * 31 + values[JOB_OPTION_delay].number + values[JOB_OPTION_at].number;
-    if (job->options.flow)
-        hash += hash_bytes(job_option_text(&job->options, JOB_OPTION_batch));
-    return hash ^ hash >> 32;
+    uint64_t flags = (job->on_end ? 2u : 0u) | (job->temporary_key ? 1u : 0u);
+    return (hash_bytes(slice_str(job->kind)) + job->source.hash + flags) ^
+           job_options_hash(&job->options);
 }
 
-/* The open batch for the job's options, or NULL. The last used is the likeliest. */
-static struct outbox_batch *find_open(struct outbox *o, const struct new_job *job)
+/* The open batch for the job's options; or NULL, and their hash. The last used is the likeliest. */
+static struct outbox_batch *find_open(struct outbox *o, const struct new_job *job,
+                                      uint64_t *ret_hash)
 {
     if (o->last && template_fits(&o->last->template, job))
         return o->last;
-    if (o->open_count == 0)
-        return NULL;
-    uint64_t hash = hash_of(job);
-    struct outbox_batch *b = o->buckets[hash % OUTBOX_BUCKETS];
-    while (b && (b->hash != hash || !template_fits(&b->template, job)))
-        b = b->next;
-    return b;
+    *ret_hash = hash_of(job);
+    struct outbox_batch *b = idmap_get(&o->by_hash, *ret_hash);
+    return b && template_fits(&b->template, job) ? b : NULL;
 }
 
 bool outbox_has_room(const struct outbox *o)
@@ -183,7 +179,8 @@ static bool is_waiter(const struct new_job *job)
     return job->options.values[JOB_OPTION_after].number > 0;
 }
 
-static int open_batch(struct outbox *o, const struct new_job *job, struct outbox_batch **ret)
+static int open_batch(struct outbox *o, const struct new_job *job, uint64_t hash,
+                      struct outbox_batch **ret)
 {
     if (!outbox_has_room(o))
         return MUSTER_EFULL;
@@ -191,6 +188,11 @@ static int open_batch(struct outbox *o, const struct new_job *job, struct outbox
     if (!b)
         return MUSTER_ENOMEM;
     int error = template_set(&b->template, job);
+    struct outbox_batch *same_hash = idmap_get(&o->by_hash, hash);
+    if (!error && same_hash)
+        close_batch(o, same_hash);
+    if (!error)
+        error = idmap_put(&o->by_hash, hash, b);
     if (error) {
         outbox_give_back(b);
         return error;
@@ -205,9 +207,7 @@ static int open_batch(struct outbox *o, const struct new_job *job, struct outbox
     if (o->open_count == OUTBOX_OPEN_MAX)
         close_batch(o, batch_of(o->open.next));
     b->opened_after = o->taken;
-    b->hash = hash_of(job);
-    b->next = o->buckets[b->hash % OUTBOX_BUCKETS];
-    o->buckets[b->hash % OUTBOX_BUCKETS] = b;
+    b->hash = hash;
     list_push_back(&o->open, &b->link);
     o->open_count++;
     *ret = b;
@@ -289,7 +289,8 @@ int outbox_add(struct outbox *o, const struct new_job *job)
 
     if (o->bytes >= OUTBOX_BYTES_MAX)
         return MUSTER_EFULL;
-    struct outbox_batch *b = find_open(o, job);
+    uint64_t hash = 0;
+    struct outbox_batch *b = find_open(o, job, &hash);
     size_t more = args.len + key.len + values[OUTBOX_GROUP_KEYS].len +
                   values[OUTBOX_UNIQUE_KEYS].len + lengths_bytes(&job->options);
     if (b &&
@@ -297,10 +298,11 @@ int outbox_add(struct outbox *o, const struct new_job *job)
         if (!outbox_has_room(o))
             return MUSTER_EFULL;
         close_batch(o, b);
+        hash = b->hash;
         b = NULL;
     }
     if (!b) {
-        int error = open_batch(o, job, &b);
+        int error = open_batch(o, job, hash, &b);
         if (error)
             return error;
     }

@@ -10,13 +10,13 @@
 #include "client/lib/new_job.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
+#include "proto/base/map.h"
 #include "proto/base/text/text.h"
 
-#define OUTBOX_OPEN_MAX   1024 /* sets of options that gather at the same time */
-#define OUTBOX_CLOSED_MAX 4    /* closed batches that wait for the window; then callers wait */
+#define OUTBOX_OPEN_MAX   16384 /* sets of options that gather at the same time */
+#define OUTBOX_CLOSED_MAX 4     /* closed batches that wait for the window; then callers wait */
 /* The same, if `batch_max` is below BATCH_JOBS_MAX. */
-#define OUTBOX_CLOSED_SMALL_MAX 64
-#define OUTBOX_BUCKETS          2048
+#define OUTBOX_CLOSED_SMALL_MAX 512
 #define OUTBOX_BYTES_MAX        (8u << 20) /* of all that waits here; then callers wait */
 /* With all columns, so that the frame is below the target. */
 #define OUTBOX_BATCH_BYTES (BATCH_BYTES_TARGET - 4096)
@@ -27,7 +27,7 @@ struct outbox_template {
     struct job_source source; /* with the position of the first job, and the seal of the last */
     bool notify, temporary_keys, in_order;
     char kind[NAME_MAX_BYTES + 1];
-    char texts[JOB_OPTIONS_TEXT_BYTES]; /* of the options */
+    struct buf texts; /* of the options */
 };
 
 /* Whom to tell about one job. */
@@ -52,10 +52,9 @@ struct outbox_column {
 enum { OUTBOX_ARGS, OUTBOX_KEYS, OUTBOX_GROUP_KEYS, OUTBOX_UNIQUE_KEYS, OUTBOX_COLUMNS };
 
 struct outbox_batch {
-    struct outbox *outbox;     /* whose it is */
-    struct list link;          /* in open, closed or spare, or the owner's */
-    struct outbox_batch *next; /* open: in its bucket */
-    uint64_t hash;             /* of the template */
+    struct outbox *outbox; /* whose it is */
+    struct list link;      /* in open, closed or spare, or the owner's */
+    uint64_t hash;         /* of the template */
     struct client_submit submit;
     struct outbox_template template;
     /* how many had been taken when this one was opened */
@@ -79,7 +78,7 @@ struct outbox {
     uint32_t awaited;              /* jobs in it that a thread waits for */
     struct outbox_batch *last;     /* open: the one that the last job went into, or NULL */
     struct outbox_batch *in_order; /* the only open one whose jobs must keep their order, or NULL */
-    struct outbox_batch *buckets[OUTBOX_BUCKETS]; /* the open ones by their templates */
+    struct idmap by_hash;          /* the open ones; no two have the same */
     uint32_t batch_max; /* jobs in one batch: BATCH_JOBS_MAX if the owner does not say less */
     uint64_t taken;     /* batches taken so far: set by the owner */
     uint64_t gate;      /* those up to this one are answered: set by the owner */

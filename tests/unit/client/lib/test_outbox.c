@@ -126,6 +126,42 @@ static void test_each_set_of_options_has_its_own_batch(void **state)
     assert_null(outbox_peek(&box));
 }
 
+/* 10,000 kinds in turn, and as many metas: none makes another batch go early. */
+static void test_many_options_gather_side_by_side(void **state)
+{
+    (void)state;
+    char name[16];
+    for (int i = 0; i < 3 * 10000; i++) {
+        snprintf(name, sizeof name, "k%d", i % 10000);
+        struct muster_job job = MUSTER_JOB(i % 2 ? name : "k");
+        job.meta = name;
+        job.meta_bytes = i % 2 ? 0 : strlen(name);
+        assert_int_equal(add_job(&job), 0);
+    }
+    assert_int_equal(box.open_count, 10000);
+    for (struct outbox_batch *b; (b = take()); outbox_give_back(b))
+        assert_int_equal(b->count, 3);
+}
+
+static void test_options_with_the_same_hash_do_not_mix(void **state)
+{
+    (void)state;
+    struct new_job job = {.kind = "k", .options = job_options_unsaid, .source.hash = 2};
+    struct new_job twin = job;
+    twin.source.hash = 1;
+    twin.temporary_key = true;
+    assert_int_equal(outbox_add(&box, &job), 0);
+    assert_int_equal(outbox_add(&box, &twin), 0);
+    struct outbox_batch *first = take(), *second = take();
+    assert_int_equal(first->hash, second->hash);
+    assert_false(first->template.temporary_keys);
+    assert_true(second->template.temporary_keys);
+    outbox_give_back(first);
+    outbox_give_back(second);
+    assert_int_equal(add("k", "a"), 0);
+    assert_int_equal(box.by_hash.count, 1);
+}
+
 static void test_more_options_than_open_batches_close_the_oldest(void **state)
 {
     (void)state;
@@ -507,6 +543,8 @@ int main(void)
         TEST(test_full_batch_waits_for_nobody),
         TEST(test_batch_closes_before_it_grows_beyond_its_bytes),
         TEST(test_each_set_of_options_has_its_own_batch),
+        TEST(test_many_options_gather_side_by_side),
+        TEST(test_options_with_the_same_hash_do_not_mix),
         TEST(test_more_options_than_open_batches_close_the_oldest),
         TEST(test_busy_options_do_not_starve_the_others),
         TEST(test_says_full_when_closed_batches_wait),
