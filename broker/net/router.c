@@ -31,7 +31,7 @@
  * slows down peers that send faster. In the other direction, credit limits the jobs, and
  * acknowledgements are small, so there is room for those of a client's whole window. */
 #define RECEIVE_MAX 64
-#define SEND_MAX    (2 * CLIENT_WINDOW_SUBMITS)
+#define SEND_MAX    (CLIENT_WINDOW_SUBMITS + 1024)
 
 /* Shared with libzmq's threads, which free large frames; exists until the last one is freed. */
 struct unsent {

@@ -10,7 +10,7 @@
 #include "proto/base/os/thread.h"
 #include "proto/wire/wire.h"
 
-#define FRAMES_PER_TURN   64 /* then the clock and the callers are looked at again */
+#define FRAMES_PER_TURN   512 /* then the clock and the callers are looked at again */
 #define GOODBYE_LINGER_MS 1000
 
 static struct outbox_batch *batch_of(struct client_submit *s)

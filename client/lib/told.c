@@ -68,7 +68,9 @@ static int run_acks(struct outbox_batch *b, const struct verdict *v, bool waited
 {
     char copy[1025], text[BATCH_WHY_SIZE];
     int count = 0;
-    (void)snprintf(copy, sizeof copy, "%.*s", SLICE_FMT(v->text));
+    copy[0] = '\0';
+    if (v->text.len)
+        (void)snprintf(copy, sizeof copy, "%.*s", SLICE_FMT(v->text));
     for (uint32_t i = 0; i < b->count; i++) {
         struct outbox_job *job = &b->jobs[i];
         if (!job->on_ack || (waited_only && job->on_ack != client_waited_ack))
@@ -130,8 +132,8 @@ static void move_all(struct list *to, struct list *from)
     }
 }
 
-/* Wakes everybody who waits. The batch is returned, or waits for muster_client_process(), directly
- * followed by the ends that had to wait for its acknowledgement. */
+/* The batch is returned, or waits for muster_client_process(), directly followed by the ends that
+ * had to wait for its acknowledgement. Callers who wait for room are woken when there is some. */
 static void settle(struct client *c, struct outbox_batch *b, bool keep)
 {
     client_lock(c);
@@ -146,7 +148,8 @@ static void settle(struct client *c, struct outbox_batch *b, bool keep)
         outbox_give_back(b);
     }
     move_all(&c->told_ends, &c->loose_ends);
-    client_changed(c);
+    if (c->settled == c->added || c->told_count >= CLIENT_UNPROCESSED_MAX)
+        client_changed(c);
     client_unlock(c);
 }
 

@@ -37,9 +37,15 @@ struct client *client_new(struct core *core, const uint8_t id[SESSION_ID_BYTES])
     return c;
 }
 
+/* The table keeps keys together that count as job IDs do, above the lowest byte. */
+static uint64_t entry_key(uint64_t number)
+{
+    return number << 8 | number >> 56;
+}
+
 struct submit_entry *client_entry(const struct client *c, uint64_t number)
 {
-    return idmap_get(&c->entries, number);
+    return idmap_get(&c->entries, entry_key(number));
 }
 
 struct submit_entry *client_entry_add(struct core *core, struct client *c, uint64_t number)
@@ -49,7 +55,7 @@ struct submit_entry *client_entry_add(struct core *core, struct client *c, uint6
         core->spare_entries = e->next;
     else
         e = malloc(sizeof *e);
-    if (!e || idmap_put(&c->entries, number, e) != 0) {
+    if (!e || idmap_put(&c->entries, entry_key(number), e) != 0) {
         free(e);
         core_fail(core, "out of memory for a client session");
         return NULL;
@@ -68,7 +74,7 @@ static void entry_free(struct core *core, struct submit_entry *e)
 
 void client_entry_drop(struct core *core, struct client *c, struct submit_entry *e)
 {
-    idmap_remove(&c->entries, e->number);
+    idmap_remove(&c->entries, entry_key(e->number));
     entry_free(core, e);
 }
 
@@ -86,8 +92,7 @@ void client_free(struct core *core, struct client *c)
     if (c->route)
         idmap_remove(&core->clients_by_route, c->route);
     size_t cursor = 0;
-    uint64_t number;
-    for (struct submit_entry *e; (e = idmap_next(&c->entries, &cursor, &number));)
+    for (struct submit_entry *e; (e = idmap_next(&c->entries, &cursor, NULL));)
         entry_free(core, e);
     idmap_fini(&c->entries);
     list_remove(&c->link);
