@@ -29,9 +29,10 @@
 
 /* Limits the messages that wait here per peer, since each can use memory for this many frames. TCP
  * slows down peers that send faster. In the other direction, credit limits the jobs, and
- * acknowledgements are small, so there is room for those of a client's whole window. */
+ * acknowledgements are small, so there is room for those of a client's whole window. Twice
+ * that, because libzmq counts a message as waiting until half of the limit has been sent. */
 #define RECEIVE_MAX 64
-#define SEND_MAX    (CLIENT_WINDOW_SUBMITS + 1024)
+#define SEND_MAX    (2 * CLIENT_WINDOW_SUBMITS)
 
 /* Shared with libzmq's threads, which free large frames; exists until the last one is freed. */
 struct unsent {
