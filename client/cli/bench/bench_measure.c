@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdatomic.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +15,8 @@
 
 #define LATENCY_JOBS    400
 #define WARM_UP_JOBS    20
+#define REST_EVERY      10 /* jobs */
+#define REST_NS         10000000
 #define SYNC_PROBES     200
 #define COUNTER_TICK_NS 500000
 
@@ -173,9 +175,9 @@ int bench_await_workers(struct cli *cli, uint32_t wanted)
 
 struct probe {
     double begun;
-    double acked_s, ended_s; /* after the start; 0: not yet */
+    double acked_s, ended_s; /* after the start */
     int error;
-    atomic_bool acked, ended;
+    sem_t over; /* polling would keep a core busy that the cluster needs */
 };
 
 static void on_ack(void *user, const struct muster_ack *ack)
@@ -183,9 +185,8 @@ static void on_ack(void *user, const struct muster_ack *ack)
     struct probe *p = user;
     p->acked_s = bench_now() - p->begun;
     p->error = ack->error;
-    p->acked = true;
     if (ack->error)
-        p->ended = true;
+        (void)sem_post(&p->over);
 }
 
 static void on_end(void *user, const struct muster_end *end)
@@ -193,23 +194,22 @@ static void on_end(void *user, const struct muster_end *end)
     struct probe *p = user;
     (void)end;
     p->ended_s = bench_now() - p->begun;
-    p->ended = true;
+    (void)sem_post(&p->over);
 }
 
 /* Runs one job, from submit to end. */
 static int probe_once(struct cli *cli, struct muster_job *job, struct probe *p)
 {
-    *p = (struct probe){.begun = bench_now()};
+    const struct timespec until = {.tv_sec = time(NULL) + BENCH_PATIENCE_MS / 1000};
+    (void)sem_init(&p->over, 0, 0);
     job->user = p;
+    p->begun = bench_now();
     int error = muster_submit(cli->client, job);
     if (error)
         return cli_error(cli, error, "submit: %s", err_text(error));
-    while (!p->acked || !p->ended) {
-        if (bench_now() - p->begun > BENCH_PATIENCE_MS / 1000.0)
-            return cli_error(cli, MUSTER_ETIMEOUT, "a job was not %s",
-                             p->acked ? "ended" : "acknowledged");
-        sleep_ns(50000);
-    }
+    while (sem_timedwait(&p->over, &until) != 0)
+        if (errno != EINTR)
+            return cli_error(cli, MUSTER_ETIMEOUT, "a job has not ended");
     return p->error ? cli_error(cli, p->error, "submit: %s", err_text(p->error)) : 0;
 }
 
@@ -232,6 +232,10 @@ int bench_latency(struct cli *cli, const struct bench_load *load, uint64_t *ret_
     for (int i = 0; i < WARM_UP_JOBS && !status; i++)
         status = probe_once(cli, &job, &probes[i]);
     for (int i = 0; i < LATENCY_JOBS && !status; i++) {
+        /* Without rests the machine is not idle, and a quota of processor time would stop it. The
+         * slower job after each rest counts like the others. */
+        if (i % REST_EVERY == 0)
+            sleep_ns(REST_NS);
         status = probe_once(cli, &job, &probes[i]);
         acks[i] = probes[i].acked_s;
         results[i] = probes[i].ended_s;

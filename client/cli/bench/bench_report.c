@@ -114,6 +114,7 @@ static void print_text(const struct bench_shape *shape, const struct bench_resul
     if (shape->backlog)
         print_backlog(shape, r);
     print_times("submit to ack", &r->ack);
+    printf("%-18s %8.2f x (one fdatasync)\n", "", ratio(r->ack.p50_ms, r->sync.p50_ms));
     print_times("submit to result", &r->result);
     printf("%-18s %8.2f x (two commits and four hops)\n", "",
            ratio(r->result.p50_ms, 2 * r->commit.p50_ms + 4 * r->hop.p50_ms));
