@@ -17,6 +17,7 @@
 #include "broker/run/resources.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
+#include "proto/conn/transport.h"
 
 #define MESSAGES_PER_TURN 256
 #define SOCKET_TURN_US    1000 /* approximate time for reading one socket in a turn */
@@ -275,7 +276,7 @@ static void wait(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     items[POLL_BACKEND].events = may_read(b, SIDE_WORKER) ? ZMQ_POLLIN : 0;
     items[POLL_FRONTEND].events = may_read(b, SIDE_CLIENT) ? ZMQ_POLLIN : 0;
     items[POLL_INTAKE].events = items[POLL_FRONTEND].events;
-    if (zmq_poll(items, POLL_COUNT, poll_timeout(b)) < 0) {
+    if (transport_poll(items, POLL_COUNT, poll_timeout(b)) < 0) {
         for (int i = 0; i < POLL_COUNT; i++)
             items[i].revents = 0; /* EINTR: a turn without messages */
     }

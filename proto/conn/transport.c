@@ -1,12 +1,12 @@
-/* transport.c: sets socket options from tables. */
+/* transport.c: sets socket options from tables, and waits for sockets. */
 #include "proto/conn/transport.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
-#include <zmq.h>
 
 #define IDLE_S     30
 #define INTERVAL_S 5
@@ -75,4 +75,45 @@ int transport_family(void *socket, const char *endpoint)
 {
     const struct transport_option ipv6 = {ZMQ_IPV6, strchr(endpoint, '[') != NULL};
     return set(socket, &ipv6, 1);
+}
+
+static int option_of(void *socket, int option, int otherwise)
+{
+    int value;
+    size_t size = sizeof value;
+    return zmq_getsockopt(socket, option, &value, &size) ? otherwise : value;
+}
+
+/* Costs two system calls. Afterwards, the socket's descriptor is readable when there is news. */
+static short socket_events(const zmq_pollitem_t *item)
+{
+    return (short)(option_of(item->socket, ZMQ_EVENTS, 0) & item->events);
+}
+
+int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms)
+{
+    struct pollfd fds[TRANSPORT_POLL_MAX];
+    int ready = 0;
+    for (int i = 0; i < count; i++) {
+        zmq_pollitem_t *item = &items[i];
+        fds[i] = (struct pollfd){.fd = item->events ? item->fd : -1, .events = POLLIN};
+        item->revents = 0;
+        if (!item->socket || !item->events)
+            continue;
+        fds[i].fd = option_of(item->socket, ZMQ_FD, -1);
+        item->revents = socket_events(item);
+        if (item->revents)
+            timeout_ms = 0;
+    }
+    if (poll(fds, (nfds_t)count, (int)timeout_ms) < 0)
+        return -1;
+    for (int i = 0; i < count; i++) {
+        zmq_pollitem_t *item = &items[i];
+        if (fds[i].revents && !item->socket)
+            item->revents = fds[i].revents & POLLIN ? ZMQ_POLLIN : ZMQ_POLLERR;
+        else if (fds[i].revents && !item->revents)
+            item->revents = socket_events(item);
+        ready += item->revents != 0;
+    }
+    return ready;
 }

@@ -3,6 +3,7 @@
 #define PROTO_CONN_TRANSPORT_H
 
 #include <stddef.h>
+#include <zmq.h>
 
 #include "proto/base/err.h"
 
@@ -24,5 +25,10 @@ int transport_set(void *socket, const struct transport_option *options,
 /* Call this each time before the socket binds or connects; it selects IPv6 or IPv4. The endpoint
  * must have an address, not a name. */
 int transport_family(void *socket, const char *endpoint) MUSTER_MUSTCHECK;
+
+#define TRANSPORT_POLL_MAX 520 /* items: two for each broker, and a few more */
+/* Like zmq_poll() for ZMQ_POLLIN, with about half of its system calls. May return 0 before the time
+ * is up. */
+int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms);
 
 #endif

@@ -19,6 +19,8 @@
 #define POLL_MAX_MS   60000u
 #define FIXED_ITEMS   2u
 
+_Static_assert(FIXED_ITEMS + CONN_ITEMS * ENDPOINTS_MAX <= TRANSPORT_POLL_MAX, "all are polled");
+
 /* ---- start and end ---- */
 
 static int make_kinds(struct worker *w)
@@ -268,7 +270,7 @@ static int turn(struct worker *w, zmq_pollitem_t *items, bool *more)
     long wait = *more ? 0 : wait_ms(w, clock_us());
     uint64_t now;
 
-    if (zmq_poll(items, n, wait) < 0 && errno != EINTR)
+    if (transport_poll(items, n, wait) < 0 && errno != EINTR)
         return MUSTER_EIO;
     now = clock_ms();
     handle_order(w, (items[0].revents & ZMQ_POLLIN) != 0, now);

@@ -1,4 +1,4 @@
-/* test_transport.c: what a socket of ours has of TCP's options. */
+/* test_transport.c: what a socket of ours has of TCP's options, and waiting for it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,8 +6,10 @@
 
 #include <cmocka.h>
 
+#include <sys/eventfd.h>
 #include <zmq.h>
 
+#include "proto/base/os/thread.h"
 #include "proto/conn/transport.h"
 
 static int option(void *socket, int name)
@@ -38,8 +40,36 @@ static void a_dead_connection_ends(void **state)
     assert_int_equal(zmq_ctx_term(context), 0);
 }
 
+/* A socket's descriptor tells of a message only once, and not at all if a send came first. */
+static void a_message_is_reported_until_it_is_read(void **state)
+{
+    void *context = transport_context();
+    void *ours = zmq_socket(context, ZMQ_PAIR), *theirs = zmq_socket(context, ZMQ_PAIR);
+    zmq_pollitem_t items[] = {{.socket = ours, .events = ZMQ_POLLIN},
+                              {.fd = eventfd(0, EFD_CLOEXEC), .events = ZMQ_POLLIN}};
+    (void)state;
+    assert_int_equal(zmq_bind(ours, "inproc://pair"), 0);
+    assert_int_equal(zmq_connect(theirs, "inproc://pair"), 0);
+    assert_int_equal(transport_poll(items, 2, 0), 0);
+    assert_int_equal(zmq_send(theirs, "", 0, 0), 0);
+    assert_int_equal(zmq_send(ours, "", 0, 0), 0);
+    assert_int_equal(transport_poll(items, 2, -1), 1);
+    assert_true(thread_wake(items[1].fd));
+    assert_int_equal(transport_poll(items, 2, -1), 2);
+    items[0].events = 0;
+    assert_int_equal(transport_poll(items, 2, -1), 1);
+    assert_int_equal(items[1].revents, ZMQ_POLLIN);
+    items[0].events = ZMQ_POLLIN;
+    assert_int_equal(zmq_recv(ours, NULL, 0, 0), 0);
+    assert_true(thread_woken(items[1].fd));
+    assert_int_equal(transport_poll(items, 2, 0), 0);
+    assert_int_equal(close(items[1].fd) | zmq_close(ours) | zmq_close(theirs), 0);
+    assert_int_equal(zmq_ctx_term(context), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_dead_connection_ends)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_dead_connection_ends),
+                                       cmocka_unit_test(a_message_is_reported_until_it_is_read)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
