@@ -134,9 +134,9 @@ void store_thread_give(struct store_thread *t, struct batch *batch)
     pthread_mutex_lock(&t->lock);
     bool first = !t->todo.head;
     list_add(&t->todo, batch);
-    if (first)
-        pthread_cond_signal(&t->wake);
     pthread_mutex_unlock(&t->lock);
+    if (first) /* only now, or the thread would wake up to wait for the lock */
+        pthread_cond_signal(&t->wake);
     t->in_flight++;
 }
 

@@ -113,6 +113,9 @@ void client_wake(struct client *c)
 bool client_wait_until(struct client *c, uint64_t until_ms)
 {
     struct handle *h = c->handle;
+    if (c->changed)
+        (void)pthread_cond_broadcast(&h->changed);
+    c->changed = false;
     return cond_wait_until(&h->changed, &h->lock, until_ms);
 }
 

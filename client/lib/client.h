@@ -107,6 +107,8 @@ struct client {
     uint64_t added, settled; /* jobs */
     uint32_t max_payload;    /* the smallest one of all brokers that have answered */
     uint32_t inside;         /* callers that may be waiting; the handle stays until they leave */
+    uint32_t following;      /* those of them that wait for room, or for all answers */
+    bool changed;            /* client_unlock() has to wake them */
     bool welcomed, stop;
     bool asleep;                /* the thread has to be woken if there is something to do */
     int failed;                 /* every broker refuses this client */
@@ -138,15 +140,28 @@ static inline void client_lock(struct client *c)
     (void)pthread_mutex_lock(&c->handle->lock);
 }
 
+/* Whoever was woken earlier would only find the lock taken. The handle outlives the client. */
 static inline void client_unlock(struct client *c)
 {
-    (void)pthread_mutex_unlock(&c->handle->lock);
+    struct handle *h = c->handle;
+    bool changed = c->changed;
+    c->changed = false;
+    (void)pthread_mutex_unlock(&h->lock);
+    if (changed)
+        (void)pthread_cond_broadcast(&h->changed);
 }
 
 /* Wakes everybody who waits. Call with the lock held. */
 static inline void client_changed(struct client *c)
 {
-    (void)pthread_cond_broadcast(&c->handle->changed);
+    c->changed = true;
+}
+
+/* A batch was taken or answered, which is no news for those who wait for a single answer. */
+static inline void client_progressed(struct client *c)
+{
+    if (c->following)
+        client_changed(c);
 }
 
 /* ---- for callers ---- */

@@ -5,8 +5,11 @@
 #include "client/lib/client.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
+#include "proto/conn/transport.h"
 
 #define POLL_MAX_MS 60000
+
+_Static_assert(1 + CONN_ITEMS * CLIENT_ROUTES_MAX <= TRANSPORT_POLL_MAX, "all are polled");
 
 /* ---- requests ---- */
 
@@ -189,7 +192,7 @@ static void take_batches(struct client *c, uint64_t now_ms)
         took = true;
     if (!took)
         return;
-    client_changed(c);
+    client_progressed(c);
     told_room(c);
 }
 
@@ -255,7 +258,7 @@ static void pause_until(struct client *c, uint64_t deadline_ms)
     items[0] = (zmq_pollitem_t){.fd = c->wake_fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < c->route_count; i++)
         count += conn_items(&c->routes[i].conn, items + count);
-    (void)zmq_poll(items, count, timeout);
+    (void)transport_poll(items, count, timeout);
     if (items[0].revents & ZMQ_POLLIN)
         (void)thread_woken(c->wake_fd);
 }

@@ -105,12 +105,21 @@ static bool must_process(const struct client *c)
     return c->told_count >= CLIENT_UNPROCESSED_MAX;
 }
 
+/* Like client_wait_until(), but client_progressed() ends it, too. */
+static bool follow_until(struct client *c, uint64_t until_ms)
+{
+    c->following++;
+    bool in_time = client_wait_until(c, until_ms);
+    c->following--;
+    return in_time;
+}
+
 /* Waits for room. Call with the lock held. */
 static int add_later(struct client *c, const struct new_job *job, uint64_t until_ms)
 {
     int error = MUSTER_EFULL;
     c->inside++;
-    while (error == MUSTER_EFULL && !must_process(c) && client_wait_until(c, until_ms))
+    while (error == MUSTER_EFULL && !must_process(c) && follow_until(c, until_ms))
         error = c->stop ? MUSTER_ECLOSED : try_add(c, job);
     if (--c->inside == 0 && c->stop)
         client_changed(c);
@@ -183,7 +192,7 @@ int muster_client_flush(muster_client_t *client, uint64_t timeout_ms, uint64_t *
     int error = client_enter_to_wait(client, &c);
     if (error)
         return error;
-    while (c->added != c->settled && !c->stop && !must_process(c) && client_wait_until(c, until_ms))
+    while (c->added != c->settled && !c->stop && !must_process(c) && follow_until(c, until_ms))
         ;
     if (c->stop) /* even if all are refused by now */
         error = MUSTER_ECLOSED;
@@ -203,7 +212,7 @@ int muster_client_await_room(muster_client_t *client, uint64_t timeout_ms)
     if (error)
         return error;
     while (!client_has_room(c) && !c->failed && !c->stop && !must_process(c) &&
-           client_wait_until(c, until_ms))
+           follow_until(c, until_ms))
         ;
     if (c->failed || c->stop)
         error = c->failed ? c->failed : MUSTER_ECLOSED;

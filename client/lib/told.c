@@ -149,7 +149,7 @@ static void settle(struct client *c, struct outbox_batch *b, bool keep)
     }
     move_all(&c->told_ends, &c->loose_ends);
     if (c->settled == c->added || c->told_count >= CLIENT_UNPROCESSED_MAX)
-        client_changed(c);
+        client_progressed(c);
     client_unlock(c);
 }
 

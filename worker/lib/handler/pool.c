@@ -267,8 +267,12 @@ static void threads_submit(struct pool *pool, struct job_bundle *b)
     *p->tail = &b->jobs[0];
     p->tail = &b->jobs[b->count - 1].next;
     p->queued += b->count;
-    call_hand(p);
+    bool idle = p->idle > 0;
+    if (!idle)
+        call_hand(p);
     pthread_mutex_unlock(&p->lock);
+    if (idle) /* only now, or the thread would wake up to wait for the lock */
+        pthread_cond_signal(&p->work);
     p->look_us = clock_us() + LOOK_US;
 }
 
