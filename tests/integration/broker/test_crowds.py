@@ -6,7 +6,7 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
 
-JOBS = 3000  # more messages than wait for one peer
+JOBS = 3000  # too many for a message each
 
 
 class SlowClient(wire.Client):
@@ -42,10 +42,12 @@ class Lapses(Many):
         wait_for(lambda: client.ask("QUEUES")[0][0]["completed"] == JOBS, "they have ended")
         stray.connect()
         stray.hello(held=[(job, run, 10) for job, run in held.items()])
-        told = set()
+        told, messages = set(), 0
         while len(told) < JOBS:
             told.update(stray.expect("ABANDON").ids)
+            messages += 1
         self.assertEqual(told, set(held))
+        self.assertLess(messages, JOBS // 100)
 
     def test_no_slots_named(self):
         client = self.cluster.client()
