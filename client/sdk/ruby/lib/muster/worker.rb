@@ -53,7 +53,8 @@ module Muster
     def perform(run)
       answer = run.perform
       @lock.synchronize { @runs.delete(run.token) }
-      @channel.write_soon({ token: run.token, **answer })
+      line = { token: run.token, **answer }
+      @ready.empty? ? @channel.write(line) : @channel.write_soon(line)
     end
   end
 end
