@@ -143,3 +143,41 @@ class LibraryTest < Minitest::Test
     assert_match "without end", (refusal { Muster.wait(id) })
   end
 end
+
+# The library's own HTTP.
+class PlainHTTPTest < Minitest::Test
+  OK = "HTTP/1.1 200 OK\r\n"
+  CHUNKED = "#{OK}Transfer-Encoding: chunked\r\n\r\n".freeze
+
+  # Returns what the library reads from a server that writes these bytes, and then closes.
+  def read(answer)
+    TCPServer.open("127.0.0.1", 0) do |server|
+      Thread.new { server.accept.then { _1.gets("{}") && _1.write(answer) && _1.close } }
+      config = Muster::Config.new.tap { _1.url = "http://127.0.0.1:#{server.addr[1]}" }
+      deadline = Muster::HTTP::Deadline.new(60)
+      Muster::HTTP.new(config).request("POST", "/", deadline, body: "{}", &:itself)
+    end
+  end
+
+  def test_each_form_of_an_answer
+    ["#{OK}X-Content-Length: 1\r\nCONTENT-LENGTH:3\r\n\r\naé", "HTTP/1.0 200 OK\r\n\r\naé",
+     "HTTP/1.1 103 Hints\r\n\r\n#{OK}Content-Length: 3\r\n\r\naé",
+     "#{CHUNKED}1;a=b\r\na\r\n2\r\né\r\n0\r\nA: b\r\n\r\n"].each { assert_equal "aé", read(_1) }
+  end
+
+  def test_a_broken_answer_leaves_doubt
+    ["", OK, "-ERR unknown\r\n", "HTTP/1.1 OK\r\n\r\n", "#{OK}Content-Length: 2\r\n\r\na",
+     "#{CHUNKED}1\r\na\r\n", "#{CHUNKED}x\r\n"].each do |answer|
+      failure = assert_raises(Muster::HTTP::Failure) { read(answer) }
+      assert_equal ["unreachable", true], [failure.code, failure.unsure]
+    end
+  end
+
+  def test_tls_proxies_and_wrappers_keep_net_http
+    plain, secure, wrapped = Array.new(3) { Net::HTTP.new("127.0.0.1", 80, nil) }
+    secure.use_ssl = true
+    wrapped.define_singleton_method(:request) { nil }
+    all = [plain, secure, wrapped, Net::HTTP.new("127.0.0.1", 80, "127.0.0.1")]
+    assert_equal [true, false, false, false], all.map { Muster::PlainHTTP.replaces?(_1) }
+  end
+end

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "net/http"
+require_relative "plain_http"
 
 module Muster
   # Requests to `muster web`, on connections that are kept.
@@ -57,15 +58,10 @@ module Muster
       @idle = {}
       @lock = Mutex.new
       @failovers = 0
+      @urls = Hash.new { |known, setting| known[setting] = parse_urls(setting) }
     end
 
-    def urls
-      @config.url.to_s.split(",").map { _1.strip.sub(%r{/+\z}, "") }.tap do |urls|
-        next if urls.any? && urls.all?(URL)
-
-        raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
-      end
-    end
+    def urls = @urls[@config.url.to_s]
 
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
@@ -81,6 +77,13 @@ module Muster
     end
 
     private
+
+    def parse_urls(setting)
+      urls = setting.split(",").map { _1.strip.sub(%r{/+\z}, "") }
+      return urls if urls.any? && urls.all?(URL)
+
+      raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
+    end
 
     def headers
       token = @config.token
@@ -110,7 +113,7 @@ module Muster
       http.use_ssl = uri.scheme == "https"
       http.max_retries = 0
       http.keep_alive_timeout = 30
-      [http, uri.path]
+      [PlainHTTP.replaces?(http) ? PlainHTTP.new(uri, http.keep_alive_timeout) : http, uri.path]
     end
 
     def unreachable(url, error, connected)
