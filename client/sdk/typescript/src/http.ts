@@ -58,17 +58,19 @@ const fetchTransport: Transport = async ({ url, timeoutMs, signal, ...init }) =>
   }
 };
 
-function baseUrls(): string[] {
-  const setting = state.config.url ?? environment("MUSTER_URL") ?? DEFAULT_URL;
-  return String(setting)
-    .split(",")
-    .map((part) => {
-      const url = part.trim().replace(/\/+$/, "");
-      if (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(url) && URL.canParse?.(url) !== false)
-        return url;
-      const shown = url.replace(/\/\/.*@/, "//...@");
-      throw invalid(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
-    });
+function checkUrl(text: string): string {
+  const url = text.trim().replace(/\/+$/, "");
+  if (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(url) && URL.canParse?.(url) !== false) return url;
+  const shown = url.replace(/\/\/.*@/, "//...@");
+  throw invalid(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
+}
+
+let checked: { setting: string; urls: readonly string[] } | undefined;
+
+function baseUrls(): readonly string[] {
+  const setting = String(state.config.url ?? environment("MUSTER_URL") ?? DEFAULT_URL);
+  if (checked?.setting !== setting) checked = { setting, urls: setting.split(",").map(checkUrl) };
+  return checked.urls;
 }
 
 function headers(body: string | undefined): Record<string, string> {
