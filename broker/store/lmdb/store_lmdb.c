@@ -182,6 +182,15 @@ static bool beyond_tail(const struct place *p, struct slice key)
     return order > 0 || (order == 0 && key.len > p->tail_len);
 }
 
+/* If a large value shrinks within one transaction, LMDB keeps all its pages, which lmdb_check() of
+ * any version takes for damage. */
+static int replace(struct lmdb_engine *l, MDB_cursor *cursor, MDB_val k, MDB_val old, MDB_val v)
+{
+    bool shrinks = old.mv_size > l->page_bytes / 2 && v.mv_size < old.mv_size;
+    int rc = shrinks ? mdb_cursor_del(cursor, 0) : 0;
+    return rc ? rc : mdb_cursor_put(cursor, &k, &v, 0);
+}
+
 static int lmdb_put(struct engine *e, enum table table, struct slice key, struct slice value,
                     enum put_mode mode)
 {
@@ -199,8 +208,9 @@ static int lmdb_put(struct engine *e, enum table table, struct slice key, struct
         know_tail(p, key);
     errno = 0;
     /* Appending fills pages completely instead of splitting them in half. */
-    rc = mdb_cursor_put(p->put, &k, &v,
-                        append ? MDB_APPEND : (mode == PUT_NEW ? MDB_NOOVERWRITE : 0u));
+    rc = mdb_cursor_put(p->put, &k, &v, append ? MDB_APPEND : MDB_NOOVERWRITE);
+    if (rc == MDB_KEYEXIST && mode == PUT_SET)
+        rc = replace(l, p->put, key_in_tree(p, key, room), v, val_of(value));
     return lmdb_failed(e, rc, "writing");
 }
 
