@@ -111,6 +111,8 @@ static void print_summary(const struct inspection *x, const char *data, const st
     for (int t = 0; t < TABLE_COUNT; t++)
         if (v->rows[t])
             printf("%-14s %12" PRIu64 "\n", table_name((enum table)t), v->rows[t]);
+    if (x->without_log)
+        printf("read-only: " WAL_FILE " is intact, but its commits are not counted\n");
     printf("jobs: ");
     print_jobs(v);
     printf("\n%" PRIu64 " records in %.2f s: ", v->records, seconds);

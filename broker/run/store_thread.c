@@ -19,10 +19,10 @@ struct batch_list {
 
 struct store_thread {
     pthread_t thread;
-    pthread_mutex_t lock; /* protects the lists, `stop`, `error` and `why` */
-    pthread_cond_t wake;
+    pthread_mutex_t lock; /* protects the lists, `stop`, `flush`, `error` and `why` */
+    pthread_cond_t wake, flushed;
     struct batch_list todo, done;
-    bool stop;
+    bool stop, flush;
     int error;
     char why[WHY_BYTES];
     int fd;
@@ -43,14 +43,15 @@ static void list_add(struct batch_list *list, struct batch *batch)
     list->tail = &batch->next;
 }
 
-/* Waits for work. Returns 0 when it is time to stop and everything is done. */
+/* Waits for work. Returns 0 if the log is to be flushed: for a backup, or because it is time to
+ * stop and everything is done. */
 static size_t gather(struct store_thread *t, struct batch *group[GROUP_MAX])
 {
     size_t count = 0;
     pthread_mutex_lock(&t->lock);
-    while (!t->todo.head && !t->stop)
+    while (!t->todo.head && !t->stop && !t->flush)
         pthread_cond_wait(&t->wake, &t->lock);
-    while (t->todo.head && count < GROUP_MAX) {
+    while (t->todo.head && !t->flush && count < GROUP_MAX) {
         group[count++] = t->todo.head;
         t->todo.head = t->todo.head->next;
     }
@@ -67,6 +68,7 @@ static void give_back(struct store_thread *t, struct batch *group[], size_t coun
     if (error) {
         t->error = error;
         snprintf(t->why, sizeof t->why, "%s", why);
+        pthread_cond_signal(&t->flushed);
     }
     for (size_t i = 0; i < count; i++)
         list_add(error ? &t->todo : &t->done, group[i]); /* otherwise the core never sees it */
@@ -74,18 +76,31 @@ static void give_back(struct store_thread *t, struct batch *group[], size_t coun
     (void)thread_wake(t->fd);
 }
 
+/* Returns whether somebody has waited for it. */
+static bool tell_flushed(struct store_thread *t)
+{
+    pthread_mutex_lock(&t->lock);
+    bool asked = t->flush;
+    t->flush = false;
+    pthread_cond_signal(&t->flushed);
+    pthread_mutex_unlock(&t->lock);
+    return asked;
+}
+
 static void *run(void *data)
 {
     struct store_thread *t = data;
     struct batch *group[GROUP_MAX];
     char why[WHY_BYTES] = "";
-    size_t count;
-    while ((count = gather(t, group)) > 0) {
-        int error = store_commit(t->store, group, count, why, sizeof why);
+    for (;;) {
+        size_t count = gather(t, group);
+        int error = count ? store_commit(t->store, group, count, why, sizeof why)
+                          : store_log_flush(t->store, why, sizeof why);
         give_back(t, group, count, error, why);
-        if (error)
+        if (error || (!count && !tell_flushed(t)))
             break;
     }
+    store_log_end(t->store);
     return NULL;
 }
 
@@ -99,11 +114,14 @@ int store_thread_start(struct store_thread **ret, struct store *store)
     list_clear(&t->done);
     pthread_mutex_init(&t->lock, NULL);
     pthread_cond_init(&t->wake, NULL);
+    pthread_cond_init(&t->flushed, NULL);
+    store_log_begin(store);
     t->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (t->fd >= 0 && pthread_create(&t->thread, NULL, run, t) == 0) {
         *ret = t;
         return 0;
     }
+    store_log_end(store);
     if (t->fd >= 0)
         close(t->fd);
     free(t);
@@ -122,6 +140,7 @@ int store_thread_stop(struct store_thread **thread)
     pthread_join(t->thread, NULL);
     int error = t->error;
     pthread_cond_destroy(&t->wake);
+    pthread_cond_destroy(&t->flushed);
     pthread_mutex_destroy(&t->lock);
     close(t->fd);
     free(t);
@@ -138,6 +157,17 @@ void store_thread_give(struct store_thread *t, struct batch *batch)
     if (first) /* only now, or the thread would wake up to wait for the lock */
         pthread_cond_signal(&t->wake);
     t->in_flight++;
+}
+
+int store_thread_flush(struct store_thread *t, char *why, size_t why_size)
+{
+    pthread_mutex_lock(&t->lock);
+    t->flush = true;
+    pthread_cond_signal(&t->wake);
+    while (t->flush && !t->error)
+        pthread_cond_wait(&t->flushed, &t->lock);
+    pthread_mutex_unlock(&t->lock);
+    return store_thread_error(t, why, why_size);
 }
 
 int store_thread_fd(const struct store_thread *t)

@@ -14,6 +14,9 @@ int store_thread_start(struct store_thread **ret, struct store *store) MUSTER_MU
 int store_thread_stop(struct store_thread **thread);
 
 void store_thread_give(struct store_thread *t, struct batch *batch);
+/* For one other thread, before store_thread_stop: waits until readers of the store's engine see all
+ * that was acknowledged. Returns the same as store_thread_error. */
+int store_thread_flush(struct store_thread *t, char *why, size_t why_size);
 /* Readable when batches are done, or the store has failed. */
 int store_thread_fd(const struct store_thread *t);
 /* Returns all finished batches, linked by `next`, oldest first; NULL if there are none. Clears the

@@ -59,6 +59,7 @@ struct store {
     struct store_options options;
     char why[STORE_WHY_BYTES];
     bool dead; /* after a fatal error: it accepts nothing more */
+    bool logs; /* the engine is the write-ahead log */
 
     /* from the tables */
     uint64_t epoch, id_high;

@@ -8,9 +8,9 @@
 #include "broker/store/boot.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/lmdb/guard.h"
-#include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/room.h"
 #include "broker/store/tables/meta.h"
+#include "broker/store/wal/wal.h"
 #include "proto/base/os/clock.h"
 
 #define RECORD_MAX (1u << 30) /* protects against impossible lengths */
@@ -228,6 +228,38 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
     return 0;
 }
 
+/* ---- the write-ahead log ---- */
+
+void store_log_begin(struct store *s)
+{
+    bool is_lmdb = s->options.directory && !s->engine->copy;
+    struct engine *wal = is_lmdb ? wal_begin(s->engine, &s->options) : NULL;
+    s->logs = wal != NULL;
+    if (wal)
+        s->engine = wal;
+}
+
+static int flush_log(struct store *s, void *arg)
+{
+    (void)arg;
+    int error = wal_checkpoint(s->engine);
+    return error ? store_failed(s, error) : 0;
+}
+
+int store_log_flush(struct store *s, char *why, size_t why_size)
+{
+    s->why[0] = '\0';
+    int error = !s->logs ? 0 : s->dead ? MUSTER_EIO : store_guarded(s, flush_log, NULL);
+    return error ? give_up(s, error, why, why_size) : 0;
+}
+
+void store_log_end(struct store *s)
+{
+    if (s->logs && s->engine)
+        s->engine = wal_end(s->engine);
+    s->logs = false;
+}
+
 /* ---- opening and closing ---- */
 
 static int load(struct store *s, void *arg)
@@ -293,7 +325,7 @@ int store_open_lmdb(struct store **ret, const struct store_options *options, cha
     struct engine *engine;
     struct store_options o = *options;
     char reason[STORE_WHY_BYTES];
-    int error = engine_lmdb(&engine, &o, why, why_size);
+    int error = wal_open_lmdb(&engine, &o, why, why_size);
     if (error)
         return error;
     error = store_open_engine(ret, engine, &o, reason, sizeof(reason));

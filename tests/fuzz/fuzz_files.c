@@ -1,12 +1,13 @@
 /* fuzz_files.c: files that muster writes and reads again. The first byte says which: the m(anifest)
- * of a backup, or muster web's c(alendar) or h(istory of queues). Checksums are made right, so that
- * the readers go on. */
+ * of a backup, the w(rite-ahead log), or muster web's c(alendar) or h(istory of queues). Checksums
+ * are made right, so that the readers go on. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "broker/store/backup/manifest.h"
 #include "broker/store/engine/files.h"
+#include "broker/store/wal/wal_file.h"
 #include "client/web/history/calendar_file.h"
 #include "client/web/history/queues_file.h"
 #include "proto/base/compare.h"
@@ -46,6 +47,37 @@ static void read_manifest(struct slice text)
         CHECK((error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) && *why);
     else
         CHECK(manifest_format(&manifest, again) > text.len && !memcmp(again, text.data, text.len));
+}
+
+/* Each line is a record: a byte each for its block, its round and the blocks that it claims besides
+ * its changes, which follow. */
+static void read_wal(struct slice input)
+{
+    static uint8_t record[WAL_BYTES];
+    const struct wal_round round = {.file = 7, .number = 2};
+    int fd = open(fuzz_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    CHECK(ftruncate(fd, WAL_BYTES) == 0);
+    while (input.len) {
+        struct slice line = fuzz_take_line(&input);
+        size_t block = (size_t)(int8_t)fuzz_take_byte(&line); /* negative: from the end */
+        off_t at = (off_t)(block * WAL_BLOCK_BYTES % WAL_BYTES);
+        column_put_u64(record, 1, round.file);
+        column_put_u64(record, 2, fuzz_take_byte(&line));
+        size_t claimed = (size_t)fuzz_take_byte(&line) * WAL_BLOCK_BYTES;
+        size_t len = min_u64(line.len, WAL_CHANGES_MAX);
+        memset(record + WAL_HEAD_BYTES + len, 0, claimed);
+        take(&line, record + WAL_HEAD_BYTES, len);
+        column_put_u32(record, 1, (uint32_t)(len + claimed));
+        column_put_u32(record, 0, crc32c(0, record + 4, WAL_HEAD_BYTES - 4 + len + claimed));
+        CHECK(pwrite(fd, record, WAL_HEAD_BYTES + len, at) > 0);
+    }
+    close(fd);
+    struct buf changes;
+    char why[256] = "";
+    buf_init(&changes, WAL_BYTES);
+    int error = wal_file_read(fuzz_folder(), round, &changes, why, sizeof why);
+    CHECK(!error || (error == MUSTER_EDAMAGED && *why));
+    buf_fini(&changes);
 }
 
 static void read_calendar(struct slice content)
@@ -135,6 +167,8 @@ void fuzz(struct slice input)
     uint8_t which = fuzz_take_byte(&input);
     if (which == 'm')
         read_manifest(input);
+    else if (which == 'w')
+        read_wal(input);
     else if (which == 'c')
         read_calendar(input);
     else if (which == 'h')

@@ -6,8 +6,8 @@
  *
  * A changed store is verified, opened, booted, read and written. Each step may call it damaged. */
 #include "broker/store/backup/verify.h"
+#include "broker/store/engine/write_set.h"
 #include "broker/store/flow/flow_rows.h"
-#include "broker/store/pg/write_set.h"
 #include "proto/base/compare.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/small_store.h"

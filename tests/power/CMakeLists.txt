@@ -11,7 +11,8 @@ function(muster_power_cuts name)
   set_tests_properties(power.${name} PROPERTIES LABELS broker SKIP_RETURN_CODE 77 COST 10)
 endfunction()
 
-muster_power_cuts(cuts --cuts 96 first-start steady growth backup restore compaction recovery kill)
+muster_power_cuts(cuts --cuts 100 first-start steady growth full-log backup restore compaction
+                  recovery kill crash-compaction)
 # Skipped if the repository's history lacks the releases.
 muster_power_cuts(upgrades --cuts 24 upgrade-2 upgrade-3 upgrade-4)
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)

@@ -57,6 +57,24 @@ def growth(session: Session) -> None:
     raise Broken("the files have not grown: the scenario needs more jobs")
 
 
+def full_log(session: Session) -> None:
+    """The log fills up, and new records overwrite those from before the checkpoint."""
+    data = session.disk / DATA / "data.mdb"
+    with session.serving():
+        workload = Workload(session)
+        workload.submit_few()
+        for _ in range(60):
+            workload.submit([60_000], queue="idle")
+        session.cut_from_here()
+        before = data.stat().st_mtime_ns
+        for _ in range(20):
+            workload.submit([session.rng.randrange(40_000, 60_000)], queue="idle")
+            if data.stat().st_mtime_ns != before:
+                workload.steps(4)
+                return
+    raise Broken("there was no checkpoint: the scenario needs more jobs")
+
+
 def released_broker(level: int) -> pathlib.Path:
     return released(RELEASE_OF_FORMAT[level], ("musterd",)) / "build/bin/musterd"
 
@@ -123,7 +141,19 @@ def kill(session: Session) -> None:
     recover(session)
 
 
+def crash_compaction(session: Session) -> None:
+    """--compact finds commits in the log."""
+    with contextlib.suppress(Killed), session.serving() as process:
+        Workload(session).steps(6)
+        session.cut_from_here()
+        process.kill()
+        process.wait()
+    session.run("--compact")
+    work(session, 1)
+
+
 SCENARIOS: dict[str, Callable[[Session], None]] = {
-    "first-start": first_start, "steady": steady, "growth": growth, "backup": backup,
-    "restore": restore, "compaction": compaction, "recovery": recovery, "kill": kill,
+    "first-start": first_start, "steady": steady, "growth": growth, "full-log": full_log,
+    "backup": backup, "restore": restore, "compaction": compaction, "recovery": recovery,
+    "kill": kill, "crash-compaction": crash_compaction,
     **{f"upgrade-{level}": functools.partial(upgrade, level) for level in RELEASE_OF_FORMAT}}

@@ -162,3 +162,9 @@ int store_thread_error(struct store_thread *t, char *why, size_t why_size)
     snprintf(why, why_size, "%s", disk.why);
     return disk.error;
 }
+
+/* This disk has no write-ahead log. */
+int store_thread_flush(struct store_thread *t, char *why, size_t why_size)
+{
+    return store_thread_error(t, why, why_size);
+}

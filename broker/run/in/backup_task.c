@@ -35,6 +35,7 @@ enum phase { PHASE_NONE, PHASE_RUNNING, PHASE_OVER };
 
 struct backup_task {
     struct backup backup; /* belongs to the thread while it runs, except its atomics */
+    struct store_thread *store;
     pthread_t thread;
     int fd;
     enum phase phase;
@@ -99,13 +100,16 @@ static void *run(void *arg)
 {
     struct backup_task *t = arg;
     (void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICENESS);
-    t->error = backup_run(&t->backup, t->why, sizeof t->why);
+    t->error = store_thread_flush(t->store, t->why, sizeof t->why);
+    if (!t->error)
+        t->error = backup_run(&t->backup, t->why, sizeof t->why);
     (void)thread_wake(t->fd);
     return NULL;
 }
 
-static int begin(struct backup_task *t, const struct msg_backup *m)
+static int begin(struct backup_task *t, struct store_thread *store, const struct msg_backup *m)
 {
+    t->store = store;
     snprintf(t->directory, sizeof t->directory, "%.*s", SLICE_FMT(m->directory));
     t->backup = (struct backup){
         .engine = t->backup.engine, .data = t->backup.data, .directory = t->directory};
@@ -189,7 +193,7 @@ static void answer_backup(struct broker *b, const struct action *a)
         decline(b, a, MUSTER_ESHUTDOWN, "the broker is stopping");
     } else if (m->directory.len >= DIRECTORY_MAX) {
         decline(b, a, MUSTER_EINVAL, "directory: the path is too long");
-    } else if (begin(t, m) != 0) {
+    } else if (begin(t, b->store, m) != 0) {
         decline(b, a, MUSTER_EIO, "no thread can be started");
     } else {
         hold(b, t, a, m);

@@ -21,6 +21,7 @@
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
+#include "broker/store/wal/mark.h"
 #include "proto/base/os/clock.h"
 
 /* A backup aborts if less than this is free in addition to the disk reserve. */
@@ -156,10 +157,11 @@ static int copy_record(struct copying *c, const struct cursor *at)
         return MUSTER_EDAMAGED;
     }
     note(&c->b->manifest, at->table, at->key, d);
-    int error = target_failed(c, engine_put(c->to, at->table, at->key, at->value, PUT_NEW));
+    struct slice value = wal_unmarked(at->table, at->key, at->value);
+    int error = target_failed(c, engine_put(c->to, at->table, at->key, value, PUT_NEW));
     if (error)
         return error;
-    size_t bytes = at->key.len + at->value.len;
+    size_t bytes = at->key.len + value.len;
     c->pending += bytes;
     c->b->manifest.records++;
     atomic_fetch_add_explicit(&c->b->records, 1, memory_order_relaxed);

@@ -25,7 +25,8 @@ struct backup {
     bool fatal;               /* the store's own data cannot be read, so the store must stop */
 };
 
-/* Makes the backup. Returns when it is durable, or has failed and was removed. `why` (at least 256
+/* Makes the backup, which has the commits up to the last store_log_flush() at least.
+ * Returns when it is durable, or has failed and was removed. `why` (at least 256
  * bytes) gets the reason: MUSTER_EINVAL (the folder is not empty, or is removed with the service),
  * MUSTER_ENOTFOUND (it cannot be created), MUSTER_EDENIED, MUSTER_ENOSPACE, MUSTER_EDISK_RESERVE
  * (aborted, because a backup keeps deleted pages from being reused), MUSTER_ESHUTDOWN (stopped),

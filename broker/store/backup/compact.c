@@ -11,6 +11,7 @@
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/wal/wal.h"
 
 #define COMMIT_BYTES (4ull << 20)
 
@@ -164,6 +165,8 @@ int compact_run(struct compact *c, char *why, size_t why_size)
     struct compacting x = {.c = c, .why = why, .why_size = why_size};
     int lock = -1;
     int error = check(&x);
+    if (!error)
+        error = wal_recover(c->data, why, why_size);
     if (!error)
         error = lmdb_file_claim(c->data, CLAIM_WRITE, &lock, why, why_size);
     if (!error)

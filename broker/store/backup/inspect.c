@@ -10,12 +10,14 @@
 #include <unistd.h>
 
 #include "broker/store/engine/files.h"
+#include "broker/store/engine/write_set.h"
 #include "broker/store/inner.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_check.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
+#include "broker/store/wal/mark.h"
 
 static void found(struct verify *v, const char *text)
 {
@@ -78,17 +80,45 @@ static int read_format(struct engine *e, uint64_t *ret)
     struct dec d;
     struct slice key = slice_str(META_FORMAT), value;
     int error = engine_get(e, TABLE_META, key, &value);
-    bool good = !error && frame_open(TABLE_META, key, value, &d);
+    bool good = !error && frame_open(TABLE_META, key, wal_unmarked(TABLE_META, key, value), &d);
     *ret = good ? dec_u64(&d) : 0;
     return error && error != MUSTER_ENOTFOUND ? error : 0;
+}
+
+/* Begins a transaction that has what a crash has left in the log. It is never committed, but LMDB
+ * only allows it if the file is writable. */
+static int begin(struct inspection *x, const char *directory, const char *path, char *why,
+                 size_t why_size)
+{
+    struct engine **e = &x->verify.engine;
+    struct buf missing = {0};
+    int error = engine_lmdb_file(e, path, FILE_READ, why, why_size);
+    if (error)
+        return error;
+    why[0] = '\0';
+    error = engine_begin(*e);
+    if (!error)
+        error = wal_missing(*e, directory, &missing, why, why_size);
+    x->without_log = missing.len && access(path, W_OK) != 0;
+    if (!error && missing.len && !x->without_log) {
+        engine_destroy(*e);
+        *e = NULL;
+        error = engine_lmdb_file(e, path, FILE_WRITE, why, why_size);
+        if (!error)
+            error = engine_begin(*e);
+        if (!error)
+            error = write_set_apply(buf_slice(&missing), *e);
+    }
+    if (error && !why[0])
+        snprintf(why, why_size, "%.150s: %s", path, err_text(error));
+    buf_fini(&missing);
+    return error;
 }
 
 static int verify(struct verify *v, char *why, size_t why_size)
 {
     uint64_t format;
-    int error = engine_begin(v->engine);
-    if (!error)
-        error = read_format(v->engine, &format);
+    int error = read_format(v->engine, &format);
     if (!error && format > STORE_FORMAT) {
         snprintf(why, why_size, "it was written by a newer version (format %llu); use that version",
                  (unsigned long long)format);
@@ -103,8 +133,10 @@ static int verify(struct verify *v, char *why, size_t why_size)
 }
 
 /* If damage makes LMDB fail, that counts as a problem, but ends the check. */
-static int verify_guarded(struct verify *v, const char *path, char *why, size_t why_size)
+static int verify_guarded(struct inspection *x, const char *directory, const char *path, char *why,
+                          size_t why_size)
 {
+    struct verify *v = &x->verify;
     struct guard g;
     guard_arm(&g);
     if (sigsetjmp(g.back, 0) != 0) {
@@ -113,7 +145,7 @@ static int verify_guarded(struct verify *v, const char *path, char *why, size_t 
         found(v, why);
         return 0;
     }
-    int error = engine_lmdb_file(&v->engine, path, FILE_READ, why, why_size);
+    int error = begin(x, directory, path, why, why_size);
     if (!error)
         error = verify(v, why, why_size);
     engine_destroy(v->engine);
@@ -145,7 +177,7 @@ static int check_file(struct inspection *x, const char *directory, const char *p
         found(v, why);
         return 0;
     }
-    return error ? error : verify_guarded(v, path, why, why_size);
+    return error ? error : verify_guarded(x, directory, path, why, why_size);
 }
 
 /* Compares the record count with that in the backup's manifest. */

@@ -16,6 +16,7 @@
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
+#include "broker/store/wal/wal.h"
 
 #define EPOCH_GAP    (1ull << 20)
 #define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
@@ -184,7 +185,9 @@ static int hold_source(struct restoring *x)
     struct restore *r = x->r;
     char path[FILE_PATH_BYTES];
     struct stat st;
-    int error = lmdb_file_claim(r->backup, CLAIM_WRITE, &r->source_lock, x->why, x->why_size);
+    int error = wal_recover(r->backup, x->why, x->why_size);
+    if (!error)
+        error = lmdb_file_claim(r->backup, CLAIM_WRITE, &r->source_lock, x->why, x->why_size);
     if (!error)
         error = file_path(path, r->backup, DATA_FILE, x->why, x->why_size);
     if (error)

@@ -1,6 +1,6 @@
 /* engine.h: the ordered key-value store that the store is built on: tables of byte strings, and one
  * transaction at a time, which also does all reading. Implemented by store_lmdb.c, store_mem.c, and
- * pg/engine.c, which wraps the LMDB one.
+ * wal/wal.c and pg/engine.c, which wrap the LMDB one.
  *
  * Functions return 0 or MUSTER_*: ENOTFOUND, EINVAL (a new key already exists), ENOSPACE, EIO,
  * EDAMAGED, ENOMEM. After any error except the first two, the transaction can only be aborted. */
@@ -37,7 +37,8 @@ struct room {
     uint64_t used; /* size of the data in bytes, including free pages within the file */
     /* bytes that can still be written: free pages, preallocated space and free disk space */
     uint64_t free;
-    uint64_t disk; /* size of the filesystem in bytes; 0: none */
+    uint64_t disk;      /* size of the filesystem in bytes; 0: none */
+    uint64_t disk_free; /* of the filesystem; on a copy-on-write one, nothing else is certain */
 };
 
 /* A position in a table. Writing to the table invalidates it, until the next seek. The only

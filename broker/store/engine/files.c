@@ -254,6 +254,7 @@ void file_remove(const char *directory, const char *name)
 void folder_remove_data(const char *directory)
 {
     file_remove(directory, DATA_FILE);
+    file_remove(directory, WAL_FILE);
     file_remove(directory, DATA_UNREADY);
     file_remove(directory, DATA_NEW);
     file_remove(directory, LMDB_LOCK_FILE);

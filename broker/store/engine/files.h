@@ -11,6 +11,7 @@
 #define FILE_PATH_BYTES 4096
 
 #define DATA_FILE        "data.mdb"
+#define WAL_FILE         "data.wal" /* while a broker runs, and after a crash */
 #define LOCK_FILE        "lock"
 #define LMDB_LOCK_FILE   "lock.mdb"
 #define BACKUP_FILE      "backup.mdb"

@@ -65,7 +65,7 @@ static int make_directory(const char *directory, char *why, size_t why_size)
 }
 
 /* The files in a data directory. */
-static const char *const names[] = {DATA_FILE, LMDB_LOCK_FILE, LOCK_FILE};
+static const char *const names[] = {DATA_FILE, WAL_FILE, LMDB_LOCK_FILE, LOCK_FILE};
 #define NAME_COUNT (sizeof(names) / sizeof(names[0]))
 
 /* Reports the file's owner: usually, root has created it. */

@@ -95,11 +95,13 @@ uint64_t lmdb_spread(struct engine *e, uint64_t places)
     uint64_t leaves = places, branches = places * (PATH_PAGES - 1);
     struct extent all = {0};
     if (2 * (leaves + branches) * l->page_bytes > GROW_STEP) {
-        if (lmdb_begin(e) == 0 && measure(l, &all) == 0) {
+        bool open = l->txn != NULL; /* kept so by the write-ahead log */
+        if ((open || lmdb_begin(e) == 0) && measure(l, &all) == 0) {
             leaves = leaves < all.leaves ? leaves : all.leaves;
             branches = branches < all.branches ? branches : all.branches;
         }
-        lmdb_abort(e);
+        if (!open)
+            lmdb_abort(e);
     }
     return 2 * (leaves + branches) * l->page_bytes;
 }
@@ -151,7 +153,8 @@ int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
         size = lmdb_file_grow(l->data_fd, wanted, &disk);
     *ret = (struct room){.used = used,
                          .free = spare(l, used, size, disk.free, need + l->reserve),
-                         .disk = disk.bytes};
+                         .disk = disk.bytes,
+                         .disk_free = disk.free};
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "broker/store/engine/recorder.h"
 #include "broker/store/pg/commit_log.h"
 #include "broker/store/pg/disk_reserve.h"
 #include "broker/store/pg/heartbeat.h"
@@ -14,24 +15,19 @@
 #include "broker/store/pg/schema.h"
 #include "broker/store/pg/snapshots.h"
 #include "broker/store/pg/takeover.h"
-#include "broker/store/pg/write_set.h"
-#include "broker/store/tables/keys.h"
 
 #define SNAPSHOT_BYTES (256ull << 20)
-#define CHANGES_KEPT   (16u << 20) /* larger buffers are freed */
-#define FULL_MS        200         /* between retries on a full disk */
+#define FULL_MS        200 /* between retries on a full disk */
 
 struct pg_engine {
-    struct engine base;
+    struct recorder recorder;
     struct local_copy copy;
     struct commit_log log;
     struct heartbeat beat;
     struct snapshots snapshots;
-    char name[DB_NAME_BYTES];       /* of the connections */
-    int stop_fd;                    /* becomes readable to stop the threads */
-    bool full;                      /* PostgreSQL's disk was full at the last commit */
-    struct buf changes;             /* of the current transaction */
-    struct key picked[TABLE_COUNT]; /* the key that a drop will delete */
+    char name[DB_NAME_BYTES]; /* of the connections */
+    int stop_fd;              /* becomes readable to stop the threads */
+    bool full;                /* PostgreSQL's disk was full at the last commit */
 };
 
 static struct pg_engine *pg_of(struct engine *e)
@@ -46,13 +42,6 @@ static int failed(struct engine *e, int error, const char *why)
     return error;
 }
 
-/* Passes on the copy's result. A missing or existing key is not a failure. */
-static int passed(struct engine *e, int error)
-{
-    return error == MUSTER_ENOTFOUND || error == MUSTER_EINVAL ? error
-                                                               : failed(e, error, e->copy->error);
-}
-
 static int noted(struct engine *e, int error)
 {
     return failed(e, error, "more than PostgreSQL takes, or than there is memory for");
@@ -65,9 +54,9 @@ static int pg_begin(struct engine *e)
     struct pg_engine *p = pg_of(e);
     if (p->snapshots.damaged)
         return failed(e, MUSTER_EDAMAGED, "the local copy is damaged");
-    buf_clear(&p->changes, CHANGES_KEPT);
+    recorder_reset(&p->recorder);
     buf_reset(&p->log.taken);
-    return passed(e, engine_begin(e->copy));
+    return recorder_passed(e, engine_begin(e->copy));
 }
 
 static void pg_abort(struct engine *e)
@@ -79,11 +68,11 @@ static int write_log(struct pg_engine *p)
 {
     int error = local_copy_mark(&p->copy, p->log.epoch, p->log.number + 1);
     if (error)
-        return passed(&p->base, error);
-    p->snapshots.log_bytes += p->changes.len;
-    error = commit_log_append(&p->log, buf_slice(&p->changes));
+        return recorder_passed(&p->recorder.base, error);
+    p->snapshots.log_bytes += p->recorder.changes.len;
+    error = commit_log_append(&p->log, buf_slice(&p->recorder.changes));
     p->full = error == MUSTER_ENOSPACE;
-    return failed(&p->base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
+    return failed(&p->recorder.base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
                   p->log.db.error);
 }
 
@@ -92,63 +81,24 @@ static int write_log(struct pg_engine *p)
 static int pg_commit(struct engine *e)
 {
     struct pg_engine *p = pg_of(e);
-    int error = p->changes.len || p->log.taken.len ? write_log(p) : 0;
+    int error = noted(e, p->recorder.changes.error);
+    if (!error && (p->recorder.changes.len || p->log.taken.len))
+        error = write_log(p);
     if (error) {
         engine_abort(e->copy);
         return error;
     }
-    error = passed(e, engine_commit(e->copy));
+    error = recorder_passed(e, engine_commit(e->copy));
     return error ? MUSTER_EIO : 0;
 }
 
-/* ---- rows ---- */
-
-static int pg_get(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
-{
-    return passed(e, engine_get(e->copy, table, key, ret_value));
-}
-
-static int pg_put(struct engine *e, enum table table, struct slice key, struct slice value,
-                  enum put_mode mode)
-{
-    int error = passed(e, engine_put(e->copy, table, key, value, mode));
-    return error ? error : noted(e, write_set_put(&pg_of(e)->changes, table, key, value));
-}
-
-static int pg_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
-{
-    int error = passed(e, engine_pick(e->copy, table, key, ret_value));
-    struct key *picked = &pg_of(e)->picked[table];
-    picked->len = 0;
-    if (!error)
-        key_add_bytes(picked, key);
-    return error;
-}
-
-static int pg_drop(struct engine *e, enum table table)
-{
-    struct pg_engine *p = pg_of(e);
-    int error = passed(e, engine_drop(e->copy, table));
-    return error ? error
-                 : noted(e, write_set_delete(&p->changes, table, key_slice(&p->picked[table])));
-}
-
-/* From here on, the cursor belongs to the copy. */
-static int pg_open(struct cursor *c)
-{
-    return cursor_open(c, c->engine->copy, c->table);
-}
-
-static uint64_t pg_spread(struct engine *e, uint64_t places)
-{
-    return engine_spread(e->copy, places);
-}
+/* ---- space ---- */
 
 /* Without its reserve, PostgreSQL's disk has no room for new jobs. */
 static int pg_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct pg_engine *p = pg_of(e);
-    int error = passed(e, engine_room(e->copy, need, ret));
+    int error = recorder_passed(e, engine_room(e->copy, need, ret));
     p->log.db.serving->disk_full = !error && ret->free < need + p->copy.options.disk_reserve &&
                                    !takeover_has_room(&p->copy, DISK_FULL_BYTES);
     if (p->snapshots.reserve >= RESERVE_LEAVING)
@@ -197,7 +147,7 @@ static void pg_destroy(struct engine *e)
     db_close(&p->log.db);
     heartbeat_end(&p->beat);
     close(p->stop_fd);
-    buf_fini(&p->changes);
+    buf_fini(&p->recorder.changes);
     buf_fini(&p->log.taken);
     free(p);
 }
@@ -206,12 +156,12 @@ static const struct engine_type pg_type = {
     .begin = pg_begin,
     .commit = pg_commit,
     .abort = pg_abort,
-    .get = pg_get,
-    .put = pg_put,
-    .pick = pg_pick,
-    .drop = pg_drop,
-    .open = pg_open,
-    .spread = pg_spread,
+    .get = recorder_get,
+    .put = recorder_put,
+    .pick = recorder_pick,
+    .drop = recorder_drop,
+    .open = recorder_open,
+    .spread = recorder_spread,
     .room = pg_room,
     .release = pg_release,
     .taken = pg_taken,
@@ -231,20 +181,20 @@ static int connect(struct pg_engine *p, const struct pg_options *options)
     if (!error)
         error = schema_check(&p->log.db);
     if (error)
-        return failed(&p->base, error, p->log.db.error);
+        return failed(&p->recorder.base, error, p->log.db.error);
     error = db_open(&p->beat.db, options->address, name);
-    return failed(&p->base, error, p->beat.db.error);
+    return failed(&p->recorder.base, error, p->beat.db.error);
 }
 
 /* Reads everything that was committed before our epoch. Beats continue, however long it takes. */
 static int catch_up(struct pg_engine *p, const struct pg_options *options)
 {
     int error = local_copy_follow(&p->copy, &p->log.db, options->shard);
-    p->base.copy = p->copy.engine;
+    p->recorder.base.copy = p->copy.engine;
     p->log.shard = options->shard;
     p->log.epoch = p->beat.epoch;
     p->log.number = p->copy.number;
-    return failed(&p->base, error, p->copy.why);
+    return failed(&p->recorder.base, error, p->copy.why);
 }
 
 static int serve(struct pg_engine *p, const struct pg_options *options)
@@ -257,14 +207,14 @@ static int serve(struct pg_engine *p, const struct pg_options *options)
     p->beat.durability = (struct durability){.warn = options->warn, .user = options->user};
     int error = db_rename(&p->log.db, p->name); /* first, or we would count as our own standby */
     if (error)
-        return failed(&p->base, error, p->log.db.error);
+        return failed(&p->recorder.base, error, p->log.db.error);
     error = db_rename(&p->beat.db, p->name);
     if (!error)
         error = heartbeat_start(&p->beat);
     if (error)
-        return failed(&p->base, MUSTER_EIO, p->beat.db.error);
+        return failed(&p->recorder.base, MUSTER_EIO, p->beat.db.error);
     error = commit_log_prepare(&p->log);
-    return error ? failed(&p->base, error, p->log.db.error) : catch_up(p, options);
+    return error ? failed(&p->recorder.base, error, p->log.db.error) : catch_up(p, options);
 }
 
 static int begin_snapshots(struct pg_engine *p, const struct pg_options *options)
@@ -276,7 +226,7 @@ static int begin_snapshots(struct pg_engine *p, const struct pg_options *options
     p->snapshots.copy = &p->copy;
     p->snapshots.reserve_bytes = p->copy.options.disk_reserve;
     p->snapshots.stop_fd = p->stop_fd;
-    return failed(&p->base, snapshots_start(&p->snapshots), "no thread can be started");
+    return failed(&p->recorder.base, snapshots_start(&p->snapshots), "no thread can be started");
 }
 
 /* Fills the copy before competing for the lock, so that this broker can serve soon after getting
@@ -295,7 +245,7 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     if (!error)
         error = takeover(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
-        return failed(&p->base, error, p->copy.why);
+        return failed(&p->recorder.base, error, p->copy.why);
     error = serve(p, pg);
     return error ? error : begin_snapshots(p, pg);
 }
@@ -308,17 +258,18 @@ int engine_pg(struct engine **ret, const struct store_options *options, const st
         snprintf(why, why_size, "out of memory");
         return MUSTER_ENOMEM;
     }
-    p->base.type = &pg_type;
+    p->recorder.base.type = &pg_type;
     p->stop_fd = eventfd(0, EFD_CLOEXEC);
-    buf_init(&p->changes, WRITE_SET_BYTES_MAX);
+    buf_init(&p->recorder.changes, WRITE_SET_BYTES_MAX);
     buf_init(&p->log.taken, WRITE_SET_BYTES_MAX);
-    int error = p->stop_fd < 0 ? failed(&p->base, MUSTER_EIO, "there are too few file descriptors")
-                               : open_engine(p, options, pg);
+    int error = p->stop_fd < 0
+                    ? failed(&p->recorder.base, MUSTER_EIO, "there are too few file descriptors")
+                    : open_engine(p, options, pg);
     if (error) {
-        snprintf(why, why_size, "%s", p->base.error);
-        pg_destroy(&p->base);
+        snprintf(why, why_size, "%s", p->recorder.base.error);
+        pg_destroy(&p->recorder.base);
         return error;
     }
-    *ret = &p->base;
+    *ret = &p->recorder.base;
     return 0;
 }

@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include "broker/store/backup/inspect.h"
+#include "broker/store/engine/write_set.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_check.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
-#include "broker/store/pg/write_set.h"
 #include "broker/store/tables/codec.h"
 #include "broker/store/tables/meta.h"
 

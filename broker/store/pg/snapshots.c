@@ -8,10 +8,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "broker/store/engine/write_set.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/pg/disk_reserve.h"
-#include "broker/store/pg/write_set.h"
 #include "broker/store/tables/codec.h"
 
 #define PART_BYTES (4u << 20)

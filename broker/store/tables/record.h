@@ -22,6 +22,7 @@
 #define STORE_FORMAT_DEFAULTS  3 /* default job options, and jobs that use them */
 #define STORE_FORMAT_LONG_WORK 4 /* progress, checkpoints; stall, total_timeout, traceparent */
 #define STORE_FORMAT_FLOW      5 /* limits, holds, groups, unique keys, batches */
+#define STORE_FORMAT_WAL       6 /* only until a log is applied (wal/mark.h); the next one is 7 */
 
 /* The first byte of a READY or JOB record. */
 enum row_kind {

@@ -2,6 +2,7 @@
 nobody may read."""
 import os
 import pwd
+import re
 import shutil
 import subprocess
 import sys
@@ -256,14 +257,57 @@ class Compact(DataDirectory):
         self.assertEqual(self.musterd("--compact", "--verify", "--data", self.cluster.data)[0], 2)
         file = self.cluster.data / "data.mdb"
         text = bytearray(file.read_bytes())
-        at = text.index(b"format")
-        text[at + 8] ^= 1  # in its checksum
+        for row in list(re.finditer(b"format", text)):  # free pages have old ones
+            text[row.start() + 8] ^= 1  # in its checksum
         file.write_bytes(text)
         self.assertEqual(self.compact(), 3)
         self.assertEqual(file.read_bytes(), text)
 
     def compact(self, data=None):
         return self.musterd("--compact", "--data", data or self.cluster.data)[0]
+
+
+class Crashed(DataDirectory):
+    """The last jobs are only in the log."""
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.start_broker()
+        self.jobs = [self.submit("work") for _ in range(3)]
+        self.cluster.broker.kill()
+
+    def files(self):
+        return [(self.cluster.data / name).read_bytes() for name in ("data.mdb", "data.wal")]
+
+    def expect_jobs(self):
+        self.cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], self.jobs)
+
+    def test_verify_and_compact(self):
+        before = self.files()
+        status, out, _ = self.musterd("--verify", "--data", self.cluster.data)
+        self.assertEqual((status, "3 ready" in out), (0, True), out)
+        self.assertTrue(self.files() == before)
+        self.assertEqual(self.musterd("--compact", "--data", self.cluster.data)[0], 0)
+        self.assertFalse((self.cluster.data / "data.wal").exists())
+        self.expect_jobs()
+
+    @unittest.skipUnless(MOUNTS, "needs a mount namespace")
+    def test_verify_on_a_read_only_filesystem(self):
+        script = 'mount --bind -o ro "$1" "$1" && "$0" --verify --data "$1"'
+        out = subprocess.check_output(
+            ["unshare", *MOUNTS, "sh", "-c", script, self.program(), self.cluster.data], text=True)
+        self.assertIn("data.wal is intact", out)
+
+    def test_only_a_whole_copy_is_opened(self):
+        original, self.cluster.data = self.cluster.data, self.cluster.folder / "copy"
+        shutil.copytree(original, self.cluster.data, ignore=shutil.ignore_patterns("data.wal"))
+        for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
+            status, out, err = self.musterd("--data", self.cluster.data, *flags)
+            self.assertEqual(status, 3, err)
+            self.assertIn("data.wal is missing", out + err)
+        shutil.copy(original / "data.wal", self.cluster.data)
+        self.expect_jobs()
 
 
 READER = """

@@ -205,7 +205,7 @@ class Filled(Disk):
 class BackupOnSmallDisk(Disk):
     def test_backup_without_room(self):
         client = self.cluster.client()
-        ids, _ = self.fill(client, most=22000)
+        ids, _ = self.fill(client, most=19000)
         # Beside the data there is no room for a copy of it.
         answer = self.muster("--json", "backup", self.disk / "backup", status=5)
         self.assertEqual(answer.error()["code"], "disk_full")
@@ -225,7 +225,7 @@ class BackupOnSmallDisk(Disk):
 
     def test_backup_broken_off(self):
         """Room goes away while it is being made: it is broken off, and nothing of it is left."""
-        ids, _ = self.fill(self.cluster.client(), most=22000)
+        ids, _ = self.fill(self.cluster.client(), most=19000)
         codes = []
         for number in range(10):
             place = self.cluster.folder / f"backup{number}"

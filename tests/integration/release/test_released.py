@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case, Cluster
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import SOURCE, released
+from lib.released import FIRST, SECOND, SOURCE, released
 from jobs.test_job_options import SAMPLES
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
@@ -243,6 +243,25 @@ class Data(Case):
             self.assertTrue(told["duplicate"])
             self.submit("work", "--queue=held")  # what one writes, the other reads
             before = self.state()
+
+    def test_after_a_crash(self):
+        """The releases cannot read the log, and refuse the data until today's has stopped."""
+        cluster = self.cluster
+        for commit in FIRST, SECOND:
+            program = released(commit, ("musterd",)) / "build/bin/musterd"
+            cluster.start_broker()
+            jobs = [self.submit("work") for _ in range(3)]
+            cluster.broker.kill()
+            for flags in (["--verify"], cluster.broker_command()[1:]):
+                older = cluster.start("musterd", [program, f"--data={cluster.data}", *flags])
+                self.assertEqual(older.wait(), 3)
+                self.assertIn("newer version", older.log())
+            cluster.start_broker()
+            jobs += [self.submit("work") for _ in range(3)]
+            self.assertEqual(cluster.broker.stop(), 0)
+            older = cluster.start("musterd", [program, *cluster.broker_command()[1:]])
+            self.assertEqual([job["id"] for job in self.json("list")][-6:], jobs)
+            self.assertEqual(older.stop(), 0)
 
     def test_failing_jobs_are_counted(self):
         """The release does not keep this count, also when it runs in between."""

@@ -28,6 +28,7 @@ muster_unit(
   WRAP open mkdir rename lstat fstat fstatvfs flock fsync ftruncate fallocate read write pread
        pwrite mdb_env_create mdb_env_open mdb_env_set_mapsize mdb_env_sync mdb_txn_begin
        mdb_txn_commit mdb_dbi_open mdb_get mdb_cursor_open mdb_cursor_get mdb_cursor_put)
+muster_unit(store_fixture store/wal/wal WRAP fdatasync pwrite)
 
 muster_unit(muster_net net/bind net/feed net/feed_topics net/keyring net/refusals net/router)
 muster_unit(

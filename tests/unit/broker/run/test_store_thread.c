@@ -34,6 +34,23 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
     return error;
 }
 
+void store_log_begin(struct store *s)
+{
+    (void)s;
+}
+
+int store_log_flush(struct store *s, char *why, size_t why_size)
+{
+    (void)s;
+    snprintf(why, why_size, "the disk is gone");
+    return verdict;
+}
+
+void store_log_end(struct store *s)
+{
+    (void)s;
+}
+
 static void allow(int commits)
 {
     pthread_mutex_lock(&lock);

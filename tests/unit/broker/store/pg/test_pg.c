@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/store/engine/write_set.h"
 #include "broker/store/pg/local_copy.h"
 #include "broker/store/pg/takeover.h"
-#include "broker/store/pg/write_set.h"
 #include "proto/base/crc32c.h"
 #include "tests/unit/broker/store/pg_server.h"
 

@@ -1,6 +1,6 @@
 /* write_set.c: the encoding of a change: table (1 byte), 1 if it deletes (1 byte), length of the
  * key (2 bytes) and of the value (4 bytes), key, value. Numbers are little-endian. */
-#include "broker/store/pg/write_set.h"
+#include "broker/store/engine/write_set.h"
 
 #define HEAD_BYTES 8
 
@@ -27,6 +27,15 @@ int write_set_put(struct buf *b, enum table table, struct slice key, struct slic
 int write_set_delete(struct buf *b, enum table table, struct slice key)
 {
     return add(b, table, true, key, SLICE_EMPTY);
+}
+
+uint64_t write_set_count(struct slice changes)
+{
+    uint64_t count = 0;
+    for (; changes.len; count++)
+        slice_skip(&changes,
+                   HEAD_BYTES + (slice_u32_at(changes, 0) >> 16) + slice_u32_at(changes, 1));
+    return count;
 }
 
 static int apply_one(struct engine *to, uint32_t head, struct slice key, struct slice value)

@@ -1,0 +1,72 @@
+/* recorder.c: see recorder.h. Nothing is encoded once the changes exceed their buffer. */
+#include "broker/store/engine/recorder.h"
+
+#define CHANGES_KEPT (16u << 20) /* larger buffers are freed */
+
+static struct recorder *recorder_of(struct engine *e)
+{
+    return (struct recorder *)(void *)e;
+}
+
+void recorder_reset(struct recorder *r)
+{
+    buf_clear(&r->changes, CHANGES_KEPT);
+    r->wrote = false;
+}
+
+/* A missing or existing key is not a failure. */
+int recorder_passed(struct engine *e, int error)
+{
+    if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EINVAL)
+        memcpy(e->error, e->copy->error, sizeof e->error);
+    return error;
+}
+
+int recorder_get(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
+{
+    return recorder_passed(e, engine_get(e->copy, table, key, ret_value));
+}
+
+int recorder_put(struct engine *e, enum table table, struct slice key, struct slice value,
+                 enum put_mode mode)
+{
+    struct recorder *r = recorder_of(e);
+    r->wrote = true;
+    int error = engine_put(e->copy, table, key, value, mode);
+    if (!error && !r->changes.error)
+        (void)write_set_put(&r->changes, table, key, value);
+    return recorder_passed(e, error);
+}
+
+int recorder_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
+{
+    struct recorder *r = recorder_of(e);
+    int error = engine_pick(e->copy, table, key, ret_value);
+    if (!error && !r->changes.error) {
+        r->picked[table].len = key.len;
+        memcpy(r->picked[table].key, key.data, key.len);
+    }
+    return recorder_passed(e, error);
+}
+
+int recorder_drop(struct engine *e, enum table table)
+{
+    struct recorder *r = recorder_of(e);
+    const struct picked *picked = &r->picked[table];
+    r->wrote = true;
+    int error = engine_drop(e->copy, table);
+    if (!error && !r->changes.error)
+        (void)write_set_delete(&r->changes, table, slice_of(picked->key, picked->len));
+    return recorder_passed(e, error);
+}
+
+/* From here on, the cursor belongs to the copy. */
+int recorder_open(struct cursor *c)
+{
+    return cursor_open(c, c->engine->copy, c->table);
+}
+
+uint64_t recorder_spread(struct engine *e, uint64_t places)
+{
+    return engine_spread(e->copy, places);
+}

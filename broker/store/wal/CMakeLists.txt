@@ -1,0 +1,2 @@
+# The write-ahead log in front of LMDB.
+target_sources(muster_store PRIVATE mark.c wal.c wal_file.c)

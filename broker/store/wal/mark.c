@@ -1,0 +1,68 @@
+/* mark.c: see mark.h. */
+#include "broker/store/wal/mark.h"
+
+#include <stdio.h>
+
+#include "broker/store/engine/write_set.h"
+#include "broker/store/tables/meta.h"
+
+int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo)
+{
+    struct slice key = slice_str(META_FORMAT), plain;
+    int error = engine_get(e, TABLE_META, key, &plain);
+    if (error)
+        return error;
+    struct buf row;
+    struct enc to;
+    buf_init(&row, WAL_BYTES);
+    error = frame_begin(&row, 3 * sizeof(uint64_t) + plain.len, &to);
+    if (!error) {
+        enc_u64(&to, STORE_FORMAT_WAL);
+        enc_u64(&to, round.file);
+        enc_u64(&to, round.number);
+        enc_raw(&to, plain);
+        frame_end(&row, &to, TABLE_META, key);
+        error = write_set_put(ret_undo, TABLE_META, key, plain);
+    }
+    if (!error)
+        error = engine_put(e, TABLE_META, key, buf_slice(&row), PUT_SET);
+    buf_fini(&row);
+    return error;
+}
+
+static bool mark_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain)
+{
+    struct dec d;
+    if (!frame_open(TABLE_META, slice_str(META_FORMAT), value, &d) ||
+        dec_u64(&d) != STORE_FORMAT_WAL)
+        return false;
+    ret_round->file = dec_u64(&d);
+    ret_round->number = dec_u64(&d);
+    *ret_plain = dec_raw(&d, (size_t)(d.end - d.at));
+    return !d.bad;
+}
+
+struct slice wal_unmarked(enum table table, struct slice key, struct slice value)
+{
+    struct wal_round round;
+    struct slice plain;
+    bool is_format = table == TABLE_META && slice_is(key, META_FORMAT);
+    return is_format && mark_decode(value, &round, &plain) ? plain : value;
+}
+
+int wal_missing(struct engine *e, const char *directory, struct buf *ret, char *why,
+                size_t why_size)
+{
+    struct wal_round round;
+    struct slice key = slice_str(META_FORMAT), value, plain;
+    buf_init(ret, WAL_BYTES);
+    int error = engine_get(e, TABLE_META, key, &value);
+    if (error && error != MUSTER_ENOTFOUND) {
+        snprintf(why, why_size, "%s", e->error);
+        return error;
+    }
+    if (error || !mark_decode(value, &round, &plain))
+        return 0;
+    (void)write_set_put(ret, TABLE_META, key, plain);
+    return wal_file_read(directory, round, ret, why, why_size);
+}

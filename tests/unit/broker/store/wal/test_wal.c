@@ -1,0 +1,275 @@
+/* test_wal.c: the write-ahead log: what it saves, and that neither aborts, crashes nor failing
+ * disks lose a commit. Power cuts are in tests/power/. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/store/engine/files.h"
+#include "broker/store/wal/wal.h"
+#include "broker/store/wal/wal_file.h"
+#include "tests/lib/store_mem.h"
+#include "tests/unit/broker/store/fixture.h"
+
+/* Only the log's calls arrive here, not LMDB's. An error is for the next call. */
+static int syncs, sync_error, write_error;
+
+int __wrap_fdatasync(int fd);
+ssize_t __real_pwrite(int fd, const void *data, size_t bytes, off_t at);
+ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at);
+
+static bool fails(int *error)
+{
+    errno = *error;
+    *error = 0;
+    return errno != 0;
+}
+
+int __wrap_fdatasync(int fd)
+{
+    (void)fd;
+    syncs++;
+    return fails(&sync_error) ? -1 : 0;
+}
+
+ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at)
+{
+    return fails(&write_error) ? -1 : __real_pwrite(fd, data, bytes, at);
+}
+
+static void begin_log(struct fixture *fx)
+{
+    store_log_begin(fx->store);
+    fx->engine = fx->store->engine;
+    assert_true(fx->store->logs);
+}
+
+/* The first commit marks the data file. */
+static int set_up(void **state)
+{
+    fixture_lmdb(state);
+    begin_log(*state);
+    fx_lane(*state, 1, "queue", "kind");
+    syncs = 0;
+    return 0;
+}
+
+static int start(struct fixture *fx)
+{
+    return store_open_lmdb(&fx->store, &fx->options, fx->why, sizeof fx->why);
+}
+
+/* Closing commits nothing. */
+static void crash(struct fixture *fx)
+{
+    store_close(&fx->store);
+    assert_int_equal(start(fx), 0);
+    begin_log(fx);
+}
+
+static void submit(struct fixture *fx, int commits, uint32_t jobs)
+{
+    while (commits--) {
+        struct op *op = fx_submit(fx, 1, jobs, "job");
+        fx_commit(fx);
+        assert_int_equal(op->result, 0);
+    }
+}
+
+static void expect_after_crash(struct fixture *fx, uint64_t ready)
+{
+    crash(fx);
+    assert_int_equal(fx_counters(fx, "queue").ready, ready);
+    fx_verify(fx);
+}
+
+static void only_small_commits_are_logged(void **state)
+{
+    struct fixture *fx = *state;
+    submit(fx, 10, 1);
+    assert_int_equal(fx_counters(fx, "queue").ready, 10);
+    assert_int_equal(syncs, 10);
+    submit(fx, 1, 3000);
+    assert_int_equal(syncs, 10);
+    submit(fx, 1100, 1); /* more than the file holds */
+    assert_int_equal(syncs, 10 + 1100 - 1);
+    syncs = 0;
+    submit(fx, 40, 300); /* more changes than a checkpoint may have */
+    assert_int_equal(syncs, 40 - 1);
+    expect_after_crash(fx, 10 + 3000 + 1100 + 40 * 300);
+}
+
+static void a_failed_sync_is_final(void **state)
+{
+    struct fixture *fx = *state;
+    submit(fx, 2, 1);
+    sync_error = ENOSPC;
+    fx_submit(fx, 1, 1, "job");
+    assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
+    assert_non_null(strstr(fx->why, WAL_FILE));
+    assert_int_equal(store_log_flush(fx->store, fx->why, sizeof fx->why), MUSTER_EIO);
+    expect_after_crash(fx, 3); /* the last one was not acknowledged, but written */
+}
+
+static void a_refused_write_is_not(void **state)
+{
+    struct fixture *fx = *state;
+    write_error = EINVAL; /* O_DIRECT */
+    submit(fx, 1, 1);
+    assert_int_equal(syncs, 1);
+    write_error = ENOSPC; /* copy-on-write */
+    submit(fx, 2, 1);
+    assert_int_equal(syncs, 2);
+    expect_after_crash(fx, 3);
+}
+
+/* Then the data file has everything. */
+static void it_rests_when_space_is_short(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t stored = 0;
+    fx->options.map_bytes = 4u << 20;
+    crash(fx);
+    for (;; stored += 200) {
+        syncs = 0;
+        struct op *op = fx_submit(fx, 1, 200, "job");
+        fx_commit(fx);
+        if (op->result) {
+            assert_int_equal(op->result, MUSTER_EDISK_RESERVE);
+            break;
+        }
+    }
+    assert_int_equal(syncs, 0);
+    store_close(&fx->store);
+    file_remove(fx->dir, WAL_FILE);
+    assert_int_equal(start(fx), 0);
+    assert_int_equal(fx_counters(fx, "queue").ready, stored);
+}
+
+/* ---- damage ---- */
+
+static void expect_refusal(struct fixture *fx, const char *problem)
+{
+    assert_int_equal(start(fx), MUSTER_EDAMAGED);
+    assert_non_null(strstr(fx->why, problem));
+}
+
+static void damage_is_not_taken_for_the_end(void **state)
+{
+    struct fixture *fx = *state;
+    char wal[128], data[128];
+    size_t size, data_size;
+    snprintf(wal, sizeof wal, "%s/" WAL_FILE, fx->dir);
+    snprintf(data, sizeof data, "%s/" DATA_FILE, fx->dir);
+    submit(fx, 3, 1);
+    uint8_t *log = fx_read_file(wal, &size), *older = fx_read_file(data, &data_size);
+    submit(fx, 1, 3000);
+    submit(fx, 1, 1);
+    store_close(&fx->store);
+    fx_write_file(data, older, data_size);
+    expect_refusal(fx, "is newer than");
+    assert_int_equal(unlink(wal), 0);
+    expect_refusal(fx, "is missing");
+    fx_write_file(wal, log, size - 1);
+    expect_refusal(fx, "is cut short");
+    for (size_t block = 0; block < 3; block++) {
+        for (size_t at = 0; at < WAL_HEAD_BYTES + block; at += 4) { /* each field */
+            log[block * WAL_BLOCK_BYTES + at] ^= 2;
+            fx_write_file(wal, log, size);
+            expect_refusal(fx, block ? "has a damaged record" : "belongs to another");
+            log[block * WAL_BLOCK_BYTES + at] ^= 2;
+        }
+    }
+    log[3 * WAL_BLOCK_BYTES + WAL_HEAD_BYTES] ^= 1; /* the last one may be torn */
+    fx_write_file(wal, log, size);
+    assert_int_equal(start(fx), 0);
+    assert_int_equal(fx_counters(fx, "queue").ready, 2);
+    free(log);
+    free(older);
+}
+
+/* ---- at random, beside the engine in memory ---- */
+
+#define KEYS 200
+
+static void change_both(struct engine *e, struct engine *model, unsigned *seed)
+{
+    static uint8_t bytes[40000];
+    uint8_t number = (uint8_t)(rand_r(seed) % KEYS);
+    enum table table = number % 2 ? TABLE_JOB : TABLE_DONE;
+    struct slice key = slice_of(&number, 1);
+    struct slice value = slice_of(bytes, (size_t)rand_r(seed) % (number < 20 ? sizeof bytes : 99));
+    enum put_mode mode = rand_r(seed) % 4 ? PUT_SET : PUT_NEW;
+    bytes[0]++;
+    if (rand_r(seed) % 3)
+        assert_int_equal(engine_put(e, table, key, value, mode),
+                         engine_put(model, table, key, value, mode));
+    else
+        assert_int_equal(engine_del(e, table, key), engine_del(model, table, key));
+}
+
+static void compare(struct engine *e, struct engine *model)
+{
+    for (uint8_t number = 0; number < KEYS; number++) {
+        enum table table = number % 2 ? TABLE_JOB : TABLE_DONE;
+        struct slice key = slice_of(&number, 1), got, expected;
+        int error = engine_get(model, table, key, &expected);
+        assert_int_equal(engine_get(e, table, key, &got), error);
+        assert_true(error || slice_eq(got, expected));
+    }
+}
+
+static void transact(struct engine *e, struct engine *model, unsigned *seed)
+{
+    struct room room;
+    assert_int_equal(engine_room(e, 0, &room), 0);
+    assert_int_equal(engine_begin(e) | engine_begin(model), 0);
+    compare(e, model);
+    for (int n = rand_r(seed) % 4 * (rand_r(seed) % 12); n > 0; n--)
+        change_both(e, model, seed);
+    if (rand_r(seed) % 8 == 0) /* in case it is a checkpoint */
+        engine_fault(e->copy, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    write_error = rand_r(seed) % 20 ? 0 : ENOSPC;
+    if (rand_r(seed) % 4 && engine_commit(e) == 0) {
+        assert_int_equal(engine_commit(model), 0);
+    } else {
+        engine_abort(e);
+        engine_abort(model);
+    }
+    write_error = 0;
+    engine_fault(e->copy, FAULT_COMMIT, 0, 0, 0);
+}
+
+static void only_commits_remain(void **state)
+{
+    struct fixture *fx = *state;
+    struct engine *model, *lmdb;
+    unsigned seed = 1;
+    assert_int_equal(engine_mem(&model, 0), 0);
+    store_close(&fx->store);
+    for (int life = 0; life < 12; life++) {
+        if (wal_open_lmdb(&lmdb, &fx->options, fx->why, sizeof fx->why) != 0)
+            fail_msg("%s", fx->why);
+        struct engine *e = wal_begin(lmdb, &fx->options);
+        for (int n = 0; n < 100; n++) {
+            transact(e, model, &seed);
+            if (rand_r(&seed) % 50 == 0)
+                assert_int_equal(wal_checkpoint(e), 0);
+        }
+        engine_destroy(e);
+    }
+    assert_true(syncs > 500);
+    engine_destroy(model);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(only_small_commits_are_logged),   TEST(a_failed_sync_is_final),
+        TEST(a_refused_write_is_not),          TEST(it_rests_when_space_is_short),
+        TEST(damage_is_not_taken_for_the_end), TEST(only_commits_remain),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
