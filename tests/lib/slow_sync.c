@@ -1,0 +1,32 @@
+/* slow_sync.c: a disk across a network, for programs that it is preloaded into (LD_PRELOAD): each
+ * sync takes a millisecond longer, and so does each write with O_DSYNC. */
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static void delay(void)
+{
+    (void)prctl(PR_SET_TIMERSLACK, 1); /* or the kernel adds 50 microseconds */
+    (void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+}
+
+int fsync(int fd)
+{
+    delay();
+    return (int)syscall(SYS_fsync, fd);
+}
+
+int fdatasync(int fd)
+{
+    delay();
+    return (int)syscall(SYS_fdatasync, fd);
+}
+
+ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset)
+{
+    if (fcntl(fd, F_GETFL) & O_DSYNC)
+        delay();
+    return syscall(SYS_pwrite64, fd, data, bytes, offset);
+}
