@@ -49,6 +49,21 @@ class Routes(Peers):
         self.assertEqual(worker.expect("RESULTS_ACK").number, 1)
         self.assertEqual(self.job(job)["state"], "completed")
 
+    def test_end_waits_for_the_next_commit(self):
+        """But not for long, and a broker that stops still stores it."""
+        first, second = self.client.submit("work", [{}, {}])
+        worker = self.cluster.raw_worker(credit=4)
+        runs = worker.jobs(2)
+        begun = time.monotonic()
+        worker.results(1, {first: runs[first]})
+        self.assertEqual(worker.expect("RESULTS_ACK", beat=False).number, 1)
+        self.assertGreater(time.monotonic() - begun, 0.003)
+        worker.results(2, {second: runs[second]})
+        worker.results(3, runs, hello=99)  # answered at once, so the others have been read
+        worker.expect("UNKNOWN")
+        self.cluster.broker.signal(signal.SIGTERM)
+        self.assertEqual(worker.expect("RESULTS_ACK", beat=False).number, 2)
+
     def test_client_without_hello(self):
         stranger = wire.Client(self.cluster.endpoints["frontend"])
         self.cluster.peers.append(stranger)
