@@ -31,8 +31,10 @@ module Muster
     # Sends at once, since the job may go on to block or crash the process.
     def write(message) = transmit("#{JSON.generate(message)}\n")
 
-    # Messages that are ready together share a system call.
-    def write_soon(message) = @unsent << "#{JSON.generate(message)}\n"
+    # Messages that are ready together share a system call. `more` says that others are to follow.
+    def write_soon(message, more:)
+      more || !@unsent.empty? ? @unsent << "#{JSON.generate(message)}\n" : write(message)
+    end
 
     private
 

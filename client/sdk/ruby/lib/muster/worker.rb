@@ -53,8 +53,7 @@ module Muster
     def perform(run)
       answer = run.perform
       @lock.synchronize { @runs.delete(run.token) }
-      line = { token: run.token, **answer }
-      @ready.empty? ? @channel.write(line) : @channel.write_soon(line)
+      @channel.write_soon({ token: run.token, **answer }, more: !@ready.empty?)
     end
   end
 end
