@@ -2,13 +2,12 @@
 import http from "node:http";
 import https from "node:https";
 import type { Transport } from "./http.js";
-import { plainTransport } from "./plain-http.js";
 import { state } from "./state.js";
 
 export * from "./index.js";
 
 // The global agents keep connections, and have the application's settings for proxies and TLS.
-const nodeTransport: Transport = ({ url, body, timeoutMs, ...options }) =>
+const transport: Transport = ({ url, body, timeoutMs, ...options }) =>
   new Promise((resolve) => {
     const secure = url.startsWith("https:");
     const request = (secure ? https : http).request(url, options);
@@ -38,17 +37,6 @@ const nodeTransport: Transport = ({ url, body, timeoutMs, ...options }) =>
     });
     request.end(body);
   });
-
-/** The application has set a proxy, or has wrapped node:http to trace or to mock requests. */
-function isCustomized(): boolean {
-  const { constructor: type, options } = Object(http.globalAgent);
-  return type !== http.Agent || options.proxyEnv || !`${http.request}`.includes("ClientRequest(");
-}
-
-const transport: Transport = (request) =>
-  request.body && request.url.startsWith("http:") && !isCustomized()
-    ? plainTransport(request)
-    : nodeTransport(request);
 
 // Bun and Deno imitate node:http, and their fetch is the better client.
 if (!process.versions.bun && !process.versions.deno) state.transport = transport;

@@ -1,7 +1,6 @@
 # frozen_string_literal: true
 
 require "net/http"
-require_relative "plain_http"
 
 module Muster
   # Requests to `muster web`, on connections that are kept.
@@ -113,7 +112,7 @@ module Muster
       http.use_ssl = uri.scheme == "https"
       http.max_retries = 0
       http.keep_alive_timeout = 30
-      [PlainHTTP.replaces?(http) ? PlainHTTP.new(uri, http.keep_alive_timeout) : http, uri.path]
+      [http, uri.path]
     end
 
     def unreachable(url, error, connected)

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
-import type { AddressInfo, Socket } from "node:net";
+import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { afterEach, describe, type Mock, type TestContext, test } from "node:test";
+import { afterEach, describe, type TestContext, test } from "node:test";
 import { configure, getJob, job, SubmitError, SubmitManyError, waitFor } from "../../src/node.js";
 import { state } from "../../src/state.js";
 
@@ -205,56 +205,6 @@ for (const transport of [nodeTransport, undefined]) {
     });
   });
 }
-
-/** Writes these bytes one by one, past the server's HTTP. */
-const bytes =
-  (answer: string, end = false): Step =>
-  async (response) => {
-    const socket = response.socket as Socket;
-    for (const byte of Buffer.from(answer))
-      await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
-    if (end) socket.end();
-  };
-
-test("a submit reads each form of an answer, and takes no broken one", async (t) => {
-  state.transport = nodeTransport;
-  const [ok, body] = ["HTTP/1.1 200 OK\r\n", '{"id":"é"}'];
-  const chunked = `${ok}Transfer-Encoding: chunked\r\n\r\n`;
-  const cases: [Step, string][] = [
-    [bytes(`${ok}CONTENT-LENGTH:11\r\nX-Content-Length: 1\r\n\r\n${body}`), "é"],
-    [bytes(`HTTP/1.1 103 Hints\r\n\r\n${ok}Content-Length: 11\r\n\r\n${body}`), "é"],
-    [bytes(`${chunked}1;a=b\r\n{\r\nA\r\n${body.slice(1)}\r\n0\r\nA: b\r\n\r\n`), "é"],
-    [bytes(`HTTP/1.0 200 OK\r\n\r\n${body}`, true), "é"],
-    [bytes(`${ok}Content-Length: 12\r\n\r\n${body}`, true), "again"],
-    [bytes(`${chunked}b\r\n${body}\r\n`, true), "again"],
-    [bytes("-ERR unknown command\r\n"), "again"],
-    [(response) => response.write(Buffer.alloc(5 << 20)), "again"],
-  ];
-  for (const [step, id] of cases) {
-    await serve(t, step, accept);
-    assert.equal((await echo.submit("again")).id, id);
-  }
-});
-
-test("submits use node:http if the application has changed it", async (t) => {
-  state.transport = nodeTransport;
-  await serve(t, accept);
-  const { globalAgent } = http;
-  const uses = t.mock.method(http.Agent.prototype as never, "addRequest") as Mock<() => void>;
-  await echo.submit(1);
-  assert.equal(uses.mock.callCount(), 0);
-  for (const agent of [
-    new (class extends http.Agent {})(),
-    new http.Agent(Object({ proxyEnv: {} })),
-  ]) {
-    http.globalAgent = agent;
-    await echo.submit(1);
-  }
-  http.globalAgent = globalAgent;
-  t.mock.method(http, "request");
-  await echo.submit(1);
-  assert.equal(uses.mock.callCount(), 3);
-});
 
 test("submits wait for the request that is under way, and then share the next", async (t) => {
   state.transport = nodeTransport;
