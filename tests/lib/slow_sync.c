@@ -12,6 +12,7 @@ static void delay(void)
     (void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
 }
 
+// NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): those of the C library
 int fsync(int fd)
 {
     delay();
@@ -30,3 +31,4 @@ ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset)
         delay();
     return syscall(SYS_pwrite64, fd, data, bytes, offset);
 }
+// NOLINTEND(readability-inconsistent-declaration-parameter-name)

@@ -82,11 +82,11 @@ int wal_file_create(struct wal_file *f, const char *directory)
     char path[FILE_PATH_BYTES], why[64];
     *f = (struct wal_file){.fd = -1, .blocks = aligned_alloc(WAL_BLOCK_BYTES, RECORD_MAX)};
     file_remove(directory, WAL_FILE);
-    if (f->blocks && getrandom(&f->round.file, sizeof f->round.file, 0) == sizeof f->round.file &&
+    if (getrandom(&f->round.file, sizeof f->round.file, 0) == sizeof f->round.file &&
         file_path(path, directory, WAL_FILE, why, sizeof why) == 0)
         f->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     lmdb_file_hand_over(directory);
-    int error = f->fd < 0 ? MUSTER_EIO : fill(f);
+    int error = f->blocks && f->fd >= 0 ? fill(f) : MUSTER_EIO;
     if (!error)
         error = file_sync(directory, why, sizeof why);
     if (error) {
@@ -110,8 +110,8 @@ void wal_file_close(struct wal_file *f)
 static bool record_at(const uint8_t *log, size_t at, uint64_t file, uint64_t *ret_round,
                       struct slice *ret_changes)
 {
-    struct dec d = dec_of(slice_of(log + at, WAL_BYTES - at));
-    struct slice head = dec_raw(&d, 2 * sizeof(uint32_t));
+    struct slice head = slice_of(log + at, 2 * sizeof(uint32_t));
+    struct dec d = dec_of(slice_of(log + at + head.len, WAL_BYTES - at - head.len));
     if (dec_u64(&d) != file)
         return false;
     *ret_round = dec_u64(&d);
@@ -172,7 +172,7 @@ static int load(const char *directory, uint8_t *log, char *why, size_t why_size)
 int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, char *why,
                   size_t why_size)
 {
-    uint8_t *log = malloc(WAL_BYTES);
+    uint8_t *log = calloc(1, WAL_BYTES);
     int error = log ? load(directory, log, why, why_size) : MUSTER_ENOMEM;
     const char *problem = error ? NULL : collect(log, round, ret);
     free(log);
