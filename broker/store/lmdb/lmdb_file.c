@@ -167,6 +167,8 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
         {DATA_UNREADY, "has an unfinished restore; empty it and restore again"},
         {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
                      "back with --restore postgresql://USER@HOST/DATABASE"},
+        {WAL_FILE, "has " WAL_FILE ", but not the " DATA_FILE " that needs it: put that back, or "
+                   "delete " WAL_FILE " to start without any jobs"},
     };
     if (file_exists(directory, DATA_FILE))
         return 0;

@@ -309,6 +309,15 @@ class Crashed(DataDirectory):
         shutil.copy(original / "data.wal", self.cluster.data)
         self.expect_jobs()
 
+    def test_the_log_is_kept_while_its_data_file_is_away(self):
+        file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
+        file.rename(away)
+        status, _, err = self.musterd(*self.cluster.broker_command()[1:])
+        self.assertEqual(status, 3, err)
+        self.assertIn("put that back", err)
+        away.rename(file)
+        self.expect_jobs()
+
 
 READER = """
 import ctypes, signal, sys
