@@ -115,6 +115,13 @@ static void look_at_data(struct broker *b)
     serving_note(&b->serving, SERVING_COMMIT, there ? NULL : why);
 }
 
+void resources_warn_no_wal(const char *reason)
+{
+    log_write(LEVEL_WARN,
+              "there is no write-ahead log, so acknowledgements are slower until the next start",
+              LOG_FIELDS(log_text("reason", reason)));
+}
+
 uint64_t resources_deadline(const struct broker *b)
 {
     return b->looked_ms + LOOK_MS;

@@ -21,5 +21,7 @@ void resources_look(struct broker *b);
 uint64_t resources_memory(void);
 /* When to check next, because messages that a peer never finishes do not wake the loop. */
 uint64_t resources_deadline(const struct broker *b);
+/* Logs that the store works without its write-ahead log. */
+void resources_warn_no_wal(const char *reason);
 
 #endif

@@ -274,6 +274,9 @@ static int open_core(struct parts *p, const struct config *c)
     int error = backup_task_new(&b->backup, store_engine(p->store), c->data);
     if (error)
         return fail(EXIT_STORE, "cannot start", err_text(error));
+    char why[REASON_BYTES];
+    if (!c->store && !store_log_begin(p->store, why, sizeof why))
+        resources_warn_no_wal(why);
     error = store_thread_start(&b->store, p->store);
     if (error)
         return fail(EXIT_STORE, "cannot start the store's thread", err_text(error));

@@ -115,13 +115,11 @@ int store_thread_start(struct store_thread **ret, struct store *store)
     pthread_mutex_init(&t->lock, NULL);
     pthread_cond_init(&t->wake, NULL);
     pthread_cond_init(&t->flushed, NULL);
-    store_log_begin(store);
     t->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (t->fd >= 0 && pthread_create(&t->thread, NULL, run, t) == 0) {
         *ret = t;
         return 0;
     }
-    store_log_end(store);
     if (t->fd >= 0)
         close(t->fd);
     free(t);

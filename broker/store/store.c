@@ -230,13 +230,13 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
 
 /* ---- the write-ahead log ---- */
 
-void store_log_begin(struct store *s)
+bool store_log_begin(struct store *s, char *why, size_t why_size)
 {
-    bool is_lmdb = s->options.directory && !s->engine->copy;
-    struct engine *wal = is_lmdb ? wal_begin(s->engine, &s->options) : NULL;
+    struct engine *wal = wal_begin(s->engine, &s->options, why, why_size);
     s->logs = wal != NULL;
     if (wal)
         s->engine = wal;
+    return s->logs;
 }
 
 static int flush_log(struct store *s, void *arg)

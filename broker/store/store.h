@@ -38,9 +38,10 @@ void boot_free(struct boot *boot);
 int store_commit(struct store *s, struct batch **batches, size_t count, char *why,
                  size_t why_size) MUSTER_MUSTCHECK;
 
-/* From now on, small commits take one sync (wal/wal.h), if this is a data directory with room for a
- * log. The thread that commits next must make all further calls, up to store_log_end(). */
-void store_log_begin(struct store *s);
+/* After store_open_lmdb(): from now on, small commits take one sync (wal/wal.h). The thread that
+ * commits next must make all further calls, up to store_log_end(). Returns false, with `why`, if no
+ * log can be created; the store then works without. */
+bool store_log_begin(struct store *s, char *why, size_t why_size);
 /* Lets readers of store_engine() see all commits so far. Errors are fatal. */
 int store_log_flush(struct store *s, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Unless store_log_flush() has just succeeded, the log stays for the next start. */

@@ -199,11 +199,18 @@ static const struct engine_type wal_type = {
     .destroy = destroy,
 };
 
-struct engine *wal_begin(struct engine *lmdb, const struct store_options *options)
+struct engine *wal_begin(struct engine *lmdb, const struct store_options *options, char *why,
+                         size_t why_size)
 {
+    if (folder_disk(options->directory).free < 2 * WAL_BYTES) {
+        snprintf(why, why_size, "%.150s has less than %u MiB free", options->directory,
+                 2 * WAL_BYTES >> 20);
+        return NULL;
+    }
     struct wal *w = calloc(1, sizeof *w);
-    if (!w || folder_disk(options->directory).free < 2 * WAL_BYTES ||
-        wal_file_create(&w->file, options->directory) != 0) {
+    if (!w)
+        snprintf(why, why_size, "out of memory");
+    if (!w || wal_file_create(&w->file, options->directory, why, why_size) != 0) {
         free(w);
         return NULL;
     }

@@ -12,9 +12,10 @@ int wal_open_lmdb(struct engine **ret, const struct store_options *options, char
 /* The same for programs that read the data file itself. The directory must not be locked. */
 int wal_recover(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
-/* Creates a log, and returns an engine that owns `lmdb`; NULL if there is no room for one. It keeps
+/* Creates a log, and returns an engine that owns `lmdb`; or NULL, and sets `why`. It keeps
  * LMDB's transaction open, so only one thread may use it, up to and including wal_end(). */
-struct engine *wal_begin(struct engine *lmdb, const struct store_options *options);
+struct engine *wal_begin(struct engine *lmdb, const struct store_options *options, char *why,
+                         size_t why_size);
 /* Makes the data file complete without the log. Call outside of a transaction. */
 int wal_checkpoint(struct engine *e) MUSTER_MUSTCHECK;
 /* Frees the engine and returns LMDB's. Deletes the log if the data file does not need it. */

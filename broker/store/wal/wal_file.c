@@ -38,7 +38,9 @@ static int write_blocks(const struct wal_file *f, size_t bytes, size_t at)
         n = pwrite(f->fd, f->blocks, bytes, (off_t)at);
     if (n == (ssize_t)bytes)
         return 0;
-    return n >= 0 || errno == ENOSPC || errno == EDQUOT ? MUSTER_ENOSPACE : MUSTER_EIO;
+    if (n >= 0)
+        errno = ENOSPC;
+    return errno == ENOSPC || errno == EDQUOT ? MUSTER_ENOSPACE : MUSTER_EIO;
 }
 
 int wal_file_append(struct wal_file *f, struct slice changes)
@@ -77,18 +79,22 @@ static int fill(struct wal_file *f)
     return error ? error : wal_file_append(f, SLICE_EMPTY);
 }
 
-int wal_file_create(struct wal_file *f, const char *directory)
+int wal_file_create(struct wal_file *f, const char *directory, char *why, size_t why_size)
 {
-    char path[FILE_PATH_BYTES], why[64];
-    *f = (struct wal_file){.fd = -1, .blocks = aligned_alloc(WAL_BLOCK_BYTES, RECORD_MAX)};
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, directory, WAL_FILE, why, why_size);
+    if (error)
+        return error;
     file_remove(directory, WAL_FILE);
-    if (getrandom(&f->round.file, sizeof f->round.file, 0) == sizeof f->round.file &&
-        file_path(path, directory, WAL_FILE, why, sizeof why) == 0)
+    *f = (struct wal_file){.fd = -1, .blocks = aligned_alloc(WAL_BLOCK_BYTES, RECORD_MAX)};
+    if (getrandom(&f->round.file, sizeof f->round.file, 0) == sizeof f->round.file)
         f->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    lmdb_file_hand_over(directory);
-    int error = f->blocks && f->fd >= 0 ? fill(f) : MUSTER_EIO;
-    if (!error)
-        error = file_sync(directory, why, sizeof why);
+    if (f->fd >= 0)
+        lmdb_file_hand_over(directory);
+    if (f->fd < 0 || !f->blocks || fill(f) != 0)
+        error = file_failed(why, why_size, "create", path);
+    else
+        error = file_sync(directory, why, why_size);
     if (error) {
         wal_file_close(f);
         file_remove(directory, WAL_FILE);

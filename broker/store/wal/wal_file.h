@@ -24,7 +24,8 @@ struct wal_file {
 };
 
 /* Replaces the directory's log by an empty one, durably. After an error there is none. */
-int wal_file_create(struct wal_file *f, const char *directory) MUSTER_MUSTCHECK;
+int wal_file_create(struct wal_file *f, const char *directory, char *why,
+                    size_t why_size) MUSTER_MUSTCHECK;
 void wal_file_close(struct wal_file *f);
 /* Call once the data file names the next round. */
 void wal_file_start_over(struct wal_file *f);

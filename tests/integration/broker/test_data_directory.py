@@ -319,6 +319,24 @@ class Crashed(DataDirectory):
         self.expect_jobs()
 
 
+class WithoutLog(DataDirectory):
+    """The broker says why it has none, and loses nothing."""
+
+    def expect_to_go_on(self, reason, jobs):
+        wait_for(lambda: re.search(f"warn .*no write-ahead log.*{reason}",
+                                   self.cluster.broker.log()), "the warning")
+        jobs.append(self.submit("work"))
+        self.cluster.broker.kill()
+        self.cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], jobs)
+
+    def test_it_cannot_be_created(self):
+        self.cluster.start_broker().stop()
+        (self.cluster.data / "data.wal").mkdir()
+        self.cluster.start_broker()
+        self.expect_to_go_on("data.wal: File exists", [])
+
+
 READER = """
 import ctypes, signal, sys
 lmdb = ctypes.CDLL("liblmdb.so.0")

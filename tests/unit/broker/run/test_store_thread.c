@@ -34,11 +34,6 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
     return error;
 }
 
-void store_log_begin(struct store *s)
-{
-    (void)s;
-}
-
 int store_log_flush(struct store *s, char *why, size_t why_size)
 {
     (void)s;

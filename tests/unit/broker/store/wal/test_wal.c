@@ -39,9 +39,8 @@ ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at)
 
 static void begin_log(struct fixture *fx)
 {
-    store_log_begin(fx->store);
+    assert_true(store_log_begin(fx->store, fx->why, sizeof fx->why));
     fx->engine = fx->store->engine;
-    assert_true(fx->store->logs);
 }
 
 /* The first commit marks the data file. */
@@ -250,7 +249,7 @@ static void only_commits_remain(void **state)
     for (int life = 0; life < 12; life++) {
         if (wal_open_lmdb(&lmdb, &fx->options, fx->why, sizeof fx->why) != 0)
             fail_msg("%s", fx->why);
-        struct engine *e = wal_begin(lmdb, &fx->options);
+        struct engine *e = wal_begin(lmdb, &fx->options, fx->why, sizeof fx->why);
         for (int n = 0; n < 100; n++) {
             transact(e, model, &seed);
             if (rand_r(&seed) % 50 == 0)
