@@ -68,6 +68,7 @@ struct broker {
     struct quota schedule_lines; /* of the log */
 
     uint64_t data_inode;                                         /* resources.h; 0: not known yet */
+    uint64_t wal_inode;                                          /* resources.h; 0: none in use */
     uint64_t looked_ms, counted_ms, max_descriptors, max_memory; /* resources.h */
     bool full; /* descriptors are running out, so nobody new may connect */
 

@@ -1,4 +1,4 @@
-/* resources.c: descriptors and memory of this process, and whether its data file is still there. */
+/* resources.c: descriptors and memory of this process, and whether its files are still there. */
 #include "broker/run/resources.h"
 
 #include <dirent.h>
@@ -10,6 +10,7 @@
 
 #include "broker/run/log.h"
 #include "broker/store/engine/files.h"
+#include "broker/store/wal/wal_file.h"
 
 #define LOOK_MS     1000
 #define RESERVE_MAX 256
@@ -24,8 +25,19 @@ void resources_raise_descriptors(bool all)
     (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+/* Returns 0 if there is no whole log. */
+static uint64_t wal_inode(const struct broker *b)
+{
+    char path[FILE_PATH_BYTES], why[SERVING_WHY_BYTES];
+    struct stat file;
+    if (b->config->store || file_path(path, b->config->data, WAL_FILE, why, sizeof why))
+        return 0;
+    return stat(path, &file) == 0 && file.st_size == WAL_BYTES ? file.st_ino : 0;
+}
+
 void resources_init(struct broker *b)
 {
+    b->wal_inode = wal_inode(b);
     struct rlimit limit = {.rlim_cur = 1024};
     (void)getrlimit(RLIMIT_NOFILE, &limit);
     b->max_descriptors = limit.rlim_cur;
@@ -122,6 +134,16 @@ void resources_warn_no_wal(const char *reason)
               LOG_FIELDS(log_text("reason", reason)));
 }
 
+/* Its commits are still in memory, but after a crash the data file would be refused. */
+static void look_at_wal(struct broker *b)
+{
+    if (!b->wal_inode || wal_inode(b) == b->wal_inode)
+        return;
+    b->wal_inode = 0;
+    store_thread_end_log(b->store);
+    resources_warn_no_wal(WAL_FILE " was deleted, replaced or cut short");
+}
+
 uint64_t resources_deadline(const struct broker *b)
 {
     return b->looked_ms + LOOK_MS;
@@ -135,4 +157,5 @@ void resources_look(struct broker *b)
     look_at_descriptors(b);
     look_at_memory(b);
     look_at_data(b);
+    look_at_wal(b);
 }

@@ -14,7 +14,8 @@ void resources_init(struct broker *b);
 /* Whether descriptors are running out now. */
 bool resources_short(const struct broker *b);
 /* Checks once per second. Near the limit of descriptors, no new connection is accepted. Above
- * `max-memory`, the broker stops in an orderly way, to be restarted by its supervisor. */
+ * `max-memory`, the broker stops in an orderly way, to be restarted by its supervisor. A
+ * write-ahead log that is gone is given up. */
 void resources_look(struct broker *b);
 /* Anonymous memory of this process in bytes, without the store's pages, which the system can
  * reclaim. 0 if it cannot be read. */

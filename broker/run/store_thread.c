@@ -19,10 +19,10 @@ struct batch_list {
 
 struct store_thread {
     pthread_t thread;
-    pthread_mutex_t lock; /* protects the lists, `stop`, `flush`, `error` and `why` */
+    pthread_mutex_t lock; /* protects the lists, the requests, `error` and `why` */
     pthread_cond_t wake, flushed;
     struct batch_list todo, done;
-    bool stop, flush;
+    bool stop, flush, end_log; /* requests */
     int error;
     char why[WHY_BYTES];
     int fd;
@@ -43,8 +43,8 @@ static void list_add(struct batch_list *list, struct batch *batch)
     list->tail = &batch->next;
 }
 
-/* Waits for work. Returns 0 if the log is to be flushed: for a backup, or because it is time to
- * stop and everything is done. */
+/* Waits for work. Returns 0 if the log is to be flushed: on request, or because it is time to stop
+ * and everything is done. */
 static size_t gather(struct store_thread *t, struct batch *group[GROUP_MAX])
 {
     size_t count = 0;
@@ -76,14 +76,16 @@ static void give_back(struct store_thread *t, struct batch *group[], size_t coun
     (void)thread_wake(t->fd);
 }
 
-/* Returns whether somebody has waited for it. */
-static bool tell_flushed(struct store_thread *t)
+/* Returns whether somebody has asked for it; if not, the thread stops. */
+static bool finish_flush(struct store_thread *t)
 {
     pthread_mutex_lock(&t->lock);
-    bool asked = t->flush;
+    bool asked = t->flush, end_log = t->end_log;
     t->flush = false;
     pthread_cond_signal(&t->flushed);
     pthread_mutex_unlock(&t->lock);
+    if (end_log)
+        store_log_end(t->store);
     return asked;
 }
 
@@ -97,7 +99,7 @@ static void *run(void *data)
         int error = count ? store_commit(t->store, group, count, why, sizeof why)
                           : store_log_flush(t->store, why, sizeof why);
         give_back(t, group, count, error, why);
-        if (error || (!count && !tell_flushed(t)))
+        if (error || (!count && !finish_flush(t)))
             break;
     }
     store_log_end(t->store);
@@ -166,6 +168,14 @@ int store_thread_flush(struct store_thread *t, char *why, size_t why_size)
         pthread_cond_wait(&t->flushed, &t->lock);
     pthread_mutex_unlock(&t->lock);
     return store_thread_error(t, why, why_size);
+}
+
+void store_thread_end_log(struct store_thread *t)
+{
+    pthread_mutex_lock(&t->lock);
+    t->flush = t->end_log = true;
+    pthread_cond_signal(&t->wake);
+    pthread_mutex_unlock(&t->lock);
 }
 
 int store_thread_fd(const struct store_thread *t)

@@ -17,6 +17,8 @@ void store_thread_give(struct store_thread *t, struct batch *batch);
 /* For one other thread, before store_thread_stop: waits until readers of the store's engine see all
  * that was acknowledged. Returns the same as store_thread_error. */
 int store_thread_flush(struct store_thread *t, char *why, size_t why_size);
+/* Before its next commit, the store flushes its write-ahead log, and goes on without it. */
+void store_thread_end_log(struct store_thread *t);
 /* Readable when batches are done, or the store has failed. */
 int store_thread_fd(const struct store_thread *t);
 /* Returns all finished batches, linked by `next`, oldest first; NULL if there are none. Clears the

@@ -336,6 +336,15 @@ class WithoutLog(DataDirectory):
         self.cluster.start_broker()
         self.expect_to_go_on("data.wal: File exists", [])
 
+    def test_it_is_lost_while_in_use(self):
+        log, other, jobs = self.cluster.data / "data.wal", self.cluster.folder / "other", []
+        other.write_bytes(bytes(4 << 20))
+        self.cluster.start_broker()
+        for lose in (log.unlink, lambda: os.truncate(log, 0), lambda: other.replace(log)):
+            jobs += [self.submit("work") for _ in range(2)]
+            lose()
+            self.expect_to_go_on("was deleted", jobs)
+
 
 READER = """
 import ctypes, signal, sys
