@@ -84,10 +84,11 @@ static int option_of(void *socket, int option, int otherwise)
     return zmq_getsockopt(socket, option, &value, &size) ? otherwise : value;
 }
 
-/* Costs two system calls. Afterwards, the socket's descriptor is readable when there is news. */
+/* Costs two system calls. Afterwards, the socket's descriptor is readable when there is news. If a
+ * signal interrupts this, a message may be waiting that the descriptor will never tell of. */
 static short socket_events(const zmq_pollitem_t *item)
 {
-    return (short)(option_of(item->socket, ZMQ_EVENTS, 0) & item->events);
+    return (short)(option_of(item->socket, ZMQ_EVENTS, ZMQ_POLLIN) & item->events);
 }
 
 int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms)

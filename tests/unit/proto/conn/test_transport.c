@@ -67,9 +67,24 @@ static void a_message_is_reported_until_it_is_read(void **state)
     assert_int_equal(zmq_ctx_term(context), 0);
 }
 
+/* Asking fails when a signal arrives, too, but that cannot be timed. */
+static void a_socket_that_cannot_be_asked_is_not_waited_for(void **state)
+{
+    void *context = transport_context();
+    zmq_pollitem_t item = {.socket = zmq_socket(context, ZMQ_PAIR), .events = ZMQ_POLLIN};
+    (void)state;
+    assert_int_equal(zmq_ctx_shutdown(context), 0);
+    assert_int_equal(transport_poll(&item, 1, 0), 1);
+    assert_int_equal(zmq_close(item.socket), 0);
+    assert_int_equal(zmq_ctx_term(context), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_dead_connection_ends),
-                                       cmocka_unit_test(a_message_is_reported_until_it_is_read)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_dead_connection_ends),
+        cmocka_unit_test(a_message_is_reported_until_it_is_read),
+        cmocka_unit_test(a_socket_that_cannot_be_asked_is_not_waited_for),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
