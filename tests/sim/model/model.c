@@ -226,6 +226,8 @@ static void commit_update(struct model *m, const struct op *op)
         model_broken("job %s: run %u is taken back by a session that never had it", j->args,
                      h->run);
     judge_fault(j, op);
+    if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
+        j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
         model_run_parked(m, j, h->state == JOB_PARKED);
     model_flow_update(m, j, op);

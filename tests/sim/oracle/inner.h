@@ -60,10 +60,10 @@ struct seen_run {
     struct seen_run *older;
     uint32_t number, attempt;
     struct seen_session *holder;
-    uint64_t timeout_ms;
-    uint64_t listed; /* the last HELLO that has it */
-    bool lease_lost; /* the broker may have taken the job away */
-    bool has_total;  /* it may have a total_timeout, which a jump of the clock can end */
+    uint64_t limit_ms, timeout_ms; /* how long it may take; when that is over */
+    uint64_t listed;               /* the last HELLO that has it */
+    bool lease_lost;               /* the broker may have taken the job away */
+    bool has_total; /* it may have a total_timeout, which a jump of the clock can end */
     bool began, returned;
     bool reported; /* in RESULTS */
     bool counted;  /* and these were acknowledged under its lease */

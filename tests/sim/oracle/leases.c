@@ -2,6 +2,8 @@
  * never trusted again, although the broker may give it back. */
 #include "tests/sim/oracle/inner.h"
 
+#define NOT_LISTED UINT32_MAX
+
 bool lease_holds(const struct oracle *o, const struct seen_run *r)
 {
     return !r->lease_lost && now_ms(o) < r->holder->lease_ends_ms && now_ms(o) < r->timeout_ms &&
@@ -49,12 +51,21 @@ void oracle_broker_restarted(struct oracle *o)
     }
 }
 
-static bool lists(struct slice ids, struct slice runs, const struct seen_job *j)
+/* Returns where its newest run is in the columns, or NOT_LISTED. */
+static uint32_t place_in(struct slice ids, struct slice runs, const struct seen_job *j)
 {
     for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++)
         if (slice_u64_at(ids, i) == j->id && u32_or(runs, i, 1) == j->run->number)
-            return true;
-    return false;
+            return i;
+    return NOT_LISTED;
+}
+
+/* A broker that has restarted believes the worker's clock, which may have jumped. */
+static void saw_held(const struct oracle *o, struct seen_run *r, uint32_t held_ms)
+{
+    if (held_ms != UINT32_MAX)
+        r->timeout_ms =
+            min_u64(r->timeout_ms, now_ms(o) + r->limit_ms - min_u64(held_ms, r->limit_ms));
 }
 
 /* The broker gives a run to others that its worker does not list. */
@@ -79,8 +90,11 @@ void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
     s->hello_begun = m->number;
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
-        if (j->run->holder == s && lists(m->held_ids, m->held_runs, j))
-            j->run->listed = m->number;
+        uint32_t at = j->run->holder == s ? place_in(m->held_ids, m->held_runs, j) : NOT_LISTED;
+        if (at == NOT_LISTED)
+            continue;
+        j->run->listed = m->number;
+        saw_held(o, j->run, slice_u32_at(m->held_ms, at));
     }
     if (m->part + 1 < m->parts)
         return;
@@ -95,7 +109,7 @@ void saw_abandon(struct oracle *o, const struct msg_abandon *m)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
-        if (!lists(m->ids, m->runs, j))
+        if (place_in(m->ids, m->runs, j) == NOT_LISTED)
             continue;
         if (is_running(o, j) && !was_ordered(j, CANCEL))
             violation(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",

@@ -34,6 +34,7 @@ static void begin_run(struct oracle *o, const struct start *start)
                            .holder = start->worker,
                            .has_total = !j->origin || j->origin->options->total_timeout_ms,
                            .args = keep(o, start->args),
+                           .limit_ms = start->timeout_ms,
                            .timeout_ms = now_ms(o) + start->timeout_ms};
     j->run = r;
     if (!j->queue.len) {
