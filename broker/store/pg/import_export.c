@@ -81,7 +81,7 @@ static int claim(struct moving *x)
 static int finish(struct moving *x, int error)
 {
     if (error && !x->why[0])
-        snprintf(x->why, x->why_size, "%s", x->s.db.error);
+        snprintf(x->why, x->why_size, "%s", x->s.db.error[0] ? x->s.db.error : err_text(error));
     db_close(&x->s.db);
     return error;
 }
@@ -104,7 +104,7 @@ static int write_all(struct moving *x, struct engine *from)
         error = db_ask(db, &epoch, 1, "SELECT muster.take_over(%u)", shard);
     if (!error)
         error = snapshot_write(&x->s, from, epoch, number);
-    if (error == MUSTER_EDAMAGED)
+    if (error && from->error[0])
         return refuse(x, error, from->error);
     return error
                ? error

@@ -24,10 +24,11 @@ muster_unit(
   store/tables/keys store/tables/ledger store/tables/record store/tables/schedule_random
   store/tables/schedules store/tables/unique)
 muster_unit(
-  "store_fixture;PkgConfig::LMDB" store/backup/failures
+  "store_fixture;PkgConfig::LMDB;$<TARGET_NAME_IF_EXISTS:PkgConfig::PQ>" store/backup/failures
   WRAP open mkdir rename lstat fstat fstatvfs flock fsync ftruncate fallocate read write pread
        pwrite mdb_env_create mdb_env_open mdb_env_set_mapsize mdb_env_sync mdb_txn_begin
-       mdb_txn_commit mdb_dbi_open mdb_get mdb_cursor_open mdb_cursor_get mdb_cursor_put)
+       mdb_txn_commit mdb_dbi_open mdb_get mdb_cursor_open mdb_cursor_get mdb_cursor_put
+       PQsendQuery PQsendQueryParams)
 muster_unit(store_fixture store/wal/wal WRAP fdatasync pwrite)
 
 muster_unit(muster_net net/bind net/feed net/feed_topics net/keyring net/refusals net/router)

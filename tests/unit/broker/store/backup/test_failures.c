@@ -1,6 +1,6 @@
-/* test_failures.c: starting, backing up, restoring and compacting, while each call of the system,
- * of LMDB and for memory fails in turn. Success is whole, and failure has a reason and loses no
- * job. */
+/* test_failures.c: starting, backing up, restoring, compacting and moving, while each call of the
+ * system, of LMDB and for memory, and each SQL statement, fails in turn. Success is whole, and
+ * failure has a reason and loses no job. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <errno.h>
@@ -17,6 +17,10 @@
 #include "broker/store/backup/restore.h"
 #include "broker/store/engine/files.h"
 #include "tests/lib/sweep.h"
+#if MUSTER_STORE_PG
+#include "broker/store/pg/local_copy.h"
+#include "tests/unit/broker/store/pg_server.h"
+#endif
 
 #define JOBS 20
 
@@ -137,21 +141,26 @@ static void judge_first_start(struct fixture *fx, int error)
     remove_all(target);
 }
 
+static void run_round(struct fixture *fx, struct sweep *s, int (*work)(struct fixture *),
+                      void (*judge)(struct fixture *, int error))
+{
+    why[0] = '\0';
+    sweep_arm(s);
+    int error = work(fx);
+    sweep_arm(NULL);
+    if (error && (!s->failed || !why[0]))
+        fail_msg("call %u: %s: %s", s->failing, err_code(error), why);
+    judge(fx, error);
+}
+
 static void sweep_work(struct fixture *fx, int (*work)(struct fixture *),
                        void (*judge)(struct fixture *, int error))
 {
     static const int reasons[] = {EIO, ENOSPC};
     for (unsigned i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         reason = reasons[i];
-        for (struct sweep s = {.new_stacks_only = true, .kind = i}; sweep_next(&s);) {
-            why[0] = '\0';
-            sweep_arm(&s);
-            int error = work(fx);
-            sweep_arm(NULL);
-            if (error && (!s.failed || !why[0]))
-                fail_msg("call %u: %s: %s", s.failing, err_code(error), why);
-            judge(fx, error);
-        }
+        for (struct sweep s = {.new_stacks_only = true, .kind = i}; sweep_next(&s);)
+            run_round(fx, &s, work, judge);
     }
 }
 
@@ -196,6 +205,153 @@ static void a_first_start_can_be_repeated(void **state)
     sweep_work(*state, start, judge_first_start);
 }
 
+#if MUSTER_STORE_PG
+SWEEP_WRAP(int, PQsendQuery, (PGconn * c, const char *sql), (c, sql), true, 0)
+SWEEP_WRAP(int, PQsendQueryParams,
+           (PGconn * c, const char *sql, int count, const Oid *types, const char *const *values,
+            const int *lengths, const int *formats, int format),
+           (c, sql, count, types, values, lengths, formats, format), true, 0)
+
+#define UNDO_MIGRATION "DELETE FROM muster.version; DROP SCHEMA IF EXISTS muster_views CASCADE"
+
+static struct db db; /* the test's own connection */
+static uint32_t shard = 1000;
+
+static int move_in(struct fixture *fx)
+{
+    (void)fx;
+    struct pg_move m = {.address = db.address, .data = target, .shard = ++shard};
+    return pg_move_in(&m, why, sizeof why);
+}
+
+static void judge_move_in(struct fixture *fx, int error)
+{
+    (void)fx;
+    uint64_t rows[2];
+    assert_int_equal(db_ask(&db, rows, 2,
+                            "SELECT (SELECT count(*) FROM muster.log WHERE shard = %u),"
+                            " (SELECT count(*) FROM muster.snap WHERE shard = %u)",
+                            shard, shard),
+                     0);
+    assert_int_equal(rows[0], !error);
+    assert_int_equal(rows[1], !error);
+}
+
+static int move_out(struct fixture *fx)
+{
+    (void)fx;
+    struct inspection found = {0};
+    struct pg_move m = {.address = db.address, .data = target, .shard = shard, .found = &found};
+    return pg_move_out(&m, why, sizeof why);
+}
+
+static void judge_move_out(struct fixture *fx, int error)
+{
+    if (error && !file_exists(target, DATA_FILE) && move_out(fx) != 0)
+        fail_msg("the next move: %s", why);
+    judge_copy(fx, 0);
+}
+
+/* These rounds are slow, so a call only fails alone. */
+static void sweep_briefly(struct fixture *fx, int (*work)(struct fixture *),
+                          void (*judge)(struct fixture *, int error))
+{
+    reason = EIO;
+    for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);)
+        if (!s.lasting)
+            run_round(fx, &s, work, judge);
+}
+
+static void a_move_can_be_repeated(void **state)
+{
+    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
+    assert_int_equal(restore(*state), 0);
+    sweep_briefly(*state, move_in, judge_move_in);
+    assert_int_equal(move_in(*state), 0);
+    remove_all(target);
+    sweep_briefly(*state, move_out, judge_move_out);
+    db_close(&db);
+}
+
+static int follow(struct fixture *fx, uint32_t number)
+{
+    struct local_copy copy;
+    struct store_options options = fx->options;
+    options.directory = target;
+    int error = local_copy_open(&copy, &options);
+    if (!error)
+        error = local_copy_follow(&copy, &db, number);
+    local_copy_close(&copy);
+    snprintf(why, sizeof why, "%s", copy.why);
+    return error;
+}
+
+static int follow_empty_shard(struct fixture *fx)
+{
+    return follow(fx, shard + 1);
+}
+
+static void judge_aside(struct fixture *fx, int error)
+{
+    char aside[128], copy[128];
+    uint64_t epoch;
+    assert_int_equal(db_run(&db, "ROLLBACK"), 0);
+    assert_int_equal(db_ask(&db, &epoch, 1, "SELECT epoch FROM muster.log WHERE shard = %u", shard),
+                     0);
+    snprintf(aside, sizeof aside, "%s/aside-%llu-2", target, (unsigned long long)epoch);
+    snprintf(copy, sizeof copy, "%s/postgresql", target);
+    assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
+    remove_all(target);
+    assert_int_equal(follow(fx, shard), 0);
+}
+
+static void a_copy_that_is_ahead_is_never_lost(void **state)
+{
+    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
+    assert_int_equal(restore(*state), 0);
+    assert_int_equal(move_in(*state), 0);
+    remove_all(target);
+    assert_int_equal(follow(*state, shard), 0);
+    sweep_briefly(*state, follow_empty_shard, judge_aside);
+    db_close(&db);
+}
+
+static int migrate(struct fixture *fx)
+{
+    (void)fx;
+    struct buf said;
+    buf_init(&said, sizeof why);
+    int error = pg_migrate(db.address, &said);
+    snprintf(why, sizeof why, "%.*s",
+             SLICE_FMT(said.error ? slice_str("out of memory") : buf_slice(&said)));
+    buf_fini(&said);
+    return error;
+}
+
+/* The views and the version come back together, or not at all. */
+static void judge_migration(struct fixture *fx, int error)
+{
+    (void)fx;
+    uint64_t found[2];
+    assert_int_equal(db_ask(&db, found, 2,
+                            "SELECT (count(*) > 0)::int, (to_regclass('muster_views.jobs')"
+                            " IS NOT NULL)::int FROM muster.version"),
+                     0);
+    assert_int_equal(found[0], !error);
+    assert_int_equal(found[1], !error);
+    assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);
+}
+
+static void a_migration_is_whole_or_undone(void **state)
+{
+    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
+    assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);
+    sweep_briefly(*state, migrate, judge_migration);
+    assert_int_equal(migrate(*state), 0);
+    db_close(&db);
+}
+#endif
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +359,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restore_is_whole_or_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(compacting_and_starting_lose_no_job, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_first_start_can_be_repeated, set_up, tear_down),
+#if MUSTER_STORE_PG
+        cmocka_unit_test_setup_teardown(a_move_can_be_repeated, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_migration_is_whole_or_undone, set_up, tear_down),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
