@@ -24,8 +24,8 @@ FILES_SHOWN = 12
 
 # Of the tests with real processes, only those that reach something that the others do not.
 INTEGRATION = ("backup", "bad_start", "batch_commands", "data_directory", "disk_full",
-               "limit_messages", "pair", "postgres_connections", "postgres_disk", "postgres_moves",
-               "sql_inbox", "sql_schema", "sql_views")
+               "limit_messages", "pair", "postgres_away", "postgres_connections", "postgres_disk",
+               "postgres_moves", "sql_inbox", "sql_schema", "sql_views")
 TESTS = "|".join((r"^core\.", r"^unit\.broker\.(core|store|run\.(in|out))\.",
                   r"^unit\.proto\.wire\.", r"^fuzz\.(files|store|wire)$",
                   rf"^integration\.({'|'.join(INTEGRATION)})$"))

@@ -1,4 +1,4 @@
-/* test_verify_flow.c: each kind of damage to limits, groups, unique keys and batches is found. */
+/* test_verify_flow.c: each kind of damage to jobs, limits, groups, keys and batches is found. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <stdio.h>
@@ -195,6 +195,10 @@ static void jobs_that_are_wrong(void **state)
     JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked is 5, but there are 4");
     JOB_WITH(blocked, r.head.priority++, "no such job is blocked in this line");
     JOB_WITH(ids.unique, r.spec.unique_key = slice_str("x"), "does not have this unique key");
+    JOB_WITH(ids.shared, r.head.state = JOB_PARKED, "waits elsewhere");
+    JOB_WITH(ids.shared, r.head.lane++, "waits elsewhere");
+    JOB_WITH(ids.shared, r.head.priority++, "waits elsewhere");
+    JOB_WITH(ids.shared, r.head.seq++, "waits elsewhere");
     assert_int_equal(engine_begin(fx->engine), 0);
     struct record r;
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
@@ -245,6 +249,69 @@ static void each_row_of_batches_is_missed(void **state)
     }
 }
 
+static void expect_in(struct fixture *fx, enum table table)
+{
+    char words[64];
+    snprintf(words, sizeof words, "table %s,", table_name(table));
+    expect(fx, words);
+}
+
+/* Its checksum is right. */
+static void no_table_takes_a_stray_row(void **state)
+{
+    struct fixture *fx = *state;
+    for (enum table table = 0; table < TABLE_COUNT; table++) {
+        assert_int_equal(engine_begin(fx->engine), 0);
+        assert_int_equal(row_put_empty(fx->store, table, slice_str("abc")), 0);
+        expect_in(fx, table);
+    }
+}
+
+/* Copies a row, with a right checksum, to a key that differs in one byte. */
+static void copy_row(struct fixture *fx, enum table table, struct key *k, size_t byte)
+{
+    struct slice value;
+    struct dec d;
+    struct enc e;
+    assert_int_equal(engine_get(fx->engine, table, key_slice(k), &value), 0);
+    assert_true(frame_open(table, key_slice(k), value, &d));
+    assert_int_equal(row_begin(fx->store, value.len, &e), 0);
+    enc_raw(&e, dec_rest(&d));
+    k->bytes[byte] ^= byte % 2 ? 0x40 : 0x01;
+    assert_int_equal(row_put(fx->store, &e, table, key_slice(k), PUT_NEW), 0);
+}
+
+static void rows_under_other_keys(void **state)
+{
+    static const enum table tables[] = {TABLE_LANE,      TABLE_CLIENT,  TABLE_CLIENT_USE,
+                                        TABLE_READY,     TABLE_JOB,     TABLE_DUE,
+                                        TABLE_PARKED_AT, TABLE_ATTEMPT, TABLE_PARKED};
+    static struct attempt attempt = {.number = 1, .run = 1, .outcome = ATTEMPT_FAILED};
+    struct fixture *fx = *state;
+    struct key k;
+    fx_lane(fx, 1, "q", "k");
+    struct op *op = fx_submit(fx, 1, 3, "job");
+    fx_session(op, 1, 1, 0);
+    uint64_t id = op->submit.first_id;
+    struct job_head parked = fx_failed_head(fx, id, JOB_PARKED);
+    struct job_head scheduled = fx_failed_head(fx, id + 2 * ID_STEP, JOB_SCHEDULED);
+    parked.attempts = 1;
+    fx_update(fx, &parked)->update.attempt = &attempt;
+    fx_update(fx, &scheduled);
+    fx_commit(fx);
+    fx_verify(fx);
+    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
+        size_t byte = 0;
+        do {
+            begin_at_row(fx, tables[t], 0, &k);
+            copy_row(fx, tables[t], &k, byte);
+            expect_in(fx, tables[t]);
+        } while (++byte < k.len);
+    }
+    JOB_WITH(id, r.head.state = JOB_SCHEDULED, "no such job is parked");
+    JOB_WITH(id, r.head.lane++, "no such job is parked");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +321,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(jobs_that_are_wrong, fixture_memory, fixture_down),
         cmocka_unit_test_setup_teardown(each_row_of_batches_is_missed, fixture_memory,
                                         fixture_down),
+        cmocka_unit_test_setup_teardown(no_table_takes_a_stray_row, fixture_memory, fixture_down),
+        cmocka_unit_test_setup_teardown(rows_under_other_keys, fixture_memory, fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

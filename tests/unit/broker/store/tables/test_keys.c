@@ -299,6 +299,38 @@ static void value_hashes_never_change(void **state)
     assert_int_equal(hash_of(slice_of(value, sizeof value - 1)), 0xfb395f30681b0bfe);
 }
 
+#define HASH(literal) hash_of(slice_of(literal, sizeof(literal) - 1))
+
+static void equal_values_have_one_hash(void **state)
+{
+    (void)state;
+    assert_int_equal(HASH("\xca\x40\x00\x00\x00"), HASH("\x02"));     /* 2.0 */
+    assert_int_equal(HASH("\xca\xc0\x00\x00\x00"), HASH("\xfe"));     /* -2.0 */
+    assert_int_not_equal(HASH("\xca\xc0\x20\x00\x00"), HASH("\xfe")); /* -2.5 */
+    /* 2^64 and 2^65, and their negatives, fit no integer. */
+    assert_int_not_equal(HASH("\xca\x5f\x80\x00\x00"), HASH("\xca\x60\x00\x00\x00"));
+    assert_int_not_equal(HASH("\xca\xdf\x80\x00\x00"), HASH("\xca\xe0\x00\x00\x00"));
+}
+
+/* Of {i % keys: i} for 40 numbers i, beginning at `first`. */
+static uint64_t hash_of_map(unsigned keys, unsigned first)
+{
+    uint8_t map[3 + 2 * 40] = {0xde, 0, 40};
+    for (unsigned i = 0; i < 40; i++) {
+        unsigned number = (first + i) % 40;
+        map[3 + 2 * i] = (uint8_t)(number % keys);
+        map[4 + 2 * i] = (uint8_t)number;
+    }
+    return hash_of(slice_of(map, sizeof map));
+}
+
+static void large_maps_have_no_order_unless_a_key_repeats(void **state)
+{
+    (void)state;
+    assert_int_equal(hash_of_map(40, 0), hash_of_map(40, 7));
+    assert_int_not_equal(hash_of_map(30, 0), hash_of_map(30, 7));
+}
+
 static void what_is_no_value_is_hashed_as_bytes(void **state)
 {
     (void)state;
@@ -307,6 +339,8 @@ static void what_is_no_value_is_hashed_as_bytes(void **state)
     assert_int_not_equal(hash_of(slice_of(deep, sizeof deep)), hash_of(slice_of(deep, 1000)));
     assert_int_not_equal(hash_of(slice_str("\x01\x02")), hash_of(slice_str("\x01\x03")));
     assert_int_not_equal(hash_of(slice_str("\xdf\xff\xff\xff\xff")), hash_of(SLICE_EMPTY));
+    assert_int_not_equal(HASH("\x92\xc1\x01"), HASH("\x92\xc1\x02"));
+    assert_int_not_equal(HASH("\x81\xc1\x01"), HASH("\x81\xc1\x02"));
 }
 
 int main(void)
@@ -323,6 +357,8 @@ int main(void)
         BOTH(a_blocked_key_goes_after_a_day),
         BOTH(temporary_keys_go_as_fast_as_they_come),
         cmocka_unit_test(value_hashes_never_change),
+        cmocka_unit_test(equal_values_have_one_hash),
+        cmocka_unit_test(large_maps_have_no_order_unless_a_key_repeats),
         cmocka_unit_test(what_is_no_value_is_hashed_as_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
