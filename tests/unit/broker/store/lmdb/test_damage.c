@@ -117,7 +117,7 @@ static void flipped_bits_are_found_or_harmless(void **state)
     fill(fx);
     size_t size, used = used_bytes(fx);
     store_close(&fx->store);
-    uint8_t *good = fx_read_file(path, &size), *bytes = malloc(size);
+    uint8_t *good = fx_read_file(path, &size), *bytes = calloc(1, size);
     fx_write_file(path, good, used);
     assert_int_equal(WEXITSTATUS(status_of_child(fx)), GOOD);
     const char *wanted = getenv("MUSTER_TEST_ROUNDS");
