@@ -373,6 +373,6 @@ void model_schedules_at_rest(const struct model *m)
 {
     size_t at = 0;
     for (const struct known_schedule *s; (s = idmap_next(&m->schedules, &at, NULL));)
-        if (!s->dropped && s->waiting_rows)
+        if (!s->dropped && !s->paused && s->waiting_rows) /* a request to pause may come late */
             model_broken("schedule %s: a run still waits, and all jobs have ended", s->name);
 }
