@@ -295,9 +295,10 @@ class Misbehaving(Served):
 
     def program(self, text):
         """A program that the worker finds in its folder."""
-        path = self.cluster.folder / "program"
+        path = self.cluster.folder / "program.new"
         path.write_text("#!/bin/sh\n" + text)
         path.chmod(0o755)
+        path.replace(path.with_name("program"))  # the worker may be executing the old one
 
     def test_cannot_start(self):
         """The attempt says why, soon; the worker's log says it once, and when it works again."""
