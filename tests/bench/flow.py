@@ -15,6 +15,8 @@ RUN_S = 1800
 KIND = "bench.noop"
 SLOTS = 4
 BATCH = "0" * 16  # the first value that flow_load gives an option
+LOG_BLOCK = 4096
+LOG_HEAD = struct.Struct("<4xI8xQ")
 
 
 class Broker:
@@ -24,6 +26,7 @@ class Broker:
         self.programs = programs  # of the broker
         self.bench, self.folder, self.payload = bench, folder, payload
         self.stack = contextlib.ExitStack()
+        self.round = self.block = self.records = 0  # of the write-ahead log
 
     def start(self):
         """Ends all that runs, and gives the seconds until the broker is ready."""
@@ -75,6 +78,25 @@ class Broker:
         return started
 
     def commits(self):
+        """A count that each commit raises, read from the files, since a question would add some.
+        It is exact if the log does not start over between two calls."""
+        return self.lmdb_commits() + self.log_records()
+
+    def log_records(self):
+        """Reads on where the last call has stopped; see broker/store/wal/wal_file.c."""
+        with open(self.folder / "data" / "data.wal", "rb", buffering=0) as file:
+            def head(block):
+                """The length and the round of its record."""
+                found = os.pread(file.fileno(), LOG_HEAD.size, block * LOG_BLOCK)
+                return LOG_HEAD.unpack(found) if found else (0, None)
+            if head(1)[1] != self.round:
+                self.round, self.block = head(1)[1], 1
+            while self.round and (found := head(self.block))[1] == self.round:
+                self.block += -(-(LOG_HEAD.size + found[0]) // LOG_BLOCK)
+                self.records += 1
+        return self.records
+
+    def lmdb_commits(self):
         """LMDB's number of the last transaction, which is in one of the first two pages."""
         page = os.sysconf("SC_PAGESIZE")
         with open(self.folder / "data" / "data.mdb", "rb") as file:
@@ -101,13 +123,14 @@ def throughput(broker, jobs, limit=(), key="", keys=0, option="", backlog=False)
         broker.limit(*limit)
     if not backlog:
         broker.start_worker()
-    commits, begun = broker.commits(), time.monotonic()
+    commits, begun = broker.muster("stats")["commits"], time.monotonic()
     broker.submit(jobs, *filter(None, [key and f"{key}={keys or jobs}", option]))
     if backlog:
         broker.start_worker()
     broker.load("completed", jobs)
     took = time.monotonic() - begun
-    return jobs / took, f"{(broker.commits() - commits) / jobs:.3g} commits a job"
+    commits = broker.muster("stats")["commits"] - commits
+    return jobs / took, f"{commits / jobs:.3g} commits a job"
 
 
 def waiting(broker, jobs, groups):
