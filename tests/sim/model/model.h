@@ -53,6 +53,7 @@ struct known_job {
     uint64_t ready_ms,
         changed_ms;      /* when the batches were opened that made it ready, and changed it */
     uint64_t timeout_ms; /* when the granted run's time is up */
+    bool total_timeout;  /* then its time is also up if the wall clock is set forward */
     struct {             /* that a run has asked for */
         uint32_t run;
         uint8_t scope;

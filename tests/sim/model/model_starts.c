@@ -66,14 +66,16 @@ void model_abandoned(struct model *m, const struct action *a)
 
 struct beside {
     const struct known_job *job;
-    uint64_t now_ms;
+    const struct model *model;
     uint32_t in_queue, of_kind, in_group;
 };
 
 static void count_beside(struct known_job *other, void *ctx)
 {
     struct beside *b = ctx;
-    if (other == b->job || other->lease_over || b->now_ms >= other->timeout_ms)
+    bool overdue =
+        b->model->now_ms >= other->timeout_ms || (other->total_timeout && b->model->clock_set);
+    if (other == b->job || other->lease_over || overdue)
         return;
     b->in_queue += other->queue == b->job->queue;
     b->of_kind += other->kind == b->job->kind;
@@ -89,7 +91,7 @@ static void count_beside(struct known_job *other, void *ctx)
 static void judge_start(struct model *m, const struct job *job)
 {
     struct known_job *j = model_job(m, job->head.id);
-    struct beside b = {.job = j, .now_ms = m->now_ms};
+    struct beside b = {.job = j, .model = m};
     for (unsigned i = 0; i < MODEL_WORKERS; i++)
         for_runs(m, i, count_beside, &b);
     /* If JOBS has waited for a commit, it was handed out while that batch was open. */
@@ -122,6 +124,7 @@ void model_started(struct model *m, const struct action *a)
         j->lease_over = j->owed = false;
         j->may_have_started = true;
         j->timeout_ms = m->now_ms + g.run_timeout_ms;
+        j->total_timeout = a->jobs.jobs[i]->spec->total_timeout_ms > 0;
     }
     for (uint32_t i = 0; i < a->jobs.count; i++)
         judge_start(m, a->jobs.jobs[i]);
