@@ -254,6 +254,11 @@ void lane_encode(struct enc *e, const struct lane_record *r)
     enc_var(e, r->rows);
 }
 
+static bool fits_name(struct slice name)
+{
+    return name.len > 0 && name.len <= NAME_MAX_BYTES;
+}
+
 bool lane_decode(struct dec *d, struct lane_record *ret)
 {
     ret->queue = dec_bytes(d);
@@ -261,7 +266,7 @@ bool lane_decode(struct dec *d, struct lane_record *ret)
     ret->group = dec_bytes(d);
     ret->priorities = (uint16_t)dec_upto(d, (1u << PRIORITY_COUNT) - 1);
     ret->rows = dec_var(d);
-    return !d->bad;
+    return !d->bad && fits_name(ret->queue) && fits_name(ret->kind);
 }
 
 /* In the order in which they are written. */

@@ -211,7 +211,8 @@ static int load_queue(struct store *s, const struct cursor *c)
     struct dec d;
     struct queue *queue;
     struct queue_record r;
-    if (!frame_open(TABLE_QUEUE, c->key, c->value, &d) || !queue_decode(&d, &r))
+    if (c->key.len > NAME_MAX_BYTES || !frame_open(TABLE_QUEUE, c->key, c->value, &d) ||
+        !queue_decode(&d, &r))
         return store_damaged(s, TABLE_QUEUE, c->key);
     int error = queue_need(s, c->key, &queue);
     if (error)
