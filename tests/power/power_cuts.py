@@ -114,7 +114,7 @@ def run_cuts(options: argparse.Namespace) -> None:
         finally:
             failed.set()
     for scenario, count in counts.items():
-        print(f"{scenario:12} {count:6}")
+        print(f"{scenario:16} {count:6}")
     print(f"{len(images)} power cuts with distinct files in {time.monotonic() - began:.0f} s: "
           "nothing acknowledged was lost")
 

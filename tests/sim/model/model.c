@@ -190,7 +190,9 @@ static void judge_fault(struct known_job *j, const struct op *op)
     const struct job_head *h = &op->update.head;
     const struct attempt *a = op->update.attempt;
     bool fault = a && slice_is(a->code, "not_executable");
-    bool revived = j->state == JOB_PARKED && h->state == JOB_READY && !(h->flags & JOB_SPENT);
+    bool adopted = j->flags & JOB_SPENT && h->run == j->run; /* its lost worker is back */
+    bool revived =
+        j->state == JOB_PARKED && h->state == JOB_READY && !(h->flags & JOB_SPENT) && !adopted;
     bool tried = a && a->started_ms && a->outcome != ATTEMPT_LOST;
     if (fault && a->outcome == ATTEMPT_RELEASED)
         j->given_back++;

@@ -49,6 +49,12 @@ void oracle_broker_restarted(struct oracle *o)
         s->connection = s->hello = s->hello_begun = 0;
         lease_extend(o, s, o->options.restart_grace_ms);
     }
+    /* A stored total_timeout began before the commit that JOBS waited for, which may be long. */
+    LIST_FOREACH (it, &o->out) {
+        const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
+        if (j->origin && j->run->has_total)
+            j->run->timeout_ms = 0;
+    }
 }
 
 /* Returns where its newest run is in the columns, or NOT_LISTED. */
