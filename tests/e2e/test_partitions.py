@@ -14,8 +14,9 @@ class Partitions(FleetCase):
         with self.load():
             self.ride_out(self.network.cut_off("w1", "broker"), self.workers[0])
             self.outlast(self.network.cut_off("w1", "broker"), self.workers[0])
-            # Its jobs have run elsewhere, and its own results come too late.
-            wait_for(lambda: self.json("stats")["stale_results"], "a late result")
+            # Its job has run elsewhere. Its own run ends too late, or is stopped when it is back.
+            wait_for(lambda: self.json("stats")["stale_results"]
+                     or "stopping job" in self.workers[0].log(), "a late result or a stop")
 
     def test_one_way(self):
         mute, deaf, _ = self.workers
