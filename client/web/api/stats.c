@@ -1,4 +1,7 @@
 /* stats.c: the state of the broker and of this server. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
@@ -18,6 +21,16 @@ void web_readyz(struct request *r)
         http_answer_text(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
     else
         pending_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "");
+}
+
+/* Answers at once, also without a broker: libraries ask inside of a user's transaction. */
+void web_info(struct request *r)
+{
+    struct muster_broker_info broker;
+    char text[64] = "{\"max_payload\":null}\n";
+    if (muster_client_ready(r->web->client, 0, &broker) == 0)
+        (void)snprintf(text, sizeof text, "{\"max_payload\":%" PRIu32 "}\n", broker.max_payload);
+    http_answer_text(r, 200, "application/json", slice_str(text));
 }
 
 void web_stats(struct request *r)
