@@ -158,9 +158,9 @@ static void set_state(struct follow *f, struct buf *text, struct buf *watched, b
 /* Listens only to events about jobs of its queue. */
 static void listen_to(struct follow *f, struct slice queue)
 {
-    static const char *const words[] = {"job.started",   "job.completed", "job.failed",
-                                        "job.lost",      "job.released",  "job.parked",
-                                        "job.cancelled", "job.expired",   "progress"};
+    static const char *const words[] = {
+        "job.started", "job.completed", "job.failed",    "job.lost",    "job.released",
+        "job.snoozed", "job.parked",    "job.cancelled", "job.expired", "progress"};
     enum { COUNT = sizeof words / sizeof words[0] };
     char text[COUNT][TOPIC_MAX_BYTES + 1];
     struct topics topics = {.count = COUNT};
