@@ -67,7 +67,7 @@ static void on_drain(void *user, const struct worker_wait *wait)
 }
 
 /* The first signal lets handlers finish, the second does not. */
-static void on_signal(int sig)
+static void stop_for(int sig)
 {
     muster_worker_t *w = atomic_load(&the_worker);
 
@@ -81,6 +81,15 @@ static void on_signal(int sig)
         muster_worker_stop(w);
 }
 
+static void on_signal(int sig, siginfo_t *info, void *context)
+{
+    static struct sigterm_senders senders;
+
+    (void)context;
+    if (sig != SIGTERM || !sigterm_is_echo(&senders, info->si_pid))
+        stop_for(sig);
+}
+
 /* A closed terminal may cause several. */
 static void on_hangup(int sig)
 {
@@ -90,7 +99,7 @@ static void on_hangup(int sig)
     if (w && !has_terminal)
         (void)worker_reload(w);
     else if (!atomic_load(&signals_taken))
-        on_signal(SIGHUP);
+        stop_for(SIGHUP);
 }
 
 static void block_hangup(int how)
@@ -104,7 +113,7 @@ static void block_hangup(int how)
 
 static void take_signals(void)
 {
-    struct sigaction action = {.sa_handler = on_signal};
+    struct sigaction action = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO};
 
     sigemptyset(&action.sa_mask);
     sigaction(SIGTERM, &action, NULL);
@@ -140,6 +149,22 @@ static void on_orphaned(void *user)
         log_out_line("error", "the supervisor process was killed; stopping, because commands could "
                               "outlive the worker");
     muster_worker_stop(w);
+}
+
+/* An application needs to know if its slots were replaced. In a command, MUSTER_TOKEN is the run's
+ * token, so the API token that it would have inherited moves to its other name. */
+static void set_variables(const struct config *config)
+{
+    const char *inherited = getenv("MUSTER_TOKEN"), *api = getenv("MUSTER_API_TOKEN");
+    char slots[24];
+
+    snprintf(slots, sizeof slots, "%u", (unsigned)config->slots);
+    if (config->app && config->slots)
+        (void)setenv("MUSTER_SLOTS", slots, 1);
+    else if (config->app)
+        (void)unsetenv("MUSTER_SLOTS");
+    else if (inherited && !(api && *api))
+        (void)setenv("MUSTER_API_TOKEN", inherited, 1);
 }
 
 /* Starts the supervisor with all commands. Call this before there is any thread. */
@@ -196,6 +221,7 @@ static int start_app(const struct config *config, const struct command_host *hos
         .slots = (uint32_t)config->slots,
         .has_queues = config->queue_count > 0,
         .max_memory = config->max_memory,
+        .drain_ms = config->drain_ms,
     };
     int err = app_new(&options, ret, why, why_size);
 
@@ -295,6 +321,7 @@ int main(int argc, char **argv)
     has_terminal = isatty(STDIN_FILENO);
     notify_open();
     options_read(argc, argv, &config);
+    set_variables(&config);
     if (start_supervisor(&config, &supervisor)) {
         perror("muster-worker: the supervisor process cannot be started");
         return STATUS_ERROR;

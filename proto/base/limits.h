@@ -26,6 +26,7 @@
 #define PROGRESS_PERCENT_ALL   10000      /* 100 %, in progress reports with a total of 0 */
 #define PROGRESS_COUNT         UINT64_MAX /* as their total: it is not known */
 #define ATTEMPTS_KEPT          100        /* the newest attempts are kept */
+#define RUN_TIMEOUT_GRACE_MS   30000      /* after a run's time limit, until the broker ends it */
 #define QUEUES_PER_WORKER      256
 #define KINDS_PER_WORKER       1024
 #define WEIGHT_MAX             1000000 /* weight of a worker's queue */

@@ -17,6 +17,7 @@ struct app_options {
     uint32_t slots;      /* of each process; 0: what it asks for */
     bool has_queues;     /* the worker's queues replace those that it asks for */
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
+    uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
 };
 
 struct app;

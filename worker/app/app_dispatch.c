@@ -28,7 +28,7 @@ static uint32_t reserved_slots(const struct app *a)
 
 static bool takes_job(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && p->run_count < p->app->slots &&
+    return p->stage == APP_SERVING && !p->stuck_count && p->run_count < p->app->slots &&
            p->out.len - p->written < UNWRITTEN_MAX;
 }
 

@@ -1,5 +1,5 @@
 /* app_processes.c: keeps as many processes as are wanted, and replaces those that have ended, have
- * old code, or have grown too large. */
+ * old code or a stuck job, have grown too large, or ask for it. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/epoll.h>
@@ -197,10 +197,10 @@ static bool read_lines(struct app_process *p)
     while (channel_line(p, &line)) {
         if (serve_line_blank(line))
             continue;
-        if (p->greeted)
-            runs_take_line(p, line);
-        else
+        if (!p->greeted)
             take_hello(p, line);
+        else if (runs_take_line(p, line))
+            process_retire(p);
     }
     return true;
 }
@@ -326,6 +326,10 @@ static void tend(struct app_process *p)
         on_late_hello(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
+    if (p->stuck_count) {
+        runs_end_if_stuck(p);
+        process_retire(p);
+    }
     if (p->stage == APP_DRAINING && !p->run_count)
         channel_close(p, CAUSE_UNNEEDED, "", LEAVE_US);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)

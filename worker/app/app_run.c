@@ -16,8 +16,8 @@
 #include "worker/lib/handler/run.h"
 #include "worker/serve/serve_outcome.h"
 
-/* A suspect's time in the worker must stay below the 30 s that the broker adds to its limit. */
-#define WAIT_US      (15 * SECOND_US)
+#define WAIT_US      (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2) /* of a suspect, for a process */
+#define REPORT_MS    2000u           /* to kill a process, and to report its jobs */
 #define SUSPECTS_MAX (2 * SLOTS_MAX) /* some never come again, since other workers run them */
 #define OTHERS_NAMED 3u
 #define OTHERS_BYTES 640u
@@ -65,6 +65,7 @@ struct app_run *run_new(struct app *a, struct job *job)
     live_log_init(&r->place.log, on_log_news, NULL);
     list_init(&r->link);
     r->job = job;
+    r->claimed_us = a->now_us;
     job->value = atomic_load(&a->handle->value);
     atomic_store(&job->place, r);
     return r;
@@ -118,6 +119,7 @@ static void finish(struct app *a, struct app_run *r)
         job->run_us = (uint32_t)min_u64(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
         idmap_remove(&a->runs, key_of(job->id, job->run));
         p->run_count--;
+        p->stuck_count -= r->stuck;
         if (!p->run_count)
             p->group_size = 0;
     }
@@ -250,6 +252,43 @@ static void end_stuck(const struct app_run *r)
     channel_close(r->process, CAUSE_STUCK, why, 0);
 }
 
+/* When the job must be killed. Soon after, the broker would let it run elsewhere. */
+static uint64_t last_moment_us(const struct app_run *r)
+{
+    uint64_t limit_ms = (uint64_t)r->job->run_timeout_ms + RUN_TIMEOUT_GRACE_MS - REPORT_MS;
+
+    return r->claimed_us + limit_ms * 1000;
+}
+
+/* Only a kill ends a job that ignores its stop. Unless that is urgent, the other jobs of its
+ * process finish first, so that their work is not repeated. */
+static void on_stop_ignored(struct app *a, struct app_run *r)
+{
+    struct app_process *p = r->process;
+    enum job_stop stop = (enum job_stop)atomic_load(&r->job->stop);
+    char id[JOB_ID_TEXT_BYTES];
+
+    if (r->stuck || (stop != STOP_CANCEL && stop != STOP_TIMEOUT)) {
+        end_stuck(r);
+        return;
+    }
+    r->stuck = true;
+    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, last_moment_us(r));
+    if (++p->stuck_count == p->run_count)
+        return;
+    job_id_format(r->job->id, id);
+    command_say(&a->command, true,
+                ": job %s (%.*s) does not stop; its process gets no new jobs, and is ended when "
+                "its other jobs are done",
+                id, SLICE_FMT(r->job->lane->kind));
+}
+
+void runs_end_if_stuck(struct app_process *p)
+{
+    if (p->stuck_count == p->run_count)
+        end_stuck(run_at(p->runs.next));
+}
+
 static void expire_run(struct app *a, struct app_run *r)
 {
     struct job *job = r->job;
@@ -260,7 +299,7 @@ static void expire_run(struct app *a, struct app_run *r)
         run_tell_stop(a, r);
     }
     if (r->due_us <= a->now_us)
-        end_stuck(r);
+        on_stop_ignored(a, r);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
     if (atomic_load(&job->stop) < STOP_TIMEOUT)
         a->deadline_us = min_u64(a->deadline_us, job_deadline_us(job));
@@ -340,7 +379,7 @@ static void take_said(struct app_run *r, const struct serve_answer *said, const 
     finish(a, r);
 }
 
-void runs_take_line(struct app_process *p, struct slice line)
+bool runs_take_line(struct app_process *p, struct slice line)
 {
     struct app *a = p->app;
     struct serve_answer said;
@@ -361,6 +400,7 @@ void runs_take_line(struct app_process *p, struct slice line)
     else if (said.verdict != SERVE_NOTHING) /* a late report does no harm */
         channel_refuse(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
+    return !err && said.draining;
 }
 
 /* ---- the process has ended ---- */

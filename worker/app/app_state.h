@@ -42,7 +42,8 @@ struct app_process {
     uint64_t due_us;  /* starting: when its hello is late; ending: when to kill it */
     struct list runs; /* oldest first */
     uint32_t run_count;
-    uint32_t group_size; /* that of the suspects that it runs; 0: it runs none */
+    uint32_t stuck_count; /* of them */
+    uint32_t group_size;  /* that of the suspects that it runs; 0: it runs none */
 
     int channel, control; /* -1: closed; a process that has connected has no reaper */
     int listener;         /* until its hello, it may connect here instead of using `channel` */
@@ -67,7 +68,9 @@ struct app_run {
     struct job *job;
     struct app_process *process; /* NULL: a suspect that waits for one */
     uint32_t group_size;         /* of a suspect: the most jobs in its process; otherwise 0 */
-    uint64_t due_us;    /* when to give it back if it waits; when to kill if it was told to stop */
+    uint64_t due_us; /* when to give it back if it waits; when to kill if it was told to stop */
+    uint64_t claimed_us;
+    bool stuck;         /* it has ignored its stop, and its process is kept only for other jobs */
     char *others;       /* after a timeout: the jobs that ran beside it, for people; or NULL */
     struct capture log; /* this and the next are only set up when it reports or logs */
     struct report_lines reports;
@@ -172,10 +175,12 @@ void run_give_back(struct app *a, struct app_run *r);
 void run_tell_stop(struct app *a, struct app_run *r);
 /* Stops the job if it can continue elsewhere. */
 void run_stop_resumable(struct app *a, struct app_run *r);
-/* Handles a line after the hello. */
-void runs_take_line(struct app_process *p, struct slice line);
+/* Handles a line after the hello. Returns whether the process asks to be drained. */
+bool runs_take_line(struct app_process *p, struct slice line);
 /* Stops jobs that have reached a time limit, and ends processes with one that does not stop. */
 void runs_expire(struct app *a);
+/* Ends the process if all of its jobs are stuck. */
+void runs_end_if_stuck(struct app_process *p);
 /* Ends all jobs of a process that has ended. */
 void runs_orphan(struct app_process *p);
 

@@ -311,6 +311,17 @@ static int read_string(struct wire_reader *r, struct slice *ret, const struct co
     return 0;
 }
 
+/* Any value but true says nothing. */
+static int read_draining(struct wire_reader *r, struct serve_answer *a)
+{
+    struct wire_reader ahead = *r;
+    struct wire_token value;
+    struct slice skipped;
+
+    a->draining = wire_read(&ahead, &value) == 0 && value.kind == WIRE_BOOL && value.boolean;
+    return wire_skip(r, &skipped);
+}
+
 /* Reads one pair of the answer. */
 static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
@@ -329,6 +340,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_string(r, &a->id, c, "\"token\" is the job's token, a string");
     if (c->channel && slice_is(key.bytes, "log"))
         return read_string(r, &a->log, c, "\"log\" is a string");
+    if (c->channel && slice_is(key.bytes, "draining"))
+        return read_draining(r, a);
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))

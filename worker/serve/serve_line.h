@@ -36,6 +36,7 @@ struct serve_answer {
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
+    bool draining;                     /* on a channel: the process wants no more jobs */
     uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
     enum muster_hold_scope scope;      /* HOLD */
 };

@@ -3,8 +3,6 @@
  * two list operations. */
 #include "broker/core/jobs/inner.h"
 
-#define GRACE_MS 30000 /* the worker ends it first: SIGTERM, SIGKILL, then the report */
-
 /* Time until its total_timeout expires; UINT64_MAX: it has none. */
 static uint64_t total_left_ms(const struct core *core, const struct job *job)
 {
@@ -19,9 +17,10 @@ uint32_t run_limit_ms(const struct core *core, const struct job *job)
                                              : (uint32_t)(left ? left : 1);
 }
 
+/* The worker ends it first: SIGTERM, SIGKILL, then the report. */
 uint64_t overdue_ms(const struct job *job)
 {
-    return job->granted_ms + job->limit_ms + GRACE_MS;
+    return job->granted_ms + job->limit_ms + RUN_TIMEOUT_GRACE_MS;
 }
 
 /* A run that was adopted may already be overdue; it is found in the next slot. */

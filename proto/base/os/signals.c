@@ -1,12 +1,16 @@
-/* signals.c: signal handling at the start of a program. */
+/* signals.c: signal handling that all programs share. */
 #include "proto/base/os/signals.h"
 
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "proto/base/err.h"
+#include "proto/base/os/clock.h"
+
+#define ECHO_MS 5000
 
 static void unblock_all(void)
 {
@@ -51,4 +55,12 @@ void signals_default(void)
     for (int number = 1; number < NSIG; number++)
         (void)signal(number, SIG_DFL);
     unblock_all();
+}
+
+bool sigterm_is_echo(struct sigterm_senders *s, pid_t sender)
+{
+    bool is_parent = sender == getppid();
+    uint64_t now = clock_ms(), other = atomic_load(&s->last_ms[!is_parent]);
+
+    return !atomic_exchange(&s->last_ms[is_parent], now) && other && now < other + ECHO_MS;
 }

@@ -1,7 +1,12 @@
 /* signals.h: undoes unwanted signal settings that a program inherits: launchers pass on which
- * signals they ignore and block. */
+ * signals they ignore and block. And they pass on signals that the program has got already. */
 #ifndef PROTO_BASE_OS_SIGNALS_H
 #define PROTO_BASE_OS_SIGNALS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
 
 /* Call this first in main(). It unblocks all signals, and ignores only those that are ignored for a
  * reason: SIGHUP (nohup), SIGINT and SIGQUIT (background jobs of a shell), SIGPIPE (service
@@ -12,5 +17,14 @@ void signals_begin(void);
 int signals_open(void);
 /* For a child that will run another program: no signal is blocked or ignored. */
 void signals_default(void);
+
+/* When the parent [1] and anybody else [0] last sent SIGTERM. Begins zeroed. */
+struct sigterm_senders {
+    _Atomic uint64_t last_ms[2];
+};
+
+/* Call it for each SIGTERM. Returns whether it only repeats the one before: where a platform sends
+ * SIGTERM to every process, a parent that passes it on makes two of it. Async-signal-safe. */
+bool sigterm_is_echo(struct sigterm_senders *s, pid_t sender);
 
 #endif

@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 
 LOG = os.open(os.environ["HANDLER_LOG"], os.O_WRONLY | os.O_APPEND)
 PLACE = os.environ["MUSTER_CHANNEL"]
@@ -36,7 +37,9 @@ def run(job, args):
     for line in args.get("say", ()):
         send(token=token, **line)
     while "gate" in args and not is_open(args["gate"]):
-        if STOPS[token].wait(0.02):
+        if "deaf" in args:
+            time.sleep(0.02)
+        elif STOPS[token].wait(0.02):
             send(token=token, release=True)
             return
     if "keep" in args:
@@ -51,7 +54,8 @@ def run(job, args):
     if "rows" in args:
         write(b'{"ok":[' + b'["\\"]"], ' * args["rows"] + b'0],"token":"%s"}\n' % token.encode())
         return
-    result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN")}
+    result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN"),
+              "slots": os.environ.get("MUSTER_SLOTS")}
     send(token=token, **args.get("answer", {"ok": result}))
 
 

@@ -113,6 +113,15 @@ class Program:
         if self.alive():
             os.kill(self.pid, number)
 
+    def tree(self):
+        """Its process ID, and those of all its descendants."""
+        pids = [self.pid]
+        for pid in pids:
+            for file in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+                with contextlib.suppress(OSError):
+                    pids += map(int, file.read_text().split())
+        return pids
+
     def kill(self):
         """Sends SIGKILL to this process only; under ./run coverage, a broker saves its counts."""
         try:  # see tests/coverage/save_counts.c

@@ -62,7 +62,7 @@ class Jobs(App):
         self.assertEqual(job, {"id": job["id"], "kind": "a", "queue": "mail", "attempt": 1,
                                "token": f"{job['id']}.1", "run_timeout_ms": 9000, "reports": 1,
                                "args": {"text": "é"}})
-        self.assertEqual(result["secret"], "for submits")
+        self.assertEqual((result["secret"], result["slots"]), ("for submits", None))
         fault = {"code": "Oops", "message": "it is so", "later": [1]}
         for answer, state in (({"error": fault}, "scheduled"), ({"park": fault}, "parked"),
                               ({"discard": True, "later": {}}, "cancelled")):
@@ -89,6 +89,7 @@ class Jobs(App):
         self.assertEqual([pids.count(pid) for pid in set(pids)], [20, 20])
         self.cluster.open_gate()
         self.wait_handled("job", count=50)
+        self.assertEqual(self.result("--queue=mail")["slots"], "20")
 
     def test_a_launcher_that_closes_the_descriptor(self):
         """As `npm run` does. Others cannot use the socket that is there for this."""
@@ -128,7 +129,7 @@ class Jobs(App):
 class Trouble(App):
     def test_a_job_that_blocks_its_process(self):
         """For longer than the lease, and than the time limit of a neighbour."""
-        worker = self.start()
+        worker = self.start("--drain-timeout=100ms")
         first, _ = self.running(gate="gate")
         stuck, pid = self.running("--run-timeout=200ms", "--max-attempts=1", block="never")
         late = self.put("--run-timeout=2s", "--max-attempts=1")
@@ -145,6 +146,31 @@ class Trouble(App):
         self.assertEqual([one["outcome"] for one in self.show(first)["attempts"]],
                          ["released", "completed"])
         self.assertIn(f"was killed because job {stuck} (a) did not stop", worker.log())
+
+    def test_a_stuck_job_is_killed_when_its_neighbours_are_done(self):
+        worker = self.start("--drain-timeout=1h")
+        neighbour, pid = self.running(gate="gate")
+        cancelled, _ = self.running(gate="never", deaf=True)
+        late, _ = self.running("--run-timeout=5s", "--max-attempts=1", gate="never", deaf=True)
+        self.json("cancel", cancelled)
+        for job in cancelled, late:
+            self.logged(worker, f"job {job} (a) does not stop; its process gets no new jobs")
+        self.assertNotEqual(self.result()["pid"], pid)
+        self.assertEqual(self.show(late)["state"], "running")
+        self.cluster.open_gate()
+        self.assertEqual(self.error(late)[0], "timeout")
+        self.assertFalse(os.path.exists(f"/proc/{pid}"))
+        self.assertEqual([one["outcome"] for one in self.show(neighbour)["attempts"]],
+                         ["completed"])
+
+    def test_a_stuck_job_is_killed_before_the_broker_gives_it_up(self):
+        """However long the drain timeout is: it must not run twice at once."""
+        self.start("--drain-timeout=1h")
+        self.running(gate="never")
+        late, pid = self.running("--run-timeout=100ms", gate="never", deaf=True)
+        attempts = wait_for(lambda: self.show(late)["attempts"], "its end", timeout=90)
+        self.assertFalse(os.path.exists(f"/proc/{pid}"))
+        self.assertEqual(attempts[0]["code"], "process_ended")
 
     def test_a_crash_is_found_out(self):
         self.start()
@@ -250,6 +276,17 @@ class Replacing(App):
         self.assertEqual(self.show(plain)["result"]["pid"], old)
         self.assertEqual(self.show(saved)["result"]["job"]["checkpoint"], {"page": 7})
         self.wait_handled("end", str(old))
+
+    def test_a_process_that_asks_to_be_drained(self):
+        self.start()
+        job, pid = self.running(gate="gate")
+        self.result(write='{"draining":1}\n{"token":"TOKEN","ok":1}\n')
+        self.assertEqual(self.result()["pid"], pid)
+        self.result(write='{"draining":true}\n{"token":"TOKEN","ok":1}\n')
+        self.assertNotEqual(self.result()["pid"], pid)
+        self.cluster.open_gate()
+        self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], pid)
+        self.wait_handled("end", str(pid))
 
     def test_max_memory(self):
         worker = self.start("--max-memory=40MiB")
