@@ -88,7 +88,10 @@ static int prepare(struct up *up, char **words, int count)
                          "`server-key` under `web` and `worker` in %s",
                          up->config.path);
     int status = data_dir_open(up);
-    status = status ? status : addresses_check(up);
+    if (status)
+        return status;
+    (void)data_dir_path(up, DATA_SOURCES, up->sources.imports.list);
+    status = addresses_check(up);
     return status ? status : prepare_token(up);
 }
 

@@ -4,8 +4,9 @@
 
 #include "client/cli/up/up.h"
 
-#define DATA_WEB    "web"    /* web's own data directory */
-#define DATA_ALERTS "alerts" /* that of muster alerts */
+#define DATA_WEB     "web"     /* web's own data directory */
+#define DATA_ALERTS  "alerts"  /* that of muster alerts */
+#define DATA_SOURCES "sources" /* for dev: the list of the application's files */
 
 /* These return 0, or the exit status after printing the error. */
 

@@ -2,6 +2,7 @@
 #include "client/cli/up/job_lines.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "client/cli/cluster/monitor.h"
 #include "client/cli/term/table.h"
@@ -9,10 +10,12 @@
 #include "client/cli/up/waiting_jobs.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 #include "proto/json/json.h"
 
 #define MESSAGE_WIDTH 500
 #define BEHIND_MS     200
+#define LOOK_MS       1000
 #define WORD_BYTES    16
 #define TICK_TOPIC    "broker.stats" /* comes every second */
 #define SKIPPED_TOPIC "schedule.skipped"
@@ -77,14 +80,34 @@ static void print_span(const char *before, uint64_t from_ms, uint64_t to_ms)
     printf("%s%s", before, text);
 }
 
+static void print_reason(const char *text)
+{
+    json_t *cut = table_cut(text, MESSAGE_WIDTH);
+    fputs(": ", stdout);
+    cli_put(stdout, cut ? json_string_value(cut) : "?", "\n\t");
+    json_decref(cut);
+}
+
 static void print_error(const json_t *event, const json_t *error)
 {
     const char *message = json_text(error, "message");
     message = *message ? message : json_text(event, "text");
-    json_t *cut = table_cut(*message ? message : json_text(event, "code"), MESSAGE_WIDTH);
-    fputs(": ", stdout);
-    cli_put(stdout, cut ? json_string_value(cut) : "?", "\n\t");
-    json_decref(cut);
+    print_reason(*message ? message : json_text(event, "code"));
+}
+
+/* A snooze has no message. But a retry of the application's own, such as that of Rails' retry_on,
+ * logs its error last. */
+static void print_last_log_line(const json_t *attempt)
+{
+    const char *log = json_text(attempt, "log");
+    size_t end = strlen(log);
+    while (end && log[end - 1] == '\n')
+        end--;
+    const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
+    char *line = end ? strndup(start, (size_t)(log + end - start)) : NULL;
+    if (line)
+        print_reason(line);
+    free(line);
 }
 
 /* `job` is NULL if it is not known. */
@@ -94,6 +117,7 @@ static void print_job(const struct display *d, const char *word, const json_t *e
     const json_t *attempt = attempt_of(job, event), *attempts = json_object_get(job, "attempts");
     bool last = attempt && attempt == json_array_get(attempts, json_array_size(attempts) - 1);
     bool failed = strcmp(word, "failed") == 0, parked = strcmp(word, "parked") == 0;
+    bool snoozed = strcmp(word, "snoozed") == 0;
     json_int_t number = json_integer_value(json_object_get(event, "attempt"));
     if (failed && last && strcmp(json_text(job, "state"), "parked") == 0)
         return; /* that is the next event */
@@ -101,23 +125,35 @@ static void print_job(const struct display *d, const char *word, const json_t *e
     fputs(json_text(event, "kind"), stdout);
     if (strcmp(word, "completed") == 0)
         print_span(" in ", time_of(job, "started_at"), time_of(job, "finished_at"));
-    if (failed || number > 1)
+    if (failed || snoozed || number > 1)
         printf(", attempt %" JSON_INTEGER_FORMAT, number);
-    if (failed && last)
+    if ((failed || snoozed) && last)
         print_span(", next in ", time_of(attempt, "ended_at"), time_of(job, "run_at"));
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
+    if (snoozed)
+        print_last_log_line(attempt);
     print_link(d, slice_str(json_text(event, "id")));
 }
 
-static void print_waiting(void *user, struct slice job)
+#define WAITING_JOBS_FORMAT                                                                        \
+    "%s: no worker runs this kind in queue %s; check the kind and the queue, or add a handler"
+
+static void print_waiting(void *user, const char *queue, const char *kind)
 {
     const struct display *d = user;
+    struct muster_filter first = {.state = "ready", .queue = queue, .kind = kind, .limit = 1};
+    muster_reply_t *reply = NULL;
+    struct slice id = SLICE_EMPTY;
+    if (muster_list(d->cli->client, &first, CLI_TIMEOUT_MS, &reply) == 0)
+        id = field_text(field_first(reply), "id");
     print_head(d->cli, "waiting");
-    printf("%.*s: no worker runs this kind in queue %.*s; "
-           "check the kind and the queue, or add a handler",
-           SLICE_FMT(field_text(job, "kind")), SLICE_FMT(field_text(job, "queue")));
-    print_link(d, field_text(job, "id"));
+    printf(WAITING_JOBS_FORMAT, kind, queue);
+    if (id.len)
+        print_link(d, id);
+    else
+        putchar('\n');
+    muster_reply_destroy(&reply);
 }
 
 /* Once for each job that is in the way. Its kind may no longer be the schedule's. */
@@ -182,12 +218,15 @@ static void on_live(void *user)
 
 int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_broken)
 {
-    struct display d = {
-        .cli = cli, .url = url, .code_broken = code_broken, .blockers = json_object()};
+    struct display d = {.cli = cli,
+                        .url = url,
+                        .code_broken = code_broken,
+                        .waiting.expects_worker = true,
+                        .blockers = json_object()};
     struct monitor_options options = {
-        .topics = {{"job.completed", "job.failed", "job.parked", "job.cancelled", "job.expired",
-                    SKIPPED_TOPIC, TICK_TOPIC},
-                   7},
+        .topics = {{"job.completed", "job.failed", "job.snoozed", "job.parked", "job.cancelled",
+                    "job.expired", SKIPPED_TOPIC, TICK_TOPIC},
+                   8},
         .count = UINT64_MAX,
         .on_live = on_live,
         .on_events = on_events,
@@ -198,4 +237,24 @@ int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_brok
     waiting_jobs_fini(&d.waiting);
     json_decref(d.blockers);
     return status;
+}
+
+static void log_waiting(void *user, const char *queue, const char *kind)
+{
+    (void)user;
+    log_line("warn", "jobs wait: " WAITING_JOBS_FORMAT, kind, queue);
+}
+
+int job_lines_run_quiet(struct cli *cli, bool expects_worker)
+{
+    struct waiting_jobs waiting = {.expects_worker = expects_worker};
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    on_live(NULL);
+    (void)fflush(stdout);
+    for (;;) {
+        clock_sleep_ms(LOOK_MS);
+        waiting_jobs_look(&waiting, cli, log_waiting, NULL);
+    }
 }

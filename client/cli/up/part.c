@@ -213,14 +213,22 @@ static bool is_hopeless(const struct up *up, const struct part *p, int status)
     return !p->proven && (!up->announced || (up->dev && WIFEXITED(status)));
 }
 
+/* SIGHUP ends a program that has only just started. Some platforms send SIGTERM to every process.
+ */
+static bool was_meant_to_end(const struct up *up, const struct part *p, int status)
+{
+    int by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    return p->state == PART_STOPPING || by == SIGHUP ||
+           (up->quitting && (status == 0 || by == SIGTERM));
+}
+
 void part_ended(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     struct source s = {.up = up, .id = id};
     relay_end(&p->out, filter_out, &s);
     relay_end(&p->err, filter_err, &s);
-    /* SIGHUP ends a program that has only just started */
-    bool meant = p->state == PART_STOPPING || (WIFSIGNALED(status) && WTERMSIG(status) == SIGHUP);
+    bool meant = was_meant_to_end(up, p, status);
     p->pid = 0;
     p->state = PART_DUE;
     p->due_ms = 0;

@@ -36,6 +36,12 @@ static bool is_set(const struct up *up, enum section section, const char *key, c
     return config_file_value(&up->config, section, key, variable) != NULL;
 }
 
+static bool has_variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && *value;
+}
+
 static void add_program(struct words *w, const struct up *up, const char *name,
                         enum section section)
 {
@@ -89,10 +95,13 @@ static void worker_words(struct words *w, const struct up *up)
     /* for handlers that submit jobs */
     (void)setenv("MUSTER_URL", up->url, 1);
     (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);
-    if (up->own_tokens && *up->token)
-        (void)setenv("MUSTER_TOKEN", up->token, 0);
+    if (up->own_tokens && *up->token && !has_variable("MUSTER_API_TOKEN") &&
+        !has_variable("MUSTER_TOKEN"))
+        (void)setenv("MUSTER_TOKEN", up->token, 1);
     if (o->app_listen)
         (void)setenv("MUSTER_CHANNEL_TOKEN", up->token, 0);
+    if (up->dev)
+        (void)setenv("MUSTER_DEV_SOURCES", up->sources.imports.list, 1);
 }
 
 /* Our own clients have the same key as web. */
@@ -169,8 +178,6 @@ bool part_wanted(const struct up *up, enum part_id id)
         return up->config.hashes[SECTION_LIMITS];
     if (id == PART_ALERTS) /* a developer's failures must not wake whoever is on call */
         return !up->dev && up->config.hashes[SECTION_ALERTS];
-    if (id == PART_JOB_LINES)
-        return up->dev;
     return id != PART_WORKER || up->app || up->options->app_listen ||
            is_set(up, SECTION_WORKER, "app", NULL) ||
            is_set(up, SECTION_WORKER, "app-listen", NULL) ||
@@ -180,8 +187,7 @@ bool part_wanted(const struct up *up, enum part_id id)
 /* The file's database is meant for production: dev would become its standby, and run its jobs. */
 static bool has_production_store(const struct up *up)
 {
-    const char *own = getenv("MUSTERD_STORE");
-    return up->dev && !(own && *own) && is_set(up, SECTION_BROKER, "store", NULL);
+    return up->dev && !has_variable("MUSTERD_STORE") && is_set(up, SECTION_BROKER, "store", NULL);
 }
 
 int part_become(struct up *up, enum part_id id)
@@ -200,7 +206,8 @@ int part_become(struct up *up, enum part_id id)
                          up->config.path);
     if (id == PART_JOB_LINES) {
         connect_cli(up);
-        return job_lines_run(up->cli, up->url, up->code_broken);
+        return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
+                       : job_lines_run_quiet(up->cli, part_wanted(up, PART_WORKER));
     }
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")

@@ -48,9 +48,16 @@ static bool may_be_source(const char *name)
 
 /* ---- scanning ---- */
 
+static void close_notifications(struct source_watch *w)
+{
+    if (w->fd >= 0)
+        (void)close(w->fd);
+    w->fd = -1;
+}
+
 static void stop_notifications(struct source_watch *w)
 {
-    source_watch_fini(w);
+    close_notifications(w);
     w->trouble = "the limit of inotify is reached, so files are checked several times a second; to "
                  "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
 }
@@ -100,10 +107,12 @@ static void scan(struct source_watch *w)
 
 /* ---- notifications ---- */
 
-static bool matters(const struct inotify_event *event)
+static bool matters(const struct source_watch *w, const struct inotify_event *event)
 {
-    if (!event->len)
-        return event->mask & IN_Q_OVERFLOW;
+    if (!event->len) /* IN_MODIFY is about the list of imports */
+        return event->mask & (IN_Q_OVERFLOW | IN_MODIFY);
+    if (imports_have_name(&w->imports, event->name))
+        return true;
     return event->mask & IN_ISDIR ? is_source_directory(event->name, false)
                                   : may_be_source(event->name);
 }
@@ -114,7 +123,7 @@ static bool was_notified(const struct source_watch *w)
     ssize_t len = w->fd < 0 ? 0 : read(w->fd, bytes, sizeof bytes);
     for (ssize_t at = 0; at < len;) {
         const struct inotify_event *event = (const void *)(bytes + at);
-        if (matters(event))
+        if (matters(w, event))
             return true;
         at += (ssize_t)(sizeof *event + event->len);
     }
@@ -126,6 +135,8 @@ const char *source_watch_look(struct source_watch *w)
     bool first = !w->begun;
     uint64_t now = clock_ms(), before = w->sum;
     w->begun = true;
+    if (first)
+        imports_clear_list(&w->imports);
     if (first && (w->fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) < 0)
         stop_notifications(w);
     if (was_notified(w) && w->due_ms == UINT64_MAX)
@@ -133,15 +144,16 @@ const char *source_watch_look(struct source_watch *w)
     if (now < w->due_ms)
         return NULL;
     scan(w);
-    w->due_ms = w->fd >= 0 ? UINT64_MAX : clock_ms() + POLL_MS;
-    if (first || w->sum == before)
+    const char *import = imports_look(&w->imports, w->fd, EVENTS);
+    w->due_ms = w->fd >= 0 && !w->imports.unwatched ? UINT64_MAX : clock_ms() + POLL_MS;
+    if (first || (w->sum == before && !import))
         return NULL;
-    return *w->newest ? w->newest : "a file";
+    imports_clear_list(&w->imports); /* the new code fills it again */
+    return *w->newest ? w->newest : import ? import : "a file";
 }
 
 void source_watch_fini(struct source_watch *w)
 {
-    if (w->fd >= 0)
-        (void)close(w->fd);
-    w->fd = -1;
+    close_notifications(w);
+    imports_fini(&w->imports);
 }

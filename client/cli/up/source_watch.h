@@ -1,4 +1,5 @@
-/* source_watch.h: notices when source files below the current directory change. */
+/* source_watch.h: notices when source files below the current directory change, or files that the
+ * application has loaded. */
 #ifndef CLIENT_CLI_UP_SOURCE_WATCH_H
 #define CLIENT_CLI_UP_SOURCE_WATCH_H
 
@@ -6,7 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Begins zeroed, but with fd -1. */
+#include "client/cli/up/imports.h"
+
+/* Begins zeroed, but with fd -1 and the path of `imports.list`. */
 struct source_watch {
     int fd;              /* call source_watch_look() when it is readable; -1: none */
     uint64_t due_ms;     /* and at this time */
@@ -16,6 +19,7 @@ struct source_watch {
     uint64_t sum;      /* of the names, sizes and times of all source files */
     int64_t newest_ns; /* the last change of any of them */
     char newest[PATH_MAX];
+    struct imports imports;
 };
 
 /* Returns the name of something that has changed since the last call, or NULL. */

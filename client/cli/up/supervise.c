@@ -169,7 +169,7 @@ static void take_signals(struct up *up, int fd, bool in_terminal)
             reap(up);
         else if (info.ssi_signo == SIGHUP && !in_terminal)
             reload(up);
-        else
+        else if (info.ssi_signo != SIGTERM || !sigterm_is_echo(&up->sigterms, (pid_t)info.ssi_pid))
             quit(up);
     }
 }

@@ -12,6 +12,7 @@
 #include "client/cli/up/source_watch.h"
 #include "client/scheduler/file_watch.h"
 #include "client/web/auth/tokens.h"
+#include "proto/base/os/signals.h"
 
 #define ADDRESS_BYTES 400
 
@@ -77,6 +78,7 @@ struct up {
     bool announced;         /* the ready line was printed */
     bool quitting;
     uint64_t signalled_ms;
+    struct sigterm_senders sigterms;
     int status; /* exit status */
     /* Other hosts can reach web, and no `tokens` are set: it uses those in the data directory. */
     bool own_tokens;

@@ -1,12 +1,13 @@
-/* waiting_jobs.c: no event says that a job waits, so it lists the ready ones. */
+/* waiting_jobs.c: no event says that a job waits, so it reads the queues' figures, whose cost does
+ * not depend on the number of jobs. */
 #include "client/cli/up/waiting_jobs.h"
 
+#include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 
-#define PAGE_JOBS    1000
-#define REPORT_ROUND 2 /* after the first, a reload may still bring the kind */
+#define REPORT_LOOK 2 /* after the first, a reload may still bring the kind */
 
-/* The worker connects only when its code has started. */
+/* A worker connects only when its code has started. */
 static bool has_worker(const struct cli *cli)
 {
     muster_reply_t *reply = NULL;
@@ -16,42 +17,42 @@ static bool has_worker(const struct cli *cli)
     return found;
 }
 
-/* Returns whether to report it. */
-static bool count_job(struct waiting_jobs *w, struct slice job)
+static void look_at_queue(struct waiting_jobs *w, const json_t *before, struct slice figures,
+                          waiting_jobs_fn *report, void *user)
 {
-    char key[300];
-    if (!slice_is(field_text(field_value(job, "waits"), "reason"), "no_worker"))
-        return false;
-    (void)snprintf(key, sizeof key, "%.*s %.*s", SLICE_FMT(field_text(job, "queue")),
-                   SLICE_FMT(field_text(job, "kind")));
-    if (json_object_get(w->current, key))
-        return false;
-    json_int_t rounds = json_integer_value(json_object_get(w->previous, key)) + 1;
-    return json_object_set_new(w->current, key, json_integer(rounds)) == 0 &&
-           rounds == REPORT_ROUND;
+    char queue[NAME_MAX_BYTES + 1], kind[sizeof queue], key[2 * sizeof queue];
+    struct field_list kinds = field_entries_of(field_value(figures, "waiting"));
+    (void)snprintf(queue, sizeof queue, "%.*s", SLICE_FMT(field_text(figures, "queue")));
+    for (struct slice waiting; field_list_next(&kinds, &waiting);) {
+        if (!field_bool(waiting, "no_worker", false))
+            continue;
+        (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(waiting, "kind")));
+        (void)snprintf(key, sizeof key, "%s %s", queue, kind);
+        json_int_t looks = json_integer_value(json_object_get(before, key)) + 1;
+        if (json_object_set_new(w->looks, key, json_integer(looks)) == 0 && looks == REPORT_LOOK)
+            report(user, queue, kind);
+    }
 }
 
-void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_job_fn *report,
+void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
                        void *user)
 {
-    struct muster_filter filter = {.state = "ready", .after = w->after, .limit = PAGE_JOBS};
+    struct ask a = ask_queues();
     muster_reply_t *reply = NULL;
-    if (has_worker(cli) && muster_list(cli->client, &filter, CLI_TIMEOUT_MS, &reply) == 0) {
-        struct field_list jobs = field_list_of(reply);
-        w->current = w->current ? w->current : json_object();
-        for (struct slice job; field_list_next(&jobs, &job);)
-            if (count_job(w, job))
-                report(user, job);
-        if (!muster_reply_more(reply, &w->after)) {
-            json_decref(w->previous);
-            *w = (struct waiting_jobs){.previous = w->current};
-        }
+    a.request.queues.metrics = 1;
+    if ((!w->expects_worker || has_worker(cli)) &&
+        question_ask(cli->client, &a, CLI_TIMEOUT_MS, &reply) == 0) {
+        struct field_list queues = field_list_of(reply);
+        json_t *before = w->looks;
+        w->looks = json_object();
+        for (struct slice figures; field_list_next(&queues, &figures);)
+            look_at_queue(w, before, figures, report, user);
+        json_decref(before);
     }
     muster_reply_destroy(&reply);
 }
 
 void waiting_jobs_fini(struct waiting_jobs *w)
 {
-    json_decref(w->previous);
-    json_decref(w->current);
+    json_decref(w->looks);
 }

@@ -1,4 +1,4 @@
-/* waiting_jobs.h: finds jobs whose kind no worker runs, for `muster dev`. */
+/* waiting_jobs.h: finds the kinds whose jobs wait because no worker runs them. */
 #ifndef CLIENT_CLI_UP_WAITING_JOBS_H
 #define CLIENT_CLI_UP_WAITING_JOBS_H
 
@@ -6,18 +6,16 @@
 
 #include "client/cli/cli.h"
 
-/* Zeroed at first. A round is one pass through the ready jobs. */
 struct waiting_jobs {
-    json_t *previous, *current; /* {"QUEUE KIND": in how many rounds in a row it was found} */
-    uint64_t after;             /* where the current round continues */
+    bool expects_worker; /* one is being started, so nothing is reported until any is connected */
+    json_t *looks; /* {"QUEUE KIND": in how many looks in a row it was found}; NULL at first */
 };
 
-/* `job` is a job's map, borrowed for the call. */
-typedef void waiting_job_fn(void *user, struct slice job);
+typedef void waiting_jobs_fn(void *user, const char *queue, const char *kind);
 
-/* Call it about once a second. For each queue and kind it reports one job, and no other until none
- * of them waits any more. If the broker does not answer, it reports nothing. */
-void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_job_fn *report,
+/* Call it about once a second. It reports each queue and kind once, and not again until none of its
+ * jobs has waited in between. If the broker does not answer, it reports nothing. */
+void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
                        void *user);
 void waiting_jobs_fini(struct waiting_jobs *w);
 

@@ -11,7 +11,7 @@ from lib.programs import bin_folder, marked, wait_for
 # Speaks the channel, with a thread for each job. A job waits until the file that its args name
 # exists, and can then submit another job over HTTP.
 APP = '''
-import json, os, socket, sys, threading, time, urllib.request
+import json, os, signal, socket, sys, threading, time, urllib.request
 VERSION = %d
 channel = socket.socket(fileno=3)
 def send(line):
@@ -24,10 +24,13 @@ def run(job):
         time.sleep(0.02)
     if "submit" in args:
         urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/jobs", b'{"kind": "child"}').close()
-    if "error" in args:
+    if "snooze" in args and "checkpoint" not in job:
+        send({"token": job["token"], "snooze": "1ms", "checkpoint": 1, "log": args["snooze"]})
+    elif "error" in args:
         send({"token": job["token"], "error": {"code": "bad", "message": args["error"]}})
     else:
         send({"token": job["token"], "ok": [VERSION, *sys.argv[1:]]})
+signal.signal(signal.SIGTERM, lambda *_: send({"draining": True}))
 print("application", VERSION, "starts", flush=True)
 send({"hello": 1, "slots": 4, "kinds": ["work"], "queues": ["default"]})
 for line in map(json.loads, channel.makefile()):

@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -12,6 +13,11 @@ from lib.programs import quiet_time, wait_for
 from lib.up import ANY_PORT, APP, COMMAND, UpCase
 
 SCHEDULE = "schedules:\n  %s: {every: 1h, kind: other}\n"
+LISTS_ITS_FILES = """import os
+with open(os.environ["MUSTER_DEV_SOURCES"], "a") as sources:
+    sources.write("".join(os.path.abspath(name) + "\\n"
+                          for name in ("texts.json", "../shared/dist/lib.txt")))
+"""
 # In a user namespace, the limit can be lowered without harm to others.
 FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
                'echo 1 >/proc/sys/user/max_inotify_watches && exec "$@"', "sh"]
@@ -44,6 +50,8 @@ class Dev(UpCase):
         self.says(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
         self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
+        job = self.send(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
+        self.says(dev, rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",
@@ -77,6 +85,27 @@ class Dev(UpCase):
         self.save("gate", "")
         self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual(self.reaches(job, "completed")["failures"], 0)
+
+    def test_files_that_the_application_has_loaded(self):
+        self.save("app/app.py", LISTS_ITS_FILES + APP % 1)
+        self.save("app/texts.json", "1")
+        self.save("shared/dist/lib.txt", "1")
+        dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
+
+        def reloads(name, starts):
+            """A change counts once dev has read the list, which nothing shows."""
+            wait_for(lambda: self.save(name, "2") or f"{name} changed; reloading" in dev.log(),
+                     dev.log)
+            self.says(dev, "application 1 starts", starts)
+        self.says(dev, "application 1 starts")
+        reloads("app/texts.json", 2)
+        reloads("shared/dist/lib.txt", 3)
+        self.result()
+        seen = dev.log().count("reloading")
+        shutil.rmtree(self.folder / "shared/dist")
+        self.says(dev, "reloading", seen + 1)
+        self.save("shared/dist/lib.txt", "3")
+        self.says(dev, "reloading", seen + 2)
 
     def test_mistyped_kinds(self):
         self.save("app.py", "this is no Python:")

@@ -57,6 +57,38 @@ class Up(UpCase):
         self.assertEqual(self.http(f"jobs/{job}")["state"], "completed")
         self.assertIsNone(self.part(up, "^muster-worker"))
 
+    def test_sigterm_to_every_process(self):
+        self.save("app.py", APP % 1)
+        up = self.start("up", *ANY_PORT, *COMMAND)
+        job = self.send(args={"gate": "gate"})
+        wait_for((self.folder / "gate.reached").exists, "its start")
+        worker = self.part(up, "^muster-worker")
+        # In this order, the worker cannot take its own signal and that of up for one.
+        os.kill(worker, signal.SIGTERM)
+        self.says(up, "waiting up to 25s")
+        for pid in up.tree():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, 0 if pid == worker else signal.SIGTERM)
+        self.says(up, " stopping signal=15")
+        self.save("gate", "")
+        self.assertEqual(up.wait(), 0)
+        self.assertNotIn("starts again", up.log())
+        self.start("up", *ANY_PORT)
+        self.assertEqual([one["outcome"] for one in self.http(f"jobs/{job}")["attempts"]],
+                         ["completed"])
+
+    def test_jobs_without_a_worker_are_reported_once(self):
+        self.save("app.py", APP % 1)
+        up = self.start("up", *ANY_PORT, *COMMAND)
+        self.send("wrok")
+        self.says(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
+        self.send("wrok")
+        self.send(queue="mial")
+        self.says(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
+        self.assertEqual(up.log().count("jobs wait"), 2)
+        self.assertEqual(up.stop(), 0)
+        self.says(self.start("up", *ANY_PORT), "jobs wait: wrok")
+
     def test_each_section_applies_and_nothing_survives_kill_9(self):
         self.save("muster.yaml", EXAMPLE)
         self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
@@ -150,6 +182,20 @@ class Up(UpCase):
         file.unlink()
         self.assertEqual(accepted(first, second), {second})
         self.assertFalse(file.exists())
+
+    def test_a_command_gets_the_api_token_beside_that_of_its_run(self):
+        self.save("muster.yaml", "worker: {exec: {work: echo $MUSTER_API_TOKEN $MUSTER_TOKEN}}")
+        for variables, wanted in (({}, None), ({"MUSTER_TOKEN": "a"}, "a"),
+                                  ({"MUSTER_API_TOKEN": "b"}, "b"),
+                                  ({"MUSTER_TOKEN": "a", "MUSTER_API_TOKEN": "b"}, "b"),
+                                  ({"MUSTER_TOKEN": "a", "MUSTER_API_TOKEN": ""}, "a")):
+            up = self.start("up", "--data", "data", "--listen", "0.0.0.0:0", environment=variables)
+            own = (self.folder / "data/token").read_text().strip()
+            bearer = {"Authorization": f"Bearer {own}"}
+            job = self.http("jobs", {"kind": "work"}, **bearer)["id"]
+            self.assertEqual(self.http(f"jobs/{job}?wait=25s", **bearer)["result"].split(),
+                             [wanted or own, f"{job}.1"])
+            self.assertEqual(up.stop(), 0)
 
     def test_with_keys(self):
         keys = Keys(self.cluster)

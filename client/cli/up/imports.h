@@ -1,0 +1,30 @@
+/* imports.h: the files that an application says it has loaded, wherever they are. It appends their
+ * paths to the file that MUSTER_DEV_SOURCES names (docs/channel.md). */
+#ifndef CLIENT_CLI_UP_IMPORTS_H
+#define CLIENT_CLI_UP_IMPORTS_H
+
+#include <jansson.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Begins zeroed, but for `list`. */
+struct imports {
+    char list[PATH_MAX]; /* the path of that file */
+    long offset;         /* how much of it was read */
+    json_t *stamps;      /* {path: a hash of its file_stamp} */
+    bool unwatched;      /* inotify misses one of them, as while a build replaces its folder */
+    json_t *names;       /* {the last part of each path: null} */
+};
+
+/* Empties the list, or creates it. The files that were read from it stay known. */
+void imports_clear_list(struct imports *im);
+/* Reads what was added to the list, and has the inotify instance `notify_fd` (-1: none) report
+ * `events` for the files' folders. Returns the path of a file that has changed since the last call,
+ * valid until imports_fini(), or NULL. */
+const char *imports_look(struct imports *im, int notify_fd, uint32_t events);
+/* Whether one of the files has this name, in any folder. */
+bool imports_have_name(const struct imports *im, const char *name);
+void imports_fini(struct imports *im);
+
+#endif
