@@ -13,12 +13,13 @@ spec: # without `replicas`, so that an apply does not undo scaling
       containers:
         - name: muster
           image: muster # replace with your application's image
-          command: [muster-worker, --drain-timeout=60s, --slots=4]
-          args: ["--exec=nap=sleep 5; echo rested"] # replace with ["--app=node worker.js"]
+          # Replace with your library's, such as [bundle, exec, muster, work]: see the README.
+          command: [muster-worker, "--exec=nap=sleep 5; echo rested"]
+          args: [--drain-timeout=60s, --slots=4]
           envFrom: [configMapRef: {name: muster-client}]
-          env: # for handlers of --app that submit jobs
+          env: # for handlers that submit jobs
             - {name: MUSTER_URL, value: "http://muster-web:7680"}
-            - name: MUSTER_TOKEN
+            - name: MUSTER_API_TOKEN
               valueFrom:
                 secretKeyRef: {name: muster-keys, key: app.token}
           resources:

@@ -257,7 +257,7 @@ static void whose_token(void **state)
     (void)state;
     static const struct row rows[] = {
         {.right = RIGHT_ANYONE, .said = "nobody"},
-        {.right = RIGHT_READ, .status = 401, .said = "a token is missing: set MUSTER_TOKEN"},
+        {.right = RIGHT_READ, .status = 401, .said = "a token is missing: set MUSTER_API_TOKEN"},
         {.right = RIGHT_OPERATE, .status = 401, .said = "--role operate"},
         {.right = RIGHT_WATCH, .status = 401, .said = "--role read"},
         {.right = RIGHT_READ, .authorization = "Bearer <looker>", .said = "looker"},
