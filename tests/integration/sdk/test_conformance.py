@@ -42,6 +42,8 @@ def setUpModule():
 def fits(found, wanted):
     if isinstance(wanted, cases.Has):
         return isinstance(found, str) and wanted in found
+    if isinstance(wanted, cases.Lacks):
+        return isinstance(found, str) and wanted not in found
     if isinstance(wanted, dict):
         return isinstance(found, dict) and all(key in found and fits(found[key], value)
                                                for key, value in wanted.items())
@@ -60,6 +62,15 @@ class Checks:
         for job, (kind, _, options, wanted) in zip(jobs, cases.OUTCOMES):
             with self.subTest(kind, **options):
                 self.assertFits(client.ask("wait", id=job), wanted)
+
+    def check_results(self, client, batch):
+        """Whoever reads a result that was not stored learns why."""
+        refused = {"thrown": {"code": "invalid_result", "message": cases.Has("result.at ")}}
+        options = {"batch": batch, "keep_result": True}
+        self.assertFits(client.ask("result", kind="echo", args=[1], options=options),
+                        {"result": [1]})
+        self.assertFits(client.ask("result", kind="unstorable", args={}, options=options), refused)
+        self.assertFits(client.ask("batch", name=batch), refused)
 
     def check_calls(self, client, key):
         """Keys, get and cancel."""
@@ -143,6 +154,9 @@ class Scripted(Case, Checks):
                 worker.socket.sendall(step["bytes"])
             elif "open" in step:
                 gate.touch()
+            elif "terminate" in step:
+                worker.program.signal(signal.SIGTERM)
+                self.assertEqual(worker.receive(), {"draining": True})
             else:
                 said = worker.said.setdefault(step["expect"], {})
                 while not said.get("answered") and not fits(said, step["said"]):
@@ -160,7 +174,7 @@ class Scripted(Case, Checks):
         self.cluster.peers += [web, dead]
         client = peers.Client(self.cluster, [subject, "client", case.get("timeout", "30s")],
                               MUSTER_URL=f"{dead.url}," * case.get("dead_first", 0) + web.url,
-                              MUSTER_TOKEN="secret")
+                              **case.get("environment", {"MUSTER_TOKEN": "secret"}))
         sent, told = [], []
         for args in case["submits"]:
             many = isinstance(args, list)
@@ -186,6 +200,7 @@ class Scripted(Case, Checks):
             with self.subTest(language):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_outcomes(client)
+                self.check_results(client, "results")
                 self.check_calls(client, "key")
                 self.check_merges(client, "key")
                 self.check_order(client, "group")
@@ -208,18 +223,18 @@ class Real(WebCase, Checks):
     def client(self, subject):
         return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
 
-    def worker(self, subject, slots=20):
-        command = self.cluster.worker_command(name="worker")
+    def worker(self, subject, slots=20, flags=()):
+        command = self.cluster.worker_command(*flags, name="worker")
         command = [word for word in command if not str(word).startswith("--slots")]
         command.insert(1, f"--app=exec {shlex.quote(str(subject))} work {slots}")
         worker = self.cluster.start("worker", command, {"MUSTER_URL": self.url})
         worker.wait_ready(WORKER_READY)
         return worker
 
-    def languages(self, slots=20):
+    def languages(self, slots=20, flags=()):
         """Yields (subject, its client) while `self.running` is its worker."""
         for subject in SUBJECTS.values():
-            self.running = self.worker(subject, slots)
+            self.running = self.worker(subject, slots, flags)
             yield subject, self.client(subject)
             self.assertEqual(self.running.stop(), 0)
 
@@ -234,6 +249,7 @@ class Real(WebCase, Checks):
         for _, own in self.languages(slots=500):
             for subject in SUBJECTS.values():
                 self.check_outcomes(self.client(subject))
+            self.check_results(own, f"results-{own.program.pid}")
             self.check_calls(own, f"key-{own.program.pid}")
             self.check_merges(own, f"key-{own.program.pid}")
             self.check_order(own, f"group-{own.program.pid}")
@@ -279,7 +295,7 @@ class Real(WebCase, Checks):
                         [{"state": "completed", "failures": 0}] * count)
 
     def test_a_job_harms_no_neighbour(self):
-        for _, client in self.languages():
+        for _, client in self.languages(flags=["--drain-timeout=100ms"]):
             for kind, args, options, wanted in cases.SUPERVISED:
                 with self.subTest(kind):
                     neighbour = self.begun(client, "hold")
@@ -302,6 +318,17 @@ class Real(WebCase, Checks):
                             {"attempts": [{"outcome": "completed"}]})
             self.running = self.worker(subject)
             self.assertFits(client.ask("wait", id=resuming), {"result": 1, "failures": 0})
+
+    def test_sigterm_to_every_process(self):
+        for subject, client in self.languages():
+            job = self.begun(client, "hold")
+            for pid in self.running.tree():
+                os.kill(pid, signal.SIGTERM)
+            wait_for(lambda: "waiting up to" in self.running.log(), "the drain")
+            self.gate.touch()
+            self.assertEqual(self.running.wait(), 0)
+            self.assertFits(client.ask("get", id=job), {"attempts": [{"outcome": "completed"}]})
+            self.running = self.worker(subject)
 
     # ---- kill -9 ----
 

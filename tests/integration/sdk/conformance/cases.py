@@ -1,8 +1,12 @@
 """The cases, as data. An expected dict names only the keys that matter; an expected Has is a part
-of a text."""
+of a text, and a Lacks is not."""
 
 
 class Has(str):
+    pass
+
+
+class Lacks(str):
     pass
 
 
@@ -13,7 +17,8 @@ WIDE = [2**53 + 1, -2**63, 2**64 - 1]  # not in commands: a subject reads these 
 
 # ---- the library's worker, and a scripted muster-worker ----
 # Steps: a dict with "send" is a line, or with "split" one write for each byte; "bytes" go as they
-# are; "expect" waits until what was said about a token fits; "open" makes the file "gate". At the
+# are; "expect" waits until what was said about a token fits; "open" makes the file "gate";
+# "terminate" sends SIGTERM, and waits until the process asks to be drained. At the
 # end, no job may have had a second answer, and the process must exit when the channel closes.
 
 
@@ -32,6 +37,7 @@ def expect(token, **said):
 
 A, A2, B = "6h09ty3a00000.1", "6h09ty3a00000.2", "6h09ty3a00080.1"
 GATE = {"file": "gate"}
+NOT_STORABLE = Has("[not stored: result.at ")
 HELD = {"done": 0, "total": 1}
 ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT,
          "schedule": "daily", "group_key": "é 1", "checkpoint": {"page": 7},
@@ -80,6 +86,18 @@ CHANNEL = {
     "draining stops no job": [
         run(A, "hold", GATE), {"send": {"draining": True}}, expect(A, progress=HELD),
         {"open": True}, expect(A, ok=None)],
+    "SIGTERM stops no job": [
+        run(A, "hold", GATE), expect(A, progress=HELD), {"terminate": True},
+        run(B, "echo", 1), expect(B, ok=1), {"open": True}, expect(A, ok=None)],
+    "a result that cannot be stored": [
+        run(A, "unstorable", {}), expect(A, ok=NOT_STORABLE, log=Has(".at "))],
+    "a stopped run stays so, whatever it returns": [
+        run(A, "unstorable", GATE), expect(A, progress=HELD), stop(A, "drain"),
+        expect(A, release=True)],
+    "the log has an error's causes, and not what is attached": [
+        run(A, "fail_with_cause", {"secret": "Bearer 4711"}),
+        expect(A, error={"message": "failed on purpose"}, log=Has("the cause")),
+        expect(A, log=Lacks("Bearer 4711"))],
     "the channel closes under jobs, within a line": [
         run(A, "ignore_stop"), run(B, "hold", GATE), expect(B, progress=HELD),
         {"bytes": b'{"id":"6h'}],
@@ -118,6 +136,13 @@ WEB = {
     "a proxy's error page": recovers("proxy"),
     "a connection that is closed when it is used": recovers("ok", "drop"),
     "a connection that was closed meanwhile": recovers("ok_and_close"),
+    "a connection that has died in silence": {
+        "replies": ["ok", "silent", "ok"], "submits": [0, 1], "told": [STORED] * 2,
+        "stored": [0, 1], "timeout": "6s"},
+    "the token's first name wins": {
+        **recovers(), "environment": {"MUSTER_API_TOKEN": "secret", "MUSTER_TOKEN": A}},
+    "an empty token is none": {
+        **recovers(), "environment": {"MUSTER_API_TOKEN": "", "MUSTER_TOKEN": "secret"}},
     "chunks of one byte": {**recovers(), "replies": ["chunks"], "requests": 2},
     "a dead address before a good one": {**recovers(), "dead_first": True},
     "a refused job is not sent again": {
@@ -161,6 +186,7 @@ OUTCOMES = [
      {"state": "parked", "failures": 2, "error": {"message": "failed on purpose"}}),
     ("park", {}, {}, {"state": "parked", "failures": 1, "error": {"message": "parked on purpose"}}),
     ("discard", {}, {}, {"state": "cancelled", "failures": 0}),
+    ("unstorable", {}, {}, {"state": "completed", "failures": 0, "result": NOT_STORABLE}),
     ("snooze", {"delay": "1ms"}, {"max_attempts": 1},
      {"state": "completed", "result": "awake", "failures": 0}),
     ("checkpoint", {"steps": 3}, {},
