@@ -169,14 +169,13 @@ void change_snooze(struct core *core, struct job *job, const struct run_end *end
     bool was_parked = job->head.state == JOB_PARKED;
     if (!job_move(core, job, JOB_EV_SNOOZE))
         return;
-    struct job_head snoozed = job->head; /* the event names the attempt that snoozed */
     struct attempt *a = attempt_of(core, job, ATTEMPT_SNOOZED, end);
     new_run(job);
     schedule(core, job, end->has_delay ? end->delay_ms : job->spec->backoff.base_ms);
     bool ran = leave(core, job);
     update(core, job, job->head.seq, ran)->update.attempt = a;
     if (a)
-        publish_job(core, TOPIC_JOB_SNOOZED, job->batch, &snoozed, a->worker, a->code);
+        publish_job(core, TOPIC_JOB_SNOOZED, job->batch, &job->head, a->worker, a->code);
     if (was_parked)
         revived(core, job);
 }
