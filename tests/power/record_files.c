@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -52,8 +53,10 @@ struct head {
 static int record_fd = -1;
 static dev_t device;
 static atomic_long syncs_left;
-/* Held from a change until it is recorded, so that both have the same order. */
+/* Held from a change until it is recorded, so that both have the same order. So is a lock on the
+ * recording: who kills the process takes one of them first, and the recording stays whole. */
 static pthread_mutex_t order = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+static int depth; /* of `order` */
 
 __attribute__((constructor)) static void start(void)
 {
@@ -66,13 +69,30 @@ __attribute__((constructor)) static void start(void)
     syncs_left = kill_at ? strtol(kill_at, NULL, 10) : 0;
 }
 
+static void begin(void)
+{
+    pthread_mutex_lock(&order);
+    if (depth++ == 0 && record_fd >= 0)
+        (void)flock(record_fd, LOCK_EX);
+}
+
+static int end(int result)
+{
+    if (--depth == 0 && record_fd >= 0)
+        (void)flock(record_fd, LOCK_UN);
+    pthread_mutex_unlock(&order);
+    return result;
+}
+
 static void record(struct head head, const void *data)
 {
     const struct iovec parts[] = {{&head, sizeof(head)}, {(void *)data, head.bytes}};
     if (!head.inode && head.kind != SENT)
         return;
+    begin();
     if (syscall(SYS_writev, record_fd, parts, 2) != (long)(sizeof(head) + head.bytes))
         abort();
+    end(0);
 }
 
 /* 0 for what is missing, on another filesystem, or neither a file nor a directory. */
@@ -84,17 +104,6 @@ static uint64_t inode_at(int directory, const char *path)
                 (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode));
     errno = saved;
     return ours ? st.st_ino : 0;
-}
-
-static void begin(void)
-{
-    pthread_mutex_lock(&order);
-}
-
-static int end(int result)
-{
-    pthread_mutex_unlock(&order);
-    return result;
 }
 
 /* ---- contents ---- */
@@ -193,8 +202,10 @@ int fsync(int fd)
     struct stat st;
     if (fstat(record_fd, &st) != 0 || fcntl(fd, F_GETFD) < 0)
         return -1;
-    if (--syncs_left == 0)
+    if (--syncs_left == 0) {
+        begin();
         (void)raise(SIGKILL);
+    }
     (void)nanosleep(&(struct timespec){.tv_nsec = SYNC_NS}, NULL);
     return changed(0, SYNC, inode_at(fd, ""), st.st_size, 0);
 }

@@ -99,7 +99,7 @@ def backup(session: Session) -> None:
         workload.steps(8)
         session.cut_from_here()
         workload.back_up(BACKUP, meanwhile=workload.submit_few)
-        workload.submit_few()
+        workload.submit_to_log()
 
 
 def restore(session: Session) -> None:
@@ -143,11 +143,12 @@ def kill(session: Session) -> None:
 
 def crash_compaction(session: Session) -> None:
     """--compact finds commits in the log."""
-    with contextlib.suppress(Killed), session.serving() as process:
-        Workload(session).steps(6)
+    with contextlib.suppress(Killed), session.serving():
+        workload = Workload(session)
+        workload.steps(6)
+        workload.submit_to_log()
         session.cut_from_here()
-        process.kill()
-        process.wait()
+        session.kill()
     session.run("--compact")
     work(session, 1)
 

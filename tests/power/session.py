@@ -1,6 +1,7 @@
 """A host whose brokers are recorded, from one power cut to the next."""
 import contextlib
 import dataclasses
+import fcntl
 import functools
 import pathlib
 import random
@@ -78,6 +79,13 @@ class Session(Host):
             process.terminate()
             if status := process.wait(PATIENCE):
                 raise self.failure("the broker's stop", status)
+
+    def kill(self) -> None:
+        """Kills the broker, but not between a change and its record."""
+        with open(self.log, "rb") as log:
+            fcntl.flock(log, fcntl.LOCK_EX)
+            self.process.kill()
+            self.process.wait()
 
     def connect(self, role: type, **hello: Any) -> Any:
         promise = Promise(self.now())

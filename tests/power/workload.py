@@ -83,6 +83,13 @@ class Workload:
         for promise in sent:
             self.await_jobs(promise)
 
+    def submit_to_log(self) -> None:
+        """Afterwards, an acknowledged job is only in data.wal. That takes a commit of its own,
+        behind another one: the first after a backup goes to data.mdb, and timing decides how many
+        of the messages that are under way share it."""
+        self.submit_few()
+        self.submit([10], queue="idle")
+
     def submit_many(self) -> None:
         self.submit([self.rng.randrange(400) for _ in range(self.rng.randint(10, 40))],
                     queue="idle", delay_ms=self.rng.choice((0, 3_600_000)))
