@@ -70,6 +70,19 @@ class Rails(Case):
     def test_rails_7_2(self) -> None:
         self.run_cases(newer=True)
 
+    def check_transactions(self, newer: bool) -> None:
+        rule = self.cluster.start("rule", ["ruby", "transactions.rb"],
+                                  rails.environment(*GEMS, newer=newer) | {"RAILS_ENV": "test"},
+                                  cwd=rails.application(self.cluster.folder / "app"))
+        self.assertEqual(rule.wait(120), 0, rule.out() + rule.log())
+        self.assertRegex(rule.out(), r"1 runs, .* 0 failures, 0 errors, 0 skips")
+
+    def test_random_transactions_in_debians_rails(self) -> None:
+        self.check_transactions(newer=False)
+
+    def test_random_transactions_in_rails_7_2(self) -> None:
+        self.check_transactions(newer=True)
+
     def test_the_page(self) -> None:
         environment = rails.environment(*GEMS)
         app = rails.application(self.cluster.folder / "app")

@@ -15,6 +15,7 @@ require_relative "muster/job"
 module Muster
   autoload :Fake, "#{__dir__}/muster/fake"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
+  autoload :OptionRules, "#{__dir__}/muster/option_rules"
   autoload :Worker, "#{__dir__}/muster/worker"
 
   Handler = Struct.new(:queues, :block)
@@ -25,11 +26,13 @@ module Muster
 
   class << self
     attr_reader :config, :handlers
+    # For the Railtie: AfterCommit, once Active Record is loaded.
+    attr_writer :after_commit
 
     def configure = yield(config)
 
-    # Returns when the job is stored, or raises SubmitError. Within `bulk` it returns nil; the
-    # block gets the stored job in either case.
+    # Returns when the job is stored, or raises SubmitError. Within `bulk` or a transaction of Rails
+    # it returns nil; the block gets the stored job in either case.
     def submit(kind, args = {}, **options, &on_stored)
       submission = Submission.new(kind, args, options)
       submission.on_stored = on_stored
@@ -39,16 +42,25 @@ module Muster
     # Submits a job for each element, or raises SubmitManyError.
     def submit_many(kind, list, **options)
       submissions = list.each_with_index.map { |args, i| Submission.new(kind, args, options, i) }
-      SubmitManyError.check(submit_all(submissions))
+      SubmitManyError.check(submit_all(submissions)).compact
     end
 
-    # Returns a Submitted or a SubmitError for each submission.
+    # Returns a Submitted or a SubmitError for each submission, or nil for one that waits.
     def submit_all(submissions)
       config.around(:submit, submissions) do
         submissions.each(&:seal)
-        collected = Thread.current[:muster_bulk]
-        collected&.concat(submissions) ? [] : store(submissions)
+        refusals = await_commit(submissions.select(&:after_commit?))
+        accepted = submissions.reject { refusals.key?(_1) }
+        Thread.current[:muster_bulk]&.concat(accepted.each { _1.await(:bulk) })
+        due = accepted.reject(&:waiting?)
+        outcomes = refusals.merge(due.zip(store(due)).to_h)
+        outcomes.empty? ? [] : submissions.map { outcomes[_1] }
       end
+    end
+
+    # For AfterCommit and `bulk`: stores the submissions that have waited only for this scope.
+    def release(submissions, scope)
+      SubmitManyError.check(store(submissions.select { _1.release(scope) }))
     end
 
     # Sends the block's submits together when it ends, and none of them if it raises.
@@ -57,7 +69,7 @@ module Muster
       collected = Thread.current[:muster_bulk] = []
       yield
       Thread.current[:muster_bulk] = outer
-      outer&.concat(collected) ? [] : SubmitManyError.check(store(collected))
+      outer&.concat(collected) ? [] : release(collected, :bulk)
     ensure
       Thread.current[:muster_bulk] = outer
     end
@@ -115,6 +127,24 @@ module Muster
 
       @client = Client.new(config) unless @client&.pid == Process.pid
       @client
+    end
+
+    # Makes the submissions wait for all open transactions. Returns a hash of those that are refused.
+    def await_commit(submissions)
+      connections = @after_commit&.open_connections.to_a
+      return {} if connections.empty?
+
+      refusals = submissions.to_h { [_1, refusal(_1)] }.compact
+      connections.each { @after_commit.new(_1, submissions - refusals.keys) }
+      refusals
+    end
+
+    # After the commit, the application could no longer undo what the job belongs to.
+    def refusal(submission)
+      backend.check(submission) unless @fake
+      nil
+    rescue Error => e
+      SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
     end
 
     def store(submissions)

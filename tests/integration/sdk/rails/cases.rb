@@ -156,15 +156,99 @@ class TransactionTest < MusterTest
     assert_equal [[3], [false, true, false]], [sent, jobs.map { _1.provider_job_id.nil? }]
   end
 
-  test "a rollback drops them, and a refusal raises from the commit" do
-    assert_empty(requests { User.transaction { later(EchoJob) && raise(ActiveRecord::Rollback) } })
+  test "jobs from before_commit go with the others" do
+    user = User.create!(name: "touched")
+    user.define_singleton_method(:before_committed!) { 2.times { PlainJob.perform_in(60) } }
+    assert_equal [3], (requests { user.transaction { later(EchoJob) && user.update!(name: "b") } })
+  end
+
+  test "a refusal that cannot be known beforehand raises from the commit" do
+    PlainJob.set(idempotency_key: "taken").perform_async(1)
     assert_raises(Muster::SubmitManyError) do
-      User.transaction { EchoJob.perform_later("x" * 300_000) }
+      User.transaction { PlainJob.set(idempotency_key: "taken").perform_async(2) }
     end
+  end
+
+  test "only a job's own class can opt out" do
+    default = ActiveJob::Base.enqueue_after_transaction_commit
+    %i[never always].product([false, true, nil, :never, :always, :default]) do |base, own|
+      ActiveJob::Base.enqueue_after_transaction_commit = base
+      parent = Class.new(EchoJob) { self.enqueue_after_transaction_commit = own unless own.nil? }
+      job = Class.new(parent) { def self.name = "Unserved" }
+      assert_equal [false, :never].include?(own), immediate?(job), [base, own]
+      assert_not immediate?(job.set(after_commit: true))
+      assert immediate?(job.set(after_commit: false))
+    end
+  ensure
+    ActiveJob::Base.enqueue_after_transaction_commit = default
+  end
+
+  def immediate?(job)
+    requests { User.transaction { job.perform_later && raise(ActiveRecord::Rollback) } }.any?
   end
 
   test "the transaction around a test does not count" do
     User.transaction(joinable: false) { assert later(EchoJob).provider_job_id }
+  end
+end
+
+# A submit that waits raises at once what the broker would refuse, and nothing else.
+class RefusalTest < MusterTest
+  SEED = Integer(ENV.fetch("MUSTER_SEED") { rand(1_000_000) })
+  OPTIONS = {
+    priority: [0, 9, 10], max_attempts: [0, 1], delay: [0, 60, 1e9], at: [Time.now + 3600],
+    run_timeout: [0, 1, "50d"], expires_in: [0, 60], meta: ["m" * 1024, "m" * 1025],
+    backoff: %w[fixed:1s linear:1s:1m30s none 30s], traceparent: %w[none 00-1],
+    group_key: ["g", "g" * 257], ordered: [true, false], skip_parked: [true, false],
+    unique_key: ["u"], unique_until: %w[started ended none never], debounce: [0, 60],
+    debounce_max: [30, 60], batch: %w[a b], keep_result: [true, false], after: [%w[a], %w[c]],
+    run_if: %w[completed ended none always], expect: [0, 1]
+  }.freeze
+
+  def refusal(...)
+    Muster.submit("unserved", ...)
+    nil
+  rescue Muster::SubmitError => e
+    e.code if %w[invalid too_big].include?(e.code) # others depend on the jobs that exist
+  end
+
+  def early_refusal(...)
+    code = nil
+    User.transaction do
+      code = refusal(...)
+      raise ActiveRecord::Rollback
+    end
+    code
+  end
+
+  test "options" do
+    random = Random.new(SEED)
+    400.times do
+      names = OPTIONS.keys.sample(random.rand(1..3), random:)
+      names << :unique_key if random.rand(3).zero?
+      options = names.to_h { [_1, OPTIONS[_1].sample(random:)] }
+      assert_equal refusal(**options).nil?, early_refusal(**options).nil?,
+                   "MUSTER_SEED=#{SEED}: #{options}"
+    end
+  end
+
+  test "args, to the byte" do
+    numbers = [5, 7, 8, 15, 16, 31, 32, 63].flat_map { [(2**_1) - 1, 2**_1, -(2**_1), 1 - (2**_1)] }
+    sized = [15, 16, 31, 32, 255, 256].flat_map { ["x" * _1, [nil] * _1, (1.._1).index_by(&:to_s)] }
+    args = ->(size) { [*numbers, -33, -129, 1.5, true, "é\n", *sized, "x" * size] }
+    most = (200_000..300_000).bsearch { !early_refusal(args[_1 + 1]).nil? }
+    assert_equal [nil, "too_big", "too_big"],
+                 [refusal(args[most]), refusal(args[most + 1]), early_refusal(args[most + 1])]
+  end
+
+  test "settings, and nothing while the limit is unknown" do
+    Process.wait(fork do
+      Muster.config.url = "nonsense"
+      malformed = early_refusal
+      Muster.config.url = "#{ENV.fetch("MUSTER_URL")}/v1/without/info"
+      exit!(malformed == "invalid" && early_refusal("x" * 300_000).nil?)
+    end)
+    assert_predicate Process.last_status, :success?
   end
 end
 

@@ -19,11 +19,21 @@ module Muster
         queue_with_priority(priority) if priority
         self.muster_defaults = muster_defaults.merge(Options.check(options))
       end
+
+      # Only a job's class can opt out. Rails and the application set their default on the base.
+      def enqueue_after_transaction_commit=(value)
+        super
+        muster_options(after_commit: !(value in false | :never)) unless equal?(::ActiveJob::Base)
+      end
     end
 
     class << self
       def prepended(base)
-        base.extend(ClassMethods).class_attribute(:muster_defaults, default: {})
+        base.class_attribute(:muster_defaults, default: {})
+        unless base.respond_to?(:enqueue_after_transaction_commit) # before Rails 7.2
+          base.class_attribute(:enqueue_after_transaction_commit, instance_accessor: false)
+        end
+        base.singleton_class.prepend(ClassMethods)
       end
 
       # Lets this process run all jobs whose classes are loaded.
@@ -59,6 +69,14 @@ module Muster
     end
 
     private
+
+    # Skips Rails's own wait for the commit, which checks nothing beforehand, ignores `after_commit`
+    # and `sql`, and drops the job if a record's after_commit raises.
+    def raw_enqueue
+      return super unless queue_adapter.is_a?(::ActiveJob::QueueAdapters::MusterAdapter)
+
+      ::ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
+    end
 
     def muster_set(options)
       @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))

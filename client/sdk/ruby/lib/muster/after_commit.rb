@@ -1,50 +1,40 @@
 # frozen_string_literal: true
 
 module Muster
-  # Submits that wait for the commit of an Active Record transaction. The transaction treats this
-  # like a record that was saved in it, so savepoints work, in every version of Rails.
+  # Submissions that wait for the commit of one database. Active Record treats this like a record
+  # that was saved in the transaction, so savepoints work, in every version of Rails. A rollback
+  # needs no action: what is never released is never sent.
   class AfterCommit
-    # Takes the place of Muster.store.
-    module Store
-      private
+    # The submissions that are known to share the fate of a transaction, and so can share a request.
+    BY_TRANSACTION = ObjectSpace::WeakMap.new
 
-      def store(submissions)
-        return super unless (connection = AfterCommit.open_connection)
-
-        inside, later = submissions.partition(&:sql)
-        connection.add_transaction_record(AfterCommit.new(connection, later) { store(_1) })
-        super(inside)
-      end
-    end
-
-    # One of this thread's that is in a transaction. That around a test is not joinable.
-    def self.open_connection
+    # The connections of this thread that are in a transaction. That around a test is not joinable.
+    def self.open_connections
       handler = ::ActiveRecord::Base.connection_handler
       pools = handler.try(:each_connection_pool) || handler.all_connection_pools
-      pools.filter_map(&:active_connection?).find { _1.current_transaction.joinable? }
+      pools.filter_map(&:active_connection?).uniq.select { _1.current_transaction.joinable? }
     end
 
-    def initialize(connection, submissions, &store)
+    def initialize(connection, submissions)
       @connection = connection
-      @submissions = submissions
-      @store = store
+      @submissions = submissions.each { _1.await(connection) }
+      join_transaction
+      connection.add_transaction_record(self)
     end
 
-    # Every record hears this before any hears of the commit, so the first one can send for all.
-    def before_committed! = (committing[@connection] ||= []).concat(@submissions)
+    # Those of a savepoint now belong to the transaction around it.
+    def before_committed! = join_transaction
 
-    # Also if another record's callback has raised, since the data is committed. If another
-    # database's transaction is still open, the submits go on to wait for that.
-    def committed!(**)
-      submissions = committing.delete(@connection)
-      SubmitManyError.check(@store.call(submissions)) if submissions
-    end
+    # Also if another record's callback has raised, since the data is committed.
+    def committed!(**) = Muster.release(@peers.slice!(0..).sort_by(&:number), @connection)
 
-    def rolledback!(**) = committing.delete(@connection)
+    def rolledback!(**) = nil
     def trigger_transactional_callbacks? = true
 
     private
 
-    def committing = Thread.current[:muster_committing] ||= {}.compare_by_identity
+    def join_transaction
+      @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)
+    end
   end
 end

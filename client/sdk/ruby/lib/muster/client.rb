@@ -9,6 +9,8 @@ module Muster
   # The jobs in muster, for one process: a fork needs connections and keys of its own.
   class Client
     POLL = 30 # seconds
+    LEAST_MAX_PAYLOAD = 1024
+    INFO_LIFETIME = 10 # seconds
 
     attr_reader :pid
 
@@ -29,6 +31,17 @@ module Muster
         failure ||= @outboxes[temporary].deliver(entries, @config.timeout)
         entries.map { _1.outcome || _1.give_up(failure) }
       end
+    end
+
+    # Raises what is known to keep this submission from being stored, without sending it.
+    def check(submission)
+      @http.check_settings
+      OptionRules.check(submission.options)
+      size = Values.packed_size(JSON.parse(submission.json))
+      return unless size > LEAST_MAX_PAYLOAD && (limit = max_payload) && size > limit
+
+      raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
+                      "(max-payload)", code: "too_big")
     end
 
     def find(id) = job(ask("GET", job_path(id), "attempts"))
@@ -55,6 +68,21 @@ module Muster
     end
 
     private
+
+    # The broker's limit for args, or nil if muster web is away, too old or without a broker.
+    def max_payload
+      limit, expiry = @max_payload
+      return limit if expiry&.left&.positive?
+
+      fetch_max_payload.tap { @max_payload = [_1, HTTP::Deadline.new(INFO_LIFETIME)] }
+    end
+
+    def fetch_max_payload
+      info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { JSON.parse(_1) }
+      info["max_payload"] if info.is_a?(Hash) && info["max_payload"].is_a?(Integer)
+    rescue HTTP::Failure
+      nil
+    end
 
     def entry_for(submission)
       key = submission.options[:idempotency_key] || next_key

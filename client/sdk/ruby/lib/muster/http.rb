@@ -62,6 +62,9 @@ module Muster
 
     def urls = @urls[@config.url.to_s]
 
+    # Raises if the URL or the token is malformed.
+    def check_settings = urls && headers
+
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
     def request(method, path, deadline, body: nil, wait: 0, &reader)

@@ -2,7 +2,7 @@
 
 module Muster
   # Turns Ruby's values into the options of muster's JSON. Ranges, and which options go together,
-  # are left to muster.
+  # are left to muster and to OptionRules.
   module Options
     TYPES = {
       name: %i[queue batch],
@@ -10,7 +10,7 @@ module Muster
       key: %i[idempotency_key group_key unique_key],
       text: %i[backoff meta traceparent unique_until run_if],
       number: %i[priority max_attempts expect],
-      flag: %i[ordered skip_parked keep_result],
+      flag: %i[ordered skip_parked keep_result after_commit],
       duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze

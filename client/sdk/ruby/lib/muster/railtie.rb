@@ -23,7 +23,7 @@ module Muster
     Muster.config.slots = ENV.fetch("RAILS_MAX_THREADS", "").to_i.nonzero? || 5
 
     ActiveSupport.on_load(:active_job) { require "muster/active_job" }
-    ActiveSupport.on_load(:active_record) { Muster.singleton_class.prepend(AfterCommit::Store) }
+    ActiveSupport.on_load(:active_record) { Muster.after_commit = AfterCommit }
 
     # From Rails 7.2 on, the test helpers would use the application's adapter, and refuse it.
     initializer "muster.test_adapter", before: "active_job.set_configs" do |app|

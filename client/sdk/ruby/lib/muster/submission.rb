@@ -3,7 +3,7 @@
 module Muster
   # A job on its way to muster. Its args are copied at once; hooks may still change its options.
   class Submission
-    attr_reader :kind, :args, :json, :options, :sql
+    attr_reader :kind, :args, :json, :options, :sql, :number
     attr_accessor :on_stored
 
     # `index` is the job's place among many that share these options.
@@ -22,8 +22,19 @@ module Muster
     def seal
       checked = Options.check(options)
       @sql = checked.delete(:sql)
+      @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
+      @number = Thread.current[:muster_submits] = Thread.current[:muster_submits].to_i + 1
     end
+
+    def after_commit? = @after_commit && !sql
+
+    # Holds it back until the end of something around it: a `bulk` or a transaction.
+    def await(scope) = (@awaited ||= {}.compare_by_identity)[scope] = true
+    def waiting? = !@awaited.nil? && !@awaited.empty?
+
+    # Returns true once, when the last of them has ended.
+    def release(scope) = @awaited.delete(scope) && !waiting?
 
     def line(changes) = %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
 

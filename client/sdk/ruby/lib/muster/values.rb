@@ -7,6 +7,8 @@ module Muster
   module Values
     MAX_DEPTH = 31 # muster allows 32, and the line around the value is one of them
     INTEGERS = (-(2**63)...(2**64))
+    WIDTHS = [8, 16, 32, 64].freeze # of msgpack's integers, in bits
+    SIGNED = WIDTHS.map(&:pred).freeze
 
     class << self
       def dump(value, name, symbol_keys: true) = JSON.generate(check(value, name, symbol_keys:))
@@ -14,6 +16,19 @@ module Muster
       def check(value, name, symbol_keys: true)
         fault = fault_in(value, 0, symbol_keys)
         fault ? raise(Error, "#{name}#{fault}") : value
+      end
+
+      # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
+      def packed_size(value)
+        case value
+        when String then value.bytesize + header_size(value.bytesize, 5, [8, 16, 32])
+        when Integer then header_size(*(value.negative? ? [~value, 5, SIGNED] : [value, 7, WIDTHS]))
+        when Float then 9
+        when Array, Hash
+          items = value.is_a?(Hash) ? value.flatten : value
+          header_size(value.size, 4, [16, 32]) + items.sum { packed_size(_1) }
+        else 1
+        end
       end
 
       # Makes valid UTF-8 of a message or a log, whatever its bytes.
@@ -24,6 +39,12 @@ module Muster
       end
 
       private
+
+      # A number of up to `inline` bits is part of the type's byte; others follow in a field.
+      def header_size(number, inline, fields)
+        bits = number.bit_length
+        bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
+      end
 
       def fault_in(value, depth, symbol_keys)
         case value

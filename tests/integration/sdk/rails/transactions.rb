@@ -1,0 +1,148 @@
+# frozen_string_literal: true
+
+# The rule: a submit is sent if, and only if, every transaction around it commits. This runs random
+# programs on two databases. What has committed is read from the databases, not from Rails.
+require_relative "config/environment"
+require "minitest/autorun"
+
+# A record whose callbacks run the blocks that it is given.
+class Model < ActiveRecord::Base
+  self.abstract_class = true
+  CALLBACKS = %i[after_save before_commit after_touch after_commit after_rollback].freeze
+
+  def blocks = @blocks ||= {}
+
+  CALLBACKS.each { |name| public_send(name) { blocks.delete(name)&.call } }
+end
+
+MODELS = %w[First Second].map do |name|
+  Object.const_set(name, Class.new(Model)).tap do |model|
+    model.establish_connection(adapter: "sqlite3", database: ":memory:")
+    model.connection.execute(<<~SQL)
+      CREATE TABLE #{model.table_name} (id INTEGER PRIMARY KEY, mark INTEGER, updated_at DATETIME,
+        parent INTEGER REFERENCES #{model.table_name} DEFERRABLE INITIALLY DEFERRED)
+    SQL
+  end
+end
+
+# From Rails 7.2 on, Rails itself would postpone this one.
+class AlwaysJob < ActiveJob::Base
+  try(:enqueue_after_transaction_commit=, :always)
+end
+
+# One random program. A submit leaves a row in each open transaction, which shares its fate.
+class Program
+  Failure = Class.new(StandardError)
+  Submit = Struct.new(:number, :models, :bulks, :in_callback)
+  ACTIONS = %i[submit submit submit transaction transaction transaction save save bulk crash].freeze
+
+  attr_reader :submits, :faults
+
+  def initialize(random, fake)
+    @random = random
+    @fake = fake
+    @submits = []
+    @faults = []
+    @bulks = []
+    @steps = 40
+    @callbacks = 0
+  end
+
+  def run = 3.times { rescuing { transaction } }
+  def sent = @fake.all.map { (_1.args.is_a?(Hash) ? _1.args["arguments"] : _1.args).first }
+
+  def due?(submit)
+    submit.bulks.all? { _1[:ended] } && submit.models.all? { _1.exists?(mark: submit.number) }
+  end
+
+  private
+
+  def pick(choices) = choices.sample(random: @random)
+
+  def block
+    @random.rand(1..4).times do
+      next if (@steps -= 1).negative?
+
+      action = pick(ACTIONS)
+      pick([true, false]) ? rescuing { send(action) } : send(action)
+    end
+  end
+
+  def rescuing
+    yield
+  rescue Failure, ActiveRecord::Rollback, ActiveRecord::InvalidForeignKey
+    nil
+  end
+
+  def transaction = pick(MODELS).transaction(requires_new: pick([true, false])) { block }
+
+  # The missing parent makes the COMMIT fail.
+  def crash
+    error = pick([Failure, ActiveRecord::Rollback, nil])
+    error ? raise(error) : pick(MODELS).create!(parent: -1)
+  end
+
+  def save
+    record = pick(MODELS).new
+    Model::CALLBACKS.sample(2, random: @random).each { record.blocks[_1] = method(:callback) }
+    record.transaction { record.save && record.persisted? && record.touch_later }
+  end
+
+  def callback
+    @callbacks += 1
+    block
+  ensure
+    @callbacks -= 1
+  end
+
+  def bulk
+    @bulks.push(bulk = {})
+    Muster.bulk do
+      block
+      bulk[:ended] = true
+    ensure
+      @bulks.pop
+    end
+  end
+
+  def submit
+    number = submits.size
+    after_commit = pick([nil, nil, nil, nil, false])
+    models = after_commit == false ? [] : MODELS.select { _1.connection.transaction_open? }
+    models.each { _1.insert({ mark: number }) }
+    submits << Submit.new(number, models, @bulks.dup, @callbacks.positive?)
+    enqueue(number, **{ after_commit: }.compact)
+    waits = models.any? || @bulks.any?
+    faults << "#{number} #{waits ? "did not wait" : "waited"}" if sent.include?(number) == waits
+  end
+
+  def enqueue(number, **options)
+    job = pick([Shop::PlainJob, Shop::EchoJob, AlwaysJob]).set(**options)
+    job.respond_to?(:perform_later) ? job.perform_later(number) : job.perform_async(number)
+  end
+end
+
+# MUSTER_SEED repeats a run.
+class RuleTest < Minitest::Test
+  SEED = Integer(ENV.fetch("MUSTER_SEED") { rand(1_000_000) })
+  PROGRAMS = 100
+
+  def test_a_submit_is_sent_if_and_only_if_every_transaction_around_it_commits
+    ActiveJob::Base.queue_adapter = :muster
+    ActiveJob::Base.logger = ActiveRecord::Base.logger = Logger.new(nil)
+    fates = (SEED...(SEED + PROGRAMS)).flat_map do |seed|
+      MODELS.each(&:delete_all)
+      Muster.fake { check(Program.new(Random.new(seed), _1).tap(&:run), "MUSTER_SEED=#{seed}") }
+    end
+    assert_empty [[1, true], [1, false], [2, true], [2, false]] - fates
+  end
+
+  # Returns for each submit in how many databases it has waited, and whether it was sent.
+  def check(program, seed)
+    due = program.submits.select { program.due?(_1) }
+    assert_equal [[], due.map(&:number)], [program.faults, program.sent.sort], seed
+    in_order = due.select { _1.models.any? && _1.bulks.empty? && !_1.in_callback }.map(&:number)
+    assert_equal in_order, program.sent & in_order, seed
+    program.submits.map { [_1.models.size, due.include?(_1)] }
+  end
+end
