@@ -2,8 +2,8 @@
 
 # These take a minute or more. Tests start in the order of their COST, so that short ones end the run
 # and no core is idle.
-set(long data_sync key_args nextjs package postgres postgres_away released sql_views waiting
-         web_events web_history web_lost web_views)
+set(long data_sync key_args nextjs package postgres postgres_away released released_conformance
+         released_libraries sql_views waiting web_events web_history web_lost web_views)
 
 # muster_integration(NAME...): a test for each test_NAME.py, with its folder's name as a label.
 function(muster_integration)

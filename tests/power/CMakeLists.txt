@@ -14,5 +14,5 @@ endfunction()
 muster_power_cuts(cuts --cuts 100 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction)
 # Skipped if the repository's history lacks the releases.
-muster_power_cuts(upgrades --cuts 24 upgrade-2 upgrade-3 upgrade-4)
+muster_power_cuts(upgrades --cuts 40 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6)
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)

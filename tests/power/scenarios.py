@@ -8,13 +8,13 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIRST, SECOND, released
+from lib.released import FIRST, SECOND, THIRD, released
 from promises import Broken, Promise
 from session import Session
-from workload import Workload
+from workload import NEWEST_FORMAT, Workload
 
 BACKUP = "backups/first"
-RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND}
+RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD}
 
 
 def work(session: Session, steps: int) -> None:
@@ -80,11 +80,15 @@ def released_broker(level: int) -> pathlib.Path:
 
 
 def upgrade(level: int, session: Session) -> None:
-    """Today's broker takes over the files of a release, and then needs its own format."""
-    with session.serving(program=released_broker(level)):
-        workload = Workload(session, level)
-        workload.steps(12)
+    """Today's broker takes over the files of a release, and then needs its own format. A
+    release leaves format 6 if it is killed."""
+    with contextlib.suppress(Killed), session.serving(program=released_broker(level)):
+        workload = Workload(session, min(level, NEWEST_FORMAT))
+        workload.steps(14)
         workload.raise_format()
+        if level == 6:
+            workload.submit_to_log()
+            session.kill()
     session.sync_everything()
     with session.serving():
         workload = Workload(session)

@@ -6,9 +6,9 @@ import struct
 
 import msgpack
 
-from lib.cluster import Case, Cluster
+from lib.cluster import Case
 from lib.main import main
-from lib.released import FIRST, SECOND, released
+from lib.released import FIRST, SECOND, THIRD, Mixed
 from lib.web import WebCase
 
 NEW, DUPLICATE, CONFLICT = range(3)
@@ -135,22 +135,15 @@ class Ways(WebCase):
                 self.assertEqual(by_message(client, key, second, kind="other"), CONFLICT)
 
 
-class OfRelease(Cluster):
-    commit = None  # today's
-
-    def placed(self, name, command):
-        program = released(self.commit) / "build/bin/musterd" if self.commit else command[0]
-        return [program, *command[1:]]
-
-
 class Releases(Case):
     broker_first = False
 
     def make_cluster(self):
-        return OfRelease()
+        return Mixed()
 
     def outcomes(self, commit, *submits):
-        self.cluster.commit = commit
+        """`commit` is None for today's broker."""
+        self.cluster.commit, self.cluster.old = commit, ["musterd"] if commit else []
         broker = self.cluster.start_broker()
         client = self.cluster.client()
         found = [by_message(client, key, args) for key, args in submits]
@@ -159,7 +152,7 @@ class Releases(Case):
 
     def test_keys_match_after_an_upgrade_and_a_downgrade(self):
         args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
-        for commit in (FIRST, SECOND):
+        for commit in (FIRST, SECOND, THIRD):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     key = f"{writer} to {reader}"

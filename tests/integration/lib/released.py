@@ -3,13 +3,16 @@ import fcntl
 import functools
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
+from lib.cluster import Cluster
 from lib.programs import bin_folder
 
 FIRST = "5a34b7d"
 SECOND = "baa2499"  # the first with PostgreSQL and muster web
+THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -45,3 +48,26 @@ def released(commit=FIRST, targets=("programs", "muster")):
              "-DMUSTER_TESTS=OFF")
         call("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
     return folder
+
+
+def source_copy(commit, folder, todays_libraries):
+    """Copies a release's source, for its tests of the libraries to run in. Returns `folder`."""
+    shutil.copytree(released(commit), folder, ignore=shutil.ignore_patterns("build"))
+    borrowed = "client/sdk" if todays_libraries else "client/sdk/typescript/node_modules"
+    shutil.rmtree(folder / borrowed, ignore_errors=True)
+    (folder / borrowed).symlink_to(SOURCE / borrowed)
+    return folder
+
+
+class Mixed(Cluster):
+    """The programs whose names are in `old` are those of `commit`."""
+
+    def __init__(self, commit=FIRST):
+        super().__init__()
+        self.commit, self.old = commit, frozenset()
+
+    def placed(self, name, command):
+        if name not in self.old:
+            return command
+        return [str(released(self.commit) / "build/bin" / os.path.basename(command[0])),
+                *command[1:]]

@@ -8,7 +8,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder
-from lib.released import SECOND, released
+from lib.released import SECOND, THIRD, released
 
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
@@ -140,7 +140,8 @@ class Migrate(Empty):
                        stdout=subprocess.DEVNULL)
 
     def test_tables_without_rows(self):
-        for programs in (released(SECOND) / "build/bin", bin_folder()):
+        for programs in (released(SECOND) / "build/bin", released(THIRD) / "build/bin",
+                         bin_folder()):
             for lose_rows in (self.restore_structure, lambda: self.sql(TRUNCATE)):
                 self.empty()
                 self.migrate(programs)
@@ -152,7 +153,7 @@ class Migrate(Empty):
         self.restore_structure()
         self.assert_takes_jobs()  # even without --migrate
 
-    def test_jobs_rows_and_grants_of_the_release(self):
+    def test_jobs_rows_and_grants_of_the_second_release(self):
         """An administrator owns the schema, and has narrowed the rights."""
         programs = released(SECOND) / "build/bin"
         self.migrate(programs, store=self.address)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Today's programs beside those of the release: each part old among new ones, and new among old
+"""Today's programs beside those of the releases: each part old among new ones, and new among old
 ones; data that goes over to the new broker and back; a C program that was built with the released
 headers."""
 import json
@@ -9,10 +9,11 @@ import subprocess
 import unittest
 
 from lib import wire
-from lib.cluster import Case, Cluster
+from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIRST, SECOND, SOURCE, released
+from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, released
+from lib.web import WebCase
 from jobs.test_job_options import SAMPLES
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
@@ -31,25 +32,14 @@ schedules:
 """
 
 
-class Mixed(Cluster):
-    """Some parts are the release's."""
-
-    old = frozenset()
-
-    def placed(self, name, command):
-        if name not in self.old:
-            return command
-        program = os.path.basename(command[0])
-        return [str(released() / "build/bin" / program), *command[1:]]
-
-
 class Parts(Case):
     """The life of jobs, whoever is older: any two parts meet as old and new, both ways round."""
 
+    commit = FIRST
     broker_first = False
 
     def make_cluster(self):
-        return Mixed()
+        return Mixed(self.commit)
 
     def live(self):
         cluster = self.cluster
@@ -130,8 +120,38 @@ for part in PARTS:
     setattr(Parts, f"test_new_{part}", with_old(*(set(PARTS) - {part})))
 
 
+class PartsOfThird(Parts):
+    commit = THIRD
+
+
+class Web(WebCase):
+    """The first release has no muster web."""
+
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed(THIRD)
+
+    def start_web(self, *flags):
+        self.cluster.start_broker()
+        super().start_web(*flags)
+
+    def test_old_and_new(self):
+        self.cluster.start_worker(kinds=KINDS)
+        for old in "web", "musterd":
+            with self.subTest(old=old):
+                self.connection.close()
+                self.web.stop()
+                self.cluster.broker.stop()
+                self.cluster.old = frozenset([old])
+                self.start_web()
+                job = self.post("/v1/jobs", {"kind": "work", "args": [1], "batch": old}, 201)["id"]
+                self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["result"], [1])
+                self.assertEqual(self.get(f"/v1/batches/{old}")["completed"], 1)
+
+
 class Newer(Case):
-    """What the release does not know."""
+    """What the first release does not know."""
 
     broker_first = False
 
@@ -245,7 +265,7 @@ class Data(Case):
             before = self.state()
 
     def test_after_a_crash(self):
-        """The releases cannot read the log, and refuse the data until today's has stopped."""
+        """These releases cannot read the log, and refuse the data until today's has stopped."""
         cluster = self.cluster
         for commit in FIRST, SECOND:
             program = released(commit, ("musterd",)) / "build/bin/musterd"
@@ -332,19 +352,22 @@ class Data(Case):
 
 
 class Library(Case):
+    commit = FIRST
+
     def test_symbols_keep_their_versions(self):
         then, today = (set(re.findall(r" [A-Z] (muster_\w+@@\w+)", subprocess.check_output(
             ["nm", "-D", "--defined-only", build / "libmuster.so"], text=True)))
-                       for build in (released() / "build", bin_folder().parent))
+                       for build in (released(self.commit) / "build", bin_folder().parent))
         self.assertTrue(then)
         self.assertEqual(then - today, set())
 
     def test_a_program_of_then(self):
         """Compiled with the released headers and library, it runs with today's."""
         program = self.cluster.folder / "consumer"
-        build = released() / "build"
+        source = released(self.commit)
+        build = source / "build"
         subprocess.run(["cc", "-std=c99", SOURCE / "tests/consumer/consumer.c",
-                        f"-I{released() / 'client/include'}", f"-L{build}", "-lmuster", "-pthread",
+                        f"-I{source / 'client/include'}", f"-L{build}", "-lmuster", "-pthread",
                         "-o", program], check=True)
         sanitizer = subprocess.check_output(["cc", "-print-file-name=libasan.so"], text=True)
         today = preloaded(sanitizer.strip(), LD_LIBRARY_PATH=str(bin_folder().parent))
@@ -354,6 +377,10 @@ class Library(Case):
                                   capture_output=True, check=False, timeout=60,
                                   env={**os.environ, **environment})
             self.assertIn("completed 42", done.stdout, done.stderr)
+
+
+class LibraryOfThird(Library):
+    commit = THIRD
 
 
 if __name__ == "__main__":

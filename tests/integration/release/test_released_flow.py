@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
-"""Limits, groups, unique jobs and batches beside the released programs, which know none of them."""
-import os
+"""Limits, groups, unique jobs and batches beside the releases that know none of them."""
 import subprocess
 
 from lib import wire
-from lib.cluster import Case, Cluster
+from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIRST, SECOND, released
+from lib.released import FIRST, SECOND, Mixed
 
 OPTIONS = (["--group=g"], ["--group=g", "--ordered"], ["--unique=u"],
            ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"],
@@ -19,26 +18,12 @@ QUESTIONS = (["limit", "list"], ["groups", "default"], ["list", "--group=g"],
              ["cancel", "--all", "--group=g"], ["batch", "list"], ["cancel", "--batch=b*"])
 
 
-class Mixed(Cluster):
-    """The parts in `old` are those of `commit`."""
-
-    commit, old = None, ()
-
-    def placed(self, name, command):
-        if name not in self.old:
-            return command
-        return [str(released(self.commit) / "build/bin" / os.path.basename(command[0])),
-                *command[1:]]
-
-
 class First(Case):
     commit = FIRST
     broker_first = False
 
     def make_cluster(self):
-        cluster = Mixed()
-        cluster.commit = self.commit
-        return cluster
+        return Mixed(self.commit)
 
     def musterd(self, *flags):
         command = self.cluster.placed("musterd", self.cluster.broker_command())

@@ -5,7 +5,7 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import SECOND, released
+from lib.released import SECOND, THIRD, released
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -46,13 +46,19 @@ class History(WebCase):
         self.assertEqual(queue["ready"][-1], 3)
         self.assertEqual(queue["completed_per_s"][-1], 0)
 
-    def test_files_of_the_release(self):
+    def test_files_of_the_second_release(self):
+        self.check_files_of(SECOND)
+
+    def test_files_of_the_third_release(self):
+        self.check_files_of(THIRD)
+
+    def check_files_of(self, commit):
         self.submit("nobody", "--queue", "mail")
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)
                       for hours in (4, 3))
         self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
-        with mock.patch("lib.web.bin_folder", return_value=released(SECOND) / "build/bin"):
+        with mock.patch("lib.web.bin_folder", return_value=released(commit) / "build/bin"):
             self.restart()
         before = wait_for(lambda: self.known("mail"), "a sample")
         [schedule] = self.get("/v1/calendar")["schedules"]

@@ -1,0 +1,69 @@
+"""A database that the third release has filled, with schema 5, under today's broker."""
+import subprocess
+
+from release.test_released_data import NEW, OLD, Stored
+from test_sql_jobs import FromSql
+
+from lib.cluster import READY
+from lib.main import main
+from lib.postgres import BINARIES
+
+
+class Upgrade(Stored, FromSql):
+    def setUp(self) -> None:
+        super().setUp()
+        self.drop_schemas()
+        self.musterd_of(OLD, "--migrate")
+        self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "5")
+        self.fill(OLD)
+
+    def drop_schemas(self) -> None:
+        self.sql("DROP SCHEMA muster, muster_views CASCADE")
+
+    def lose_everything(self) -> None:
+        self.cluster.broker.kill()
+        self.drop_schemas()
+        self.cluster.data = self.cluster.folder / "another host"
+
+    def test_after_a_kill(self) -> None:
+        """With the release's local copy."""
+        self.cluster.broker.kill()
+        self.musterd_of(NEW, "--migrate")
+        self.assert_opens(NEW)
+
+    def test_a_row_that_waits(self) -> None:
+        self.cluster.broker.kill()
+        key = self.sql("SELECT muster.submit('k', '[1]', group_key => 'other', delay => '1 h')")
+        self.musterd_of(NEW, "--migrate")
+        self.cluster.start_broker()
+        self.wait_empty()
+        job = self.by_key(key)
+        self.assertEqual((job["state"], job["args"], job["group_key"], job["max_attempts"]),
+                         ("scheduled", [1], "other", 5))
+
+    def test_a_standby_of_today_takes_over(self) -> None:
+        self.cluster.old = NEW
+        standby = self.stand_by()
+        self.cluster.broker.kill()
+        standby.wait_ready(READY)
+        self.assert_whole(NEW)
+
+    def test_dump(self) -> None:
+        dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-n", "muster*", self.address])
+        self.lose_everything()
+        subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1", self.address],
+                       input=dump, check=True, stdout=subprocess.DEVNULL)
+        self.musterd_of(NEW, "--migrate")
+        self.assert_opens(NEW)
+
+    def test_backup(self) -> None:
+        backup = self.cluster.folder / "backup"
+        self.muster("backup", backup)
+        self.lose_everything()
+        self.musterd_of(NEW, "--migrate")
+        self.musterd_of(NEW, f"--restore={backup}")
+        self.assert_opens(NEW)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,165 @@
+"""What the third release has stored opens whole with today's programs, and the other way round:
+data in the formats 5 and 6, backups, and the state of muster alerts."""
+from typing import Any
+
+from lib.alerts import Alerts, park
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import wait_for
+from lib.released import THIRD, Mixed
+
+OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
+KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
+         "long": """{ echo 'progress 1/2'; echo 'checkpoint 7'; } >&3
+                    echo "${MUSTER_CHECKPOINT?}" """}
+QUESTIONS = ("list", "limit list", "groups default", "batch list", "batch results b",
+             "defaults list", "schedule list")
+NOT_STORED = {"waits"}  # depends on the workers that are connected
+LAST = "the args of the last commit"
+
+
+def narrowed(found: Any, model: Any) -> Any:
+    """Without the keys that `model` lacks: a later version may add some."""
+    if isinstance(found, dict) and isinstance(model, dict):
+        return {key: narrowed(value, model[key]) for key, value in found.items()
+                if key in model.keys() - NOT_STORED}
+    if isinstance(found, list) and isinstance(model, list) and len(found) == len(model):
+        return list(map(narrowed, found, model))
+    return found
+
+
+class Stored(Case):
+    """One version stores something of each sort, and the other one goes on with it."""
+
+    broker_first = False
+    maxDiff = None
+
+    def make_cluster(self) -> Mixed:
+        return Mixed(THIRD)
+
+    def fill(self, version: frozenset[str]) -> None:
+        """Leaves that version's broker running."""
+        self.cluster.old = version
+        self.cluster.start_broker()
+        worker = self.cluster.start_worker(kinds=KINDS)
+        self.json("submit", "work", "[1]", "--batch=b", "--keep-result", "--wait")
+        self.json("submit", "fail", "--max-attempts=1", "--wait", status=1)
+        self.resuming = self.submit("long", "--backoff=fixed:1h", "--batch=b", "--group=g",
+                                    "--ordered")
+        wait_for(lambda: self.show(self.resuming)["failures"], "its first attempt has failed")
+        self.assertEqual(worker.stop(), 0)
+        self.behind = self.submit("work", "--group=g", "--ordered")
+        self.waiter = self.submit("work", "--after=b")
+        self.submit("work", "--unique=u", "--debounce=1h")
+        self.submit("work", '{"n": 1}', "--idempotency-key=k", "--queue=paused", "--meta=m")
+        self.json("pause", "paused")
+        self.json("limit", "set", "--queue=q", "--concurrency=1", "--rate=5/s")
+        self.json("limit", "set", "--kind=held", "--hold=1h")
+        self.json("defaults", "set", "--kind=k", "--max-attempts=5")
+        self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
+        self.submit("work", f'"{LAST}"', "--delay=1h")
+        self.before = self.state()
+
+    def state(self) -> dict[str, Any]:
+        paused = [queue["queue"] for queue in self.json("queues") if queue["paused"]]
+        state = {words: self.json(*words.split()) for words in QUESTIONS}
+        for limit in state["limit list"]:  # computed from two clocks for each answer
+            limit["held_until"] = bool(limit["held_until"])
+        return {"paused": paused, **state}
+
+    def musterd_of(self, version: frozenset[str], *flags: str) -> str:
+        """Runs a command such as --verify on the cluster's data, and returns its output."""
+        self.cluster.old = version
+        program = self.cluster.start("musterd", [*self.cluster.broker_command(), *flags])
+        self.assertEqual(program.wait(), 0, program.log())
+        return program.out()
+
+    def assert_whole(self, version: frozenset[str]) -> None:
+        """That version's broker, which is running, shows all of it, and the jobs go on."""
+        after = self.state()
+        model = self.before if version == NEW else after
+        self.assertEqual(narrowed(after, model), narrowed(self.before, model))
+        for words in (['{"n": 1}', "--idempotency-key=k", "--queue=paused", "--meta=m"],
+                      ["--unique=u", "--debounce=1h"]):
+            self.assertTrue(self.json("submit", "work", *words)["duplicate"], words)
+        self.cluster.start_worker(kinds=KINDS)
+        self.muster("retry", self.resuming)
+        self.assertEqual(self.wait_state(self.resuming, "completed")["result"], 7)
+        self.muster("wait", self.behind, self.waiter)
+
+    def assert_opens(self, version: frozenset[str]) -> None:
+        self.cluster.old = version
+        self.cluster.start_broker()
+        self.assert_whole(version)
+
+
+class Upgrade(Stored):
+    writer, reader = OLD, NEW
+
+    def test_after_a_stop(self) -> None:
+        self.fill(self.writer)
+        self.assertEqual(self.cluster.broker.stop(), 0)
+        self.assertFalse((self.cluster.data / "data.wal").exists())
+        self.assertIn("no problems", self.musterd_of(self.reader, "--verify"))
+        self.assert_opens(self.reader)
+
+    def crash(self) -> None:
+        self.fill(self.writer)
+        self.cluster.broker.kill()
+        self.assertEqual([name for name in ("data.mdb", "data.wal")
+                          if LAST.encode() in (self.cluster.data / name).read_bytes()],
+                         ["data.wal"])
+
+    def test_after_a_kill(self) -> None:
+        self.crash()
+        self.assert_opens(self.reader)
+
+    def test_compaction_after_a_kill(self) -> None:
+        self.crash()
+        self.assertIn("no problems", self.musterd_of(self.reader, "--verify"))
+        self.musterd_of(self.reader, "--compact")
+        self.assert_opens(self.reader)
+
+    def test_backup(self) -> None:
+        backup = self.cluster.folder / "backup"
+        self.fill(self.writer)
+        self.muster("backup", backup)
+        self.cluster.broker.kill()
+        self.cluster.data = self.cluster.folder / "restored"
+        self.musterd_of(self.reader, f"--restore={backup}")
+        self.assert_opens(self.reader)
+
+    def test_state_of_alerts(self) -> None:
+        """The reader tells what the writer could not deliver or has missed, and nothing twice.
+        Each is beside the other's broker."""
+        alerts = Alerts(self.cluster, parked={"on": "job.parked"})
+        refuse = self.cluster.folder / "refuse"
+        self.cluster.old = self.reader
+        self.cluster.start_broker()
+        self.cluster.old = self.writer
+        writer = alerts.start()
+        park(self.cluster, error="delivered")
+        alerts.wait("parked")
+        refuse.touch()
+        park(self.cluster, error="refused")
+        alerts.wait("parked", how="refused")
+        self.assertEqual(writer.stop(), 0)
+        refuse.unlink()
+        self.cluster.restart_broker()
+        park(self.cluster, error="missed")
+        self.cluster.old = self.reader
+        alerts.start()
+
+        def told() -> list[tuple[str, int]]:
+            return [(group["error"], group["count"])
+                    for message in alerts.messages("parked") for group in message["groups"]]
+        wait_for(lambda: ("missed", 1) in told(), told)
+        self.assertCountEqual(told(), [("delivered", 1), ("refused", 1), ("missed", 1)])
+
+
+class Downgrade(Upgrade):
+    writer, reader = NEW, OLD
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,47 @@
+"""The third release's conformance suite, with its own driver, cases and subjects: either the
+programs or the libraries are today's."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from lib.main import main
+from lib.programs import bin_folder
+from lib.released import THIRD, released, source_copy
+
+JOBS = ("Real.test_each_language_submits_to_each", "Real.test_drain")
+SUPERVISION = "Real.test_a_job_harms_no_neighbour"
+
+
+class Conformance(unittest.TestCase):
+    def check(self, *tests: str, todays_libraries: bool, **environment: str) -> None:
+        programs = released(THIRD) / "build/bin" if todays_libraries else bin_folder()
+        with tempfile.TemporaryDirectory(prefix="muster-released-") as folder:
+            source = source_copy(THIRD, pathlib.Path(folder, "source"), todays_libraries)
+            driver = source / "tests/integration/sdk/test_conformance.py"
+            done = subprocess.run(
+                [sys.executable, "-B", driver, programs, *tests], text=True, check=False,
+                env={**os.environ, "PYTHONPATH": str(driver.parents[1]), **environment},
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        print(done.stdout, flush=True)
+        self.assertEqual(done.returncode, 0)
+
+    def test_old_libraries_with_new_programs(self) -> None:
+        self.check(*JOBS, todays_libraries=False)
+
+    def test_old_libraries_under_new_supervision(self) -> None:
+        """The cases wait for the end of a job that does not stop while its neighbour goes on,
+        which today's worker allows for the drain timeout."""
+        self.check(SUPERVISION, todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
+
+    def test_new_libraries_with_old_programs(self) -> None:
+        self.check(*JOBS, SUPERVISION, todays_libraries=True)
+
+    def test_new_libraries_with_old_scripted_peers(self) -> None:
+        self.check("Scripted", todays_libraries=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,207 @@
+"""Jobs that are under way when the libraries change between the third release's and today's. The
+applications are those of the release's tests, from the repository's history."""
+import json
+import pathlib
+import shlex
+import shutil
+import subprocess
+import tempfile
+import unittest
+from typing import Any
+
+from conformance import cases, peers
+from lib import rails
+from lib.cluster import WORKER_READY
+from lib.main import main
+from lib.programs import Program, bin_folder, wait_for
+from lib.released import SOURCE, THIRD, source_copy
+from lib.web import WebCase
+
+OLD, NEW = "old", "new"
+TREES: dict[str, pathlib.Path] = {}  # the release's source, with that version of the libraries
+DJANGO_PYTHON = SOURCE / "build/frameworks/python/bin/python"
+
+
+def setUpModule() -> None:
+    folder = tempfile.TemporaryDirectory(prefix="muster-released-")
+    unittest.addModuleCleanup(folder.cleanup)
+    for version in OLD, NEW:
+        TREES[version] = source_copy(THIRD, pathlib.Path(folder.name, version),
+                                     todays_libraries=version == NEW)
+
+
+class Upgrade(WebCase):
+    """One version of a library submits jobs and begins some, and the other one finishes them."""
+
+    first, second = OLD, NEW
+    kinds = {"unused": "false"}  # of WebCase's own worker
+
+    def start(self, name: str, command: list[Any], **environment: str) -> Program:
+        return self.cluster.start(name, command, {"MUSTER_URL": self.url, **environment},
+                                  cwd=self.app)
+
+    def output(self, command: list[Any], **environment: str) -> Any:
+        """What a script prints, as JSON."""
+        script = self.start("script", command, **environment)
+        self.assertEqual(script.wait(), 0, script.log())
+        return json.loads(script.out())
+
+    def work(self, command: list[Any], **environment: str) -> Program:
+        worker = self.start("app", [*command, f"--broker={self.cluster.endpoints['backend']}"],
+                            **environment)
+        worker.wait_ready(WORKER_READY)
+        return worker
+
+    def wait_attempts(self, job: str, count: int) -> None:
+        wait_for(lambda: len(self.show(job)["attempts"]) >= count, lambda: self.show(job))
+
+    def finish(self, job: str, state: str = "completed") -> dict[str, Any]:
+        self.muster("run-now", job)
+        return self.wait_state(job, state)
+
+    def copy_application(self, name: str) -> None:
+        self.app = self.cluster.folder / name
+        shutil.copytree(TREES[OLD] / "tests/integration/sdk" / name, self.app)
+
+    # ---- the libraries' own jobs ----
+
+    def subject(self, version: str, language: str) -> pathlib.Path:
+        place = self.cluster.folder / version
+        place.mkdir()
+        prepare = TREES[version] / "tests/integration/sdk/conformance" / language / "prepare"
+        done = subprocess.run([prepare, place], stdout=subprocess.PIPE, text=True, check=False)
+        if done.returncode == 77:
+            self.skipTest(done.stdout.strip())
+        done.check_returncode()
+        return place / "subject"
+
+    def check_subject(self, language: str) -> None:
+        def work(subject: pathlib.Path) -> Program:
+            return self.work([bin_folder() / "muster-worker",
+                              f"--app=exec {shlex.quote(str(subject))} work 4"])
+        first, second = (self.subject(version, language) for version in (self.first, self.second))
+        self.app, gate = self.cluster.folder, self.cluster.folder / "gate"
+        client = peers.Client(self.cluster, [first, "client", "60s"], MUSTER_URL=self.url)
+        waiting = client.submit("echo", cases.VALUES, delay="1h")
+        failed = client.submit("fail", {"times": 1}, backoff="fixed:1h")
+        snoozed = client.submit("snooze", {"delay": "1h"})
+        drained = client.submit("checkpoint", {"steps": 3, "file": str(gate)})
+        worker = work(first)
+        for job in failed, snoozed:
+            self.wait_attempts(job, 1)
+        wait_for(lambda: self.show(drained)["checkpoint"], "a checkpoint")
+        self.assertEqual(worker.stop(), 0)
+        gate.touch()
+        work(second)
+        self.assertEqual([self.finish(job)["result"] for job in (waiting, failed, snoozed)],
+                         [cases.VALUES, 2, "awake"])
+        self.assertEqual(self.wait_state(drained, "completed")["result"], 1)
+
+    def test_python(self) -> None:
+        self.check_subject("python")
+
+    def test_ruby(self) -> None:
+        self.check_subject("ruby")
+
+    def test_typescript(self) -> None:
+        self.check_subject("typescript")
+
+    # ---- frameworks ----
+
+    ENQUEUE_ACTIVE_JOBS = """
+        require "./config/environment"
+        echo = I18n.with_locale(:de) do
+          Time.use_zone("Hawaii") do
+            Shop::EchoJob.set(wait: 1.hour).perform_later(Shop::User.create!(name: "Ada"), :sym,
+                                                          { "a" => 1 }, size: 2)
+          end
+        end
+        flaky = Shop::FlakyJob.perform_later("flaky", "RangeError", 9)
+        mail = Shop::Mailer.hello(Shop::User.last).deliver_later(wait: 1.hour)
+        plain = Shop::PlainJob.perform_in(3600)
+        puts JSON.generate([echo, flaky, mail].map(&:provider_job_id) << plain)"""
+
+    def test_active_job(self) -> None:
+        environment = rails.environment("railties", "activerecord", "actionmailer", "sqlite3")
+        first, second = (TREES[version] / "client/sdk/ruby"
+                         for version in (self.first, self.second))
+
+        def work(library: pathlib.Path) -> Program:
+            return self.work([library / "exe/muster", "work"],
+                             **{**environment, "RUBYLIB": str(library / "lib")})
+        self.copy_application("rails")
+        echo, flaky, mail, plain = self.output(["ruby", "-I", first / "lib", "-e",
+                                                self.ENQUEUE_ACTIVE_JOBS])
+        worker = work(first)
+        self.wait_attempts(flaky, 1)
+        self.assertEqual(worker.stop(), 0)
+        work(second)
+        arguments, named, *rest = self.finish(echo, "parked")["checkpoint"]
+        self.assertEqual((arguments[:2], rest), (["Ada", "sym"], ["de", "Hawaii", echo]))
+        self.assertRegex(arguments[2] + named, r'^{"a" ?=> ?1}{(:size=>|size: )2}$')
+        self.finish(mail)
+        self.assertIn("Hello", (self.app / "tmp/mails/Ada@example.org").read_text())
+        self.assertEqual(self.finish(plain)["result"], ["old", True, None])
+        for count in 2, 3, 4:  # retry_on makes five attempts, the other version's among them
+            self.muster("run-now", flaky)
+            self.wait_attempts(flaky, count)
+        self.assertEqual(self.finish(flaky, "parked")["error"]["code"], "RangeError")
+
+    RESUMING_TASK = """
+@task(takes_context=True)
+@options(backoff="fixed:1h")
+def resuming(context):
+    if context.attempt == 1:
+        muster.current().save_checkpoint({"page": 7})
+        raise SoldOut("no more")
+    return [muster.current().checkpoint, context.task_result.id]
+"""
+    ENQUEUE_TASKS = """
+import datetime, json
+from django.core.management import call_command
+from django.db import transaction
+from django.utils import timezone
+from muster.django import get_job
+from shop import tasks
+call_command("migrate", run_syncdb=True, verbosity=0)
+later = timezone.now() + datetime.timedelta(hours=1)
+results = [tasks.echo.using(queue_name="mail", priority=50, run_after=later).enqueue("ü", size=2)]
+with transaction.atomic():
+    results.append(tasks.resuming.enqueue())
+print(json.dumps({result.id: get_job(result.id).id for result in results}))"""
+    READ_RESULTS = """
+import json
+from django.tasks import default_task_backend
+print(json.dumps([[result.return_value, [error.exception_class_path for error in result.errors]]
+                  for result in map(default_task_backend.get_result, %r)]))"""
+
+    @unittest.skipUnless(DJANGO_PYTHON.exists(), "needs Django 6: run frameworks.sh")
+    def test_django(self) -> None:
+        first, second = ({"PYTHONPATH": str(TREES[version] / "client/sdk/python"),
+                          "PYTHONDONTWRITEBYTECODE": "1"} for version in (self.first, self.second))
+        manage = [DJANGO_PYTHON, "manage.py"]
+        shell = [*manage, "shell", "--no-imports", "-c"]
+        self.copy_application("django_project")
+        with open(self.app / "shop/tasks.py", "a", encoding="utf-8") as tasks:
+            tasks.write(self.RESUMING_TASK)
+        jobs = self.output([*shell, self.ENQUEUE_TASKS], **first)  # by the ID of their result
+        _, resuming = jobs
+        worker = self.work([*manage, "muster_work"], **first)
+        self.wait_attempts(jobs[resuming], 1)
+        self.assertEqual(worker.stop(), 0)
+        self.work([*manage, "muster_work"], **second)
+        for job in jobs.values():
+            self.finish(job)
+        self.assertEqual(self.output([*shell, self.READ_RESULTS % list(jobs)], **second),
+                         [[["ü", {"size": 2}], []],
+                          [[{"page": 7}, resuming], ["shop.tasks.SoldOut"]]])
+
+
+class Downgrade(Upgrade):
+    """As in a rolling deploy, where old workers get the jobs of new code."""
+
+    first, second = NEW, OLD
+
+
+if __name__ == "__main__":
+    main()
