@@ -16,7 +16,7 @@ SCHEDULE = "schedules:\n  %s: {every: 1h, kind: other}\n"
 LISTS_ITS_FILES = """import os
 with open(os.environ["MUSTER_DEV_SOURCES"], "a") as sources:
     sources.write("".join(os.path.abspath(name) + "\\n"
-                          for name in ("texts.json", "../shared/dist/lib.txt")))
+                          for name in ("texts.json", "../common/dist/lib.txt")))
 """
 # In a user namespace, the limit can be lowered without harm to others.
 FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
@@ -89,7 +89,7 @@ class Dev(UpCase):
     def test_files_that_the_application_has_loaded(self):
         self.save("app/app.py", LISTS_ITS_FILES + APP % 1)
         self.save("app/texts.json", "1")
-        self.save("shared/dist/lib.txt", "1")
+        self.save("common/dist/lib.txt", "1")
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
         def reloads(name, starts):
@@ -99,12 +99,12 @@ class Dev(UpCase):
             self.says(dev, "application 1 starts", starts)
         self.says(dev, "application 1 starts")
         reloads("app/texts.json", 2)
-        reloads("shared/dist/lib.txt", 3)
+        reloads("common/dist/lib.txt", 3)
         self.result()
         seen = dev.log().count("reloading")
-        shutil.rmtree(self.folder / "shared/dist")
+        shutil.rmtree(self.folder / "common/dist")
         self.says(dev, "reloading", seen + 1)
-        self.save("shared/dist/lib.txt", "3")
+        self.save("common/dist/lib.txt", "3")
         self.says(dev, "reloading", seen + 2)
 
     def test_mistyped_kinds(self):
