@@ -1,10 +1,16 @@
-"""The README's job in TypeScript works as it stands there."""
+"""The README's job in TypeScript works as it stands there, and so does its installation."""
+import pathlib
 import re
+import tempfile
 import unittest
 
+from lib import sdk
 from lib.main import main
 from lib.pages import FENCED, TOP, Reader
 from lib.programs import wait_for
+
+PAGES = ("README.md", "docs/typescript.md", "docs/examples/nextjs/README.md")
+MAC = 'Object.defineProperties(process, {platform: {value: "darwin"}, arch: {value: "arm64"}});'
 
 
 class Readme(unittest.TestCase):
@@ -20,6 +26,25 @@ class Readme(unittest.TestCase):
         self.assertEqual(reader.run(f"node --import tsx {submit}"), "Hello, Ada\n")
         wait_for(lambda: re.search("completed greet.*attempt 2", reader.programs[-1].out()),
                  "the second attempt")
+
+    def test_installed_project_also_installs_on_a_mac(self):
+        packages = sdk.tarballs()[0].parent
+        for page in PAGES:
+            with self.subTest(page), tempfile.TemporaryDirectory() as folder:
+                lines = re.findall(r"^(?:mkdir|npm install) .*vendor.*",
+                                   (TOP / page).read_text(encoding="utf-8"), re.M)
+                script = re.sub(r" (tsx|zod)\b", "", "\n".join(lines))  # these need a registry
+                project = pathlib.Path(folder)
+                (project / "package.json").write_text("{}")
+                (project / "mac.cjs").write_text(MAC)
+                sdk.run("env", "npm_config_offline=true", "npm_config_audit=false", "sh", "-ec",
+                        script.replace("/path/to/muster/build/packages", f"'{packages}'"),
+                        cwd=project)
+                sdk.run("env", "MUSTER_BIN=", "node_modules/.bin/muster", "--version", cwd=project)
+                sdk.run("env", "NODE_OPTIONS=--require ./mac.cjs", "npm", "ci", "--offline",
+                        "--no-audit", cwd=project)
+                self.assertEqual([path.name for path in project.glob("node_modules/muster*")],
+                                 ["muster-jobs"])
 
 
 if __name__ == "__main__":
