@@ -1,8 +1,11 @@
 """The npm tarballs, installed in an empty project, and the `muster` command that they bring."""
+import contextlib
 import json
+import os
 import pathlib
 import shutil
 import signal
+import socket
 import tarfile
 import tempfile
 import urllib.request
@@ -10,7 +13,7 @@ import urllib.request
 from lib import sdk
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
-from lib.programs import bin_folder, marked, wait_for
+from lib.programs import bin_folder, free_ports, marked, wait_for
 
 READY = r"^muster dev: ready url=(\S+)"
 TOKEN = "a-token-for-this-test-only"
@@ -29,6 +32,32 @@ ENV_FILES = {
 }
 VARIABLES = {"A": "base", "B": "local", "C": "two\nlines # local", "D": "local-else-$B-",
              "E": "x\ny", "REAL": "real", "NODE_ENV": "development"}
+# What follows a name in .env: (its value with dotenv, and with Next.js)
+PASSWORDS = {"='a$b${c}'": ("a$b${c}", "a"), r"='a\$b'": (r"a\$b", "a$b"),
+             "='it's'": ("it's", "it's"), "='ends in \\'": ("ends in \\", "ends in \\"),
+             ": 'a#b' # why": ("a#b", "a#b")}
+WORKSPACE = {
+    "packages/prices/package.json": '{"name": "prices", "main": "index.cjs"}',
+    "packages/prices/index.cjs": 'module.exports = require("./price.json");',
+    "packages/prices/price.json": "0",
+    "packages/early.mjs": "export default 0;",
+    "packages/late.mjs": "export default 0;",
+    "app/own.cjs": 'module.exports = require("./own.json");',
+    "app/own.json": "0",
+    "app/jobs.mjs": """import { job } from "muster-jobs";
+import price from "prices";
+import early from "../packages/early.mjs";
+import own from "./own.cjs";
+export default job("sum", {
+  run: async () => price + early + own + (await import("../packages/late.mjs")).default,
+});""",
+}
+
+
+def job_file(expression, imports=""):
+    """The source of the job `ask`, whose result is the expression."""
+    return (f'import {{ job }} from "muster-jobs";\n{imports}\n'
+            f'export const ask = job("ask", {{ maxAttempts: 1, run: async () => {expression} }});')
 
 
 class Command(Case):
@@ -50,8 +79,14 @@ class Command(Case):
 
     def write(self, files):
         for name, text in files.items():
-            (self.project / name).parent.mkdir(exist_ok=True)
+            (self.project / name).parent.mkdir(parents=True, exist_ok=True)
             (self.project / name).write_bytes(text.encode())
+
+    def link(self, *packages):
+        """Installs packages that the library has for its own tests."""
+        (self.project / "node_modules").mkdir(exist_ok=True)
+        for name in packages:
+            (self.project / "node_modules" / name).symlink_to(sdk.LIBRARY / "node_modules" / name)
 
     def start(self, *words, **environment):
         self.others = set(marked(self.cluster.marker))
@@ -71,6 +106,22 @@ class Command(Case):
             job = json.load(answer)["id"]
         with urllib.request.urlopen(f"{url}/v1/jobs/{job}?wait=30s", timeout=40) as answer:
             return json.load(answer).get("result")
+
+    def ask(self, file):
+        """The result of the file's job `ask`, and the output of the worker that ran it."""
+        worker = self.start("work", file, "--broker", self.cluster.endpoints["backend"])
+        worker.wait_ready(WORKER_READY)
+        result = json.loads(self.muster("submit", "ask", "--wait").out)
+        self.assertEqual(worker.stop(), 0)
+        return result, worker.log()
+
+    def listen_for_handlers(self):
+        """Starts a worker as in a container, and returns the variables for its handlers."""
+        self.cluster.start_broker()
+        worker = self.cluster.start_worker("--app-listen", "127.0.0.1:0", wait=False,
+                                           environment={"MUSTER_CHANNEL_TOKEN": TOKEN})
+        return {"MUSTER_CHANNEL": worker.wait_ready(r"listening channel=(\S+)")[1],
+                "MUSTER_CHANNEL_TOKEN": TOKEN}
 
     def kill(self, program):
         """kill -9 of the wrapper leaves only the processes that were there before it."""
@@ -110,6 +161,7 @@ class Command(Case):
                 (["work", "--slots", "2"], {}, "name the file that exports your jobs"),
                 (["dev", "jobs.tsx"], {}, "needs tsx to run jobs.tsx; install it"),
                 (["up", "jobs.js"], {}, "cannot read .env.production"),
+                (["dev", "jobs.js", "--inspect=70000"], {}, "use --inspect=[HOST:]PORT"),
                 (["list"], {"MUSTER_BIN": str(self.wrapper.parent)}, "not a folder with")):
             with self.subTest(words):
                 status, output = self.finish(*words, **environment)
@@ -137,8 +189,7 @@ class Command(Case):
         self.assertEqual(waiting.wait(), -signal.SIGUSR2)
 
     def test_dev_with_tsx(self):
-        (self.project / "node_modules").mkdir()
-        (self.project / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
+        self.link("tsx")
         self.write({"jobs.ts": JOBS, "src/word.ts": "export const word = 1;", **ENV_FILES,
                     "tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}'})
         dev = self.start("dev", "--listen", "127.0.0.1:0", "jobs.ts", REAL="real")
@@ -167,13 +218,10 @@ class Command(Case):
         worker.wait_ready(WORKER_READY)
         self.assertEqual(self.muster("submit", "mode", "--wait").out, '"production"\n')
         self.assertEqual(worker.stop(), 0)
-        self.assertNotIn("for the log", worker.out() + worker.log())
+        self.assertIn("for the log", worker.out())
 
     def test_handlers_on_a_laptop(self):
-        self.cluster.start_broker()
-        worker = self.cluster.start_worker("--app-listen", "127.0.0.1:0", wait=False,
-                                           environment={"MUSTER_CHANNEL_TOKEN": TOKEN})
-        channel = worker.wait_ready(r"listening channel=(\S+)")[1]
+        channel = self.listen_for_handlers()["MUSTER_CHANNEL"]
         self.write({"jobs.mjs": 'import { job } from "muster-jobs";\n'
                                 'import { word } from "./lib/word.mjs";\n'
                                 'export default job("say", { run: () => word });',
@@ -185,6 +233,171 @@ class Command(Case):
             self.write({"lib/word.mjs": f"export const word = {word};"})
             wait_for(lambda: self.muster("submit", "say", "--wait").out == f"{word}\n", word)
         self.kill(laptop)
+
+    def test_server_only(self):
+        self.cluster.start_broker()
+        self.write({"db.cjs": 'require("server-only");',
+                    "jobs.mjs": job_file('(await import("server-only"), 1)',
+                                         'import "server-only"; import "./db.cjs";')})
+        self.assertEqual(self.ask("jobs.mjs")[0], 1)
+        self.link("tsx")
+        self.write({"package.json": '{"type": "module"}',
+                    "node_modules/server-only/index.js": 'throw new Error("not in a client");',
+                    "jobs.ts": 'import "server-only"; export * from "./jobs.mjs";'})
+        self.assertEqual(self.ask("jobs.ts")[0], 1)
+
+    def test_jsx_needs_no_import_of_react(self):
+        self.cluster.start_broker()
+        self.link("tsx", "react")
+        component = "export const element = <>{[<p key='k'>hello</p>]}</>;"
+        self.write({
+            "base.json": '{"compilerOptions": {"jsx": "preserve"}}',
+            "packages/package.json": '{"type": "module"}', "packages/shared.tsx": component,
+            "app/tsconfig.json": '{"extends": "../base.json"}',
+            "app/typed.tsx": component, "app/plain.jsx": component,
+            "app/jobs.ts": job_file(
+                "(await Promise.all([import('./typed'), import('./plain.jsx'), "
+                "import('../packages/shared')])).map(({ element }) => "
+                "[isValidElement(element), element.props.children[0].key])",
+                "import { isValidElement } from 'react';")})
+        self.project /= "app"
+        self.assertEqual(self.ask("jobs.ts")[0], [[True, "k"]] * 3)
+        self.write({
+            "../base.json": '{"compilerOptions": {"jsx": "preserve", "jsxImportSource": "mine"}}',
+            "node_modules/mine/index.js": "exports.createElement = (type) => 'my ' + type;",
+            "node_modules/mine/jsx-runtime.js": "exports.Fragment = 'fragment';",
+            "jobs.tsx": job_file("[<p />, <></>]")})
+        self.assertEqual(self.ask("jobs.tsx")[0], ["my p", "my fragment"])
+
+    def test_decorator_metadata_needs_compiled_files(self):
+        self.cluster.start_broker()
+        self.link("tsx")
+        self.write({
+            "node_modules/shared/tsconfig.json":
+                '{"compilerOptions": {"emitDecoratorMetadata": true, /* "x": 1 */},} // why',
+            "off.json": '{"compilerOptions": {"emitDecoratorMetadata": false}}',
+            "jobs.ts": job_file("1"), "dist/jobs.mjs": job_file("1")})
+        for bases, file, warnings in ((["./off", "shared/tsconfig.json"], "jobs.ts", 1),
+                                      (["shared", "./off.json"], "jobs.ts", 0),
+                                      ("shared", "dist/jobs.mjs", 0)):
+            with self.subTest(bases=bases, file=file):
+                self.write({"tsconfig.json": json.dumps({"extends": bases})})
+                result, log = self.ask(file)
+                self.assertEqual((result, log.count("emitDecoratorMetadata")), (1, warnings))
+
+    def test_env_files_are_read_as_the_application_reads_them(self):
+        self.cluster.start_broker()
+        self.write({
+            ".env": "".join(f"P{i}{text}\n" for i, text in enumerate(PASSWORDS)) + "Q=pa$sword",
+            "jobs.mjs": job_file(f"Array.from(Array({len(PASSWORDS)}), "
+                                 "(_, i) => process.env[`P${i}`])")})
+        with_dotenv, with_next = map(list, zip(*PASSWORDS.values()))
+        values, log = self.ask("jobs.mjs")
+        self.assertEqual(values, with_dotenv)
+        self.assertEqual(log.count("single quotes"), 1)
+        self.assertRegex(log, r"\bQ\b.*single quotes")
+        self.assertNotIn("sword", log)
+        self.write({"package.json": '{"dependencies": {"next": "16"}}'})
+        values, log = self.ask("jobs.mjs")
+        self.assertEqual(values, with_next)
+        self.assertNotIn("single quotes", log)
+
+    def check_debugger(self, *options, **environment):
+        """Returns the address at which the handlers have a debugger, before and after a reload."""
+        def save(version):
+            self.write({"jobs.mjs": job_file(f"url() && [{version}, new URL(url()).host]",
+                                             'import { url } from "node:inspector";')})
+        save(1)
+        dev = self.start("dev", *options, "jobs.mjs", "--listen=127.0.0.1:0", **environment)
+        url = dev.wait_ready(READY)[1]
+        version, address = self.result(url, "ask")
+        save(version + 1)
+        wait_for(lambda: self.result(url, "ask") == [2, address], "the new code's debugger")
+        self.assertEqual(dev.stop(), 0)
+        return address
+
+    def test_debugger(self):
+        port, = free_ports(1)
+        address = f"127.0.0.1:{port}"
+        self.assertEqual(self.check_debugger(f"--inspect={port}"), address)
+        self.assertEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={address}"), address)
+        with socket.create_server(("127.0.0.1", port)):  # as npm does, which is Node.js, too
+            self.assertNotEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={port}"), address)
+
+    def enter_workspace(self):
+        self.write(WORKSPACE)
+        self.link()
+        (self.project / "node_modules/prices").symlink_to("../packages/prices")
+        self.project /= "app"
+
+    def check_reloads(self, dev, total):
+        self.assertEqual(total(), 0)
+        changes = {"own.cjs": 'module.exports = require("./own.json") + 1;',
+                   "own.json": "1", "../packages/prices/price.json": "1",
+                   "../packages/early.mjs": "export default 1;",
+                   "../packages/late.mjs": "export default 1;"}
+        for count, (name, text) in enumerate(changes.items(), 1):
+            self.write({name: text})
+            wait_for(lambda count=count: total() == count, f"the new {name}")
+        for line in (1, 2):  # after the second time, the new file is certainly being watched
+            self.write({"../packages/new.cjs": "\n" * (line - 1) + "module.exports = {;",
+                        "../packages/early.mjs": 'export { default } from "./new.cjs";'})
+            self.wait_output(dev, f"new.cjs:{line}")
+        self.write({"../packages/new.cjs": "module.exports = 2;"})
+        wait_for(lambda: total() == 6, "the file that could not be loaded")
+        self.kill(dev)
+
+    def test_dev_reloads_for_every_imported_file(self):
+        self.link("tsx")
+        self.enter_workspace()
+        dev = self.start("dev", "jobs.mjs", "--listen=127.0.0.1:0")
+        url = dev.wait_ready(READY)[1]
+        self.check_reloads(dev, lambda: self.result(url, "sum"))
+
+    def test_laptop_reloads_for_every_imported_file(self):
+        self.enter_workspace()
+        variables = self.listen_for_handlers()
+        self.check_reloads(self.start("dev", "jobs.mjs", **variables),
+                           lambda: int(self.muster("submit", "sum", "--wait").out))
+
+    def signal_all(self, number):
+        for pid, _ in set(marked(self.cluster.marker)) - self.others:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def test_sigterm_to_every_process_lets_jobs_finish(self):
+        self.cluster.start_broker()
+        self.write({"jobs.mjs": job_file(
+            '{ writeFileSync("steps", "begun"); '
+            'while (readFileSync("steps", "utf8") !== "go") await setTimeout(10); '
+            'writeFileSync("steps", "done"); }',
+            'import { readFileSync, writeFileSync } from "node:fs";\n'
+            'import { setTimeout } from "node:timers/promises";')})
+        steps = self.project / "steps"
+
+        def begin(command):
+            steps.write_text("")
+            if command == "work":
+                program = self.start("work", "jobs.mjs", "--broker",
+                                     self.cluster.endpoints["backend"])
+                self.muster("submit", "ask")
+            else:
+                program = self.start(command, "jobs.mjs", "--listen=127.0.0.1:0", "--data", command)
+                url = program.wait_ready(r"ready url=(\S+)")[1]
+                urllib.request.urlopen(f"{url}/v1/jobs", b'{"kind": "ask"}', timeout=40).close()
+            wait_for(lambda: steps.read_text() == "begun", "the job has begun")
+            self.signal_all(signal.SIGTERM)
+            if command != "dev":  # which does not say it
+                self.wait_output(program, "1 running job to finish")
+            return program
+
+        for command in ("work", "up", "dev"):
+            with self.subTest(command):
+                program = begin(command)
+                steps.write_text("go")
+                self.assertEqual((program.wait(), steps.read_text()), (0, "done"))
+                self.assertNotIn("no longer waiting", program.out() + program.log())
+        self.kill(begin("work"))
 
 
 if __name__ == "__main__":

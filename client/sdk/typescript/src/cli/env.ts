@@ -1,12 +1,16 @@
-// The .env files of the current folder, read as Next.js reads them.
-import { readFileSync, statSync } from "node:fs";
+// The .env files of the current folder, read as Next.js reads them. In other projects, single
+// quotes keep a value as it is, as with dotenv and in a shell.
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { fail } from "./fail.js";
 
 export type Mode = "development" | "production";
 type Variables = Record<string, string | undefined>;
+type Value = { text: string; singleQuoted: boolean };
 
+/** The grammar of dotenv, which Next.js uses, too. */
 const ASSIGNMENT =
-  /^[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=[ \t]*(?:(["'`])((?:\\[\s\S]|(?!\2)[^\\])*)\2(?=[ \t]*(?:#|$))|([^#\n]*))/gm;
+  /^[^\S\n]*(?:export\s+)?([\w.-]+)(?:\s*=|:[^\S\n])(\s*'(?:\\'|[^'])*'|\s*"(?:\\"|[^"])*"|\s*`(?:\\`|[^`])*`|[^#\n]*)[^\S\n]*(?:#.*)?$/gm;
+const QUOTED = /^(["'`])([\s\S]*)\1$/;
 const REFERENCE = /\\\$|\$(\w+)|\$\{(\w+)(?::-([^}]*))?\}/g;
 
 /** The first file that has a variable wins. */
@@ -29,29 +33,54 @@ function read(name: string): string {
   }
 }
 
-function parse(text: string): [string, string][] {
-  return [...text.matchAll(ASSIGNMENT)].map(([, name = "", quote, quoted = "", bare = ""]) => {
-    if (quote === '"') return [name, quoted.replaceAll("\\n", "\n").replaceAll("\\r", "\r")];
-    return [name, quote ? quoted : bare.trim()];
+function parse(file: string): [string, Value][] {
+  return [...file.matchAll(ASSIGNMENT)].map(([, name = "", value = ""]) => {
+    const trimmed = value.trim();
+    const text = trimmed.replace(QUOTED, "$2");
+    const lines = trimmed[0] === '"' ? text.replaceAll("\\n", "\n").replaceAll("\\r", "\r") : text;
+    return [name, { text: lines, singleQuoted: trimmed[0] === "'" && text !== trimmed }];
   });
 }
 
+/** Not by whether `next` can be imported: in a monorepo, every workspace can do that. */
+function usesNext(): boolean {
+  if (["js", "mjs", "ts", "mts"].some((type) => existsSync(`next.config.${type}`))) return true;
+  try {
+    const { dependencies, devDependencies } = JSON.parse(read("package.json"));
+    return "next" in { ...dependencies, ...devDependencies };
+  } catch {
+    return false;
+  }
+}
+
 /** The variables that the files add to the environment, with `$NAME` and `${NAME}` replaced. */
-export function readEnvFiles(mode: Mode): Variables {
+export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Variables {
   const written = new Map(fileNames(mode).reverse().map(read).flatMap(parse));
+  const isNext = written.size > 0 && usesNext();
   const values = new Map(Object.entries(process.env));
+
+  function replaceReferences(name: string, text: string): string {
+    return text.replace(REFERENCE, (match, bare, braced, fallback = "") => {
+      if (match === "\\$") return "$";
+      const value = expand(bare ?? braced);
+      // The message leaves out what follows the $, which may be part of a password.
+      if (bare && value === undefined && !isNext) {
+        warn?.(`${name} in .env names a variable that is not set; to keep a $, use single quotes`);
+      }
+      return value || fallback;
+    });
+  }
+
   function expand(name: string): string | undefined {
-    if (!values.has(name)) {
+    const value = written.get(name);
+    if (value && !values.has(name)) {
       values.set(name, ""); // what a variable that refers to itself finds
-      const value = written
-        .get(name)
-        ?.replace(REFERENCE, (match, bare, braced, fallback = "") =>
-          match === "\\$" ? "$" : expand(bare ?? braced) || fallback,
-        );
-      values.set(name, value);
+      const isLiteral = value.singleQuoted && !isNext;
+      values.set(name, isLiteral ? value.text : replaceReferences(name, value.text));
     }
     return values.get(name);
   }
+
   const added = [...written.keys()].filter((name) => process.env[name] === undefined);
   return Object.fromEntries(added.map((name) => [name, expand(name)]));
 }

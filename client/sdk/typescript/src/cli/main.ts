@@ -4,14 +4,17 @@ import { statSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Mode, readEnvFiles } from "./env.js";
-import { fail } from "./fail.js";
+import { fail, warn } from "./fail.js";
+import { chooseDebugAddress, INSPECT } from "./inspector.js";
 import { runProgram } from "./programs.js";
+import { compilerOptions } from "./tsconfig.js";
 import { findTsx } from "./tsx.js";
 
 const USAGE = `With a TypeScript or JavaScript file that exports jobs:
   muster dev FILE [options]    run everything, and reload the jobs when a file is saved
   muster up FILE [options]     run everything, in production
   muster work FILE [options]   run only a worker, with the options of muster-worker
+Each also takes --inspect[=[HOST:]PORT], which lets a debugger attach to the jobs.
 `;
 const SOURCE = /\.[cm]?[jt]sx?$/;
 const TYPESCRIPT = /\.([cm]?ts|[jt]sx)$/;
@@ -41,18 +44,30 @@ function loaderOptions(file: string): string[] {
   return [strip, "--disable-warning=ExperimentalWarning"];
 }
 
+function warnAboutDecorators(file: string): void {
+  if (!TYPESCRIPT.test(file) || !compilerOptions(file).emitDecoratorMetadata) return;
+  warn(
+    `${file} runs without the emitDecoratorMetadata of its tsconfig.json. If your jobs need it, ` +
+      "as with NestJS or TypeORM, compile them with tsc, and name the compiled file instead",
+  );
+}
+
 function shellWord(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-async function runFile(command: string, file: string, options: string[]): Promise<void> {
+async function runFile(command: string, file: string, flags: string[]): Promise<void> {
   if (!isFile(file))
     fail(`there is no file ${resolve(file)}; name the file that exports your jobs`);
   const mode: Mode = command === "dev" ? "development" : "production";
-  const variables = { ...process.env, ...readEnvFiles(mode) };
+  const variables = { ...process.env, ...readEnvFiles(mode, warn) };
+  const options = flags.filter((flag) => !INSPECT.test(flag));
+  const debugAddress = await chooseDebugAddress(flags);
   // Relative, because the worker's log shows the command.
   const runner = relative(".", fileURLToPath(new URL("runner.js", import.meta.url)));
   const args = [...loaderOptions(file), runner, mode, file];
+  if (debugAddress) args.push(debugAddress);
+  warnAboutDecorators(file);
   if (command === "dev" && variables.MUSTER_CHANNEL?.startsWith("tcp://")) {
     if (options.length > 0) {
       fail(`with MUSTER_CHANNEL set, only the handlers run here; give ${options[0]} to the server`);

@@ -62,14 +62,17 @@ function find(name: string): string {
     onPath.find(isCompiled) ??
     fail(
       `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
-        "`./run package` builds in muster's source, or set MUSTER_BIN to their folder",
+        "`./run package` builds in muster's source, or set MUSTER_BIN to their folder. " +
+        "npm leaves that file out on Alpine, and with --omit=optional",
     )
   );
 }
 
 /** Kills the process if this one is killed. Returns the function that calls that off. */
 function guard(pid: number): () => void {
-  const { stdin } = spawn("/bin/sh", ["-c", `read -r _ || kill -KILL ${pid}`], {
+  // Heroku and systemd send SIGTERM to every process, and SIGKILL only later.
+  const script = `trap '' TERM; read -r _ || kill -KILL ${pid}`;
+  const { stdin } = spawn("/bin/sh", ["-c", script], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   });

@@ -1,10 +1,15 @@
 // `muster dev FILE` when muster runs in a container: only the handlers, restarted on changes.
 import { type ChildProcess, spawn } from "node:child_process";
-import { type FSWatcher, lstatSync, readdirSync, watch } from "node:fs";
-import { join } from "node:path";
+import { type FSWatcher, lstatSync, readdirSync, watch, watchFile } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative } from "node:path";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
 
+/** Where a process of handlers lists the files that it loads. */
+export const SOURCES_FD = 4;
 const SOURCE = /^([^.].*\.[cm]?[jt]sx?|\.env.*|package\.json|tsconfig\.json)$/;
 const SETTLE_MS = 50; // an editor saves in several steps
+const POLL_MS = 300;
 const RECONNECT_MS = 500;
 const RECONNECT_MAX_MS = 8000;
 
@@ -37,23 +42,38 @@ function watchSources(changed: () => void): void {
   enter(process.cwd(), "");
 }
 
+/** Whether watchSources() covers this file. */
+function isWatched(path: string): boolean {
+  const folders = relative(".", dirname(path));
+  return SOURCE.test(basename(path)) && !isAbsolute(folders) && !/(^|[\\/])\./.test(folders);
+}
+
 /** Runs Node.js with these arguments until this process is stopped. */
 export function runHandlers(args: string[]): void {
   let newest: ChildProcess | undefined;
   let loaded = false;
   let timer: NodeJS.Timeout | undefined;
   let pause = RECONNECT_MS;
+  const polled = new Set<string>();
 
   function startIn(ms: number): void {
     clearTimeout(timer);
     timer = setTimeout(start, ms);
   }
 
+  /** Polling finds a file again after a build has replaced its folder. */
+  function watchImported(path: string): void {
+    if (polled.has(path) || isWatched(path)) return;
+    polled.add(path);
+    watchFile(path, { interval: POLL_MS }, () => startIn(SETTLE_MS));
+  }
+
   function start(): void {
     // A process that is connected ends by itself: the worker drains it when the next one arrives.
     if (!loaded) newest?.kill("SIGKILL");
     const began = performance.now();
-    const child = spawn(process.execPath, args, { stdio: ["ignore", 1, 2, "ipc"] });
+    const child = spawn(process.execPath, args, { stdio: ["ignore", 1, 2, "ipc", "pipe"] });
+    createInterface(child.stdio[SOURCES_FD] as Readable).on("line", watchImported);
     newest = child;
     loaded = false;
     child.on("message", () => {

@@ -1,41 +1,21 @@
 // The process of the handlers: imports the user's file, and works on the jobs that it exports.
-// usage: node runner.js development|production FILE
-import Module from "node:module";
+// usage: node runner.js development|production FILE [ADDRESS-FOR-A-DEBUGGER]
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { echoConsole } from "../context.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
-import { findTsx } from "./tsx.js";
+import { openInspector } from "./inspector.js";
+import { hookModules, treatTypeScriptAsModules } from "./loader.js";
+import { SOURCES_FD } from "./remote.js";
+import { findTsx, provideJsxRuntime } from "./tsx.js";
 
 type Exports = Record<string, unknown>;
-type Resolved = { url: string; format?: string };
-type ResolveHook = (name: string, context: object, next: (name: string) => Resolved) => Resolved;
 
-const [mode, file] = process.argv.slice(2) as [Mode, string];
+const [mode, file, debugAddress] = process.argv.slice(2) as [Mode, string, string?];
 const stripsTypes = process.execArgv.includes("--experimental-strip-types");
-const NOT_THE_USERS = /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/runner\.js).*\n?/gm;
+const NOT_THE_USERS =
+  /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/(runner|loader)\.js).*\n?/gm;
 const NEEDS_TSX = /ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR|TYPESCRIPT))|not provide an export/;
-
-/** `npm init` writes "type": "commonjs", under which Node.js refuses `import` in a .ts file. */
-function treatTypeScriptAsModules(): void {
-  const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: ResolveHook }) => void };
-  registerHooks?.({
-    resolve(name, _context, next) {
-      const found = next(name);
-      return found.url.endsWith(".ts") ? { ...found, format: "module-typescript" } : found;
-    },
-  });
-}
-
-/** Next.js marks server code with `import "server-only"`, which throws outside of its bundler. */
-function allowServerOnly(): void {
-  const commonJs = Module.prototype;
-  const { require } = commonJs;
-  commonJs.require = function (this: Module, name: string) {
-    return name === "server-only" ? {} : require.call(this, name);
-  };
-}
 
 function stop(message: string): never {
   console.error(message);
@@ -59,12 +39,14 @@ function cannotLoad(error: unknown): never {
 
 Object.assign(process.env, readEnvFiles(mode));
 process.env.NODE_ENV ??= mode;
+if (debugAddress) await openInspector(debugAddress);
 const tsx = findTsx(file);
 // Only now: with `--import`, the library's own modules would be slow to load, too.
 if (tsx) await import(tsx);
 else if (stripsTypes) treatTypeScriptAsModules();
-allowServerOnly();
-if (mode === "development") echoConsole();
+if (tsx) provideJsxRuntime(file);
+// remote.ts, which alone gives this process send(), reads the sources from a pipe.
+hookModules(process.send ? SOURCES_FD : process.env.MUSTER_DEV_SOURCES);
 // Only remote.ts connects to this process, which must not outlive it.
 process.on("disconnect", () => process.exit(1));
 

@@ -1,12 +1,37 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { compilerOptions } from "./tsconfig.js";
 
-/** The URL of the tsx in this file's project, if it has one. Importing that turns it on. */
-export function findTsx(file: string): string | undefined {
+function findModule(name: string, file: string): string | undefined {
   try {
-    return pathToFileURL(createRequire(resolve(file)).resolve("tsx")).href;
+    return pathToFileURL(createRequire(resolve(file)).resolve(name)).href;
   } catch {
     return undefined;
   }
+}
+
+/** The URL of the tsx in this file's project, if it has one. Importing that turns it on. */
+export function findTsx(file: string): string | undefined {
+  return findModule("tsx", file);
+}
+
+/**
+ * Lets JSX work without `import React`, as in Next.js. tsx compiles it to React.createElement()
+ * under "jsx": "preserve", and in all files that tsconfig.json does not include, such as those of
+ * other workspaces. No option changes the latter, so `React` becomes a global, loaded on first use.
+ */
+export function provideJsxRuntime(file: string): void {
+  const require = createRequire(resolve(file));
+  const source = compilerOptions(file).jsxImportSource ?? "react";
+  const runtime = `${source}/jsx-runtime`;
+  if ("React" in globalThis || !findModule(runtime, file)) return;
+  let react: unknown;
+  Object.defineProperty(globalThis, "React", {
+    configurable: true,
+    get: () => (react ??= { ...require(source), Fragment: require(runtime).Fragment }),
+    set(value) {
+      react = value;
+    },
+  });
 }

@@ -1,0 +1,1 @@
+// What the handlers import in place of `server-only`.

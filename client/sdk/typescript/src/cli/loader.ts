@@ -1,0 +1,76 @@
+// Hooks into how Node.js loads modules: allows `server-only`, and notes the application's files.
+import { appendFileSync } from "node:fs";
+import Module, { type ResolveHook } from "node:module";
+import { sep } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** The name or the descriptor of a file that lists the sources, for `muster dev` to watch. */
+type SourceList = string | number | undefined;
+type Resolved = { url: string; format?: string };
+type SyncHook = (name: string, context: object, next: (name: string) => Resolved) => Resolved;
+
+/** Next.js marks server code by importing this, which throws outside of its bundler. */
+const SERVER_ONLY = "server-only";
+const EMPTY = { url: new URL("empty.cjs", import.meta.url).href, shortCircuit: true };
+const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: SyncHook }) => void };
+const noted = new Set<string>();
+let sourceList: SourceList;
+
+function noteSource(path: string): void {
+  if (!sourceList || noted.has(path) || path.includes(`${sep}node_modules${sep}`)) return;
+  noted.add(path);
+  try {
+    appendFileSync(sourceList, `${path}\n`);
+  } catch {} // `muster dev` has ended
+}
+
+function noteResolved<T extends { url: string }>(resolved: T): T {
+  if (sourceList && resolved.url.startsWith("file:")) noteSource(fileURLToPath(resolved.url));
+  return resolved;
+}
+
+/** Without registerHooks(), Node.js calls this and resolve() in a thread of their own. */
+export function initialize(list: SourceList): void {
+  sourceList = list;
+}
+
+export const resolve: ResolveHook = async (name, context, next) =>
+  name === SERVER_ONLY ? EMPTY : noteResolved(await next(name, context));
+
+function hookImport(): void {
+  if (registerHooks) {
+    registerHooks({
+      resolve: (name, _context, next) => (name === SERVER_ONLY ? EMPTY : noteResolved(next(name))),
+    });
+  } else {
+    Module.register?.(import.meta.url, { data: sourceList });
+  }
+}
+
+function hookRequire(): void {
+  const commonJs = Module.prototype as Module & { load(path: string): void };
+  const { require, load } = commonJs;
+  commonJs.require = function (this: Module, name: string) {
+    return name === SERVER_ONLY ? {} : require.call(this, name);
+  };
+  commonJs.load = function (this: Module, path: string) {
+    noteSource(path);
+    load.call(this, path);
+  };
+}
+
+export function hookModules(list: SourceList): void {
+  initialize(list);
+  hookImport();
+  hookRequire();
+}
+
+/** `npm init` writes "type": "commonjs", under which Node.js refuses `import` in a .ts file. */
+export function treatTypeScriptAsModules(): void {
+  registerHooks?.({
+    resolve(name, _context, next) {
+      const found = next(name);
+      return found.url.endsWith(".ts") ? { ...found, format: "module-typescript" } : found;
+    },
+  });
+}

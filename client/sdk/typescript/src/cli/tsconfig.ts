@@ -1,0 +1,48 @@
+// The project's tsconfig.json, for the options that tsx does not follow.
+import { existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join, resolve } from "node:path";
+
+export interface CompilerOptions {
+  emitDecoratorMetadata?: boolean;
+  jsxImportSource?: string;
+}
+
+const STRING_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[\s\S]*?\*\//g;
+const STRING_OR_TRAILING_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[\]}])/g;
+
+function findAbove(path: string): string | undefined {
+  const folder = dirname(path);
+  if (folder === path) return undefined;
+  const config = join(folder, "tsconfig.json");
+  return existsSync(config) ? config : findAbove(folder);
+}
+
+function findBase(name: string, config: string): string | undefined {
+  for (const suffix of ["", ".json", "/tsconfig.json"]) {
+    try {
+      const path = createRequire(config).resolve(name + suffix);
+      if (path.endsWith(".json")) return path;
+    } catch {} // perhaps with the next suffix
+  }
+  return undefined;
+}
+
+function read(config: string | undefined, extenders: string[] = []): CompilerOptions {
+  if (!config || extenders.includes(config)) return {};
+  const text = readFileSync(config, "utf8").trim().replace(STRING_OR_COMMENT, "$1");
+  const json = JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, "$1"));
+  const bases: string[] = [json.extends ?? []].flat();
+  const inherited = bases.map((name) => read(findBase(name, config), [...extenders, config]));
+  return Object.assign({}, ...inherited, json.compilerOptions);
+}
+
+/** The options for a source file. As with tsx, a tsconfig.json that cannot be read has none. */
+export function compilerOptions(file: string): CompilerOptions {
+  const chosen = process.env.TSX_TSCONFIG_PATH;
+  try {
+    return read(chosen ? resolve(chosen) : findAbove(resolve(file)));
+  } catch {
+    return {};
+  }
+}
