@@ -17,7 +17,7 @@ module Muster
     end
 
     def url = @url || variable("MUSTER_URL") || DEFAULT_URL
-    def token = @token || variable("MUSTER_TOKEN")
+    def token = @token || variable("MUSTER_API_TOKEN") || variable("MUSTER_TOKEN")
 
     # Keeps the token out of logs and error messages.
     def inspect = "#<#{self.class}>"

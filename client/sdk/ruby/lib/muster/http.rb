@@ -49,6 +49,7 @@ module Muster
       def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
     end
 
+    MAX_IDLE = 2 # seconds; later, a firewall or a proxy may have dropped the connection in silence
     NOT_SENT = [Errno::ECONNREFUSED, Net::OpenTimeout, SocketError].freeze
     URL = %r{\Ahttps?://[\w.:\[\]-]+(/[\w./%~-]*)?\z}
 
@@ -70,9 +71,12 @@ module Muster
     def request(method, path, deadline, body: nil, wait: 0, &reader)
       all = urls
       url = all[(failovers = @failovers) % all.size]
-      # A silent server must leave time for the others.
-      timeout = [wait + ((deadline.left - wait) / all.size), 0.001].max
-      read(url, transmit(url, method, path, body, timeout), &reader)
+      http = @lock.synchronize { @idle[url]&.pop } || connection(url)
+      # A silent server must leave time for the others, and a kept connection for a new one.
+      shares = [all.size, http.started? ? 2 : 1].max
+      timeout = [wait + ((deadline.left - wait) / shares), 0.001].max
+      http.open_timeout = http.read_timeout = http.write_timeout = timeout
+      read(url, http, transmit(url, http, method, path, body), &reader)
     rescue Failure => e
       @failovers = failovers + 1 if e.temporary
       raise
@@ -89,24 +93,25 @@ module Muster
 
     def headers
       token = @config.token
-      raise Error, "MUSTER_TOKEN or token has a character that no token has" if token&.b =~ /[^!-~]/
+      if token&.b&.match?(/[^!-~]/)
+        raise Error, "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that no token has"
+      end
 
       { "Content-Type" => "application/json", "Accept-Encoding" => "identity",
         "Authorization" => token && "Bearer #{token}" }.compact
     end
 
-    def transmit(url, method, path, body, timeout)
-      http, base = @lock.synchronize { @idle[url]&.pop } || connection(url)
-      http.open_timeout = http.read_timeout = http.write_timeout = timeout
+    def transmit(url, http, method, path, body)
       http.start unless http.started?
-      response = http.send_request(method, base + path, body, headers)
-      @lock.synchronize { (@idle[url] ||= []) << [http, base] }
+      response = http.send_request(method, url[URL, 1].to_s + path, body, headers)
+      @lock.synchronize { (@idle[url] ||= []) << http }
       response
     rescue SystemCallError, IOError, SocketError, Timeout::Error, Net::ProtocolError,
            Net::HTTPBadResponse, Net::HTTPHeaderSyntaxError, OpenSSL::SSL::SSLError => e
       raise if e.instance_of?(Timeout::Error) # the application's own
 
-      raise unreachable(url, e, http.started?)
+      @lock.synchronize { @idle.delete(url) }&.each(&:finish) # they may be dead, too
+      raise unreachable(url, http, e)
     end
 
     def connection(url)
@@ -114,31 +119,35 @@ module Muster
       http = Net::HTTP.new(uri.hostname, uri.port)
       http.use_ssl = uri.scheme == "https"
       http.max_retries = 0
-      http.keep_alive_timeout = 30
-      [http, uri.path]
+      http.keep_alive_timeout = MAX_IDLE
+      http
     end
 
-    def unreachable(url, error, connected)
+    def route(url, http)
+      http.proxy? ? "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}" : url
+    end
+
+    def unreachable(url, http, error)
       hint = "; start `muster dev`, or set MUSTER_URL" if url == Config::DEFAULT_URL
-      Failure.new("no answer from #{url} (#{error.message})#{hint}",
+      Failure.new("no answer from #{route(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,
-                  unsure: connected && NOT_SENT.none? { error.is_a?(_1) })
+                  unsure: http.started? && NOT_SENT.none? { error.is_a?(_1) })
     end
 
-    def read(url, response)
+    def read(url, http, response)
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
-      return yield(text) || raise(foreign(url, status)) if status in 200..299
+      return yield(text) || raise(foreign(url, http, status)) if status in 200..299
 
       JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
       raise Failure.reported(code, detail, temporary: status >= 500)
     rescue JSON::ParserError, NoMatchingPatternError
-      raise foreign(url, status)
+      raise foreign(url, http, status)
     end
 
-    def foreign(url, status)
+    def foreign(url, http, status)
       unsure = !status.between?(300, 499)
-      Failure.new("#{url} answered with status #{status}, but not as muster web does",
+      Failure.new("#{route(url, http)} answered with status #{status}, but not as muster web does",
                   code: "bad_answer", temporary: unsure || [408, 429].include?(status), unsure:)
     end
   end
