@@ -1,5 +1,9 @@
 """The Active Job adapter under `muster dev`. Most cases are in rails/cases.rb."""
+import gzip
+import http.server
 import json
+import pathlib
+import threading
 import urllib.request
 
 from lib import rails
@@ -8,7 +12,8 @@ from lib.main import main
 from lib.pages import FENCED, PART
 from lib.programs import wait_for
 
-GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma")
+GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma",
+        "sentry-rails")
 PAGE = (rails.TOP / "docs/rails.md").read_text(encoding="utf-8")
 # The page's files, what it leaves to the reader, and a reader.
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]} | {
@@ -37,19 +42,44 @@ puts browser.response.body
 """}
 
 
+def sentry(case: Case, file: pathlib.Path) -> str:
+    """Starts a receiver that appends Sentry's events to the file, and returns its DSN."""
+    class Receiver(http.server.BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if self.headers["Content-Encoding"] == "gzip":
+                body = gzip.decompress(body)
+            with file.open("ab") as events:
+                events.write(body.splitlines()[-1] + b"\n")
+            self.send_response(200)
+            self.end_headers()
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    server = http.server.HTTPServer(("127.0.0.1", 0), Receiver)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    case.addCleanup(server.server_close)
+    case.addCleanup(server.shutdown)
+    return f"http://key@127.0.0.1:{server.server_port}/1"
+
+
 class Rails(Case):
     broker_first = False
 
     def run_cases(self, newer: bool) -> None:
         environment = rails.environment(*GEMS, newer=newer)
         self.app = rails.application(self.cluster.folder / "app")
-        dev = self.cluster.start("dev", [rails.LIBRARY / "exe/muster", "dev",
-                                         "--listen=127.0.0.1:0"], environment, cwd=self.app)
+        self.dev = dev = self.cluster.start(
+            "dev", [rails.LIBRARY / "exe/muster", "dev", "--listen=127.0.0.1:0", "--slots=6"],
+            environment | {"SENTRY_DSN": sentry(self, self.app / "sentry")}, cwd=self.app)
         self.url = dev.wait_ready(r"ready url=(\S+)")[1]
         cases = self.cluster.start("cases", ["ruby", "cases.rb"], {
             **environment, "MUSTER_URL": self.url, "RAILS_ENV": "test"}, cwd=self.app)
         self.assertEqual(cases.wait(120), 0, cases.out() + cases.log())
         self.assertIn("0 failures, 0 errors, 0 skips", cases.out())
+        self.assertEqual((dev.out() + dev.log()).count(
+            "6 jobs run at once, but the pool of the database primary has 5"), 1)
 
     def result(self, kind: str) -> object:
         with urllib.request.urlopen(f"{self.url}/v1/jobs", json.dumps({"kind": kind}).encode(),
@@ -58,17 +88,26 @@ class Rails(Case):
         with urllib.request.urlopen(f"{self.url}/v1/jobs/{job}?wait=30s", timeout=40) as answer:
             return json.load(answer).get("result")
 
-    def test_debians_rails_and_reloading(self) -> None:
-        self.run_cases(newer=False)
+    def check_reloading(self) -> None:
         source = self.app / "app/jobs/shop.rb"
-        source.write_text(source.read_text().replace('"old"', '"new"'))
+        working = source.read_text()
+        source.write_text(working + "Misspelled\n")
+        wait_for(lambda: "the previous version runs" in self.dev.out() + self.dev.log(),
+                 "the failed start")
+        self.assertEqual(self.result("Shop::PlainJob"), ["old", True, None])
+        source.write_text(working.replace('"old"', '"new"'))
         self.assertEqual(self.result("Shop::PlainJob"), ["new", True, None])
         (self.app / "app/jobs/added_job.rb").write_text(
             "class AddedJob; include Muster::Job; def perform = 1; end\n")
         self.assertEqual(self.result("AddedJob"), 1)
 
+    def test_debians_rails(self) -> None:
+        self.run_cases(newer=False)
+        self.check_reloading()
+
     def test_rails_7_2(self) -> None:
         self.run_cases(newer=True)
+        self.check_reloading()
 
     def check_transactions(self, newer: bool) -> None:
         rule = self.cluster.start("rule", ["ruby", "transactions.rb"],

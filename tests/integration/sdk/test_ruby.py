@@ -41,6 +41,22 @@ children = Array.new(3) { sleep(0.005) && fork { exit!(submit.call.uniq.size == 
 p [threads.flat_map(&:value).uniq.size, children.map { Process.wait2(_1).last.success? }]
 require_relative "jobs_test"
 """,
+    "children.rb": """require "muster"
+Muster.register("children") do |_args, run|
+  started, signal = IO.pipe
+  sleeper = fork { signal.close || sleep }
+  signal.close || started.read
+  Process.kill(:TERM, sleeper)
+  logger = fork { [run.log("from a child"), run.progress(done: 1)] }
+  next "from a child" unless (returner = fork)
+
+  exit 3 unless (exiter = fork)
+  raise "in a child" unless (raiser = fork)
+
+  [sleeper, logger, returner, exiter, raiser].map { Process.wait2(_1).last }
+                                             .map { _1.exitstatus || Signal.signame(_1.termsig) }
+end
+""",
     "transactions.rb": """require_relative "jobs"
 require_relative "signup"
 # Writes for psql what the gem pg would send.
@@ -71,7 +87,9 @@ def setUpModule():
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        self.assertRegex(sdk.run(*RUBY, LIBRARY / "test/library_test.rb"), r"(?m)^[1-9]\d* runs")
+        for test in "library", "http", "open_telemetry":
+            self.assertRegex(sdk.run(*RUBY, LIBRARY / f"test/{test}_test.rb"),
+                             r"(?m)^[1-9]\d* runs")
 
 
 class Page(Case):
@@ -108,8 +126,15 @@ class Page(Case):
         programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
         sdk.run("sh", LIBRARY / "pack.sh", programs, source / "build/packages")
         self.variables["MUSTER_BIN"] = ""
-        self.output("sh", "-ec", INSTALL["gem"].replace("/path/to/muster", str(source)))
+        install = INSTALL["gem"].replace("/path/to/muster", str(source))
+        self.output("sh", "-ec", install)
         self.first_example()
+
+        self.assertIn(INSTALL["gem"], (TOP / "docs/rails.md").read_text(encoding="utf-8"))
+        (self.project / "Gemfile").write_text("")
+        (self.project / "Gemfile.lock").write_text(
+            "PLATFORMS\n  aarch64-linux\n  arm64-darwin\n  x86_64-linux\n")
+        self.output("sh", "-ec", f"rm -r vendor .gems\n{install}bundle exec muster --version")
 
         plain, = (gem for gem in source.rglob("*.gem") if "linux" not in gem.name)
         self.variables["GEM_HOME"] = str(source / "gems")
@@ -138,6 +163,30 @@ class Page(Case):
         self.assertIn("1 runs, 3 assertions, 0 failures, 0 errors", out)
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         dev.stop()
+
+    def test_a_file_outside_of_the_folder_is_watched(self):
+        shared = self.cluster.folder / "shared.rb"
+        shared.write_text("def broken(\n")
+        (self.project / "word.rb").write_text(
+            f'require "muster"\nrequire "{shared}"\nMuster.register("word") {{ WORD }}\n')
+        dev = self.start("ruby", LIBRARY / "exe/muster", "dev", "word.rb", "--listen=127.0.0.1:0")
+        url = dev.wait_ready(READY)[1]
+        wait_for(lambda: "did not start" in dev.out() + dev.log(), "the syntax error")
+        ask = [*RUBY, "-rmuster", "-e", "print Muster.submit('word').result"]
+        for word in "one", "two":
+            shared.write_text(f'WORD = "{word}"\n')
+            wait_for(lambda word=word: self.output(*ask, MUSTER_URL=url) == word, word)
+        dev.stop()
+
+    def test_forked_children_end_as_usual_and_leave_the_channel_alone(self):
+        self.cluster.start_broker()
+        worker = self.start(*self.cluster.worker_command(
+            f"--app=exec ruby {LIBRARY}/exe/muster handle children.rb", name="ruby", kinds={}))
+        job = self.wait_state(self.submit("children", "--max-attempts=1"), "completed", "parked")
+        self.assertEqual(job.get("result"), ["TERM", 0, 0, 3, 1], job)
+        self.assertNotIn("from a child", str(job))
+        self.assertIn("from a child", worker.log())
+        self.assertEqual(worker.stop(), 0)
 
     def test_work(self):
         self.cluster.start_broker()

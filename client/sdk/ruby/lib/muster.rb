@@ -10,12 +10,14 @@ require_relative "muster/client"
 require_relative "muster/sql"
 require_relative "muster/run"
 require_relative "muster/job"
+require_relative "muster/dev_sources"
 
 # Submits and runs jobs. All methods may be called from any thread, and after a fork.
 module Muster
   autoload :Fake, "#{__dir__}/muster/fake"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
   autoload :OptionRules, "#{__dir__}/muster/option_rules"
+  autoload :Sentry, "#{__dir__}/muster/sentry"
   autoload :Worker, "#{__dir__}/muster/worker"
 
   Handler = Struct.new(:queues, :block)
@@ -49,7 +51,7 @@ module Muster
     def submit_all(submissions)
       config.around(:submit, submissions) do
         submissions.each(&:seal)
-        refusals = await_commit(submissions.select(&:after_commit?))
+        refusals = @after_commit&.defer(submissions) { refusal(_1) } || {}
         accepted = submissions.reject { refusals.key?(_1) }
         Thread.current[:muster_bulk]&.concat(accepted.each { _1.await(:bulk) })
         due = accepted.reject(&:waiting?)
@@ -99,7 +101,9 @@ module Muster
 
     # Runs jobs as a child of muster-worker, and returns when that has no more use for it.
     def work
+      DevSources.track
       @before_work.each(&:call)
+      config.hooks.unshift(Sentry) if defined?(::Sentry.with_scope)
       Worker.new.work
     end
 
@@ -127,16 +131,6 @@ module Muster
 
       @client = Client.new(config) unless @client&.pid == Process.pid
       @client
-    end
-
-    # Makes the submissions wait for all open transactions. Returns a hash of those that are refused.
-    def await_commit(submissions)
-      connections = @after_commit&.open_connections.to_a
-      return {} if connections.empty?
-
-      refusals = submissions.to_h { [_1, refusal(_1)] }.compact
-      connections.each { @after_commit.new(_1, submissions - refusals.keys) }
-      refusals
     end
 
     # After the commit, the application could no longer undo what the job belongs to.

@@ -104,15 +104,29 @@ class LibraryTest < Minitest::Test
 
   def test_a_parked_job_has_a_code_and_no_result
     assert_equal "parked", attempt { raise Muster::Park.new(code: "") }.error[:code]
-    assert_equal "invalid_result", attempt { Object.new }.error[:code]
     assert_equal "parked", assert_raises(Muster::JobFailed) { @jobs.all.last.result! }.code
   end
 
   def test_the_last_value_of_perform_need_not_be_json
-    Class.new(Echo) { define_method(:perform) { Time.now } }.muster_options(kind: "time")
-    job = Muster.wait(Muster.submit("time").id)
-    assert_equal ["completed", nil], [job.state, job.result]
-    assert_match "class Time", job.attempts.first[:log]
+    unreadable = Class.new(Hash) { def keys = raise(NotImplementedError) }.new
+    [[Time.now, "class Time"], [(1..).lazy, "Lazy"], [[].tap { _1 << _1 }, "circular"],
+     ["x" * (16 << 20), "too large"], [BasicObject.new, "NoMethodError"],
+     [unreadable, "NotImplementedError"]].each do |value, why|
+      Class.new(Echo) { define_method(:perform) { value } }.muster_options(kind: "last")
+      job = Muster.wait(Muster.submit("last").id)
+      error = assert_raises(Muster::Error) { job.result! }
+      assert_equal %w[completed invalid_result], [job.state, error.code]
+      [error.message, job.attempts.first[:log]].each { assert_match why, _1 }
+    end
+  end
+
+  def test_a_missing_result_spares_the_rest_of_its_batch
+    Muster.register("kept") { _1 || Time.now }
+    Muster.submit_many("kept", [nil, 1], batch: "b", keep_result: true)
+    @jobs.run
+    missing, kept = Muster.batch_results("b").to_a
+    assert_match "class Time", (refusal { missing.result })
+    assert_equal 1, kept.result
   end
 
   def test_a_job_that_has_seen_its_stop_is_not_complete

@@ -59,10 +59,13 @@ class EnqueueTest < MusterTest
   end
 
   test "queue, priority and wait" do
-    { -3 => 0, 2 => 2, 20 => 9, nil => 5 }.each do |given, priority|
-      stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
-      assert_equal ["other", priority, "scheduled"], stored.values_at("queue", "priority", "state")
-      assert_in_delta 1.hour.from_now, Time.iso8601(stored["run_at"]), 60
+    assert_output(nil, /\Amuster: Shop::EchoJob has the priority 20, which counts as 9.*\n\z/) do
+      { 2 => 2, 20 => 9, -3 => 0, nil => 5 }.each do |given, priority|
+        stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
+        assert_equal ["other", priority, "scheduled"],
+                     stored.values_at("queue", "priority", "state")
+        assert_in_delta 1.hour.from_now, Time.iso8601(stored["run_at"]), 60
+      end
     end
   end
 
@@ -74,9 +77,26 @@ class EnqueueTest < MusterTest
   end
 
   test "a job that is not stored raises" do
-    assert_match(/"arguments"\]\[0\] is NaN/,
-                 assert_raises(Muster::Error) { EchoJob.perform_later(Float::NAN) }.message)
     assert_raises(Muster::SubmitError) { EchoJob.perform_later("x" * 300_000) }
+  end
+
+  test "what Active Job accepts arrives unchanged, also where JSON lacks it" do
+    args = [BigDecimal("19.99"), Float::NAN, -Float::INFINITY, 2**70, "\xff", "é".b, :a, 2.days,
+            { price: [BigDecimal("1e-30")], "on" => Date.new(2030, 1, 31) }]
+    assert_equal args.inspect, ended(LiteralJob.perform_later(*args)).error[:message]
+  end
+
+  test "the library hides no constant of the application from a job" do
+    assert_empty EchoJob.constants & (Muster::ActiveJob.constants - [:ClassMethods])
+  end
+
+  test "a job that a gem autoloads" do
+    assert_equal "completed", ended(Finder::Jobs::Reindex.perform_later).state
+  end
+
+  test "a new keyword is an ordinary failure for old code" do
+    job = ended(StoppingJob.set(max_attempts: 2).perform_later(new: 1))
+    assert_equal [2, "ArgumentError"], [job.failures, job.error[:code]]
   end
 
   test "many in one request" do
@@ -249,6 +269,42 @@ class RefusalTest < MusterTest
       exit!(malformed == "invalid" && early_refusal("x" * 300_000).nil?)
     end)
     assert_predicate Process.last_status, :success?
+  end
+end
+
+# How jobs end, and what error trackers hear of it.
+class OutcomeTest < MusterTest
+  # What is raised, and then: the job's state, and the error that is reported.
+  OUTCOMES = { "Snooze" => ["scheduled"], "Hold" => ["scheduled"], "nested" => ["scheduled"],
+               "Discard" => ["cancelled"], "Stopped" => ["cancelled"],
+               "Park" => %w[parked Muster::Park], "TypeError" => %w[parked TypeError],
+               "IOError" => %w[parked IOError] }.freeze
+
+  def lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
+
+  def check(id, name, state, error = nil)
+    await { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
+    events = lines("sentry").map { JSON.parse(_1) }.select { _1.dig("tags", "muster.job_id") == id }
+    assert_equal [*error], events.map { _1.dig("exception", "values").last["type"] }, name
+    assert_equal [*error].size, lines("reported").grep(/#{name}/).size, name if Rails.try(:error)
+  end
+
+  test "in an Active Job with handlers" do
+    OUTCOMES.merge("handler" => ["scheduled"]).each do |how, expected|
+      name = "active #{how}"
+      job = EndingJob.set(max_attempts: 1, group_key: name).perform_later(how, name)
+      check(job.provider_job_id, name, *expected)
+      assert_equal how == "IOError" ? 2 : 1, tries(name), name
+      assert_equal 0, tries("discarded #{name}"), name if expected == ["scheduled"]
+    end
+  end
+
+  test "in a plain job" do
+    OUTCOMES.merge("NotImplementedError" => %w[parked NotImplementedError]).each do |how, expected|
+      name = "plain #{how}"
+      check(PlainEndingJob.set(max_attempts: 1, group_key: name).perform_async(how, name), name,
+            *expected)
+    end
   end
 end
 

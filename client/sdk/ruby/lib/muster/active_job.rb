@@ -2,6 +2,8 @@
 
 require "active_job"
 require "muster"
+require_relative "active_job/autoloads"
+require_relative "active_job/literals"
 require_relative "active_job/envelope"
 require_relative "active_job/attempt"
 require_relative "../active_job/queue_adapters/muster_adapter"
@@ -27,8 +29,9 @@ module Muster
       end
     end
 
-    class << self
-      def prepended(base)
+    # The methods of a job. It has no constants, since they would hide the application's own.
+    module InstanceMethods
+      def self.prepended(base)
         base.class_attribute(:muster_defaults, default: {})
         unless base.respond_to?(:enqueue_after_transaction_commit) # before Rails 7.2
           base.class_attribute(:enqueue_after_transaction_commit, instance_accessor: false)
@@ -36,8 +39,48 @@ module Muster
         base.singleton_class.prepend(ClassMethods)
       end
 
-      # Lets this process run all jobs whose classes are loaded.
+      # Which of these two gets the options of `MyJob.set` depends on the version of Rails.
+      def enqueue(options = {}) = super(muster_set(options))
+      def set(options = {}) = super(muster_set(options))
+
+      # `retry_on`, `discard_on` and `rescue_from` would also take an outcome for the error in whose
+      # `rescue` it was raised. Raising spares a job that will run again its `after_discard`.
+      def rescue_with_handler(error)
+        case error
+        when Park, Discard then nil
+        when Snooze, Hold then raise error
+        when Stopped then handler_for_rescue(error) ? super : raise(error)
+        else super
+        end
+      end
+
+      # The options for a submit of this job. Lambdas for keys get the job's arguments.
+      def muster_options
+        muster_defaults.merge(@muster_options.to_h).to_h do |name, value|
+          [name, Options.key?(name) && value.respond_to?(:call) ? value.call(*arguments) : value]
+        end
+      end
+
+      private
+
+      # Skips Rails's own wait for the commit, which checks nothing beforehand, ignores the options
+      # `after_commit` and `sql`, and drops the job if a record's after_commit raises.
+      def raw_enqueue
+        return super unless queue_adapter.is_a?(::ActiveJob::QueueAdapters::MusterAdapter)
+
+        ::ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
+      end
+
+      def muster_set(options)
+        @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))
+        options
+      end
+    end
+
+    class << self
+      # Lets this process run all jobs whose classes are loaded or have an `autoload`.
       def register
+        Autoloads.load_jobs
         mailers = defined?(::ActionMailer) ? ::ActionMailer::Base.descendants.select(&:name) : []
         mail_queues = mailers.flat_map { queues_of(_1.delivery_job, _1.name) }
         common = queues_of(::ActiveJob::Base) | mail_queues
@@ -56,33 +99,7 @@ module Muster
         [] # the queue depends on the arguments, so only --queue can name it
       end
     end
-
-    # Which of these two gets the options of `MyJob.set` depends on the version of Rails.
-    def enqueue(options = {}) = super(muster_set(options))
-    def set(options = {}) = super(muster_set(options))
-
-    # The options for a submit of this job. Lambdas for keys get the job's arguments.
-    def muster_options
-      muster_defaults.merge(@muster_options.to_h).to_h do |name, value|
-        [name, Options.key?(name) && value.respond_to?(:call) ? value.call(*arguments) : value]
-      end
-    end
-
-    private
-
-    # Skips Rails's own wait for the commit, which checks nothing beforehand, ignores `after_commit`
-    # and `sql`, and drops the job if a record's after_commit raises.
-    def raw_enqueue
-      return super unless queue_adapter.is_a?(::ActiveJob::QueueAdapters::MusterAdapter)
-
-      ::ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
-    end
-
-    def muster_set(options)
-      @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))
-      options
-    end
   end
 end
 
-ActiveSupport.on_load(:active_job) { prepend Muster::ActiveJob }
+ActiveSupport.on_load(:active_job) { prepend Muster::ActiveJob::InstanceMethods }

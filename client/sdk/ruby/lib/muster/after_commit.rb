@@ -8,11 +8,25 @@ module Muster
     # The submissions that are known to share the fate of a transaction, and so can share a request.
     BY_TRANSACTION = ObjectSpace::WeakMap.new
 
+    def self.pools
+      handler = ::ActiveRecord::Base.connection_handler
+      handler.try(:each_connection_pool) || handler.all_connection_pools
+    end
+
     # The connections of this thread that are in a transaction. That around a test is not joinable.
     def self.open_connections
-      handler = ::ActiveRecord::Base.connection_handler
-      pools = handler.try(:each_connection_pool) || handler.all_connection_pools
       pools.filter_map(&:active_connection?).uniq.select { _1.current_transaction.joinable? }
+    end
+
+    # Makes submissions wait for all open transactions, unless the block returns a refusal.
+    # Returns the refusals, by submission.
+    def self.defer(submissions)
+      return {} if (connections = open_connections).empty?
+
+      waiting = submissions.select(&:after_commit?)
+      refusals = waiting.to_h { [_1, yield(_1)] }.compact
+      connections.each { new(_1, waiting - refusals.keys) }
+      refusals
     end
 
     def initialize(connection, submissions)

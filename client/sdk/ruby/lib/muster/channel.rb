@@ -11,11 +11,13 @@ module Muster
       @socket = connect(address, ENV.delete("MUSTER_CHANNEL_SOCKET")).binmode
       @socket.close_on_exec = true
       @lock = Mutex.new
-      token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if address.start_with?("tcp:")
+      token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if remote?
       write({ **hello, token: }.compact)
       @unsent = Queue.new
       Thread.new { loop { send_unsent } }.abort_on_exception = true
     end
+
+    def remote? = @socket.is_a?(TCPSocket)
 
     # Yields each message until the channel closes.
     def each
@@ -32,6 +34,7 @@ module Muster
     def write(message) = transmit("#{JSON.generate(message)}\n")
 
     # Messages that are ready together share a system call. `more` says that others are to follow.
+    # With it, this takes no lock, and may be called in a signal handler.
     def write_soon(message, more:)
       more || !@unsent.empty? ? @unsent << "#{JSON.generate(message)}\n" : write(message)
     end

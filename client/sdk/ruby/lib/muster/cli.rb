@@ -2,6 +2,7 @@
 
 require "rbconfig"
 require "shellwords"
+require_relative "dev_sources"
 require_relative "errors"
 
 module Muster
@@ -46,9 +47,13 @@ module Muster
       # This is what muster-worker starts.
       def handle(file)
         $stdout.sync = true
+        DevSources.track
         require File.expand_path(file)
         require_relative "../muster"
         Muster.work
+      rescue SyntaxError => e
+        DevSources.add_broken(e)
+        raise
       end
 
       def supervise(command, words)

@@ -69,6 +69,9 @@ module Muster
       super(message)
       @code = code.to_s.empty? ? "parked" : code.to_s
     end
+
+    # What error trackers get.
+    def failure = self
   end
 
   # Run again after the delay, or the base delay of the backoff. This is no failure.

@@ -79,7 +79,7 @@ module Muster
         return unless muster_kind
 
         Muster.register(muster_kind, queue: muster_options.fetch(:queue, "default")) do |args|
-          result_of(new.perform(*arguments_of(args)))
+          new.perform(*arguments_of(args))
         end
       end
 
@@ -88,13 +88,6 @@ module Muster
         return args if args.is_a?(Array)
 
         args.nil? || args == {} ? [] : [args]
-      end
-
-      # A method returns its last value whether that is meant or not, such as a mail that was sent.
-      def result_of(value)
-        Values.check(value, "the result")
-      rescue Error => e
-        Muster.current_run.log("no result is stored: #{e.message}")
       end
     end
 

@@ -13,10 +13,10 @@ module Muster
       return yield unless (first = submissions.first)
 
       more = submissions.one? ? {} : { "messaging.batch.message_count" => submissions.size }
-      in_span("submit #{first.kind}", :producer, first.options[:queue], more) do
+      in_span("submit #{first.kind}", :producer, first.options[:queue], more) do |span|
         @propagator.inject(carrier = {})
         submissions.each { _1.options[:traceparent] ||= carrier["traceparent"] }
-        yield
+        yield.grep(SubmitError).first&.then { record_failure(span, _1) }
       end
     end
 
@@ -24,23 +24,31 @@ module Muster
       parent = @propagator.extract({ "traceparent" => run.traceparent }.compact)
       more = { "messaging.message.id" => run.id, "muster.attempt" => run.attempt }
       ::OpenTelemetry::Context.with_current(parent) do
-        in_span("run #{run.kind}", :consumer, run.queue, more, &action)
+        in_span("run #{run.kind}", :consumer, run.queue, more, run, &action)
       end
     end
 
     private
 
-    def in_span(name, kind, queue, more)
-      attributes = { "messaging.system" => "muster",
-                     "messaging.operation.type" => kind == :producer ? "send" : "process",
+    def in_span(name, kind, queue, more, run = nil)
+      operation = run ? "process" : "send"
+      attributes = { "messaging.system" => "muster", "messaging.operation.type" => operation,
+                     "messaging.operation.name" => operation,
                      "messaging.destination.name" => (queue || "default").to_s, **more }
-      outcome = nil
-      @tracer.in_span(name, kind:, attributes:) do
-        yield
-      rescue Discard, Snooze, Hold => e
-        outcome = e # no failure, so the span must not see it
+      raised = nil
+      @tracer.in_span(name, kind:, attributes:) do |span|
+        yield span
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        raised = e # the tracer would take a Snooze for a failure, too
+        (run ? run.failure(e) : e)&.then { record_failure(span, _1) }
       end
-      raise outcome if outcome
+      raise raised if raised
+    end
+
+    def record_failure(span, error)
+      span.set_attribute("error.type", error.class.to_s)
+      span.record_exception(error)
+      span.status = ::OpenTelemetry::Trace::Status.error(error.message)
     end
   end
 end

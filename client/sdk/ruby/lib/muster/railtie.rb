@@ -7,15 +7,15 @@ module Muster
   class Railtie < ::Rails::Railtie
     # A hook that runs jobs as Rails runs requests.
     module Executor
-      def self.run(_run)
-        outcome = nil
+      def self.run(run)
+        raised = nil
         ::Rails.application.reloader.wrap do
           yield
-        rescue Outcome => e
-          outcome = e # the executor would report it as an error
-          ::Rails.try(:error)&.report(e.cause || e, handled: false) if e.is_a?(Park)
+        rescue Exception => e # rubocop:disable Lint/RescueException
+          raised = e # which errors the executor would report depends on the version of Rails
+          run.failure(e)&.then { ::Rails.try(:error)&.report(_1, handled: false) }
         end
-        raise outcome if outcome
+        raise raised if raised
       end
     end
 
@@ -35,8 +35,35 @@ module Muster
       app = ::Rails.application
       app.eager_load!
       app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
+      reload_only_working_code(app) if DevSources.wanted?
       ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
+      check_pools if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
+    end
+
+    # Under `muster dev`, the previous version runs while the new one does not start. Rails cannot
+    # undo a reload, so a child tries it first.
+    def self.reload_only_working_code(app)
+      changed = app.reloader.check
+      app.reloader.check = lambda do
+        changed.call && Process.wait2(fork { try_reload(app) }).last.success?
+      end
+    end
+
+    def self.try_reload(app)
+      ::Rails.autoloaders.main.reload
+      app.eager_load!
+      exit!(true)
+    ensure
+      exit!(false)
+    end
+
+    def self.check_pools
+      slots = ENV.fetch("MUSTER_SLOTS", "").to_i.nonzero? || Muster.config.slots
+      pool = AfterCommit.pools.find { _1.size && _1.size < slots } or return
+      warn "muster: #{slots} jobs run at once, but the pool of the database " \
+           "#{pool.db_config.name} has #{pool.size} connections; raise `pool` in " \
+           "config/database.yml, or lower --slots"
     end
   end
 end

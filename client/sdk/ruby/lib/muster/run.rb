@@ -4,6 +4,7 @@ module Muster
   # One attempt of a job, as its handler sees it.
   class Run
     MAX_TEXT = 65_536 # muster keeps no more of a log
+    MAX_REASON = 240 # characters, which fit the least max-payload
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
 
     # Where Muster.logger writes.
@@ -21,6 +22,7 @@ module Muster
       @worker = worker
       @report = report
       @lock = Mutex.new
+      @pid = Process.pid
     end
 
     %w[id kind queue args attempt token group_key batch meta traceparent schedule
@@ -65,7 +67,18 @@ module Muster
 
     def write(text)
       text = Values.text(text)
-      @report ? report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
+      @report && !forked? ? report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
+    end
+
+    # For hooks: the error to report if the job has raised this, or nil if that is no failure.
+    def failure(error)
+      case error
+      when Discard, Snooze, Hold then nil
+      when Stopped then error unless %w[drain cancel abandon].include?(stop_reason)
+      when Park then error.failure
+      when SystemExit, SignalException then error unless forked?
+      else error
+      end
     end
 
     # For the worker: only sets a flag, since raising in another thread would corrupt its state.
@@ -77,12 +90,14 @@ module Muster
     end
 
     # For the worker: calls the handler, and returns the answer whatever that raises.
+    # A child that the job has forked without a block ends here, instead of answering.
     def perform
       outer = Muster.current_run
       Thread.current.thread_variable_set(:muster_run, self)
-      completed(Muster.config.around(:run, self) { call_handler })
+      result = Muster.config.around(:run, self) { call_handler }
+      forked? ? exit : completed(result)
     rescue Exception => e # rubocop:disable Lint/RescueException
-      answer_to(e)
+      forked? ? raise : answer_to(e)
     ensure
       Thread.current.thread_variable_set(:muster_run, outer)
       @report = nil
@@ -90,21 +105,28 @@ module Muster
 
     private
 
+    def forked? = Process.pid != @pid
+
     def report(**line)
-      @report&.call(line)
+      @report&.call(line) unless forked?
       nil
     end
 
     def call_handler
       handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
-      handler.block.call(args, self).tap { check_stop! if @told }
+      result = handler.block.call(args, self)
+      check_stop! if @told
+      result
     end
 
-    # The work is done, so a result that cannot be stored must not make it run again.
+    # The work is done, so a result that cannot be stored must not fail the job.
+    # A method returns its last value whether that is meant or not, such as a mail that was sent.
     def completed(result)
       { ok: storable(result, "result") }
-    rescue Error => e
-      { park: fault("invalid_result", e) }
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      why = clip(e.is_a?(Error) ? e.message : "reading the result raised #{e.class}", MAX_REASON)
+      log("the result is not stored: #{why}")
+      { ok: "[not stored: #{why}]" }
     end
 
     def answer_to(error)

@@ -62,15 +62,14 @@ module Muster
     # A parked job counts as ended: nothing happens to it until somebody retries it.
     def ended? = !%w[scheduled ready running].include?(state)
 
-    def result!
-      raise JobFailed, self unless state == "completed"
-      return result unless result.is_a?(String) && result.match?(/\[cut: the \w+ had \d+ bytes\]\z/)
-
-      raise Error.new("the result of job #{id} was cut at max-payload", code: "too_big")
-    end
+    def result! = state == "completed" ? Values.result(result, id) : raise(JobFailed, self)
   end
 
   BatchInfo = Struct.new(:name, :state, :members, # rubocop:disable Lint/StructNewOverride
                          :pending, :parked, :completed, :lost, keyword_init: true)
-  BatchResult = Struct.new(:id, :queue, :result, keyword_init: true)
+
+  # A result that a batch has kept. One that is missing raises only when it is read.
+  class BatchResult < Struct.new(:id, :queue, :result, keyword_init: true) # rubocop:disable Style/StructInheritance
+    def result = Values.result(super, id)
+  end
 end

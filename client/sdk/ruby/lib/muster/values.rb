@@ -18,6 +18,8 @@ module Muster
         fault ? raise(Error, "#{name}#{fault}") : value
       end
 
+      def storable?(value) = fault_in(value, 0, true).nil?
+
       # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
       def packed_size(value)
         case value
@@ -28,6 +30,18 @@ module Muster
           items = value.is_a?(Hash) ? value.flatten : value
           header_size(value.size, 4, [16, 32]) + items.sum { packed_size(_1) }
         else 1
+        end
+      end
+
+      # Returns a stored result, or raises if a note stands in its place.
+      def result(value, id)
+        case value
+        when /\A\[not stored: (.*)\]\z/m
+          raise Error.new("the result of job #{id} was not stored: #{Regexp.last_match(1)}",
+                          code: "invalid_result")
+        when /\[cut: the \w+ had \d+ bytes\]\z/
+          raise Error.new("the result of job #{id} was cut at max-payload", code: "too_big")
+        else value
         end
       end
 
@@ -65,7 +79,7 @@ module Muster
           return " has the key #{key.inspect}; use a string" if hash && !key?(key, symbol_keys)
 
           fault = fault_in(collection[key], depth + 1, symbol_keys)
-          return "[#{key.inspect}]#{fault}" if fault
+          return "#{key.is_a?(Symbol) ? ".#{key}" : "[#{key.inspect}]"}#{fault}" if fault
         end
         nil
       end

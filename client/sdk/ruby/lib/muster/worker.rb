@@ -17,6 +17,7 @@ module Muster
 
     def work
       @channel = Channel.new(hello)
+      drain_on_sigterm unless @channel.remote?
       @channel.each { receive(_1) }
     end
 
@@ -29,6 +30,18 @@ module Muster
       queues = Array(Muster.config.queues || handlers.values.flat_map(&:queues))
       { hello: 1, slots: Muster.config.slots, kinds: handlers.keys,
         queues: queues.map { Options.to_name(_1, "the queue") }.uniq }
+    end
+
+    # Heroku and systemd send SIGTERM to every process. The worker lets the jobs finish, and then
+    # closes the channel. Children that jobs fork inherit the handler, and must end as usual.
+    def drain_on_sigterm
+      pid = Process.pid
+      previous = trap(:TERM) do |signal|
+        @channel.write_soon({ draining: true }, more: true) if Process.pid == pid
+        if previous.respond_to?(:call) then previous.call(signal)
+        elsif Process.pid != pid then raise SignalException, signal
+        end
+      end
     end
 
     def receive(message)

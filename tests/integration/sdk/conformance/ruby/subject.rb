@@ -11,6 +11,11 @@ def await_file(file, run)
   run.sleep(0.02) until File.exist?(file)
 end
 
+def hold(file, run)
+  run.progress(done: 0, total: 1)
+  await_file(file, run)
+end
+
 def once(run, outcome)
   return if run.checkpoint
 
@@ -45,9 +50,17 @@ Muster.register("fail") do |args, run|
   run.attempt > args["times"] ? run.attempt : raise("failed on purpose")
 end
 
-Muster.register("hold") do |args, run|
-  run.progress(done: 0, total: 1)
-  await_file(args["file"], run)
+Muster.register("fail_with_cause") do |args|
+  error, cause = ["failed on purpose", "the cause"].map { RuntimeError.new(_1) }
+  [error, cause].each { _1.instance_variable_set(:@secret, args["secret"]) }
+  raise(error, cause:)
+end
+
+Muster.register("hold") { |args, run| hold(args["file"], run) }
+
+Muster.register("unstorable") do |args, run|
+  hold(args["file"], run) if args["file"]
+  { at: Time.now }
 end
 
 arrivals = Mutex.new
@@ -82,6 +95,7 @@ def obey(command)
   options = command["options"].transform_keys(&:to_sym)
   case command["do"]
   when "submit" then told(Muster.submit(kind, args, **options))
+  when "result" then { result: Muster.submit(kind, args, **options).result }
   when "submit_many" then Muster.submit_many(kind, args, **options).map { told(_1) }
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h

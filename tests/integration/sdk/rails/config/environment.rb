@@ -7,6 +7,8 @@ require "active_job/railtie"
 require "active_record/railtie"
 require "action_mailer/railtie"
 require "muster-jobs"
+require_relative "../gem/finder"
+require "sentry-rails" if ENV["SENTRY_DSN"]
 
 # As small as an application can be.
 class Application < Rails::Application
@@ -20,6 +22,15 @@ class Application < Rails::Application
   config.action_mailer.deliver_later_queue_name = "letters"
   config.active_job.queue_adapter = :muster
 end
+
+# Sentry sends before the job ends, so that a test can tell when no event comes.
+Sentry.init { _1.background_worker_threads = 0 } if ENV["SENTRY_DSN"]
+
+# Stands for the error trackers that listen to Rails 7.
+module Subscriber
+  def self.report(error, **) = File.write("reported", "#{error.message}\n", mode: "a")
+end
+Rails.try(:error)&.subscribe(Subscriber)
 
 Application.initialize!
 ActiveRecord::Base.connection.create_table(:users, if_not_exists: true) { _1.string :name }

@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require "active_support/core_ext/object/deep_dup"
 require "active_support/json"
 
 module Muster
@@ -12,6 +11,11 @@ module Muster
       # A retry's own submit must neither wait again nor be merged into the job that it continues.
       FIRST_SUBMIT_ONLY = %i[idempotency_key unique_key unique_until debounce debounce_max delay at
                              after run_if expect group_key].freeze
+
+      # Parks the job for an error that Active Job's error trackers have seen as itself.
+      class GivenUp < Park
+        def failure = cause
+      end
 
       ActiveSupport::Notifications
         .subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |name, *, payload|
@@ -42,14 +46,18 @@ module Muster
 
       def note(decision, error)
         @decision = decision
-        run.log("#{decision.tr("_", " ")}: #{error.class}: #{error.message}") if error
+        return unless error
+
+        # `muster dev` shows the last line of the log.
+        message = Values.text(error.message).split.join(" ")
+        run.log("#{decision.tr("_", " ")}: #{error.class}: #{message}")
       end
 
       # The job has enqueued itself: a retry or a continuation. It stays the same job, so it keeps
       # its ID, its batch and its place in a group. Returns a Submission if that cannot be.
       def again(job, at)
         data = job.serialize
-        changes = data.as_json.reject { |key, value| value == @data[key] }
+        changes = Literals.encode(data).reject { |key, value| value == @data[key] }
         state = Envelope.saved(run).merge(changes)
         if moved?(changes) || JSON.generate(state).bytesize > MAX_STATE
           return Envelope.submission(data, **job.muster_defaults.except(*FIRST_SUBMIT_ONLY),
@@ -70,13 +78,13 @@ module Muster
       def moved?(changes) = changes.key?("queue_name") || changes["priority"]
 
       def execute
-        ::ActiveJob::Base.execute(@data.deep_dup)
+        ::ActiveJob::Base.execute(Literals.decode(@data))
       rescue Outcome
         raise
       rescue Exception => e # rubocop:disable Lint/RescueException
         raise unless @decision == "retry_stopped" || cannot_continue?(e)
 
-        raise Park.new(e.message, code: e.class.name)
+        raise GivenUp.new(e.message, code: e.class.name)
       end
 
       def cannot_continue?(error)

@@ -10,10 +10,10 @@ module Muster
 
       class << self
         def submission(data, **options)
+          data = Literals.encode(data)
           args = data.except(*KNOWN_TO_MUSTER).reject { |key, value| DEFAULTS[key] == value }
           Submission.new(data["job_class"], { **data.slice("arguments"), **args },
-                         { queue: data["queue_name"], priority: data["priority"]&.clamp(0, 9),
-                           **options })
+                         { queue: data["queue_name"], priority: priority(data), **options })
         end
 
         # The class is the kind, which is registered, whatever the args say.
@@ -26,6 +26,16 @@ module Muster
         def saved(run) = run.checkpoint.is_a?(Hash) ? run.checkpoint["active_job"].to_h : {}
 
         private
+
+        def priority(data)
+          given = data["priority"]&.to_i or return
+          unless given.between?(0, 9) || @warned
+            @warned = true
+            warn "muster: #{data["job_class"]} has the priority #{given}, which counts as " \
+                 "#{given.clamp(0, 9)}; use 0 (first) to 9. This is said only once."
+          end
+          given.clamp(0, 9)
+        end
 
         # Schedules and other languages send only the arguments.
         def fields(args)

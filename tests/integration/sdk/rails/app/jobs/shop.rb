@@ -42,6 +42,54 @@ module Shop
     end
   end
 
+  # Ends as it is told to, while it handles an error that it has a handler for.
+  module Ending
+    def perform(how, name)
+      User.create!(name:)
+      raise KeyError, "cause of #{name}"
+    rescue KeyError
+      how == "handler" ? raise(ZeroDivisionError) : finish(how, name)
+    end
+
+    def finish(how, name)
+      case how
+      when "Snooze", "Hold" then raise Muster.const_get(how), 3600
+      when "Stopped" then Muster.cancel(Muster.current_run.id) && Muster.current_run.sleep(60)
+      when "nested" then EndingJob.perform_now("Snooze", "inner #{name}")
+      else raise (Muster.const_defined?(how, false) ? Muster : Object).const_get(how), name
+      end
+    end
+  end
+
+  # Its handlers would take every outcome, as itself or by its cause.
+  class EndingJob < ActiveJob::Base
+    include Ending
+    discard_on KeyError, Muster::Park
+    retry_on IOError, Muster::Hold, wait: 0, attempts: 2, jitter: 0
+    rescue_from(ZeroDivisionError) { raise Muster::Snooze, 3600 }
+    rescue_from(TypeError) { raise _1 }
+    try(:after_discard) { |job| User.create!(name: "discarded #{job.arguments.last}") }
+  end
+
+  # The same without Active Job.
+  class PlainEndingJob
+    include Muster::Job
+    include Ending
+  end
+
+  # Says how its arguments have arrived, after a retry.
+  class LiteralJob < ActiveJob::Base
+    retry_on IOError, wait: 0, jitter: 0
+
+    def serialize = super.merge("own" => { 1 => :symbol, at: Date.new(2030, 1, 31) })
+
+    def perform(*args)
+      raise IOError if executions == 1
+
+      raise Muster::Park, args.inspect
+    end
+  end
+
   # Does what a continuation of Rails 8 does.
   class StoppingJob < ActiveJob::Base
     muster_options run_timeout: 0.2, backoff: "fixed:1ms"

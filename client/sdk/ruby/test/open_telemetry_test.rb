@@ -1,0 +1,73 @@
+# frozen_string_literal: true
+
+require "minitest/autorun"
+require "muster"
+
+# Debian lacks the gem opentelemetry-api, so this has the few parts of it that the hook calls.
+module OpenTelemetry
+  Span = Struct.new(:name, :attributes, :status, :error) do
+    def set_attribute(key, value) = attributes[key] = value
+    def record_exception(error) = self.error = error
+  end
+
+  class << self
+    def spans = @spans ||= []
+    def tracer_provider = self
+    def tracer(*) = self
+    def text_map_propagator = self
+    def inject(_carrier) = nil
+    def extract(_carrier) = nil
+    def with_current(_context) = yield
+    def error(message) = "error: #{message}"
+
+    def in_span(name, attributes:, **)
+      yield spans.push(Span.new(name, attributes)).last
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      spans.last.status = error(e.message)
+      raise
+    end
+  end
+
+  %i[Context Trace Propagation TraceContext Status].each { const_set(_1, self) }
+end
+
+# The spans of submits and runs.
+class OpenTelemetryTest < Minitest::Test
+  def setup
+    @jobs = Muster.fake
+    Muster.config.hooks = [Muster::OpenTelemetry.new]
+    OpenTelemetry.spans.clear
+  end
+
+  def teardown = @jobs.restore
+
+  def summary(span)
+    [span.name, *span.attributes.values_at("messaging.operation.name", "error.type"), span.status]
+  end
+
+  def run_span(&handler)
+    Muster.register("job", &handler)
+    Muster.submit("job").tap { @jobs.run }.then { Muster.cancel(_1.id) }
+    summary(OpenTelemetry.spans.last)
+  end
+
+  def test_failures_have_their_class
+    assert_equal ["run job", "process", "IOError", "error: no"], (run_span { raise IOError, "no" })
+    assert_equal "Muster::Park", run_span { raise Muster::Park }[2]
+  end
+
+  def test_other_outcomes_are_no_errors
+    [Muster::Snooze.new, Muster::Hold.new(1), Muster::Discard.new].each do |outcome|
+      assert_equal ["run job", "process", nil, nil], (run_span { raise outcome })
+    end
+    assert_equal ["run job", "process", nil, nil],
+                 (run_span { |_, run| Muster.cancel(run.id) && run.check_stop! })
+  end
+
+  def test_a_refused_submit
+    Muster.submit("job", 1, idempotency_key: "k")
+    assert_raises(Muster::SubmitError) { Muster.submit("job", 2, idempotency_key: "k") }
+    assert_equal [["submit job", "send", nil], ["submit job", "send", "Muster::SubmitError"]],
+                 (OpenTelemetry.spans.map { summary(_1).first(3) })
+  end
+end
