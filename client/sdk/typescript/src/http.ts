@@ -8,6 +8,8 @@ export interface Request {
   headers: Record<string, string>;
   body?: string | undefined;
   timeoutMs: number;
+  /** The shorter time for a connection that was kept, which may have died without a word. */
+  keptTimeoutMs: number;
   signal?: AbortSignal | undefined;
 }
 
@@ -40,16 +42,21 @@ const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error 
 // muster says this about one request; a SubmitError says it about all tries together.
 const FATE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
 
-const fetchTransport: Transport = async ({ url, timeoutMs, signal, ...init }) => {
+// fetch does not tell whether it reuses a connection, but it keeps one after an answer.
+let fetchWasAnswered = false;
+
+const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal, ...init }) => {
   const controller = new AbortController();
   const abort = () => controller.abort(new Error("no answer in time"));
-  const timer = setTimeout(abort, timeoutMs);
+  const timer = setTimeout(abort, fetchWasAnswered ? keptTimeoutMs : timeoutMs);
   signal?.addEventListener("abort", abort);
   try {
     const options = { ...init, signal: controller.signal, cache: "no-store", redirect: "manual" };
     const response = await fetch(url, options as RequestInit);
+    fetchWasAnswered = true;
     return { status: response.status, text: await response.text() };
   } catch (thrown) {
+    fetchWasAnswered = false;
     const error = Object(thrown).cause ?? thrown;
     return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
   } finally {
@@ -74,9 +81,12 @@ function baseUrls(): readonly string[] {
 }
 
 function headers(body: string | undefined): Record<string, string> {
-  const token = state.config.token ?? environment("MUSTER_TOKEN");
+  const token =
+    state.config.token ?? environment("MUSTER_API_TOKEN") ?? environment("MUSTER_TOKEN");
   if (token && !/^[!-~]+$/.test(token))
-    throw invalid("MUSTER_TOKEN or token has a space or a character that no token has");
+    throw invalid(
+      "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
+    );
   return {
     ...(token && { authorization: `Bearer ${token}` }),
     ...(body && { "content-type": "application/json" }),
@@ -145,12 +155,15 @@ export class Call {
   async send(method: Request["method"], path: string, body?: string): Promise<string | Failure> {
     // A silent server must leave time for the others.
     const shareMs = this.#waitMs + (this.#limitMs - this.#waitMs) / this.#urls.length;
+    const leftMs = this.#leftMs;
+    const timeoutMs = Math.max(1, Math.min(shareMs, leftMs));
     const response = await (state.transport ?? fetchTransport)({
       method,
       url: this.url + path,
       headers: headers(body),
       body,
-      timeoutMs: Math.max(1, Math.min(shareMs, this.#leftMs)),
+      timeoutMs,
+      keptTimeoutMs: Math.min(timeoutMs, this.#waitMs + (leftMs - this.#waitMs) / 2),
       signal: this.#signal,
     });
     this.#signal?.throwIfAborted();

@@ -1,20 +1,36 @@
 // The entry point for Node, whose own HTTP client takes a quarter of the time that fetch takes.
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import type { Transport } from "./http.js";
 import { state } from "./state.js";
 
 export * from "./index.js";
 
+const IDLE_MAX_MS = 2000;
+const idleSince = new WeakMap<Socket, number>();
+
+/** A firewall may have forgotten them. Timers would not do: they stop while a process is frozen. */
+function closeIdle(agent: http.Agent, idleMs: number): void {
+  const limit = Date.now() - idleMs;
+  for (const sockets of Object.values(agent.freeSockets ?? {}))
+    for (const socket of sockets ?? [])
+      if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy();
+}
+
 // The global agents keep connections, and have the application's settings for proxies and TLS.
-const transport: Transport = ({ url, body, timeoutMs, ...options }) =>
+const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, ...options }) =>
   new Promise((resolve) => {
     const secure = url.startsWith("https:");
-    const request = (secure ? https : http).request(url, options);
-    const timer = setTimeout(() => request.destroy(new Error("no answer in time")), timeoutMs);
+    const client = secure ? https : http;
+    closeIdle(client.globalAgent, IDLE_MAX_MS);
+    const request = client.request(url, options);
+    const giveUp = () => request.destroy(new Error("no answer in time"));
+    const timer = setTimeout(giveUp, request.reusedSocket ? keptTimeoutMs : timeoutMs);
     let sent = true;
     const fail = (error: Error) => {
       clearTimeout(timer);
+      closeIdle(client.globalAgent, 0); // what ended this connection may have ended them all
       resolve({ error, sent });
     };
     request.on("error", fail).on("socket", (socket) => {
@@ -25,6 +41,7 @@ const transport: Transport = ({ url, body, timeoutMs, ...options }) =>
       });
     });
     request.on("response", (response) => {
+      const { socket } = response;
       let text = "";
       response.setEncoding("utf8").on("error", fail);
       response.on("data", (part: string) => {
@@ -32,6 +49,7 @@ const transport: Transport = ({ url, body, timeoutMs, ...options }) =>
       });
       response.on("end", () => {
         clearTimeout(timer);
+        idleSince.set(socket, Date.now());
         resolve({ status: response.statusCode ?? 0, text });
       });
     });

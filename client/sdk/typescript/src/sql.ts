@@ -3,6 +3,7 @@ import { parseDuration } from "./duration.js";
 import { invalid } from "./errors.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, KEYS, OPTIONS } from "./options.js";
+import { checkPayloads } from "./payload.js";
 import { keyOf, type NewJobs } from "./submit.js";
 
 /**
@@ -30,6 +31,7 @@ function rowsOf(jobs: NewJobs): string {
 }
 
 export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInSql[]> {
+  await checkPayloads(jobs);
   // All values are passed as text, because drivers convert the other types in different ways.
   const values = [jobs.definition.kind];
   let text = `SELECT muster.${jobs.many && !jobs.keys ? "submit_many" : "submit"}($1::text, `;

@@ -9,7 +9,7 @@ import type { Backend } from "./client.js";
 export interface Config {
   /** Of `muster web`; several are tried in turn. Default: MUSTER_URL, or http://127.0.0.1:7680. */
   url?: string | readonly string[] | undefined;
-  /** Default: MUSTER_TOKEN. */
+  /** Default: MUSTER_API_TOKEN, or else MUSTER_TOKEN. */
   token?: string | undefined;
   /** How long a call is retried while muster is away. Default: "10s"; at most "5m". */
   timeout?: Duration | undefined;

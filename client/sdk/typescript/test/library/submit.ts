@@ -8,7 +8,7 @@ import { afterEach, describe, type TestContext, test } from "node:test";
 import { configure, getJob, job, SubmitError, SubmitManyError, waitFor } from "../../src/node.js";
 import { state } from "../../src/state.js";
 
-type Line = { args: unknown; idempotency_key: string };
+type Line = { args: unknown; idempotency_key?: string };
 type Step = (response: http.ServerResponse, lines: Line[]) => unknown;
 
 const ID = "6h09ty3a00000";
@@ -45,6 +45,9 @@ function skip(t: TestContext, ms: number): void {
   t.mock.restoreAll();
   t.mock.method(Date, "now", () => later);
 }
+
+/** Whether this call of setTimeout() is the time limit of a request. */
+const isLong = (call: { arguments: unknown[] }) => Number(call.arguments[1]) > 1000;
 
 const nodeTransport = state.transport;
 for (const transport of [nodeTransport, undefined]) {
@@ -133,13 +136,51 @@ for (const transport of [nodeTransport, undefined]) {
 
     check("a silent server is given up", async (t) => {
       await serve(t, () => {
-        const timer = timers.mock.calls.find((call) => Number(call.arguments[1]) > 5000);
+        const timer = timers.mock.calls.find(isLong);
         skip(t, 10_000);
         timer?.arguments[0]();
       });
       // With mocked timers, fetch could not clear those of earlier connections, and would throw.
       const timers = t.mock.method(globalThis, "setTimeout");
       await assert.rejects(echo.submit(1), { mayExist: true, message: /no answer in time/ });
+    });
+
+    check("connections that have silently died cost no submit", async (t) => {
+      const known = new Set<unknown>();
+      let dead = new Set<unknown>();
+      await serve(t, (response, lines) => {
+        known.add(response.socket);
+        if (!dead.has(response.socket)) return accept(response, lines);
+        const [giveUp, ms] = timers.mock.calls.findLast(isLong)?.arguments ?? [];
+        skip(t, Number(ms));
+        return giveUp?.();
+      });
+      await echo.submit(1);
+      // fetch has a pool of its own, in which the library cannot close the other connections.
+      if (transport) await Promise.all([echo.submit(1), echo.submit(1, { idempotencyKey: "k" })]);
+      await new Promise(setImmediate);
+      dead = new Set(known);
+      const timers = t.mock.method(globalThis, "setTimeout");
+      assert.equal((await echo.submit(2)).id, "2");
+    });
+
+    check("the token is the setting, MUSTER_API_TOKEN or MUSTER_TOKEN", async (t) => {
+      const before = process.env;
+      t.after(() => {
+        process.env = before;
+      });
+      await serve(t, (response) =>
+        accept(response, [{ args: response.req.headers.authorization }]),
+      );
+      for (const [token, MUSTER_API_TOKEN, expected] of [
+        ["set", "api", "set"],
+        [undefined, "api", "api"],
+        [undefined, "", "plain"],
+      ]) {
+        configure({ token });
+        process.env = { MUSTER_API_TOKEN, MUSTER_TOKEN: "plain" };
+        assert.equal((await echo.submit(1)).id, `Bearer ${expected}`);
+      }
     });
 
     check("retries end before the key does, even if the machine was suspended", async (t) => {
@@ -205,6 +246,31 @@ for (const transport of [nodeTransport, undefined]) {
     });
   });
 }
+
+test("a connection that was idle for more than 2 s is not used again", async (t) => {
+  state.transport = nodeTransport;
+  await serve(t, (response) => accept(response, [{ args: response.socket?.remotePort }]));
+  const ports = [];
+  for (const idleMs of [0, 1900, 2100]) {
+    skip(t, idleMs);
+    ports.push((await echo.submit(1)).id);
+  }
+  assert.deepEqual([ports[1] === ports[0], ports[2] === ports[1]], [true, false]);
+});
+
+test("with sql, args that the broker would refuse throw before the statement", async (t) => {
+  const sql = t.mock.fn(async () => [{ key: "k" }]);
+  const limit: Step = (response) => response.end('{"max_payload":2000}');
+  const { requests } = await serve(t, limit, problem(404, "not_found"));
+  await echo.submit("x".repeat(1000), { sql });
+  assert.equal(requests.length, 0);
+  await echo.submit("\n".repeat(1990), { sql }); // longer as JSON
+  for (const args of ["é".repeat(1000), { ids: new Array(400).fill(1e6) }])
+    await assert.rejects(echo.submitMany([1, args], { sql }), { code: "too_big" });
+  assert.deepEqual([requests.map(({ path }) => path), sql.mock.callCount()], [["/v1/info"], 2]);
+  skip(t, 11_000);
+  await echo.submit("x".repeat(1e6), { sql }); // the limit is unknown
+});
 
 test("submits wait for the request that is under way, and then share the next", async (t) => {
   state.transport = nodeTransport;
