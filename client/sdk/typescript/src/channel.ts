@@ -59,9 +59,10 @@ export class Channel implements Reporter {
     this.#socket.on("end", () => process.exit());
     this.#socket.on("error", (error) => die(`no connection to the worker: ${error.message}`));
     process.on("exit", this.#flush);
-    this.#socket.write(
-      `${JSON.stringify(address?.startsWith("tcp:") ? { ...hello, token } : hello)}\n`,
-    );
+    const isRemote = address?.startsWith("tcp:");
+    // Heroku and systemd signal every process. The worker closes the channel after the last answer.
+    if (!isRemote) process.on("SIGTERM", () => this.#send('{"draining":true}\n'));
+    this.#socket.write(`${JSON.stringify(isRemote ? { ...hello, token } : hello)}\n`);
   }
 
   /** The process writes faster than the worker reads, or does not let the event loop turn. */
@@ -77,7 +78,11 @@ export class Channel implements Reporter {
 
   /** Sent at once, since the job may go on to block or crash the process. */
   report(token: string, report: Report): void {
-    this.#unsent += lineOf(token, report);
+    this.#send(lineOf(token, report));
+  }
+
+  #send(line: string): void {
+    this.#unsent += line;
     this.#flush();
   }
 

@@ -5,6 +5,7 @@ import { Call, foreignFailure, type Request, type Wait } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { decode } from "./json.js";
 import { checkName } from "./options.js";
+import { resultError } from "./result.js";
 import { state } from "./state.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 
@@ -32,7 +33,6 @@ export interface WaitOptions {
 
 const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
-const CUT = /\[cut: the \w+ had \d+ bytes\]$/;
 
 function camelCase(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
@@ -127,19 +127,29 @@ export async function cancel(id: string): Promise<JobInfo> {
   return backend().cancel(id);
 }
 
+function checkResult<Result>(id: string, result: unknown): Result {
+  const error = resultError(id, result);
+  if (error) throw error;
+  return result as Result;
+}
+
 /** Throws with the code `not_found`. */
 export async function getBatch(name: string): Promise<BatchInfo> {
   return backend().batch(name);
 }
 
-/** The results of the completed members that have `keepResult`, by ID, read a page at a time. */
+/**
+ * The results of the completed members that have `keepResult`, by ID, read a page at a time.
+ * Throws at one that was not stored, as `result()` does.
+ */
 export async function* batchResults<Result = unknown>(
   name: string,
 ): AsyncGenerator<BatchResult<Result>, void> {
   let page: ResultPage | undefined;
   do {
     page = await backend().results(name, page?.next ?? undefined);
-    yield* page.results as BatchResult<Result>[];
+    for (const member of page.results)
+      yield { ...member, result: checkResult<Result>(member.id, member.result) };
   } while (page.next);
 }
 
@@ -164,16 +174,14 @@ export class Submitted<Result = unknown> {
     return getJob(this.id);
   }
 
-  /** Waits through all retries. Throws a JobFailedError unless the job completes. */
+  /**
+   * Waits through all retries. Throws a JobFailedError unless the job completes, and with the code
+   * `invalid_result` or `too_big` if its result could not be stored.
+   */
   async result(options?: WaitOptions): Promise<Result> {
     const job = await waitFor<Result>(this.id, options);
     if (job.state !== "completed") throw new JobFailedError(job);
-    if (typeof job.result === "string" && CUT.test(job.result))
-      throw new MusterError(
-        "too_big",
-        `the result of job ${job.id} was cut at the broker's max-payload`,
-      );
-    return job.result as Result;
+    return checkResult(job.id, job.result);
   }
 
   cancel(): Promise<JobInfo> {

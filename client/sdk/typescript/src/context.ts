@@ -2,7 +2,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
-import { inspect } from "node:util";
+import { bare, withBareErrors } from "./bare-error.js";
+import type { Run } from "./job.js";
 import type { JobRun } from "./run.js";
 
 export const currentRun = new AsyncLocalStorage<JobRun>();
@@ -13,19 +14,12 @@ function runningJob(): JobRun | undefined {
   return run?.ended ? undefined : run;
 }
 
-let echoes = false;
-
-/** For development: what jobs write to the console also goes to standard output. */
-export function echoConsole(): void {
-  echoes = true;
-}
-
-export function redirectConsole(): void {
+/** What a job writes to the console also goes to its log. */
+export function teeConsole(): void {
   const stdout = new Writable({
     decodeStrings: false,
     write(text: string, _encoding, done) {
       runningJob()?.write(text);
-      if (echoes) process.stdout.write(text);
       done();
     },
   });
@@ -36,11 +30,24 @@ export function redirectConsole(): void {
     ignoreErrors: false,
   }) as unknown as Methods;
   const global = console as unknown as Methods;
+  let depth = 0; // one method may call another, as table() calls log()
   for (const [name, toLog] of Object.entries(inJob)) {
-    const toTerminal = global[name];
-    if (typeof toLog !== "function" || !toTerminal) continue;
-    global[name] = (...values) => (runningJob() ? toLog : toTerminal).apply(console, values);
+    const previous = global[name]; // Node's own, or an error tracker's wrapper
+    if (typeof toLog !== "function" || !previous) continue;
+    global[name] = (...values) => {
+      try {
+        if (depth++ === 0 && runningJob()) toLog(...values.map((value) => withBareErrors(value)));
+        previous.apply(console, values);
+      } finally {
+        depth--;
+      }
+    };
   }
+}
+
+/** Error trackers and log shippers listen to console.error. */
+export function printFailure({ id, kind, attempt }: Run, error: Error): void {
+  console.error(`job ${id} (${kind}) failed in attempt ${attempt}:`, bare(error));
 }
 
 /** A forgotten `await` costs its own job an attempt, and not the process with all its jobs. */
@@ -48,7 +55,10 @@ export function catchStrayErrors(): void {
   process.on("unhandledRejection", (error) => {
     const run = currentRun.getStore();
     if (run?.ended) {
-      console.error(`unhandled rejection after job ${run.id} (${run.kind}) had ended:`, error);
+      console.error(
+        `unhandled rejection after job ${run.id} (${run.kind}) had ended:`,
+        bare(error),
+      );
     } else if (run) {
       run.log("unhandled rejection; is an await missing?");
       run.reject(error);
@@ -57,5 +67,5 @@ export function catchStrayErrors(): void {
     }
   });
   // After an uncaught exception nothing can be trusted, so the process still ends.
-  process.on("uncaughtExceptionMonitor", (error) => runningJob()?.write(`${inspect(error)}\n`));
+  process.on("uncaughtExceptionMonitor", (error) => runningJob()?.log(bare(error)));
 }

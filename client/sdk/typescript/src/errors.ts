@@ -111,6 +111,33 @@ share(Hold, "Hold");
 export class Discard extends Error {}
 share(Discard, "Discard");
 
+const CAUSES_MAX = 20;
+
+/** The first of these four among an error and its causes: libraries wrap what a callback throws. */
+export function findVerdict(error: unknown): Park | Snooze | Hold | Discard | undefined {
+  for (let depth = 0; error != null && depth <= CAUSES_MAX; depth++) {
+    if ([Park, Snooze, Hold, Discard].some((type) => error instanceof type)) return error as Error;
+    error = (error as Error).cause;
+  }
+  return undefined;
+}
+
+/** Whether a run that threw `error` has failed. `stop` is why the worker stopped it, if it did. */
+export function isFailure(error: unknown, stop: unknown): boolean {
+  const verdict = findVerdict(error);
+  if (verdict) return verdict instanceof Park;
+  return stop !== "drain" && stop !== "cancel" && stop !== "abandon";
+}
+
+/** A `name` that the error or its class has set comes first, since bundlers rename classes. */
+export function classNameOf(error: unknown): string | undefined {
+  if (typeof error !== "object" || !error) return undefined;
+  const owners = [error, Object.getPrototypeOf(error) ?? {}];
+  const isNamed = owners.some((owner) => Object.hasOwn(owner, "name"));
+  const name: unknown = isNamed ? (error as Error).name : error.constructor?.name;
+  return typeof name === "string" && name && name !== "Object" ? name : undefined;
+}
+
 export function invalid(message: string): MusterError {
   return new MusterError("invalid", message);
 }

@@ -1,4 +1,4 @@
-// Code that runs around every submit and every run.
+// Code that runs around every submit and every run, and after every failure.
 import type { Run } from "./job.js";
 import type { SubmitOptions } from "./options.js";
 import { state } from "./state.js";
@@ -17,10 +17,12 @@ type Around<Subject> = <T>(subject: Subject, next: () => Promise<T>) => Promise<
 export interface Hooks {
   submit?: Around<Submission>;
   run?: Around<Run>;
+  /** For error trackers: once for each attempt that failed or parked, in the handler's context. */
+  failure?: (run: Run, error: Error) => unknown;
 }
 
 /** Runs `action` inside the configured hooks of this name. */
-export function around<Name extends keyof Hooks, T>(
+export function around<Name extends "submit" | "run", T>(
   name: Name,
   subject: Parameters<Required<Hooks>[Name]>[0],
   action: () => Promise<T>,

@@ -15,6 +15,8 @@ export interface EncodeOptions {
   converted?: Converted[] | undefined;
   /** For PostgreSQL, which turns whole floats into integers and has no NUL. */
   jsonb?: boolean;
+  /** Longer JSON is refused, before it can fill the memory. */
+  maxBytes?: number;
 }
 
 const DEPTH_MAX = 31; // muster allows 32, and the line around the value is one of them
@@ -34,10 +36,24 @@ class Encoder {
   readonly #path: PropertyKey[] = [];
   readonly #root: string;
   readonly #options: EncodeOptions;
+  readonly #maxBytes: number;
 
   constructor(root: string, options: EncodeOptions) {
     this.#root = root;
     this.#options = options;
+    this.#maxBytes = options.maxBytes ?? Infinity;
+  }
+
+  document(value: unknown): string {
+    const text = this.value(value);
+    if (3 * text.length > this.#maxBytes) this.#checkSize(new TextEncoder().encode(text).length);
+    return text;
+  }
+
+  #checkSize(bytes: number): void {
+    if (bytes <= this.#maxBytes) return;
+    const advice = "keep the data in a file or database, and pass on its name";
+    throw invalid(`${this.#root} is too large; ${advice}`);
   }
 
   value(value: unknown): string {
@@ -82,6 +98,7 @@ class Encoder {
     for (let i = 0; i < items.length; i++) {
       this.#path.push(i);
       text += `${i ? "," : ""}${this.value(items[i])}`;
+      this.#checkSize(text.length);
       this.#path.pop();
     }
     return `[${text}]`;
@@ -95,6 +112,7 @@ class Encoder {
       this.#path.push(key);
       if (key.includes("\0")) this.#refuse("has a NUL in its name");
       text += `${text ? "," : ""}${this.#string(key)}:${this.value(value)}`;
+      this.#checkSize(text.length);
       this.#path.pop();
     }
     return `{${text}}`;
@@ -123,7 +141,7 @@ class Encoder {
 
 /** Returns JSON on one line, or throws an error that names the wrong value, beginning with `root`. */
 export function encode(value: unknown, root: string, options: EncodeOptions = {}): string {
-  return new Encoder(root, options).value(value);
+  return new Encoder(root, options).document(value);
 }
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;

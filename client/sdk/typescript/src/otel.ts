@@ -1,6 +1,7 @@
 // OpenTelemetry: a span for each submit and each run, joined by the job's traceparent.
-import { Discard, Snooze } from "./errors.js";
+import { classNameOf, isFailure } from "./errors.js";
 import type { Hooks } from "./hooks.js";
+import type { Run } from "./job.js";
 
 interface SpanContext {
   traceId: string;
@@ -12,6 +13,7 @@ interface SpanContext {
 interface Span {
   spanContext(): SpanContext;
   recordException(error: Error | string): void;
+  setAttribute(name: string, value: string): unknown;
   setStatus(status: { code: number; message?: string }): unknown;
   end(): void;
 }
@@ -39,11 +41,13 @@ const STATUS_ERROR = 2;
 export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Context>): Hooks {
   const tracer = trace.getTracer("muster-jobs");
 
-  async function within<T>(span: Span, next: () => Promise<T>): Promise<T> {
+  async function within<T>(span: Span, next: () => Promise<T>, run?: Run): Promise<T> {
     try {
       return (await context.with(trace.setSpan(context.active(), span), next)) as T;
     } catch (error) {
-      if (error instanceof Snooze || error instanceof Discard) throw error; // no failures
+      const signal = run?.signal;
+      if (!isFailure(error, signal?.reason?.code)) throw error;
+      span.setAttribute("error.type", classNameOf(error) ?? "_OTHER");
       span.recordException(error instanceof Error ? error : String(error));
       span.setStatus({ code: STATUS_ERROR, message: String(error) });
       throw error;
@@ -63,6 +67,7 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
     submit({ kind, args, options }, next) {
       const attributes = {
         "messaging.system": "muster",
+        "messaging.operation.name": "send",
         "messaging.operation.type": "send",
         "messaging.destination.name": options.queue ?? "default",
         ...(args.length !== 1 && { "messaging.batch.message_count": args.length }),
@@ -81,16 +86,15 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
     run(run, next) {
       const attributes = {
         "messaging.system": "muster",
+        "messaging.operation.name": "process",
         "messaging.operation.type": "process",
         "messaging.destination.name": run.queue,
         "messaging.message.id": run.id,
         "muster.attempt": run.attempt,
       };
       const parent = parentOf(run.traceparent);
-      return within(
-        tracer.startSpan(`run ${run.kind}`, { kind: CONSUMER, attributes }, parent),
-        next,
-      );
+      const span = tracer.startSpan(`run ${run.kind}`, { kind: CONSUMER, attributes }, parent);
+      return within(span, next, run);
     },
   };
 }

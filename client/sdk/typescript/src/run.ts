@@ -1,11 +1,15 @@
 // Runs one attempt of a job, for the worker and for the fake.
-import { format, inspect } from "node:util";
+import { AsyncResource } from "node:async_hooks";
+import { format } from "node:util";
+import { bare, isError, withBareErrors } from "./bare-error.js";
 import { parseDuration } from "./duration.js";
-import { Discard, Hold, invalid, MusterError, Park, Snooze } from "./errors.js";
-import { around } from "./hooks.js";
+import { findVerdict, Hold, invalid, isFailure, MusterError, Park, Snooze } from "./errors.js";
+import { around, type Hooks } from "./hooks.js";
 import type { AnyJob, ProgressReport, Run } from "./job.js";
 import { encode } from "./json.js";
-import { validate } from "./schema.js";
+import { notStored } from "./result.js";
+import { type Schema, validate } from "./schema.js";
+import { state } from "./state.js";
 
 /** A job as the worker hands it out. */
 export interface JobLine {
@@ -42,8 +46,7 @@ export interface Reporter {
 const HOLD_MS = 100;
 const CODE_MAX = 256;
 const TEXT_MAX = 65_536; // muster keeps no more of a log
-const VALUE_MAX_BYTES = 15 << 20; // the worker would end the process for a much longer line
-const OWN_FRAMES = /^ +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]\n/gm;
+const FOR_LINE = { maxBytes: 15 << 20 }; // the worker would end the process for a much longer one
 const STOP_MESSAGES: Record<string, string> = {
   timeout: "the job has reached its time limit",
   cancel: "the job was cancelled",
@@ -54,23 +57,28 @@ const STOP_MESSAGES: Record<string, string> = {
 /** Database drivers count in BigInts or strings. */
 const toNumber = (count: unknown) => (count == null ? undefined : Number(count));
 
-function encodeForLine(value: unknown, name: string): string {
-  const json = encode(value, name);
-  if (Buffer.byteLength(json) <= VALUE_MAX_BYTES) return json;
-  throw invalid(`${name} is too large; keep the data in a file or database, and pass on its name`);
-}
-
-function fault(type: "error" | "park", error: unknown, ownCode?: string): Answer {
-  const { code, name, message, cause, errors } = Object(error);
+function fault(type: "error" | "park", error: unknown): Answer {
+  const { code, name } = Object(error);
+  const { message, cause, errors } = bare(error);
   const isText = (value: unknown) => typeof value === "string" && value.trim();
   // A refused connection to "localhost" is an AggregateError without a message.
-  let text: string = [message, errors?.[0]?.message].find(isText) ?? format("%s", error);
-  if (cause?.message && !text.includes(cause.message)) text += `: ${cause.message}`;
-  const word: string = [ownCode, code, name].find(isText) ?? "Error";
+  let text: string = [message, errors?.[0]?.message].find(isText) ?? String(name ?? message);
+  if (isError(cause) && !text.includes(cause.message)) text += `: ${cause.message}`;
+  const word: string = [code, name].find(isText) ?? "Error";
   return [
     type,
     JSON.stringify({ code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) }),
   ];
+}
+
+/** Args that do not fit are no reason to park: in a rolling deploy, newer code may accept them. */
+async function parseArgs(schema: Schema, args: unknown): Promise<unknown> {
+  try {
+    return await validate(schema, args, "args");
+  } catch (error) {
+    if (error instanceof MusterError) throw new MusterError("invalid_args", error.message);
+    throw error; // the schema itself has failed, as when it asks a database
+  }
 }
 
 function hold({ delay, scope }: Hold): Answer {
@@ -78,6 +86,11 @@ function hold({ delay, scope }: Hold): Answer {
   if (scope === "group") return ["hold", json];
   if (scope === "kind" || scope === "queue") return ["hold", json, scope];
   throw invalid(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
+}
+
+function snooze({ delay }: Snooze): Answer {
+  if (delay === undefined) return ["snooze", "true"];
+  return ["snooze", `"${parseDuration(delay, "the delay of Snooze")}ms"`];
 }
 
 export class JobRun implements Run {
@@ -102,6 +115,9 @@ export class JobRun implements Run {
   #hasTakenSignal = false;
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
+  /** What AsyncLocalStorage had when the handler threw, such as an error tracker's scope. */
+  #errorScope: AsyncResource | undefined;
+  #failure: Error | undefined;
   #heldLog = "";
   #heldCheckpoint = "";
   #heldProgress: object | undefined;
@@ -133,11 +149,12 @@ export class JobRun implements Run {
     return this.#controller.signal;
   }
 
-  readonly log = (...values: unknown[]): void => this.write(`${format(...values)}\n`);
+  readonly log = (...values: unknown[]): void =>
+    this.write(`${format(...values.map((value) => withBareErrors(value)))}\n`);
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
-    this.#heldCheckpoint = encodeForLine(value, "checkpoint");
+    this.#heldCheckpoint = encode(value, "checkpoint", FOR_LINE);
     this.#sendHeld();
   };
 
@@ -204,8 +221,8 @@ export class JobRun implements Run {
     this.#controller.abort(reason);
   }
 
-  /** Never rejects. */
-  async perform(job: AnyJob | undefined): Promise<Answer> {
+  /** Never rejects. `onFailure` is called after the hooks of that name. */
+  async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
       const result = await around("run", this, () => this.#call(job));
@@ -217,47 +234,63 @@ export class JobRun implements Run {
     this.#sendHeld(true);
     clearTimeout(this.#timer);
     this.ended = true;
+    if (this.#failure) this.#reportFailure(this.#failure, onFailure);
     return answer;
+  }
+
+  #reportFailure(error: Error, onFailure: Hooks["failure"]): void {
+    const scope = this.#errorScope ?? new AsyncResource("muster.failure");
+    for (const hooks of [...(state.config.hooks ?? []), { failure: onFailure }])
+      scope
+        .runInAsyncScope(async () => hooks.failure?.(this, error))
+        .catch((second) => process.emitWarning(`a failure hook threw ${bare(second).stack}`));
   }
 
   async #call(job: AnyJob | undefined): Promise<unknown> {
     if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
-    let args = this.#args;
     try {
-      if (job.schema) args = await validate(job.schema, args, "args");
+      const args = job.schema ? await parseArgs(job.schema, this.#args) : this.#args;
+      const result = await job.handler(args as never, this);
+      // It may have left a loop such as `while (!signal.aborted)`, with its work half done.
+      if (this.#hasTakenSignal) this.signal.throwIfAborted();
+      // These fail the attempt whatever it returns, and the hooks should see that.
+      if (this.#unhandled || this.#stopped === "timeout") this.signal.throwIfAborted();
+      return result;
     } catch (error) {
-      if (error instanceof MusterError) throw new Park(error.message, { code: "invalid_args" });
-      throw error; // the schema itself has failed, as when it asks a database
+      this.#errorScope = new AsyncResource("muster.failure");
+      throw error;
     }
-    const result = await job.handler(args as never, this);
-    // It may have left a loop such as `while (!signal.aborted)`, with its work half done.
-    if (this.#hasTakenSignal) this.signal.throwIfAborted();
-    return result;
   }
 
-  /** The work is done, so a result that cannot be stored must not make it run again. */
+  /** The work is done, so the job completes even if its result cannot be stored. */
   #answerToResult(result: unknown): Answer {
     try {
-      return ["ok", encodeForLine(result ?? null, "result")];
+      return ["ok", encode(result ?? null, "result", FOR_LINE)];
     } catch (error) {
-      return fault("park", error, "invalid_result");
+      const { message } = bare(error);
+      this.write(`the result was not stored: ${message}\n`);
+      return ["ok", JSON.stringify(notStored(message))];
     }
   }
 
   #answerToError(error: unknown): Answer {
     try {
-      if (error instanceof Discard) return ["discard", "true"];
-      if (error instanceof Hold) return hold(error);
-      if (error instanceof Snooze) {
-        if (error.delay === undefined) return ["snooze", "true"];
-        return ["snooze", `"${parseDuration(error.delay, "the delay of Snooze")}ms"`];
-      }
-      if (this.#stopped === "drain" && !(error instanceof Park)) return ["release", "true"];
-      this.write(`${inspect(error)}\n`.replace(OWN_FRAMES, ""));
-      return fault(error instanceof Park ? "park" : "error", error);
+      const verdict = findVerdict(error);
+      if (verdict instanceof Hold) return hold(verdict);
+      if (verdict instanceof Snooze) return snooze(verdict);
+      if (verdict instanceof Park) return this.#fail(error, fault("park", verdict));
+      if (verdict) return ["discard", "true"];
+      if (this.#stopped === "drain") return ["release", "true"];
+      return this.#fail(error, fault("error", error));
     } catch (second) {
-      return fault("error", second);
+      return this.#fail(second, fault("error", second));
     }
+  }
+
+  #fail(error: unknown, answer: Answer): Answer {
+    this.log(bare(error));
+    if (isFailure(error, this.#stopped)) this.#failure = isError(error) ? error : bare(error);
+    return answer;
   }
 }
 

@@ -1,6 +1,7 @@
 // Runs jobs as a child of muster-worker, which takes care of leases, time limits and reconnects.
+import { AsyncResource } from "node:async_hooks";
 import { Channel } from "./channel.js";
-import { catchStrayErrors, currentRun, redirectConsole } from "./context.js";
+import { catchStrayErrors, currentRun, printFailure, teeConsole } from "./context.js";
 import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { checkName } from "./options.js";
@@ -26,6 +27,11 @@ function hello(kinds: Map<string, AnyJob>, { slots = 10, queues }: WorkOptions):
   return { hello: 1, slots, kinds: [...kinds.keys()], queues: [...new Set(queues)] };
 }
 
+/** Without a resource of its own, a value of `enterWith()` would stick to the channel's socket. */
+function within<T>(run: JobRun, action: () => T): T {
+  return new AsyncResource("muster.job").runInAsyncScope(() => currentRun.run(run, action));
+}
+
 /**
  * Runs those of the jobs that have a handler. Call it once. It returns at once, and the process
  * exits when the worker is done with it.
@@ -39,12 +45,10 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
   function start(line: JobLine): void {
     const run = new JobRun(line, channel);
     running.set(run.token, run);
-    void currentRun
-      .run(run, () => run.perform(kinds.get(run.kind)))
-      .then((answer) => {
-        running.delete(run.token);
-        channel.answer(run.token, answer);
-      });
+    void within(run, () => run.perform(kinds.get(run.kind), printFailure)).then((answer) => {
+      running.delete(run.token);
+      channel.answer(run.token, answer);
+    });
   }
 
   // `draining` needs no action: the worker sends no more jobs, and then closes the channel.
@@ -52,9 +56,9 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
     const { token, stop, kind } = message;
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
-    if (stop && run) currentRun.run(run, () => run.stop(stop));
+    if (stop && run) within(run, () => run.stop(stop));
     else if (!stop && kind) start(message as JobLine);
   });
-  redirectConsole();
+  teeConsole();
   catchStrayErrors();
 }

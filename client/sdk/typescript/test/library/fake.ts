@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
+import { runInNewContext } from "node:vm";
 import * as api from "@opentelemetry/api";
 import { z } from "zod";
 import {
   batchResults,
+  cancel,
   configure,
   Discard,
   Hold,
@@ -19,6 +21,7 @@ import { fakeJobs } from "../../src/testing.js";
 
 test("each way to end a handler has its outcome", async () => {
   const fail = (error: unknown) => () => Promise.reject(error);
+  const wrap = (cause: Error) => new Error("the transaction failed", { cause });
   const cases: [() => unknown, string, string?, RegExp?][] = [
     [() => {}, "completed"],
     [fail(new TypeError("no")), "scheduled", "TypeError", /^no$/],
@@ -34,7 +37,11 @@ test("each way to end a handler has its outcome", async () => {
     [fail(new Hold(30 as never)), "scheduled", "invalid", /the delay of Hold is 30; use/],
     [fail(new Hold("1m", { scope: "all" as never })), "scheduled", "invalid", /scope of Hold/],
     [fail(new Discard()), "cancelled"],
-    [() => ({ at: new Date() }), "parked", "invalid_result", /^result\.at is an instance of Date/],
+    [fail(wrap(wrap(new Discard()))), "cancelled"],
+    [fail(wrap(new Snooze("1m"))), "scheduled"],
+    [fail(wrap(new Hold("1m"))), "scheduled"],
+    [fail(wrap(new Park("no", { code: "no_user" }))), "parked", "no_user", /^no$/],
+    [fail(new Park("no", { cause: new Snooze() })), "parked", "parked"],
   ];
   for (const [run, state, code, message] of cases) {
     using jobs = fakeJobs();
@@ -42,6 +49,65 @@ test("each way to end a handler has its outcome", async () => {
     const [ran] = await jobs.run();
     assert.deepEqual([ran?.state, ran?.error?.code], [state, code]);
     if (message) assert.match(ran?.error?.message ?? "", message);
+  }
+});
+
+test("a result that cannot be stored completes the job, and its readers get an error", async () => {
+  const cycle: Record<string, unknown> = {};
+  cycle.self = cycle;
+  const doubled = Array.from({ length: 30 }).reduce((half) => [half, half], "x".repeat(1000));
+  const throwing = (error: unknown) =>
+    Object.defineProperty({}, "lazy", { enumerable: true, get: () => assert.fail(error as Error) });
+  const cases: [unknown, RegExp][] = [
+    [{ at: new Date() }, /result\.at is an instance of Date/],
+    [cycle, /is circular/],
+    [doubled, /result is too large/],
+    ["é".repeat(8 << 20), /result is too large/],
+    [throwing(new Error("the session is closed")), /the session is closed/],
+    [throwing(new Snooze()), /run again/],
+  ];
+  for (const [value, message] of cases) {
+    using jobs = fakeJobs();
+    const sent = await job("a", { run: () => value }).submit(undefined, {
+      batch: "b",
+      keepResult: true,
+    });
+    await assert.rejects(sent.result(), { code: "invalid_result", message });
+    await assert.rejects(batchResults("b").next(), { code: "invalid_result", message });
+    assert.equal(jobs.all[0]?.state, "completed");
+    assert.match(String((await sent.get()).result), /^\[not stored: /);
+    assert.match(jobs.all[0]?.attempts[0]?.log ?? "", message);
+  }
+});
+
+test("a log has an error's class, message, stack and causes, and nothing attached", async () => {
+  class Refused extends Error {}
+  const attach = <T extends object>(error: T) => Object.assign(error, { key: "secret" });
+  const loop = attach(new Error("loop"));
+  loop.cause = loop;
+  const renamed = Object.assign(attach(new Error("before")), { message: "after" });
+  const cases: [unknown, RegExp][] = [
+    [attach(new Refused("no")), /^Refused: no\n +at .*fake\.ts/],
+    [new Error("a", { cause: attach(new TypeError("b")) }), /\nCaused by TypeError: b\n +at /],
+    [new Error("a", { cause: attach({}) }), /\nCaused by Error: an object with the keys \[key]/],
+    [new AggregateError([loop, attach(new Error("b"))]), /\n {2}Error: loop\n.*\n {2}Error: b/s],
+    [renamed, /^Error: after\n +at /],
+    [attach(new Park("no")), /^Park: no\n/],
+    [attach(new DOMException("late", "TimeoutError")), /^TimeoutError: late\n/],
+    [attach(runInNewContext("new RangeError('far')")), /^RangeError: far\n/],
+    [attach({ message: "no" }), /^Error: no\n$/],
+    [attach(Object.create(null)), /the keys \[key]/],
+    ["only text", /^Error: only text\n$/],
+  ];
+  for (const [error, expected] of cases) {
+    using jobs = fakeJobs();
+    await job("thrown", { run: () => Promise.reject(error) }).submit();
+    if (error instanceof Error)
+      await job("logged", { run: (_, { log }) => log(error, { all: [error] }) }).submit();
+    for (const ran of await jobs.run()) {
+      assert.match(ran.attempts[0]?.log ?? "", expected);
+      assert.doesNotMatch(JSON.stringify(ran), /secret/);
+    }
   }
 });
 
@@ -53,7 +119,10 @@ test("the schema runs at the submit and before the run", async () => {
   assert.equal(await (await report.submit({ day: new Date(7) })).result(), 7);
   assert.deepEqual(jobs.of(report), [{ day: "1970-01-01T00:00:00.007Z" }]);
   const unchecked = await job<object>("report").submit({ day: "never" });
-  await assert.rejects(unchecked.result(), /is parked: args\.day: /);
+  await jobs.run();
+  const { state, error } = await unchecked.get();
+  assert.deepEqual([state, error?.code], ["scheduled", "invalid_args"]);
+  assert.match(error?.message ?? "", /^args\.day: /);
 });
 
 test("retries get the checkpoint, and jobs run the jobs that they submit", async () => {
@@ -188,6 +257,45 @@ test("OpenTelemetry joins the run to the submit", async (t) => {
   configure({ hooks: [openTelemetry(api)] });
   await (await traced.submit()).result();
   assert.deepEqual(parents, [undefined, { ...own, isRemote: true }]);
+});
+
+test("spans and the failure hook agree on what a failure is", async (t) => {
+  t.after(() => configure({ hooks: undefined }));
+  let attributes: Record<string, unknown> = {};
+  const startSpan = (_name: string, options: api.SpanOptions) => {
+    attributes = { ...options.attributes };
+    const setAttribute = (name: string, value: string) =>
+      Object.assign(attributes, { [name]: value });
+    return Object.assign(api.trace.wrapSpanContext(api.INVALID_SPAN_CONTEXT), { setAttribute });
+  };
+  t.mock.method(api.trace, "getTracer", () => ({ startSpan }));
+  const failure = t.mock.fn();
+  configure({ hooks: [openTelemetry(api), { failure }] });
+  class Refused extends TypeError {}
+  const cases: [error: unknown, type?: string | undefined, cancelled?: boolean][] = [
+    [new Refused(), "Refused"],
+    [new Park("no"), "Park"],
+    ["text", "_OTHER"],
+    [new Snooze()],
+    [new Hold("1s")],
+    [new Error("wrapped", { cause: new Discard() })],
+    [new Error("the request was aborted"), undefined, true],
+  ];
+  for (const [error, type, cancelled] of cases) {
+    using jobs = fakeJobs();
+    failure.mock.resetCalls();
+    const failing = job("a").handle(async (_, { id }) => {
+      if (cancelled) await cancel(id);
+      throw error;
+    });
+    await failing.submit();
+    assert.equal(attributes["messaging.operation.name"], "send");
+    await jobs.run();
+    assert.deepEqual(
+      [attributes["messaging.operation.name"], attributes["error.type"], failure.mock.callCount()],
+      ["process", type, type ? 1 : 0],
+    );
+  }
 });
 
 test("a second copy of the package shares the fake and the error classes", async () => {

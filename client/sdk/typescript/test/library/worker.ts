@@ -13,7 +13,7 @@ test("a process keeps its jobs apart", { timeout: 60_000 }, async (t) => {
     stdio: ["ignore", "ignore", "pipe", "pipe"],
     env: { ...process.env, MUSTER_CHANNEL: "3" },
   });
-  t.after(() => child.kill());
+  t.after(() => child.kill("SIGKILL"));
   const channel = child.stdio[3] as Duplex;
   const lines = createInterface(channel)[Symbol.asyncIterator]();
   const read = async () => decode((await lines.next()).value) as Record<string, string>;

@@ -42,6 +42,14 @@ const handlers = {
     if (attempt <= times) throw new Error("failed on purpose");
     return attempt;
   },
+  fail_with_cause({ secret }) {
+    const cause = Object.assign(new Error("the cause"), { secret });
+    throw Object.assign(new Error("failed on purpose", { cause }), { secret });
+  },
+  async unstorable(args, run) {
+    if (args.file) await handlers.hold(args, run);
+    return { at: new Date() };
+  },
   park() {
     throw new Park("parked on purpose");
   },
@@ -105,6 +113,10 @@ const commands = {
       if (error instanceof SubmitManyError) return error.results.map(told);
       throw error;
     }
+  },
+  async result({ kind, args, options }) {
+    const sent = await job(kind).submit(args, camelCase(options));
+    return { result: await sent.result() };
   },
   get: ({ id }) => getJob(id),
   wait: ({ id }) => waitFor(id),

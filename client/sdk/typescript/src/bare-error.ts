@@ -1,0 +1,78 @@
+// Errors for logs, without what is attached to them: that of a failed request has its headers.
+import { inspect, types } from "node:util";
+import { classNameOf } from "./errors.js";
+
+const CAUSES_MAX = 20;
+const INSPECT_LEVELS = 3;
+const INSPECT_ITEMS = 100;
+const OWN_FRAMES = /\n +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]$/gm;
+
+/** The first test misses the errors of other contexts, and the second a DOMException. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
+}
+
+/** Anything can be thrown. An object without a text of its own shows only its keys. */
+export function messageOf(thrown: unknown): string {
+  const object = Object(thrown);
+  if (typeof object.message === "string") return object.message;
+  const text = object === thrown && !object.toString ? "[object" : String(thrown);
+  return text.startsWith("[object") ? `an object with the keys [${Object.keys(object)}]` : text;
+}
+
+function framesOf(stack: unknown, message: string): string {
+  const text = typeof stack === "string" ? stack.replace(message, "") : "";
+  return /\n +at .*/s.exec(text)?.[0].replace(OWN_FRAMES, "") ?? "";
+}
+
+/** A copy that has only the class's name, the message, the stack and the causes. */
+class BareError extends Error {
+  declare errors?: BareError[];
+
+  constructor(thrown: unknown, seen = new Set<unknown>()) {
+    super(messageOf(thrown));
+    const { stack, cause, errors } = Object(thrown);
+    const isNew = (inner: unknown) => inner != null && !seen.has(inner) && seen.size <= CAUSES_MAX;
+    const copy = (inner: unknown) => (isNew(inner) ? [new BareError(inner, seen)] : []);
+    seen.add(thrown);
+    this.name = classNameOf(thrown) ?? "Error";
+    this.stack = `${this}${framesOf(stack, this.message)}`;
+    [this.cause] = copy(cause);
+    if (Array.isArray(errors)) this.errors = errors.flatMap(copy);
+    // Error trackers mark an error that they have sent, so as not to send it again.
+    for (const [key, mark] of Object.entries(Object.getOwnPropertyDescriptors(Object(thrown))))
+      if (mark.value === true && !mark.enumerable) Object.defineProperty(this, key, mark);
+  }
+
+  [inspect.custom](): string {
+    const members = this.errors?.map((error) => inspect(error).replace(/^/gm, "  ")) ?? [];
+    const cause = this.cause ? [`Caused by ${inspect(this.cause)}`] : [];
+    return [this.stack, ...members, ...cause].join("\n");
+  }
+}
+
+/** Never throws, whatever the getters of `thrown` do. */
+export function bare(thrown: unknown): BareError {
+  try {
+    return new BareError(thrown);
+  } catch {
+    return new BareError("the thrown value cannot be read");
+  }
+}
+
+/** A value to log, in which errors are bare, also those in arrays and plain objects. */
+export function withBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown {
+  if (typeof value !== "object" || !value) return value;
+  if (isError(value)) return bare(value);
+  const isArray = Array.isArray(value);
+  if (!levels || !(isArray || Object.getPrototypeOf(value) === Object.prototype)) return value;
+  let copy: object | undefined;
+  for (const key of Object.keys(isArray ? value.slice(0, INSPECT_ITEMS) : value)) {
+    const inner: unknown = Object.getOwnPropertyDescriptor(value, key)?.value; // calls no getter
+    const shown = withBareErrors(inner, levels - 1);
+    if (Object.is(shown, inner)) continue;
+    copy ??= isArray ? [...value] : { ...value };
+    Reflect.set(copy, key, shown);
+  }
+  return copy ?? value;
+}
