@@ -1,6 +1,7 @@
 // Follows one job or batch from a web page, by its watch token.
 import { type BatchInfo, hasEnded, type JobState, type Progress } from "./info.js";
 import { decode } from "./json.js";
+import { resultError } from "./result.js";
 
 export interface JobRef {
   /** Where the browser reaches `muster web`: "https://jobs.example.org", or a path: "/muster". */
@@ -13,7 +14,7 @@ export interface JobView<Result = unknown> {
   /** Undefined until the first answer. */
   state?: JobState | undefined;
   progress?: Progress | undefined;
-  /** Set when the job is completed. */
+  /** Set when the job is completed, unless its result could not be stored. */
   result?: Result | undefined;
   /** Set when no result will come. A watch token does not reveal the handler's own message. */
   error?: Error | undefined;
@@ -25,7 +26,38 @@ interface Watched<Result> {
   result?: Result;
 }
 
+const POLL_MS = 1000;
 const RETRY_MS = 3000;
+const ANSWER_MS = 30_000;
+// Over HTTP/1.1, all tabs together have six connections to a host, and a stream keeps one.
+const STREAM_LOCKS = ["muster.stream.1", "muster.stream.2"];
+
+/** Calls `stream` if a lock is free. Pages without HTTPS have no locks, except on localhost. */
+async function streamIfFree(stream: () => Promise<void>): Promise<void> {
+  for (const name of STREAM_LOCKS) {
+    const streamed = await globalThis.navigator?.locks
+      ?.request(name, { ifAvailable: true }, (lock) => lock && stream().then(() => true))
+      .catch(() => false); // a sandboxed frame
+    if (streamed) return;
+  }
+}
+
+let lastRequest: Promise<unknown> = Promise.resolve();
+
+/**
+ * Null: it is refused. Undefined: no answer for now. The requests of a page take turns, so that
+ * they need one connection however many there are.
+ */
+function get<Value>(url: string): Promise<Value | null | undefined> {
+  async function request(): Promise<Value | null | undefined> {
+    const response = await fetch(url, { signal: AbortSignal.timeout?.(ANSWER_MS) });
+    if (response.status >= 500 || response.status === 429) return undefined;
+    return response.ok ? (decode(await response.text()) as Value) : null;
+  }
+  const answer = lastRequest.then(request).catch(() => undefined);
+  lastRequest = answer;
+  return answer;
+}
 
 /** Calls `onChange` until the job has ended, and reconnects by itself. Returns a function to stop. */
 export function watchJob<Result = unknown>(
@@ -35,58 +67,66 @@ export function watchJob<Result = unknown>(
   const address = `${url.replace(/\/+$/, "")}/v1/jobs/${encodeURIComponent(id)}`;
   const query = `?token=${encodeURIComponent(watchToken)}`;
   let view: JobView<Result> = {};
-  let events: EventSource;
+  let closeStream: (() => void) | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let stopped = false;
 
-  function update(change: JobView<Result>): void {
-    view = { ...view, ...change };
-    if (!stopped) onChange(view);
+  function stop(): void {
+    stopped = true;
+    clearTimeout(timer);
+    closeStream?.();
   }
 
   function show({ state, progress, result }: Watched<Result>): void {
-    const change = { state: state ?? view.state, progress: progress ?? view.progress };
-    if (state === "completed") update({ ...change, result });
-    else if (state && !hasEnded(state)) update(change);
-    else update({ ...change, error: new Error(`the job is ${state ?? "no longer available"}`) });
+    if (stopped) return;
+    const now = { state: state ?? view.state, progress: progress ?? view.progress };
+    if (state && !hasEnded(state)) {
+      if (JSON.stringify(now) === JSON.stringify(view)) return;
+      view = now;
+    } else {
+      stop();
+      const error =
+        state === "completed"
+          ? resultError(id, result)
+          : new Error(`the job is ${state ?? "no longer available"}`);
+      view = error ? { ...now, error } : { ...now, result };
+    }
+    onChange(view);
   }
 
-  /** For what the stream does not tell: a large result, or why it was refused. */
-  async function ask(): Promise<void> {
-    try {
-      const response = await fetch(address + query);
-      if (response.ok) {
-        const job = decode(await response.text()) as Watched<Result>;
-        show(job);
-        if (!job.state || hasEnded(job.state)) return;
-      } else if (response.status < 500 && response.status !== 429) {
-        return show({ state: null });
-      }
-    } catch {} // no connection
-    if (!stopped) timer = setTimeout(listen, RETRY_MS);
+  /** Returns when the stream has closed. It does not tell a large result, or why it was refused. */
+  function stream(): Promise<void> {
+    return new Promise((resolve) => {
+      if (stopped) return resolve();
+      const events = new EventSource(`${address}/events${query}`);
+      const close = () => resolve(events.close());
+      const onJob = ({ data }: MessageEvent<string>) => {
+        const job = decode(data) as Watched<Result>;
+        if (job.state === "completed" && !("result" in job)) close();
+        else show(job);
+      };
+      events.addEventListener("state", onJob);
+      events.addEventListener("end", onJob);
+      events.addEventListener("progress", ({ data }) =>
+        show({ state: view.state ?? "running", progress: JSON.parse(data) }),
+      );
+      // EventSource reconnects after a lost connection, but not after an error status such as 502.
+      events.onerror = () => events.readyState === EventSource.CLOSED && close();
+      closeStream = close;
+    });
   }
 
-  function listen(): void {
-    events = new EventSource(`${address}/events${query}`);
-    const onJob = ({ data }: MessageEvent<string>) => {
-      const job = decode(data) as Watched<Result>;
-      if (!job.state || hasEnded(job.state)) events.close();
-      if (job.state === "completed" && !("result" in job)) void ask();
-      else show(job);
-    };
-    events.addEventListener("state", onJob);
-    events.addEventListener("end", onJob);
-    events.addEventListener("progress", ({ data }) => update({ progress: JSON.parse(data) }));
-    // EventSource reconnects after a lost connection, but not after an error status such as 502.
-    events.onerror = () => events.readyState === EventSource.CLOSED && void ask();
+  async function follow(): Promise<void> {
+    await streamIfFree(stream);
+    if (stopped) return;
+    const job = await get<Watched<Result>>(address + query);
+    if (stopped) return;
+    timer = setTimeout(follow, job ? POLL_MS : RETRY_MS);
+    if (job !== undefined) show(job ?? { state: null });
   }
 
-  listen();
-  return () => {
-    stopped = true;
-    clearTimeout(timer);
-    events.close();
-  };
+  void follow();
+  return stop;
 }
 
 export interface BatchRef {
@@ -103,8 +143,6 @@ export interface BatchView extends Partial<BatchInfo> {
   error?: Error | undefined;
 }
 
-const POLL_MS = 1000;
-
 /** Calls `onChange` until the batch has completed or failed. Returns a function to stop. */
 export function watchBatch(
   { url, name, watchToken }: BatchRef,
@@ -118,16 +156,14 @@ export function watchBatch(
 
   /** Undefined: no answer for now. */
   async function read(): Promise<BatchView | undefined> {
-    const response = await fetch(address + query);
-    if (response.status >= 500 || response.status === 429) return undefined;
-    if (!response.ok) return { ...view, error: new Error("the batch is no longer available") };
-    const batch = (await response.json()) as BatchView;
-    if (batch.state === "failed") batch.error = new Error("the batch has failed");
+    const batch = await get<BatchView>(address + query);
+    if (batch === null) return { ...view, error: new Error("the batch is no longer available") };
+    if (batch?.state === "failed") batch.error = new Error("the batch has failed");
     return batch;
   }
 
   async function poll(): Promise<void> {
-    const now = await read().catch(() => undefined);
+    const now = await read();
     if (stopped) return;
     if (!now?.error && now?.state !== "completed")
       timer = setTimeout(poll, now ? POLL_MS : RETRY_MS);
