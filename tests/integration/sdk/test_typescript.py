@@ -1,0 +1,216 @@
+"""The TypeScript library's tarball with the real programs, Sentry and a browser."""
+import gzip
+import http.server
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import tempfile
+import threading
+
+from lib import page, sdk
+from lib.main import main
+from lib.programs import marked, wait_for
+from lib.web import WebCase
+
+FILES = pathlib.Path(__file__).resolve().parent / "typescript"
+SECRET = "made-up-key-4711"
+SENTRY = """import * as Sentry from "@sentry/node";
+import { configure } from "muster-jobs";
+
+Sentry.init({ dsn: process.env.SENTRY_DSN });
+configure({
+  hooks: [{
+    run: (_, next) => Sentry.withIsolationScope(next),
+    failure: (_, error) => Sentry.captureException(error),
+  }],
+});
+"""
+CAPTURE_CONSOLE = """import * as Sentry from "@sentry/node";
+Sentry.init({ integrations: [Sentry.captureConsoleIntegration({ levels: ["error"] })] });
+"""
+BOTH = 'Sentry.addIntegration(Sentry.captureConsoleIntegration({ levels: ["error"] }));'
+# For the test: SIGHUP ends the process, but only when Sentry has sent all that it has.
+FOR_TEST = """export const { setTag } = Sentry;
+process.on("SIGHUP", () => Sentry.flush().then(() => process.exit()));"""
+
+
+class SentryServer(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = b""
+        while size := int(self.rfile.readline(), 16):
+            body += self.rfile.read(size + 2)[:-2]
+        if self.headers["Content-Encoding"] == "gzip":
+            body = gzip.decompress(body)
+        _, header, item = map(json.loads, body.splitlines()[:3])
+        if header["type"] == "event":
+            self.server.events.append(item)
+        self.send_response(200)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class Library(WebCase):
+    broker_first = False  # no worker of --exec
+    settings = {"heartbeat": "5s", "lease": "60s"}  # a browser takes the processors for a while
+
+    @classmethod
+    def setUpClass(cls):
+        library, = (path for path in sdk.tarballs() if "linux" not in path.name)
+        cls.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-typescript-"))
+        cls.addClassCleanup(shutil.rmtree, cls.project)
+        (cls.project / "package.json").write_text('{"type": "module"}')
+        shutil.copy(FILES / "jobs.js", cls.project)
+        sdk.install(cls.project, library)
+        for tool in "@sentry", "zod":
+            (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
+
+    def start_web(self, *flags):
+        self.cluster.start_broker()
+        super().start_web(*flags)
+        self.gate = str(self.cluster.folder / "gate")
+
+    def start_worker(self, slots=10, **environment):
+        return self.cluster.start_worker(f"--app=exec node {self.project}/jobs.js", slots=slots,
+                                         environment={"API_KEY": SECRET, **environment})
+
+    def handlers(self):
+        """The ID of the process of the handlers."""
+        pid, = (pid for pid, command in marked(self.cluster.marker) if command.startswith("node "))
+        return pid
+
+    def send(self, kind, args=None, **options):
+        return self.post("/v1/jobs", {"kind": kind, "args": args or {}, "max_attempts": 1,
+                                      **options}, 201)
+
+    def ended(self, job):
+        return self.get(f"/v1/jobs/{job['id']}?wait=50s")
+
+    def begun(self, kind, args, **options):
+        job = self.send(kind, args, **options)
+        wait_for(lambda: self.get(f"/v1/jobs/{job['id']}")["progress"], f"{kind} has begun")
+        return job
+
+    def cancel(self, job):
+        self.assertLess(self.ask("POST", f"/v1/jobs/{job['id']}/cancel").status, 300)
+        self.assertEqual(self.ended(job)["state"], "cancelled")
+
+    def test_console_context_and_children(self):
+        worker = self.start_worker()
+        with self.subTest("wrappers of the console"):
+            job = self.ended(self.send("warn"))
+            self.assertEqual(job["result"], ["after: a line", "before: a line"])
+            self.assertEqual(job["attempts"][0]["log"], "a line\na group\n")
+            self.assertEqual(worker.log().count("a line\n"), 1)
+        with self.subTest("AsyncLocalStorage"):
+            self.cancel(self.begun("tenant", {"name": "acme"}))
+            job = self.ended(self.send("tenant"))
+            self.assertEqual((job["state"], job["result"]), ("completed", None))
+        with self.subTest("children that log, and that SIGTERM ends"):
+            self.assertEqual(self.ended(self.send("children"))["result"], "SIGTERM")
+
+    def test_logs_lack_what_is_attached_to_an_error(self):
+        worker = self.start_worker(slots=1)
+        for kind in "throw", "forget", "rethrow", "crash":
+            with self.subTest(kind):
+                job = self.ended(self.send(kind, {"message": "refused"}))
+                self.assertRegex(job["attempts"][0]["log"], r"(?s)TypeError: refused\n +at .*"
+                                 r"jobs\.js.*\nCaused by RangeError: the cause\n")
+                self.assertNotIn(SECRET, json.dumps(job))
+                if kind in ("throw", "forget"):  # the others print as in any other program
+                    self.assertIn(f"job {job['id']} ({kind}) failed in attempt 1: TypeError",
+                                  worker.log())
+                    self.assertNotIn(SECRET, worker.log())
+
+    def test_sigterm_cuts_no_job(self):
+        worker = self.start_worker()
+        job = self.begun("hold", {"file": self.gate})
+        os.kill(self.handlers(), signal.SIGTERM)
+        worker.signal(signal.SIGTERM)
+        self.cluster.open_gate()
+        self.assertEqual(worker.wait(), 0)
+        self.assertEqual([attempt["outcome"] for attempt in self.ended(job)["attempts"]],
+                         ["completed"])
+
+    def test_new_args_wait_for_new_code(self):
+        old = self.start_worker()
+        jobs = [self.send("mail", args, max_attempts=1000, backoff="fixed:200ms")
+                for args in ({"language": "de"}, {"language": "en", "cc": "ada"})]
+        for job in jobs:
+            error = wait_for(lambda job=job: self.show(job["id"])["error"], "a failure")
+            self.assertEqual(error["code"], "invalid_args")
+        old.stop()
+        self.start_worker(LANGUAGES="en,de")
+        self.assertEqual([self.ended(job)["state"] for job in jobs], ["completed"] * 2)
+
+    def test_the_guides_keys_for_job_ids(self):
+        guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
+        advice = re.findall(r"(?m)^\| `jobId`(.*?)\| `(\w+)`", guide)
+        self.assertEqual([("removeOnComplete" in use, key) for use, key in advice],
+                         [(True, "uniqueKey"), (False, "idempotencyKey")])
+        self.start_worker()
+        unique = {"unique_key": "k", "unique_until": "ended"}
+        job = self.begun("hold", {"file": self.gate}, **unique)
+        self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **unique})["id"], job["id"])
+        self.cancel(job)
+        self.assertFalse(self.send("hold", {"file": self.gate}, **unique)["duplicate"])
+
+    def test_sentry_gets_each_failure_once(self):
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), SentryServer)
+        threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        setups = {"hooks": SENTRY, "console": CAPTURE_CONSOLE, "both": SENTRY + BOTH}
+        for name, setup in setups.items():
+            with self.subTest(name):
+                server.events = []
+                (self.project / f"{name}.js").write_text(f"{setup}\n{FOR_TEST}")
+                self.fail_in_every_way(SETUP=f"./{name}.js",
+                                       SENTRY_DSN=f"http://key@127.0.0.1:{server.server_port}/1")
+                events = {event["exception"]["values"][-1]["value"]: event
+                          for event in server.events}
+                self.assertCountEqual(events, ["tagged", "throw", "forget", "rethrow", "parked",
+                                               "The operation was aborted"])
+                self.assertEqual(len(server.events), len(events))
+                cause, error = events["throw"]["exception"]["values"]
+                self.assertEqual((cause["type"], error["type"]), ("RangeError", "TypeError"))
+                self.assertEqual(error["stacktrace"]["frames"][-1]["function"], "errorOf")
+                self.assertNotIn(SECRET, json.dumps(events["tagged"]))
+                self.assertEqual(events["tagged"]["tags"]["own"], "set")
+                if name != "console":
+                    self.assertNotIn("own", events["throw"].get("tags", {}))
+
+    def fail_in_every_way(self, **environment):
+        worker = self.start_worker(**environment)
+        self.ended(self.send("throw", {"message": "tagged", "tag": "own"}))
+        jobs = [self.send(kind, {"message": kind}) for kind in ("throw", "forget", "rethrow")]
+        jobs += [self.send("verdict", {"name": name, "text": text}) for name, text in
+                 (("Park", "parked"), ("Snooze", "1ms"), ("Hold", "1ms"), ("Discard", ""))]
+        jobs.append(self.send("hold", {"file": self.gate}, run_timeout="50ms"))
+        self.assertEqual([self.ended(job)["state"] for job in jobs],
+                         ["parked"] * 4 + ["completed"] * 2 + ["cancelled", "parked"])
+        self.cancel(self.begun("hold", {"file": self.gate}))
+        pid = self.handlers()
+        os.kill(pid, signal.SIGHUP)
+        wait_for(lambda: pid not in dict(marked(self.cluster.marker)), "Sentry has sent all")
+        worker.stop()
+
+    def test_progress_bars_leave_the_browser_its_connections(self):
+        page.need_browser()
+        self.start_worker()
+        results = [("date", "invalid_result"), ("large", 100_000), ("cut", "too_big"), (None, 1)]
+        jobs = []
+        for result, expected in results * 2:
+            job = self.send("hold", {"file": self.gate, "result": result})
+            jobs.append({"url": self.url, "id": job["id"], "watchToken": job["watch_token"],
+                         "expected": expected})
+        page.browse(FILES / "watch.js", self.project / "node_modules/muster-jobs/dist/esm",
+                    json.dumps(jobs), steps={"open the gate": self.cluster.open_gate})
+
+
+if __name__ == "__main__":
+    main(browser=True)
