@@ -1,11 +1,12 @@
 /* stats.c: the state of the broker and of this server. */
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
+
+#define INFO_BYTES 256
 
 /* Only says that this process works; /readyz also checks the broker. */
 void web_healthz(struct request *r)
@@ -27,10 +28,17 @@ void web_readyz(struct request *r)
 void web_info(struct request *r)
 {
     struct muster_broker_info broker;
-    char text[64] = "{\"max_payload\":null}\n";
-    if (muster_client_ready(r->web->client, 0, &broker) == 0)
-        (void)snprintf(text, sizeof text, "{\"max_payload\":%" PRIu32 "}\n", broker.max_payload);
-    http_answer_text(r, 200, "application/json", slice_str(text));
+    struct buf text;
+    if (muster_client_ready(r->web->client, 0, &broker)) {
+        http_answer_text(r, 200, "application/json", slice_str("{\"max_payload\":null}\n"));
+        return;
+    }
+    buf_init(&text, INFO_BYTES);
+    if (buf_printf(&text, "{\"max_payload\":%" PRIu32 "}\n", broker.max_payload))
+        problem(r, text.error, "%s", "");
+    else
+        http_answer(r, 200, "application/json", &text);
+    buf_fini(&text);
 }
 
 void web_stats(struct request *r)
