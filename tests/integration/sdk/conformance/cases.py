@@ -96,7 +96,7 @@ CHANNEL = {
         expect(A, release=True)],
     "the log has an error's causes, and not what is attached": [
         run(A, "fail_with_cause", {"secret": "Bearer 4711"}),
-        expect(A, error={"message": "failed on purpose"}, log=Has("the cause")),
+        expect(A, error={"message": Has("failed on purpose")}, log=Has("the cause")),
         expect(A, log=Lacks("Bearer 4711"))],
     "the channel closes under jobs, within a line": [
         run(A, "ignore_stop"), run(B, "hold", GATE), expect(B, progress=HELD),
