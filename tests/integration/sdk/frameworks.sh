@@ -1,7 +1,7 @@
 #!/bin/sh
 # Gets the frameworks that Debian 12 is too old for; their tests are skipped without them.
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
-#   build/frameworks/python/   Django 6 and Pydantic 2 with their Python, from conda-forge
+#   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 # usage: frameworks.sh
 set -u
@@ -11,11 +11,13 @@ frameworks=$top/build/frameworks
 RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid
     ruby-concurrent ruby-i18n ruby-sidekiq ruby-redis-client ruby-connection-pool ruby-railties
     ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
+PYTHON='django=6 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django'
 DOWNLOAD_S=240
 
 get_python() {
+    # shellcheck disable=SC2086  # a list of words
     timeout $DOWNLOAD_S micromamba create --quiet --yes --no-pyc --prefix "$1" \
-        --override-channels --channel conda-forge django=6 pydantic=2
+        --override-channels --channel conda-forge $PYTHON
 }
 
 # apt_13 ARGUMENT...: apt-get with lists of its own, in the current folder
