@@ -1,6 +1,5 @@
 """Requests to `muster web`: kept connections, its errors, and retries."""
 import functools
-import http.client
 import json
 import math
 import os
@@ -11,8 +10,9 @@ import time
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, TypeVar
-from urllib.parse import SplitResult, urlsplit
+from urllib.parse import urlsplit
 
 from ._config import config
 from ._errors import InvalidError, MusterError
@@ -22,6 +22,7 @@ T = TypeVar("T")
 DEFAULT_URL = "http://127.0.0.1:7680"
 MALFORMED = ValueError, LookupError, TypeError, AttributeError  # from reading a foreign answer
 _URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
+_IDLE_MAX = 2  # seconds; after that, a firewall or a lost host may have dropped it silently
 _PERMANENT = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes"}
 # muster says this about one request; a SubmitError says it about all tries together.
 _FATE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
@@ -50,32 +51,33 @@ def foreign(url: str, status: int = 200) -> Failure:
 
 
 @functools.lru_cache(maxsize=1)
-def _idle(pid: int) -> defaultdict[str, list[http.client.HTTPConnection]]:
-    """The kept connections by URL. After a fork, those of the parent are dropped."""
+def _idle(pid: int) -> defaultdict[str, list[tuple[HTTPConnection, float]]]:
+    """The kept connections by URL, and since when. A forked child drops those of its parent."""
     return defaultdict(list)
 
 
-def _connection(url: str, parts: SplitResult) -> http.client.HTTPConnection:
+def _kept_connection(url: str) -> HTTPConnection | None:
     idle = _idle(os.getpid())[url]
     with suppress(IndexError):
-        while kept := idle.pop():
+        while True:
+            kept, since = idle.pop()
             try:
-                kept.sock.settimeout(0)
-                kept.sock.recv(1)
+                if abs(time.time() - since) <= _IDLE_MAX:  # this clock also counts a suspend
+                    kept.sock.settimeout(0)
+                    kept.sock.recv(1)
             except (BlockingIOError, ssl.SSLWantReadError):
                 return kept  # the server has not closed it
             except OSError:
                 pass
             kept.close()
-    if parts.scheme == "https":
-        return http.client.HTTPSConnection(parts.netloc)
-    return http.client.HTTPConnection(parts.netloc)
+    return None
 
 
-def _exchange(url: str, method: str, path: str, body: bytes | None, headers: dict[str, str],
-              timeout: float) -> tuple[int, bytes]:
-    parts = urlsplit(url)
-    connection, sent = _connection(url, parts), False
+def _exchange(url: str, kept: HTTPConnection | None, method: str, path: str, body: bytes | None,
+              headers: dict[str, str], timeout: float) -> tuple[int, bytes]:
+    parts, sent = urlsplit(url), False
+    connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
+    connection = kept or connect(parts.netloc)
     try:
         if not connection.sock:
             connection.timeout = timeout
@@ -87,12 +89,12 @@ def _exchange(url: str, method: str, path: str, body: bytes | None, headers: dic
         answer = response.read()
     except BaseException as error:
         connection.close()
-        if not isinstance(error, (OSError, OverflowError, UnicodeError, http.client.HTTPException)):
+        if not isinstance(error, (OSError, OverflowError, UnicodeError, HTTPException)):
             raise
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
         raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
     if connection.sock:
-        _idle(os.getpid())[url].append(connection)
+        _idle(os.getpid())[url].append((connection, time.time()))
     return response.status, answer
 
 
@@ -111,14 +113,16 @@ class Call:
             shown = re.sub("//.*@", "//...@", setting)
             raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
         self._headers = {"Content-Type": "application/json"}
-        if token := config.token or os.environ.get("MUSTER_TOKEN"):
+        if token := config.token or os.getenv("MUSTER_API_TOKEN") or os.getenv("MUSTER_TOKEN"):
             if not re.fullmatch("[!-~]+", token):
-                raise InvalidError("MUSTER_TOKEN or token has a character that no token has")
+                raise InvalidError("MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that "
+                                   "no token has")
             self._headers["Authorization"] = f"Bearer {token}"
         self._limit = min(config.timeout + wait, limit)
         self._share = wait + (self._limit - wait) / len(self._urls)  # a silent server gets no more
         self._began = time.time(), time.monotonic()
         self._first, self._failures = Call._failovers, 0
+        self._wait, self._may_reuse = wait, True
 
     @property
     def url(self) -> str:
@@ -132,8 +136,13 @@ class Call:
     def send(self, method: str, path: str, read: Callable[[bytes], T],
              body: bytes | None = None) -> T:
         """Makes one request, and reads its answer or raises a Failure."""
-        timeout = max(0.001, min(self._share, self._left))
-        status, answer = _exchange(self.url, method, path, body, self._headers, timeout)
+        kept, left = _kept_connection(self.url) if self._may_reuse else None, self._left
+        if kept:  # if it is dead, a new one gets the other half of the time
+            left = min(left, (left + self._wait) / 2)
+        self._may_reuse = False
+        status, answer = _exchange(self.url, kept, method, path, body, self._headers,
+                                   max(0.001, min(self._share, left)))
+        self._may_reuse = True
         with suppress(*MALFORMED):
             if 200 <= status < 300:
                 return read(answer)
