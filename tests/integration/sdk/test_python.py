@@ -3,7 +3,9 @@ import concurrent.futures
 import importlib.util
 import os
 import pathlib
+import re
 import shutil
+import signal
 import sys
 import tempfile
 import unittest
@@ -143,7 +145,9 @@ class Installed(Case):
         cls.addClassCleanup(shutil.rmtree, cls.top)
         programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
         sdk.run("sh", LIBRARY / "pack.sh", programs, cls.top)
-        cls.bare = install(cls.top / "bare", *cls.top.glob("*manylinux*.whl"))
+        words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
+        cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
+        cls.bare = install(cls.top / "bare", *cls.from_page)
         # This one also sees Debian's pytest, gunicorn and the like.
         source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
         cls.addClassCleanup(shutil.rmtree, source)
@@ -191,6 +195,43 @@ class Installed(Case):
         self.assertEqual((submit.wait(), submit.out()), (0, "Hello, Ada\n"))
         self.check_reload()
         dev.stop()
+
+    def test_the_first_command_gives_a_mac_the_library_alone(self):
+        sdk.run(sys.executable, "-m", "pip", "download", "--platform=macosx_14_0_arm64",
+                "--only-binary=:all:", "--dest", self.project, *self.from_page)
+        self.assertEqual([path.stem[-4:] for path in self.project.glob("*.whl")], ["-any"])
+
+    def test_dev_reloads_files_outside_of_its_folder(self):
+        """As those of an editable install. The first version does not even compile."""
+        package = pathlib.Path(tempfile.mkdtemp(dir=self.top))
+        (package / "shared.py").write_text("WORD = ")
+        (package / "lazy.py").write_text("END = ''")
+        (self.project / "ours.py").write_text("import shared\n" + OURS["ours.py"].replace(
+            '"old"', 'shared.WORD + __import__("lazy").END'))
+        self.cluster.environment["PYTHONPATH"] = str(package)
+        dev = self.start(self.full / "muster", "dev", "ours", "--listen=127.0.0.1:0")
+        wait_for(lambda: "SyntaxError" in dev.log(), "the import has failed")
+        (package / "shared.py").write_text("WORD = 'old'")
+        self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
+        self.wait_word("old")
+        (package / "lazy.py").write_text("END = 'er'")
+        self.wait_word("older")
+        dev.stop()
+
+    def test_sigterm_lets_a_job_on_the_main_thread_finish(self):
+        self.cluster.start_broker()
+        options = self.cluster.worker_command(name="worker", slots=1)[1:]
+        worker = self.start(self.full / "muster", "work", "ours", *options)
+        job = self.submit("ours.meet")
+        [met] = wait_for(lambda: [*self.project.glob("met-*")], "the job runs")
+        pid = int(met.name.removeprefix("met-"))
+        os.kill(pid, signal.SIGTERM)
+        (self.project / "met-test").touch()
+        self.wait_state(job, "completed")
+        self.assertEqual(self.show(job)["result"], pid)
+        wait_for(lambda: pid not in worker.tree(), "the process has ended")
+        self.assertNotEqual(self.json("submit", "ours.meet", "--wait")["result"], pid)
+        self.assertEqual(worker.stop(), 0)
 
     def test_examples_from_git(self):
         dev = self.dev(self.full, *MODULES, "--processes=2", "--slots=1")

@@ -11,6 +11,7 @@ from ._errors import (
 from ._info import Attempt, BatchInfo, JobInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
+from ._process import report_sources
 from ._run import Run, current
 from ._sql import asubmit_sql, submit_sql
 from ._worker import work
@@ -23,3 +24,5 @@ __all__ = [
     "batch_results", "cancel", "configure", "current", "get_batch", "get_job", "job", "prepare",
     "registered_jobs", "submit_many", "submit_sql", "wait_for", "work",
 ]
+
+report_sources()  # as early as possible, since loading the application may fail

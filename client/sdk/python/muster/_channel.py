@@ -35,7 +35,7 @@ def _connect(address: str, name: str | None) -> socket.socket:
 class Channel:
     """One thread reads it, and all may write."""
 
-    def __init__(self, hello: Line) -> None:
+    def __init__(self) -> None:
         # Programs that a job starts must not take the channel for theirs.
         address = os.environ.pop("MUSTER_CHANNEL", "")
         if not address:
@@ -50,9 +50,16 @@ class Channel:
         self._unsent: deque[bytes] = deque()
         self._held: dict[str, Line] | None = None  # progress by token, during a pause
         self._lock = threading.RLock()
-        if address.startswith("tcp://"):
-            hello["token"] = os.environ.get("MUSTER_CHANNEL_TOKEN")
-        self._add(hello)
+        self.is_local = not address.startswith("tcp://")
+        os.register_at_fork(after_in_child=self._socket.close)
+
+    @property
+    def is_forked(self) -> bool:
+        return os.getpid() != self._pid
+
+    def greet(self, hello: Line) -> None:
+        secret = {} if self.is_local else {"token": os.environ.get("MUSTER_CHANNEL_TOKEN")}
+        self._add(hello | secret)
         self.flush()
 
     def __iter__(self) -> Iterator[list[Line]]:
@@ -67,7 +74,7 @@ class Channel:
 
     def report(self, line: Line) -> None:
         """Sends at once, since the job may go on to crash. Only progress may be held back."""
-        if os.getpid() != self._pid:  # a job's child would write into the middle of other lines
+        if self.is_forked:  # a job's child would write into the middle of other lines
             return
         with self._lock:
             if "progress" in line:
@@ -94,6 +101,10 @@ class Channel:
             with self._lock:
                 line = {**(self._held or {}).pop(line["token"], {}), **line}
         self._add(line)
+
+    def drain(self) -> None:
+        """Asks for no more jobs, with the next flush(). A signal handler may call this."""
+        self._add({"draining": True})
 
     def _add(self, line: Line) -> None:
         self._unsent.append(f"{to_json(line)}\n".encode(errors="replace"))

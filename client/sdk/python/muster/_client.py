@@ -7,7 +7,7 @@ import re
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from urllib.parse import quote
 
@@ -26,6 +26,7 @@ R = TypeVar("R", covariant=True)
 
 _POLL = 30  # seconds
 _CUT = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
+_NOT_STORED = re.compile(r"\[not stored: (.*)\]", re.DOTALL)
 
 
 @dataclass
@@ -36,6 +37,7 @@ class Submission(Generic[R]):
     args: Any
     options: dict[str, Any]
     result_type: Any = field(default=Any, repr=False)
+    _defaults: dict[str, Any] = field(default_factory=dict, repr=False)  # hooks win over them
 
     def submit(self) -> Submitted[R]:
         """Returns when the job is on the broker's disk, or raises SubmitError."""
@@ -72,10 +74,17 @@ class Submitted(Generic[R]):
         if job.state != "completed":
             raise JobFailedError(job)
         where = f"the result of job {job.id}"
-        if isinstance(job.result, str) and _CUT.search(job.result):
-            raise MusterError(f"{where} was cut at the broker's max-payload", "too_big")
-        result: R = load(job.result, self._result_type, where)
+        result: R = load(check_result(job.id, job.result), self._result_type, where)
         return result
+
+
+def check_result(id: str, result: Any) -> Any:
+    """Raises if the job has only a note in place of its result."""
+    if isinstance(result, str) and (note := _NOT_STORED.fullmatch(result)):
+        raise MusterError(f"the result of job {id} was not stored: {note[1]}", "invalid_result")
+    if isinstance(result, str) and _CUT.search(result):
+        raise MusterError(f"the result of job {id} was cut at the broker's max-payload", "too_big")
+    return result
 
 
 def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[Any]:
@@ -95,12 +104,13 @@ def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]
     """Enters the hooks, and gives the jobs as muster's JSON has them."""
     with ExitStack() as hooks:
         if config.hooks:  # what they set must not stay for another submit of the same object
-            submissions = [Submission(s.kind, s.args, dict(s.options)) for s in submissions]
+            submissions = [replace(each, options=dict(each.options)) for each in submissions]
             for hook in config.hooks:
                 hooks.enter_context(hook.submit(submissions))
             for each in submissions:
                 each.options = check_options(each.kind, each.options)
-        yield [{"kind": each.kind, **each.options, "args": each.args} for each in submissions]
+        yield [{"kind": each.kind, **each._defaults, **each.options, "args": each.args}
+               for each in submissions]
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
@@ -256,11 +266,12 @@ def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
 def batch_results(name: str) -> Iterator[tuple[str, Any]]:
     """Yields the ID and the result, as JSON, of each completed member with `keep_result`."""
     for page in _result_pages(name):
-        yield from page
+        for id, result in page:
+            yield id, check_result(id, result)
 
 
 async def abatch_results(name: str) -> AsyncIterator[tuple[str, Any]]:
     pages = _result_pages(name)
     while (page := await _in_thread(lambda: next(pages, None))) is not None:
-        for result in page:
-            yield result
+        for id, result in page:
+            yield id, check_result(id, result)

@@ -1,8 +1,9 @@
 """The settings of this process, and its hooks."""
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -33,7 +34,24 @@ class Config:
     token: str | None = field(default=None, repr=False)
     timeout: float = 10  # seconds
     hooks: list[Hook] = field(default_factory=list)
-    fake: Fake | None = None
+    entered_fake: Fake | None = None
+    failure_logger: str = "muster"
+    around_coroutine: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
+
+    @property
+    def fake(self) -> Fake | None:
+        """What takes the place of muster in a test."""
+        if self.entered_fake or not _is_offline_django_test():
+            return self.entered_fake
+        from .testing import _sink
+        return _sink
+
+
+def _is_offline_django_test() -> bool:
+    """Django's public sign of a test, mail.outbox, can also exist in production."""
+    state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
+    return hasattr(state, "saved_data") and not getattr(
+        sys.modules["django.conf"].settings, "MUSTER_SEND_IN_TESTS", False)
 
 
 config = Config()
@@ -41,7 +59,7 @@ config = Config()
 
 def configure(*, url: str | None = None, token: str | None = None,
               timeout: Duration = None) -> None:
-    """Overrides MUSTER_URL and MUSTER_TOKEN, and sets how long a call is retried."""
+    """Overrides MUSTER_URL and MUSTER_API_TOKEN, and sets how long a call is retried."""
     if timeout is not None:
         seconds = milliseconds(timeout, "timeout") / 1000
         if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes

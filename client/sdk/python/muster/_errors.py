@@ -25,6 +25,10 @@ class InvalidError(MusterError, ValueError):
     """The library has refused a value, and has sent nothing."""
 
 
+class ArgsError(MusterError):
+    """A job's args do not fit its function. They may fit newer code, so the job is retried."""
+
+
 class SubmitError(MusterError):
     """A submit was not confirmed. Unless `may_exist`, the job was certainly not stored."""
 
@@ -66,6 +70,7 @@ class Snooze(Exception):
     """Run again after `delay`, or after the base delay of the backoff. This is no failure."""
 
     def __init__(self, delay: Duration | None = None) -> None:
+        super().__init__(delay)  # for pickle, so that it can come from a process pool
         self.delay = delay
 
 
@@ -85,3 +90,11 @@ class Discard(Exception):
 
 class Stopped(BaseException):
     """The job has to stop. Like asyncio.CancelledError, it passes `except Exception`."""
+
+
+def unwrap(error: BaseException) -> BaseException:
+    """A Park, Hold, Snooze or Discard in an exception group speaks for the group, in this order."""
+    members = getattr(error, "exceptions", None)  # Python 3.10 has groups only from a package
+    inner = [*map(unwrap, members)] if isinstance(members, tuple) else []
+    return next((one for cls in (Park, Hold, Snooze, Discard) for one in inner
+                 if isinstance(one, cls)), error)

@@ -40,6 +40,9 @@ class JobInfo:
     created_at: datetime | None = None
     started_at: datetime | None = None
     finished_at: datetime | None = None
+    priority: int | None = None
+    run_at: datetime | None = None
+    meta: str | None = None
 
     @property
     def ended(self) -> bool:

@@ -5,13 +5,13 @@ import copy
 import functools
 import inspect
 import sys
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
 from ._client import Submission, Submitted, resolve
-from ._errors import InvalidError, Park
+from ._errors import ArgsError, InvalidError, Park
 from ._options import JobOptions, Options, check_name, check_options
 from ._values import carry, hints_of, load
 
@@ -23,6 +23,7 @@ R = TypeVar("R")
 J = TypeVar("J", bound="Job[..., Any]")
 
 registry: dict[str, Job[..., Any]] = {}
+_UNNAMED = "*"  # in args: the positional arguments for a decorator, whose parameters are unknown
 
 
 class Job(Generic[P, R]):
@@ -39,6 +40,7 @@ class Job(Generic[P, R]):
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = check_options(kind, options or {}, JobOptions.__annotations__)
         self.is_async = inspect.iscoroutinefunction(function)
+        self._is_decorated = hasattr(function, "__wrapped__")
         self._signature = inspect.signature(function)
         parameters = self._signature.parameters.values()
         self._whole = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
@@ -72,20 +74,29 @@ class Job(Generic[P, R]):
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Submission[R]:
         """Checks and copies the arguments, for submit_many() or submit_sql()."""
-        bound = self._signature.bind(*args, **kwargs)
-        data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
-                                 depth=0 if self._whole or name == self._rest else 1)
-                     for name, value in bound.arguments.items()}
-        if self._whole:
-            data = next(iter(data.values()), {})
-        elif self._rest in data:
-            data |= data.pop(self._rest)
+        named: dict[str, Any] = kwargs
+        if bound := bind(self.function, self._signature, args, named):
+            data = self._dump(bound.arguments)
+        else:
+            data = {name: carry(value, self._hints.get(name, Any), f"{self.kind}: {name}", depth=1)
+                    for name, value in {_UNNAMED: args, **named}.items()}
 
         def arguments() -> Mapping[str, Any]:
-            bound.apply_defaults()
-            return bound.arguments
+            if bound:
+                bound.apply_defaults()
+            return bound.arguments if bound else named
         options = resolve(self.kind, self.options, arguments) if self.options else {}
         return Submission(self.kind, data, options, self._hints["return"])
+
+    def _dump(self, arguments: Mapping[str, Any]) -> Any:
+        data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
+                                 depth=0 if self._whole or name == self._rest else 1)
+                     for name, value in arguments.items()}
+        if self._whole:
+            return next(iter(data.values()), {})
+        if self._rest in data:
+            data |= data.pop(self._rest)
+        return data
 
     @functools.cached_property
     def _hints(self) -> dict[str, Any]:
@@ -100,33 +111,53 @@ class Job(Generic[P, R]):
         return hints
 
     def _call(self, data: Any) -> Any:
-        """Calls the function with a job's args. No retry can mend args that do not fit."""
-        try:
-            arguments = {name: load(value, self._hints[name], name)
-                         for name, value in self._by_parameter(data).items()}
-        except InvalidError as error:
-            raise Park(str(error), "invalid_args") from None
-        names = self._signature.parameters
+        """Calls the function with a job's args."""
+        if self._is_decorated and isinstance(data, dict) and (
+                _UNNAMED in data or not self._whole and self._required - data.keys()):
+            arguments = self._load(data)  # the decorator supplies the others
+            return self.function(*arguments.pop(_UNNAMED, ()), **arguments)
+        arguments, names = self._load(self._by_parameter(data)), self._signature.parameters
         if self._plain and len(arguments) == len(names):  # binding costs more than an empty job
             return self.function(*[arguments[name] for name in names])
         bound = self._signature.bind_partial()
         bound.arguments.update(arguments)
-        bound.apply_defaults()
+        if not self._is_decorated:  # a decorator may supply a parameter that has a default
+            bound.apply_defaults()
         return self.function(*bound.args, **bound.kwargs)
+
+    def _load(self, data: dict[str, Any]) -> dict[str, Any]:
+        try:
+            return {name: load(value, self._hints.get(name, Any), name)
+                    for name, value in data.items()}
+        except InvalidError as error:
+            raise ArgsError(str(error), "invalid_args") from None
 
     def _by_parameter(self, data: Any) -> dict[str, Any]:
         names = self._signature.parameters
         if self._whole:
             return dict.fromkeys(names, data)
         if not isinstance(data := {} if data is None else data, dict):
-            raise InvalidError(f"the args must be an object with the keys of {self._signature}")
+            raise Park(f"the args must be an object with the keys of {self._signature}",
+                       "invalid_args")
         if missing := self._required - data.keys():
-            raise InvalidError(f"the args lack {', '.join(sorted(missing))}")
+            raise ArgsError(f"the args lack {', '.join(sorted(missing))}", "invalid_args")
         known = {key: value for key, value in data.items() if key in names and key != self._rest}
         rest = {key: value for key, value in data.items() if key not in known}
         if rest and not self._rest:
-            raise InvalidError(f"the function has no parameter {', '.join(rest)}")
+            raise ArgsError(f"the function has no parameter {', '.join(rest)}", "invalid_args")
         return {**known, self._rest: rest} if self._rest else known
+
+
+def bind(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
+         kwargs: Mapping[str, Any]) -> inspect.BoundArguments | None:
+    """None if the arguments fit only the function's decorator, which may add or remove some."""
+    try:
+        return signature.bind(*args, **kwargs)
+    except TypeError:
+        if not inspect.isfunction(function) or not hasattr(function, "__wrapped__"):
+            raise
+    inspect.signature(function, follow_wrapped=False).bind(*args, **kwargs)
+    return None
 
 
 class AsyncJob(Job[P, R]):

@@ -5,6 +5,7 @@ import asyncio
 import contextlib
 import inspect
 import os
+import sys
 import traceback
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -15,7 +16,7 @@ from threading import Event, current_thread, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
-from ._errors import Discard, Hold, InvalidError, Park, Snooze, Stopped
+from ._errors import ArgsError, Discard, Hold, InvalidError, Park, Snooze, Stopped, unwrap
 from ._options import milliseconds
 from ._values import carry, dump, load, to_json
 
@@ -25,7 +26,8 @@ if TYPE_CHECKING:
 Line = dict[str, Any]
 
 _TEXT_MAX = 1 << 16  # muster keeps no more of a log
-_VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
+_REASON_MAX = 240  # characters, so that no max-payload cuts them
+VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
 _OWN_FILES = os.path.dirname(__file__) + os.sep, contextlib.__file__  # left out of tracebacks
 
 running: ContextVar[Run] = ContextVar("muster.running")
@@ -63,6 +65,8 @@ class Run:
         self._wakers: list[Callable[[], object]] = []
         self._result: Any = None
         self._answer: Line = {}
+        self._failure: BaseException | None = None
+        self._pid = os.getpid()
 
     def progress(self, done: float | None = None, total: float | None = None, *,
                  percent: float | None = None, text: str | None = None) -> None:
@@ -142,7 +146,8 @@ class Run:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
         with closing(coroutine), self._on_stop(partial(loop.call_soon_threadsafe, task.cancel)):
-            return await coroutine
+            async with config.around_coroutine():
+                return await coroutine
 
     @contextmanager
     def _attempt(self) -> Iterator[None]:
@@ -152,8 +157,14 @@ class Run:
             with ExitStack() as hooks:
                 for hook in config.hooks:
                     hooks.enter_context(hook.run(self))
-                yield
-                if self._has_seen_stop:  # it may have left a loop with its work half done
+                try:
+                    yield
+                except BaseException as error:
+                    self._exit_if_forked(error)
+                    raise
+                self._exit_if_forked(None)
+                # It may have left a loop with its work half done, and no result undoes a timeout.
+                if self._has_seen_stop or self._stop_reason == "timeout":
                     self.raise_if_stopped()
             answer = self._answer_to_result()
         except BaseException as error:  # sys.exit() in a job ends only that job
@@ -164,32 +175,66 @@ class Run:
             running.reset(before)
         self._answer = {"token": self.token, **answer}
 
+    def _exit_if_forked(self, error: BaseException | None) -> None:
+        """A forked child that leaves the handler must not clean up or answer for its parent."""
+        if os.getpid() == self._pid:
+            return
+        status = error.code if isinstance(error, SystemExit) else error
+        try:
+            if error is not None and not isinstance(status, int | None):
+                traceback.print_exception(error)
+            sys.stdout.flush()
+        finally:
+            os._exit(status if isinstance(status, int) else int(status is not None))
+
+    def _is_failure(self, error: BaseException) -> bool:
+        error = unwrap(error)
+        return isinstance(error, Park) or (not isinstance(error, (Snooze, Discard))
+                                           and self._stop_reason in (None, "timeout"))
+
     def _answer_to_result(self) -> Line:
         try:
             return {"ok": _small(dump(self._result, "result"), "the result")}
-        except InvalidError as error:  # the work is done, and must not be repeated for this
-            raise Park(str(error), "invalid_result") from None
+        except BaseException as error:  # the work is done, and must not be repeated for this
+            return {"ok": self._not_stored(error)}
 
-    def _answer_to(self, error: BaseException) -> Line:
+    def _not_stored(self, error: BaseException) -> str:
+        """Logs why the result cannot be stored, and returns the note that takes its place."""
+        reason = _message(error, type(error).__name__)[:_REASON_MAX]
+        self.log(f"the result was not stored: {reason}")
+        return f"[not stored: {reason}]"
+
+    def _answer_to(self, raised: BaseException) -> Line:
+        error = unwrap(raised)
+        if error is not raised:  # the group may also have errors
+            self._log_traceback(raised)
         if isinstance(error, Discard):
             return {"discard": True}
         if isinstance(error, Snooze):
             try:
                 return _snooze(error)
             except InvalidError as invalid:
-                error = invalid
+                error = raised = invalid
         if self._stop_reason == "drain" and not isinstance(error, Park):
             return {"release": True}
-        told = traceback.TracebackException.from_exception(error)
-        while told.stack and told.stack[0].filename.startswith(_OWN_FILES):
-            del told.stack[0]
-        self.log("".join(told.format()).rstrip())
-        code = str(error.code) if isinstance(error, Park) else type(error).__name__
-        message = code
-        with suppress(Exception):
-            message = str(error) or code
-        fault = {"code": code[:256], "message": message[:_TEXT_MAX]}
+        if error is raised:
+            self._log_traceback(error)
+        self._failure = raised if self._is_failure(error) else None
+        code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
+        fault = {"code": code[:256], "message": _message(error, code)[:_TEXT_MAX]}
         return {"park" if isinstance(error, Park) else "error": fault}
+
+    def _log_traceback(self, error: BaseException) -> None:
+        trace = traceback.TracebackException.from_exception(error)
+        while trace.stack and trace.stack[0].filename.startswith(_OWN_FILES):
+            del trace.stack[0]
+        self.log("".join(trace.format()).rstrip())
+
+
+def _message(error: BaseException, default: str) -> str:
+    with suppress(Exception):
+        return str(error) or default
+    return default
 
 
 def _snooze(snooze: Snooze) -> Line:
@@ -202,6 +247,6 @@ def _snooze(snooze: Snooze) -> Line:
 
 
 def _small(data: Any, what: str) -> Any:
-    if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > _VALUE_MAX:
+    if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > VALUE_MAX:
         raise InvalidError(f"{what} is too large; keep the data in a file, and pass on its name")
     return data

@@ -7,16 +7,21 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Iterable
-from concurrent.futures import Future
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import partial
 from queue import SimpleQueue
 from typing import Any
 
 from ._channel import Channel
+from ._config import config
 from ._errors import InvalidError, MusterError
 from ._job import Job, registered_jobs
 from ._options import check_name
+from ._process import event_loop, handle_sigterm
 from ._run import Line, Run, running
+
+SLOTS = 10
 
 
 class _JobLog(logging.Handler):
@@ -31,30 +36,55 @@ class _JobLog(logging.Handler):
 
 
 class _Worker:
-    """A thread reads the channel, so that a blocked event loop holds up only `async def`."""
+    """A thread reads the channel, so that a blocked event loop holds up only `async def`.
 
-    def __init__(self, jobs: dict[str, Job[..., Any]], channel: Channel) -> None:
-        self._jobs, self._channel = jobs, channel
-        self._loop = asyncio.get_running_loop()
+    Each job has context variables of its own, which begin empty.
+    """
+
+    def __init__(self, jobs: dict[str, Job[..., Any]], channel: Channel, slots: int,
+                 loop: asyncio.AbstractEventLoop) -> None:
+        self._jobs, self._channel, self._slots, self._loop = jobs, channel, slots, loop
         self._runs: dict[str, Run] = {}
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
-        self._for_threads: SimpleQueue[Run] = SimpleQueue()
+        self._for_main: SimpleQueue[Run | Exception | None] = SimpleQueue()
+        self._for_threads: SimpleQueue[Callable[[], Line]] = SimpleQueue()
         self._idle_threads = threading.Semaphore(0)
-        self._answered: SimpleQueue[bool] = SimpleQueue()
-        self.ended: Future[None] = Future()
+        self._unflushed: SimpleQueue[bool] = SimpleQueue()
 
-    def read(self) -> None:
+    def run(self) -> None:
+        """Runs the event loop until the channel closes. It pauses for a job on this thread."""
+        threading.Thread(target=self._read, name="muster-channel", daemon=True).start()
+        threading.Thread(target=self._write, name="muster-answers", daemon=True).start()
+        while isinstance(run := self._next_for_main(), Run):
+            self._answer(_perform(run))
+            self._channel.flush()
+            del run  # or an idle process would keep its data
+        if run:
+            raise run
+
+    def _next_for_main(self) -> Run | Exception | None:
+        while self._for_main.empty():
+            self._loop.run_forever()
+        return self._for_main.get()
+
+    def drain(self) -> None:
+        """For a signal handler, which may have interrupted a write."""
+        self._channel.drain()
+        self._unflushed.put(True)
+
+    def _read(self) -> None:
         try:
             for lines in self._channel:
                 if runs := [run for line in lines if (run := self._take(line))]:
                     self._loop.call_soon_threadsafe(self._start_tasks, runs)
         except Exception as error:
-            self.ended.set_exception(error)
+            if not self._channel.is_forked:  # gevent's threads live on in a child
+                self._on_main(error)
             return
         if self._runs:  # they run elsewhere now, and nothing else ends a thread
             sys.stdout.flush()
             os._exit(0)
-        self.ended.set_result(None)
+        self._on_main(None)
 
     def _take(self, line: Line) -> Run | None:
         """Returns a run that is for the loop."""
@@ -70,34 +100,53 @@ class _Worker:
             run = self._runs[line["token"]] = Run(line, job, self._channel.report)
             if job and job.is_async:
                 return run
-            self._for_threads.put(run)
-            if not self._idle_threads.acquire(blocking=False):
-                threading.Thread(target=self._serve, name="muster-job", daemon=True).start()
+            if self._slots == 1 == len(self._runs):
+                self._on_main(run)
+            else:
+                self._on_thread(partial(_perform, run))
         return None
 
+    def _on_main(self, run_or_end: Run | Exception | None) -> None:
+        self._loop.call_soon_threadsafe(self._pause_for, run_or_end)
+
+    def _pause_for(self, run_or_end: Run | Exception | None) -> None:
+        self._for_main.put(run_or_end)
+        self._loop.stop()
+
+    def _on_thread(self, answer: Callable[[], Line]) -> None:
+        self._for_threads.put(answer)
+        if not self._idle_threads.acquire(blocking=False):
+            threading.Thread(target=self._serve, name="muster-job", daemon=True).start()
+
     def _serve(self) -> None:
-        while run := self._for_threads.get():
-            answer = contextvars.Context().run(run._perform)
+        while True:
+            answer = self._for_threads.get()()
             self._idle_threads.release()
             self._answer(answer)
             if self._for_threads.empty():
                 self._channel.flush()
             else:
-                self._answered.put(True)
-            del run, answer  # or an idle thread would keep their data
+                self._unflushed.put(True)
+            del answer  # or an idle thread would keep its data
 
-    def write(self) -> None:
+    def _write(self) -> None:
         """Flushes for threads that have more to do, so that short jobs share a system call."""
-        while self._answered.get():
+        while self._unflushed.get():
             self._channel.flush()
 
     def _start_tasks(self, runs: list[Run]) -> None:
         for run in runs:
-            self._tasks.add(task := self._loop.create_task(self._aperform(run)))
+            task = contextvars.Context().run(lambda: self._loop.create_task(self._aperform(run)))
+            self._tasks.add(task)
             task.add_done_callback(self._end_task)
 
     async def _aperform(self, run: Run) -> None:
-        self._answer(await run._aperform())
+        answer = await run._aperform()
+        if run._failure is None:
+            self._answer(answer)
+        else:  # a log handler may block, or use a database
+            context = contextvars.copy_context()
+            self._on_thread(lambda: context.run(_conclude, run))
 
     def _end_task(self, task: asyncio.Task[None]) -> None:
         self._tasks.remove(task)
@@ -108,7 +157,30 @@ class _Worker:
         self._channel.answer(answer)
 
 
-def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = 10,
+def _perform(run: Run) -> Line:
+    context = contextvars.Context()
+    context.run(run._perform)
+    return context.run(_conclude, run)
+
+
+def _conclude(run: Run) -> Line:
+    """Reports a failure to `logging`, where error trackers listen, and returns the answer."""
+    if (error := run._failure) is not None:
+        run._failure = None  # its traceback refers to the run
+        with suppress(Exception):  # the job needs its answer, whatever a log handler raises
+            # A logger that exists before the application's dictConfig() would be disabled by it.
+            logging.getLogger(config.failure_logger).error(
+                "job %s (%s) failed at attempt %d", run.id, run.kind, run.attempt,
+                exc_info=(type(error), error, error.__traceback__))
+    return run._answer
+
+
+def actual_slots(asked: int = SLOTS) -> int:
+    """The worker's --slots replaces the number in the hello."""
+    return int(os.environ.get("MUSTER_SLOTS") or asked)
+
+
+def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
          queues: Iterable[str] | None = None) -> None:
     """Runs these jobs, or all registered ones, until the worker is done with this process.
 
@@ -119,16 +191,16 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = 10,
         raise InvalidError("there is no job to run; decorate a function with @muster.job")
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
-    channel = Channel({"hello": 1, "slots": slots, "kinds": [*kinds],
-                       "queues": sorted({check_name(queue, "the queue") for queue in queues})})
+    hello = {"hello": 1, "slots": slots, "kinds": [*kinds],
+             "queues": sorted({check_name(queue, "the queue") for queue in queues})}
+    channel = Channel()
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
     handler = _JobLog()
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
     logging.root.addHandler(handler)
-
-    async def serve() -> None:
-        worker = _Worker(kinds, channel)
-        threading.Thread(target=worker.read, name="muster-channel", daemon=True).start()
-        threading.Thread(target=worker.write, name="muster-answers", daemon=True).start()
-        await asyncio.wrap_future(worker.ended)
-    asyncio.run(serve())
+    with event_loop() as loop:
+        worker = _Worker(kinds, channel, actual_slots(slots), loop)
+        if channel.is_local:
+            handle_sigterm(worker.drain)
+        channel.greet(hello)
+        worker.run()

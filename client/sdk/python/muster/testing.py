@@ -96,11 +96,11 @@ class Fake:
         self._runs: dict[str, Run] = {}
 
     def __enter__(self) -> Fake:
-        self._outer, config.fake = config.fake, self
+        self._outer, config.entered_fake = config.entered_fake, self
         return self
 
     def __exit__(self, *exception: object) -> None:
-        config.fake = self._outer
+        config.entered_fake = self._outer
 
     @property
     def all(self) -> list[FakeJob]:
@@ -204,7 +204,8 @@ class Fake:
         job = FakeJob(
             id, kind, get("queue", "default"), "ready", args, options=options, batch=get("batch"),
             group_key=get("group_key", get("unique_key")), unique_key=get("unique_key"),
-            after=get("after") or None, created_at=datetime.now(timezone.utc))
+            after=get("after") or None, created_at=datetime.now(timezone.utc),
+            priority=get("priority", 5), meta=get("meta"))
         if options.keys() & {"delay", "at", "debounce"} or job.after:
             job.state = "scheduled"
         if "idempotency_key" not in options:
@@ -290,3 +291,14 @@ class Fake:
     def _results(self, name: str) -> list[tuple[str, Any]]:
         return [(job.id, job.result) for job in self._members[self._batch(name).name]
                 if job.state == "completed" and job.options.get("keep_result")]
+
+
+class _Sink(Fake):
+    """For Django's tests without a fake. It serves them all, so no job may affect a later one."""
+
+    def _store_one(self, id: str, kind: str, args: Any, **options: Any) -> FakeJob:
+        own = options.keys() - {"idempotency_key", "unique_key", "ordered", "after"}
+        return super()._store_one(id, kind, args, **{name: options[name] for name in own})
+
+
+_sink = _Sink()

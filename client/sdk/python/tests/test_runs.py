@@ -1,5 +1,7 @@
 """Handlers and hooks, with the fake. The conformance suite has what all libraries share."""
 import asyncio
+import dataclasses
+import pickle
 import sys
 
 import pytest
@@ -24,12 +26,63 @@ def throw(error):
     (lambda: throw(asyncio.CancelledError()), "scheduled", "CancelledError"),
     (lambda: throw(muster.Snooze(5)), "scheduled", "InvalidError"),
     (lambda: muster.current().save_checkpoint(b""), "scheduled", "InvalidError"),
-    (lambda: object(), "parked", "invalid_result"),
-    (lambda: "x" * (16 << 20), "parked", "invalid_result"),
 ])
 def test_a_mistake_ends_only_its_job(function, state, code):
     job = ended(function)
     assert (job.state, job.error["code"]) == (state, code)
+
+
+@dataclasses.dataclass
+class Unreadable:
+    value: int = property(lambda _: sys.exit("cannot read"), lambda *_: None)
+
+
+@pytest.mark.parametrize("function, why", [
+    (object, "result is of type object"), (lambda: "x" * (16 << 20), "the result is too large"),
+    (lambda: range(10**15), "of type range"), (Unreadable, "cannot read"),
+])
+def test_a_result_that_cannot_be_stored_fails_only_its_readers(function, why):
+    async def read_batch():
+        return [kept async for kept in muster.abatch_results("b")]
+    with Fake([muster.Job(function, "job")]):
+        sent = muster.prepare("job", {}, batch="b", keep_result=True).submit()
+        for read in (sent.result, lambda: [*muster.batch_results("b")],
+                     lambda: asyncio.run(read_batch())):
+            with pytest.raises(muster.MusterError, match=why) as raised:
+                read()
+            assert raised.value.code == "invalid_result"
+        job = sent.get()
+    assert (job.state, job.failures) == ("completed", 0) and why in job.attempts[0].log
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="it has no exception groups")
+@pytest.mark.parametrize("errors, state, outcome", [
+    ([muster.Park("no")], "parked", "failed"), ([muster.Discard()], "cancelled", "cancelled"),
+    ([KeyError("beside"), muster.Hold("1s")], "scheduled", "snoozed"),
+    ([muster.Snooze(), muster.Park("no")], "parked", "failed"),
+    ([KeyError("beside")], "scheduled", "failed"),
+])
+def test_outcomes_hold_in_task_groups(errors, state, outcome):
+    async def fail(error):
+        raise error
+
+    async def inner():
+        async with asyncio.TaskGroup() as group:
+            for error in errors:
+                group.create_task(fail(error))
+
+    async def outer():
+        async with asyncio.TaskGroup() as group:
+            group.create_task(inner())
+    job = ended(outer)
+    assert (job.state, job.attempts[0].outcome) == (state, outcome)
+    assert job.attempts[0].log.count("KeyError: 'beside'") == isinstance(errors[0], KeyError)
+
+
+@pytest.mark.parametrize("error", [
+    muster.Hold(delay="1s", scope="kind"), muster.Snooze(delay="1s"), muster.Park("no", "code")])
+def test_outcomes_can_come_from_a_process_pool(error):
+    assert vars(pickle.loads(pickle.dumps(error))) == vars(error)
 
 
 def test_the_traceback_begins_in_the_job():
@@ -77,8 +130,20 @@ def test_open_telemetry(monkeypatch):
     provider.add_span_processor(Collect())
     monkeypatch.setattr("muster._config.config.hooks", [OpenTelemetry()])
     ended(lambda: 1 / 0)
-    assert ended(lambda: throw(muster.Snooze())).attempts[0].outcome == "snoozed"
-    submit, failed, _, snoozed = Collect.spans
+    submit, failed = Collect.spans
     assert (submit.name, failed.name) == ("submit job", "run job")
+    assert [span.attributes["messaging.operation.name"] for span in Collect.spans] == [
+        "send", "process"]
     assert failed.parent.span_id == submit.context.span_id
-    assert (failed.status.is_ok, snoozed.status.is_ok) == (False, True)
+    assert (failed.status.is_ok, len(failed.events)) == (False, 1)
+    assert failed.attributes["error.type"] == "ZeroDivisionError"
+
+    def cancelled():
+        muster.cancel(muster.current().id)
+        throw(asyncio.CancelledError())
+    for function in lambda: throw(muster.Snooze()), lambda: throw(muster.Discard()), cancelled:
+        assert ended(function).failures == 0
+        assert Collect.spans[-1].status.is_ok and "error.type" not in Collect.spans[-1].attributes
+    with Fake(), pytest.raises(muster.SubmitError):
+        muster.prepare("job", {}, after="empty").submit()
+    assert Collect.spans[-1].attributes["error.type"] == "SubmitError"

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import enum
+import functools
 import pickle
 import re
 from dataclasses import dataclass, field
@@ -108,16 +109,54 @@ def test_every_sort_of_parameter():
             job.submit(1)
 
 
-@pytest.mark.parametrize("args, told", [
-    ({}, "lack value"), ([1], "must be an object"), ({"value": 1, "x": 1}, "no parameter x"),
-    ({"value": "1"}, "value is not a valid int"),
+@pytest.mark.parametrize("hint, args, told", [
+    (int, {}, "lack value"), (int, {"value": 1, "x": 1}, "no parameter x"),
+    (int, {"value": None}, "not a valid int"), (Color, {"value": "blue"}, "not a valid Color"),
+    (Tree, {"value": {"planted": "2030-01-31", "height": 1}}, "not a valid Tree"),
+    (Order, {"value": {"Number": 0}}, "not a valid Order"),
 ])
-def test_foreign_args_that_do_not_fit_park_the_job(args, told):
-    with Fake([job_taking(int)]), pytest.raises(muster.JobFailedError, match=told) as raised:
-        muster.prepare("take", args).submit().result()
+def test_args_that_may_fit_newer_code_are_an_ordinary_failure(hint, args, told):
+    with Fake([job_taking(hint)]) as fake:
+        muster.prepare("take", args).submit()
+        [job] = fake.run()
+    assert (job.state, job.error["code"]) == ("scheduled", "invalid_args")
+    assert told in job.error["message"]
+
+
+def test_args_that_are_no_object_park_the_job():
+    with Fake([job_taking(int)]), pytest.raises(muster.JobFailedError, match="object") as raised:
+        muster.prepare("take", [1]).submit().result()
     error = pickle.loads(pickle.dumps(raised.value))
     assert (error.job.error["code"], error.job.failures) == ("invalid_args", 1)
     assert str(error) == str(raised.value)
+
+
+def supplying(*first, **named):
+    def decorate(function):
+        @functools.wraps(function)
+        def wrapper(*args, **kwargs):
+            return function(*first, *args, **named, **kwargs)
+        return muster.Job(wrapper, "take")
+    return decorate
+
+
+@supplying("client")
+def first_supplied(client: str, order: int, on: date | None = None):
+    return repr((client, order, on))
+
+
+@supplying(client="client")
+def last_supplied(order: int, on: date | None = None, client: str = ""):
+    return repr((client, order, on))
+
+
+@pytest.mark.parametrize("job", [first_supplied, last_supplied])
+def test_a_decorator_may_supply_an_argument(job):
+    with Fake([job]):
+        assert job.submit(7).result() == job(7)
+        assert job.submit(7, on=date.min).result() == job(7, date.min)
+        assert job.submit(order=7).result() == job(7)
+        assert muster.prepare("take", {"order": 7}).submit().result() == job(7)
 
 
 def test_options():

@@ -41,6 +41,13 @@ def fail(times: int):
     return muster.current().attempt
 
 
+@muster.job("fail_with_cause")
+def fail_with_cause(secret):
+    error, cause = RuntimeError("failed on purpose"), OSError("the cause")
+    error.secret = cause.secret = secret
+    raise error from cause
+
+
 @muster.job("park")
 async def park():
     raise muster.Park("parked on purpose")
@@ -80,6 +87,13 @@ async def hold(file: Path):
     muster.current().progress(0, 1)
     while not file.exists():
         await asyncio.sleep(0.02)
+
+
+@muster.job("unstorable")
+async def unstorable(file: Path | None = None):
+    if file:
+        await hold(file)
+    return {"at": object()}
 
 
 @muster.job("meet")
@@ -136,6 +150,8 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None):
     try:
         if do == "submit":
             return told(muster.prepare(kind, args, **options).submit())
+        if do == "result":
+            return {"result": muster.prepare(kind, args, **options).submit().result()}
         if do == "submit_many":
             return [*map(told, muster.submit_many(muster.prepare(kind, one, **options)
                                                   for one in args))]

@@ -1,0 +1,78 @@
+"""What concerns a process of handlers as a whole: its event loop, SIGTERM, and its source files."""
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+_INSTALLED = {"site-packages", "dist-packages"}
+
+
+@contextmanager
+def event_loop() -> Iterator[asyncio.AbstractEventLoop]:
+    """A new loop, which ends as that of asyncio.run() does."""
+    if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("threading"):
+        _keep_loops_to_their_greenlets(sys.modules["greenlet"])
+    loop = asyncio.new_event_loop()
+    try:
+        yield loop
+    finally:
+        if tasks := asyncio.all_tasks(loop):
+            for task in tasks:
+                task.cancel()
+            loop.run_until_complete(asyncio.wait(tasks))
+        loop.run_until_complete(loop.shutdown_asyncgens())
+        loop.run_until_complete(loop.shutdown_default_executor())
+        loop.close()
+
+
+def _keep_loops_to_their_greenlets(greenlet: Any) -> None:
+    """gevent's threads share a real one, so each would seem to be running the event loop."""
+    def switch(event: str, greenlets: tuple[Any, Any]) -> None:
+        origin, target = greenlets
+        origin.muster_loop = asyncio._get_running_loop()
+        asyncio._set_running_loop(getattr(target, "muster_loop", None))
+        if earlier:
+            earlier(event, greenlets)
+    earlier = greenlet.settrace(switch)
+
+
+def handle_sigterm(handler: Callable[[], None]) -> None:
+    """Only in this process: a forked child can still be ended, even right after the fork."""
+    try:
+        earlier = signal.signal(signal.SIGTERM, lambda *_: handler())
+    except ValueError:  # this is not the main thread
+        return
+    block = partial(signal.pthread_sigmask, signal.SIG_BLOCK, {signal.SIGTERM})
+    unblock = partial(signal.pthread_sigmask, signal.SIG_UNBLOCK, {signal.SIGTERM})
+    os.register_at_fork(
+        after_in_child=partial(signal.signal, signal.SIGTERM, earlier or signal.SIG_DFL))
+    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=unblock)
+
+
+def report_sources() -> None:
+    """Names the application's files to `muster dev`: those loaded so far, and each later one."""
+    if not (listing := os.environ.get("MUSTER_DEV_SOURCES", "")):
+        return
+    foreign = {Path(os.__file__).parent, Path(__file__).parent}
+
+    def report(name: object) -> None:
+        if not isinstance(name, str) or not name.endswith(".py"):
+            return
+        path = Path(os.path.abspath(name))
+        if foreign.isdisjoint(path.parents) and _INSTALLED.isdisjoint(path.parts):
+            with suppress(OSError), open(listing, "ab", buffering=0) as file:
+                file.write(os.fsencode(path) + b"\n")
+
+    def audit(event: str, args: tuple[Any, ...]) -> None:
+        if event == "compile":  # a file with a syntax error gets no further
+            report(args[1])
+        elif event == "exec":
+            report(getattr(args[0], "co_filename", None))
+    for module in [*sys.modules.values()]:
+        report(getattr(module, "__dict__", {}).get("__file__"))
+    sys.addaudithook(audit)
