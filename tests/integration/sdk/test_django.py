@@ -1,24 +1,46 @@
 """The backend for Django's tasks in real projects: django_project/, and that of the pages."""
+import gzip
+import http.server
 import json
 import pathlib
 import shlex
 import shutil
 import sys
+import threading
 import unittest
 
 from lib.main import main
 from lib.pages import FENCED, TOP, Reader
+from lib.postgres import BINARIES, Postgres
+from lib.programs import wait_for
 
 PYTHON = TOP / "build/frameworks/python/bin/python"
 PROJECT = pathlib.Path(__file__).parent / "django_project"
+LIBRARY = TOP / "client/sdk/python"
+TRAP = "open('imported', 'a').write(__name__)\n"
+TASK = "from django.tasks import task\n@task\ndef any(): pass\n"
+NOT_TO_IMPORT = {"script.py": "import muster\nfrom django.tasks import TaskResult\n# @task\n",
+                 "fabfile.py": "from invoke import task\n@task\ndef deploy(): 'muster'\n",
+                 "python_2.py": "print 'muster'\n", "mail/test_mail.py": TASK,
+                 "mail/tests/helpers.py": TASK, "mail/migrations/data.py": TASK}
+
+
+class Sentry(http.server.BaseHTTPRequestHandler):
+    """Keeps the events of the envelopes that it gets."""
+
+    def do_POST(self):
+        body = gzip.decompress(self.rfile.read(int(self.headers["Content-Length"])))
+        _, item, payload, *_ = body.splitlines()
+        if json.loads(item)["type"] == "event":
+            self.server.events.append(json.loads(payload))
+        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n")
 
 
 class Django(unittest.TestCase):
     def setUp(self):
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
-        library = TOP / "client/sdk/python"
-        self.reader.instead["python "] = (f"env PYTHONPATH={shlex.quote(str(library))} "
+        self.reader.instead["python "] = (f"env PYTHONPATH={shlex.quote(str(LIBRARY))} "
                                           f"{shlex.quote(str(PYTHON))} ")
 
     def start(self, command):
@@ -26,12 +48,108 @@ class Django(unittest.TestCase):
         program = self.reader.programs[-1]
         self.reader.run(f"export MUSTER_URL={program.wait_ready('ready url=(.*)')[1]}")
 
-    def test_project(self):
+    def copy_project(self, settings=""):
         shutil.copytree(PROJECT, self.reader.folder, dirs_exist_ok=True)
+        self.reader.save("settings.py", (PROJECT / "settings.py").read_text() + settings)
+
+    def json(self, *words):
+        return json.loads(self.reader.run(shlex.join(["muster", "--json", *words])))
+
+    def result(self, kind):
+        job = self.json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
+        self.assertEqual(job["state"], "completed", job["error"])
+        return job["result"]
+
+    def test_project(self):
+        self.copy_project()
+        for name, text in NOT_TO_IMPORT.items():
+            (self.reader.folder / "shop" / name).parent.mkdir(exist_ok=True)
+            self.reader.save(f"shop/{name}", TRAP + text)
+        self.reader.save("shop/broken.py", "import missing\n" + TASK)
         self.start("python manage.py muster_work --up --slots 3")
-        self.reader.obey("python manage.py test --keepdb </dev/null")
-        [worker] = json.loads(self.reader.run("muster --json workers"))
+        self.reader.obey("python manage.py test --keepdb shop.test_offline </dev/null")
+        self.reader.obey("python -m pytest --ds=settings --reuse-db shop/test_offline.py")
+        self.assertEqual(self.json("list"), [])
+        self.reader.obey("python manage.py test --keepdb shop.tests </dev/null")
+        [worker] = self.json("workers")
         self.assertEqual(worker["slots"], 3)
+        self.assertFalse((self.reader.folder / "imported").exists())
+        self.assertIn("cannot import shop.broken", self.reader.programs[-1].log())
+
+    @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
+    def test_transactions_of_sqlite_and_postgresql(self):
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        self.copy_project(f"""
+DATABASES["ledger"] = {{"ENGINE": "django.db.backends.postgresql", "HOST": "{postgres.folder}",
+                       "USER": "muster", "NAME": "postgres"}}""")
+        self.reader.obey("python manage.py test shop.test_transactions </dev/null")
+
+    def test_units_with_newer_packages(self):
+        tests = shlex.quote(str(LIBRARY / "tests"))
+        self.reader.obey(f"python -Bm pytest -p no:cacheprovider {tests}")
+
+    def test_one_slot_has_the_main_thread(self):
+        self.copy_project()
+        self.start("python manage.py muster_work --up --slots 1")
+        for kind in "look", "alook", "look", "alook":
+            result = self.result(kind)
+            self.assertEqual((result["main"], result["tenant"]), (True, None))
+        self.assertEqual(self.result("shop.process.fork"), [0, 3, 1, -15, -15])
+
+    def test_threads_forks_and_small_pools(self):
+        self.copy_project("""
+for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_size": 5}}.items():
+    DATABASES[alias] = {"OPTIONS": {"pool": pool}}""")
+        self.start("python manage.py muster_work --up --slots 5")
+        for kind in "look", "alook", "look", "alook":
+            self.assertIsNone(self.result(kind)["tenant"])
+        self.assertEqual(self.result("shop.process.fork"), [0, 3, 1, -15, -15])
+        [job] = self.json("list", "--kind=shop.process.fork")
+        self.assertNotIn("child", self.json("show", job["id"])["attempts"][0]["log"])
+        log = self.reader.programs[-1].log()
+        self.assertEqual([log.count(f"'{alias}' has ") for alias in ("small", "usual", "enough")],
+                         [1, 1, 0])
+
+    def test_gevent(self):
+        self.copy_project()
+        self.reader.save("manage.py", "from gevent import monkey\nmonkey.patch_all()\n" +
+                         (PROJECT / "manage.py").read_text())
+        self.start("python manage.py muster_work --up")
+        waiting = self.json("submit", "ajob", '{"outcome": "cancel"}')["id"]
+        wait_for(lambda: self.json("show", waiting)["progress"], "an async job runs")
+        self.assertEqual(self.result("look")["sql"], 7)
+        self.json("cancel", waiting)
+
+    def test_sentry_gets_each_failure_once(self):
+        sentry = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sentry)
+        sentry.events = []
+        threading.Thread(target=sentry.serve_forever, daemon=True).start()
+        self.addCleanup(sentry.server_close)
+        self.addCleanup(sentry.shutdown)
+        self.copy_project(f"""
+import sentry_sdk, sentry_sdk.integrations.dedupe as dedupe  # it would hide a second record
+sentry_sdk.init("http://key@127.0.0.1:{sentry.server_port}/1", shutdown_timeout=60, http_proxy="",
+                disabled_integrations=[dedupe.DedupeIntegration],
+                _experiments={{"transport_compression_algo": "gzip"}})
+LOGGING = {{"version": 1}}  # disables the loggers that exist""")
+        self.start("python manage.py muster_work --up")
+        failed = []
+        for kind in "job", "ajob", "shop.process.end", "shop.process.aend":
+            for outcome in "fail", "park", "timeout", "snooze", "hold", "discard", "cancel":
+                args = {"kwargs": {"outcome": outcome}} if "." in kind else {"outcome": outcome}
+                id = self.json("submit", kind, json.dumps(args), "--max-attempts=1",
+                               *["--run-timeout=300ms"] * (outcome == "timeout"))["id"]
+                failed += [id] * (outcome in ("fail", "park", "timeout"))
+                if outcome == "cancel":
+                    wait_for(lambda: self.json("show", id)["progress"], "the job runs")
+                    self.json("cancel", id)
+        wait_for(lambda: {job["state"] for job in self.json("list")}
+                 == {"parked", "completed", "cancelled"}, "all jobs have ended")
+        self.assertCountEqual([job["id"] for job in self.json("list", "--state=parked")], failed)
+        self.reader.programs[-1].stop()
+        self.assertCountEqual([event["logentry"]["params"][0] for event in sentry.events], failed)
+        self.assertTrue(all(event["exception"]["values"] for event in sentry.events))
 
     def test_pages(self):
         blocks = [text for page in ("moving/celery", "python")

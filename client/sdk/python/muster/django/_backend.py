@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import inspect
-import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -10,11 +9,12 @@ from django.tasks import Task, TaskResult
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
-from django.utils.json import normalize_json
 
 from .. import Options, Submission, prepare
 from .._client import resolve
-from . import _commit, _results, _tasks
+from .._job import bind
+from . import _commit, _placement, _results, _tasks
+from ._precheck import precheck
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -22,24 +22,27 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def options(**job_options: Unpack[Options]) -> Callable[[T], T]:
-    """Gives a task the options that Django has no name for, such as max_attempts."""
+def options(*, after_commit: bool | None = None,
+            **job_options: Unpack[Options]) -> Callable[[T], T]:
+    """Gives a task the options that Django has no name for, such as max_attempts.
+
+    With after_commit=False, enqueue() does not wait for the transactions around it.
+    """
+    chosen: dict[str, object] = dict(job_options)
+    if after_commit is not None:
+        chosen["after_commit"] = after_commit
+
     def decorate(task: T) -> T:
-        setattr(getattr(task, "func", task), "muster_options", job_options)
+        setattr(getattr(task, "func", task), "muster_options", chosen)
         return task
     return decorate
-
-
-def _priority(priority: int) -> int:
-    """From 100 (first) to -100, to 0 (first) to 9. Only Django's default is muster's."""
-    return 5 - math.ceil(priority / 20) if priority > 0 else 5 + math.ceil(-priority / 25)
 
 
 def _check_json(name: str, value: object) -> None:
     """Django refuses the same values, but does not say where they are."""
     try:
-        normalize_json(value)
-    except _results.NOT_JSON as error:
+        _results.as_json(value)
+    except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"{name} is not JSON: {error}; pass an ID or text instead") from None
 
 
@@ -56,40 +59,44 @@ class Backend(BaseTaskBackend):
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Returns when the job is on the broker's disk. In a transaction, it returns at once."""
         self.validate_task(task)
-        submission = self._prepare(task, args, kwargs)
+        chosen = {**self.options, **getattr(task.func, "muster_options", {}),
+                  **_placement.options_of(task)}
+        transactions = _commit.open_transactions() if chosen.pop("after_commit", True) else []
+        submission = _prepare(task, args, kwargs, chosen)
+        note = _placement.note(task, _tasks.find(task.module_path))
         result = _results.new(task, "", args, kwargs)
 
         def stored() -> None:
             _results.update(result, enqueued_at=timezone.now())
             task_enqueued.send(type(self), task_result=result)
 
-        if connection := _commit.in_transaction():
-            submission.options["meta"] = early_id = _results.early_id()
+        if transactions:
+            early_id = _results.early_id()
+            submission.options["meta"] = f"{early_id} {note}" if note else early_id
+            precheck(submission)
             _results.update(result, id=early_id)
-            _commit.submit_after(connection, submission, stored)
+            _commit.submit_after(transactions, submission, stored)
         else:
+            submission._defaults = {"meta": note} if note else {}
             _results.update(result, id=submission.submit().id)
             stored()
         return result
 
     def get_result(self, result_id: str) -> TaskResult:
         job = _results.get_job(result_id)
-        return _results.of_job(_tasks.find(job.kind), result_id, job)
+        task = _placement.as_enqueued(_tasks.find(job.kind), job.queue, job.meta, job)
+        return _results.of_job(task, result_id, job)
 
-    def _prepare(self, task: Task, args: Sequence[Any],
-                 kwargs: Mapping[str, Any]) -> Submission[Any]:
-        context = [None] if task.takes_context else []
-        bound = inspect.signature(task.func).bind(*context, *args, **kwargs)
-        for name, value in bound.arguments.items():
-            _check_json(f"{task.module_path}: {name}", value)
+
+def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
+             chosen: Mapping[str, Any]) -> Submission[Any]:
+    context = [None] if task.takes_context else []
+    bound = bind(task.func, inspect.signature(task.func), [*context, *args], kwargs)
+    for name, value in (bound.arguments if bound else {"args": args, **kwargs}).items():
+        _check_json(f"{task.module_path}: {name}", value)
+    if bound:
         bound.apply_defaults()
-        chosen = {**self.options, **getattr(task.func, "muster_options", {}),
-                  "queue": task.queue_name}
-        if task.priority:
-            chosen["priority"] = _priority(task.priority)
-        if at := task.run_after:
-            chosen |= {"at": at if timezone.is_aware(at) else timezone.make_aware(at),
-                       "delay": None}
-        submission = prepare(task.module_path, normalize_json({"args": args, "kwargs": kwargs}))
-        submission.options = resolve(task.module_path, chosen, lambda: bound.arguments)
-        return submission
+    submission = prepare(task.module_path, _results.as_json({"args": args, "kwargs": kwargs}))
+    submission.options = resolve(task.module_path, chosen,
+                                 lambda: bound.arguments if bound else kwargs)
+    return submission

@@ -1,40 +1,120 @@
-"""Submits that wait for the commit of a transaction."""
-from collections.abc import Callable
+"""Submits that wait until every transaction around them has committed."""
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from itertools import count, pairwise
 from typing import Any
 
 from django.db import connections
 
 from .. import Submission, submit_many
 
-
-def in_transaction() -> Any:
-    """The connection that is in a transaction, or None. Of several, the first in DATABASES."""
-    return next((one for one in connections.all(initialized_only=True) if one.in_atomic_block),
-                None)
+_IN_ERROR = 3  # a status of transactions in libpq
+_clock = count(1)  # orders submits and savepoints
 
 
-class _OnCommit:
-    """Each submit has a callback of its own, which Django drops if its savepoint is rolled back."""
+def open_transactions() -> list[Any]:
+    """The connections that are in an atomic block."""
+    return [one for one in connections.all(initialized_only=True) if one.in_atomic_block]
 
-    def __init__(self, submission: Submission[Any], stored: Callable[[], None]) -> None:
-        self.waiting = [(submission, stored)]
-        self.next: _OnCommit | None = None  # certain to be called right after this one
+
+@dataclass
+class _Submit:
+    submission: Submission[Any]
+    stored: Callable[[], None]
+    uncommitted: set[str]  # aliases of databases
+    made_at: int
+    is_waiting: bool = True  # neither sent nor rolled back
+
+
+class _Callback:
+    """For one submit and one database. Django drops it with its atomic block."""
+
+    def __init__(self, submit: _Submit, connection: Any) -> None:
+        self.submit, self.connection = submit, connection
+        self.group = [self]  # neighbours within the same savepoints share a request
 
     def __call__(self) -> None:
-        waiting, self.waiting = self.waiting, []
-        if self.next:
-            waiting += self.next.waiting
-            self.next.waiting = waiting
-            return
-        submit_many(submission for submission, _ in waiting)
-        for _, stored in waiting:
-            stored()
+        if self.connection.in_atomic_block:  # a TestCase stands in for the commits of all
+            self.submit.uncommitted.clear()
+        group, self.group[:] = self.group[:], []
+        _committed(group)
 
 
-def submit_after(connection: Any, submission: Submission[Any], stored: Callable[[], None]) -> None:
-    """Submits that follow each other within the same savepoints share a request."""
-    callback = _OnCommit(submission, stored)
-    for savepoints, last, *_ in connection.run_on_commit[-1:]:
-        if isinstance(last, _OnCommit) and savepoints == set(connection.savepoint_ids):
-            last.next = callback
-    connection.on_commit(callback)
+def _committed(callbacks: Iterable[_Callback]) -> None:
+    """Notes the commit, and sends the submits for which it was the last."""
+    due = []
+    for callback in callbacks:
+        submit = callback.submit
+        submit.uncommitted.discard(callback.connection.alias)
+        if submit.is_waiting and not submit.uncommitted:
+            submit.is_waiting = False
+            due.append(submit)
+    if due:
+        submit_many(submit.submission for submit in due)
+    for submit in due:
+        submit.stored()
+
+
+class _Watcher:
+    """Wraps the methods of a connection after which on_commit() alone would be wrong."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self._savepoints: dict[str, int] = {}  # when they were made
+        self._wrapped = {}
+        for name in "savepoint", "savepoint_rollback", "commit", "run_and_clear_commit_hooks":
+            self._wrapped[name] = getattr(connection, name)
+            setattr(connection, name, getattr(self, name))
+
+    def _callbacks(self) -> list[_Callback]:
+        return [one for _, one, *_ in self._connection.run_on_commit if isinstance(one, _Callback)]
+
+    def _drop(self, since: int) -> None:
+        for callback in self._callbacks():
+            if callback.submit.made_at > since:
+                callback.submit.is_waiting = False
+
+    def savepoint(self) -> Any:
+        name = self._wrapped["savepoint"]()
+        self._savepoints[name] = next(_clock)
+        return name
+
+    def savepoint_rollback(self, name: str) -> None:
+        """Django keeps the callbacks if the savepoint is not that of an atomic block."""
+        self._drop(since=self._savepoints.get(name, 0))
+        self._wrapped["savepoint_rollback"](name)
+
+    def commit(self) -> None:
+        """PostgreSQL silently rolls back after an error that the application has caught.
+
+        And without autocommit, Django calls the callbacks late or never.
+        """
+        info = getattr(self._connection.connection, "info", None)
+        if getattr(info, "transaction_status", None) == _IN_ERROR:
+            self._drop(since=0)
+        self._wrapped["commit"]()
+        self._savepoints.clear()
+        if not self._connection.commit_on_exit:
+            _committed(self._callbacks())
+
+    def run_and_clear_commit_hooks(self) -> None:
+        """Django drops the remaining callbacks when one raises."""
+        ours = self._callbacks()
+        for (place, first, *_), (other, second, *_) in pairwise(self._connection.run_on_commit):
+            if isinstance(first, _Callback) and isinstance(second, _Callback) and place == other:
+                second.group = first.group
+                second.group.append(second)
+        try:
+            self._wrapped["run_and_clear_commit_hooks"]()
+        finally:
+            _committed(ours)
+
+
+def submit_after(transactions: list[Any], submission: Submission[Any],
+                 stored: Callable[[], None]) -> None:
+    """Submits after the last of their commits, and then calls `stored`."""
+    submit = _Submit(submission, stored, {one.alias for one in transactions}, next(_clock))
+    for connection in transactions:
+        if not hasattr(connection, "muster_watcher"):
+            connection.muster_watcher = _Watcher(connection)
+        connection.on_commit(_Callback(submit, connection))

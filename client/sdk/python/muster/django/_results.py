@@ -1,4 +1,5 @@
 """What muster tells about a job, as Django's TaskResult."""
+import json
 import re
 import secrets
 import time
@@ -11,25 +12,50 @@ from django.tasks import Task, TaskResult, TaskResultStatus
 from django.tasks.base import TaskError
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils import timezone
+from django.utils.json import normalize_json
 
 from .. import JobInfo, MusterError, _client
 from .._config import config
 from .._http import request
+from .._run import VALUE_MAX
 
-EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}")
-NOT_JSON = TypeError, ValueError, RecursionError  # what Django's normalize_json() raises
+EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}(?= priority=|\Z)")
 _CLOCK_SKEW = 3600  # seconds
 _STATUS = {"scheduled": "READY", "ready": "READY", "running": "RUNNING", "completed": "SUCCESSFUL"}
 
 
+class _Result(TaskResult):
+    __slots__ = ()
+
+    @property
+    def return_value(self) -> Any:
+        return _client.check_result(self.id, super().return_value)
+
+
+def as_json(value: Any) -> Any:
+    """Accepts what Django's normalize_json() does. Keys become text, as with json.dumps()."""
+    if isinstance(value, Mapping):
+        return {json.dumps(key) if isinstance(key, int | float | None) else normalize_json(key):
+                as_json(item) for key, item in value.items()}
+    if isinstance(value, (str, bytes)) or not isinstance(value, Sequence):
+        return normalize_json(value)
+    if len(value) > VALUE_MAX:  # a lazy one, such as a range, would fill the memory
+        raise ValueError(f"a {type(value).__name__} of {len(value)} items is too large")
+    return [as_json(item) for item in value]
+
+
 def early_id() -> str:
-    """For a result that Django wants before the job has an ID. The job keeps it as its meta."""
+    """For a result that Django wants before the job has an ID. The job keeps it in its meta."""
     return f"{int(time.time()):08x}-{secrets.token_hex(12)}"
+
+
+def _has_id(meta: str | None, early_id: str) -> bool:
+    return (meta or "").startswith(early_id)
 
 
 def _search(early: re.Match[str]) -> str:
     if config.fake:
-        return next((job.id for job in config.fake.all if job.options.get("meta") == early[0]), "")
+        return next((job.id for job in config.fake.all if _has_id(job.meta, early[0])), "")
     earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
     since = time.strftime("%Y-%m-%dT%H:%M:%SZ", earliest)
     before = ""
@@ -37,7 +63,7 @@ def _search(early: re.Match[str]) -> str:
         path = f"/v1/jobs?text={early[0]}&since={since}{before and '&before='}{before}"
         jobs, before = request("GET", path, lambda page: (page["jobs"], page["next"]))
         for job in jobs:
-            if job["meta"] == early[0]:  # another job may have it in its args
+            if _has_id(job["meta"], early[0]):  # another job may have it in its args
                 return str(job["id"])
     return ""
 
@@ -54,9 +80,9 @@ def get_job(result_id: str) -> JobInfo:
 
 
 def new(task: Task, id: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
-    return TaskResult(task=task, id=id, status=TaskResultStatus.READY, args=args, kwargs=kwargs,
-                      backend=task.backend, enqueued_at=None, started_at=None, finished_at=None,
-                      last_attempted_at=None, errors=[], worker_ids=[])
+    return _Result(task=task, id=id, status=TaskResultStatus.READY, args=args, kwargs=kwargs,
+                   backend=task.backend, enqueued_at=None, started_at=None, finished_at=None,
+                   last_attempted_at=None, errors=[], worker_ids=[])
 
 
 def update(result: TaskResult, **fields: object) -> None:

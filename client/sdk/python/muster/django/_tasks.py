@@ -1,28 +1,39 @@
 """The tasks that this process knows, and how one of them runs as a job."""
+import inspect
+import logging
 import os
 import socket
 import traceback
+from collections.abc import Awaitable
+from contextvars import ContextVar
 from typing import Any
 
-from asgiref.sync import ThreadSensitiveContext, iscoroutinefunction, sync_to_async
-from django.db import connections
+from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
 from django.tasks import Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.base import TaskError
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
-from django.utils.json import normalize_json
-from django.utils.module_loading import autodiscover_modules
 
-from .. import Park, Snooze, current, job
-from . import _results
+from .. import Snooze, current, job
+from .._config import config
+from .._errors import unwrap
+from . import _placement, _results
+from ._connections import own_thread
+from ._discovery import import_task_modules
 
 _tasks: dict[str, Task] = {}
+
+# Django would log each failure a second time, and also a Discard or a stop as an error. muster's
+# record goes to the same handlers, such as that for the mail to the admins.
+_is_muted = ContextVar("muster.django.is_muted", default=False)
+logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
+config.failure_logger = "django.tasks.muster"
 
 
 def find(kind: str) -> Task:
     if kind not in _tasks:
-        autodiscover_modules("tasks")
+        import_task_modules()
     if kind not in _tasks:
         raise TaskResultDoesNotExist(f"{kind} is not a task of this application")
     return _tasks[kind]
@@ -30,7 +41,8 @@ def find(kind: str) -> Task:
 
 def _start(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) -> TaskResult:
     run, now = current(), timezone.now()
-    early = _results.EARLY_ID.fullmatch(run.meta or "")
+    early = _results.EARLY_ID.match(run.meta or "")
+    task = _placement.as_enqueued(task, run.queue, run.meta)
     result = _results.new(task, early[0] if early else run.id, args or [], kwargs or {})
     workers = [""] * (run.attempt - 1) + [f"{socket.gethostname()}:{os.getpid()}"]
     _results.update(result, status=TaskResultStatus.RUNNING, started_at=now, last_attempted_at=now,
@@ -45,7 +57,8 @@ def _call(result: TaskResult) -> Any:
 
 
 def _finish(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
-    if isinstance(error, Snooze):
+    current()._exit_if_forked(error)
+    if error is not None and isinstance(unwrap(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false
     if failed:
@@ -54,15 +67,23 @@ def _finish(result: TaskResult, value: Any = None, error: BaseException | None =
                                        traceback="".join(traceback.format_exception(error))))
     _results.update(result, finished_at=timezone.now(), _return_value=value,
                     status=TaskResultStatus.FAILED if failed else TaskResultStatus.SUCCESSFUL)
-    task_finished.send(type(result.task.get_backend()), task_result=result)
+    before = _is_muted.set(failed and not config.fake)
+    try:
+        task_finished.send(type(result.task.get_backend()), task_result=result)
+    finally:
+        _is_muted.reset(before)
     return value
 
 
 def _as_json(value: Any) -> Any:
     try:
-        return normalize_json(value)
-    except _results.NOT_JSON as error:  # the work is done, and must not be repeated for this
-        raise Park(f"the result is not JSON: {error}", "invalid_result") from None
+        return _results.as_json(value)
+    except BaseException as error:  # the work is done, and must not be repeated for this
+        return current()._not_stored(error)
+
+
+async def _wait(awaitable: Awaitable[Any]) -> Any:
+    return await awaitable
 
 
 def register(task: Task) -> None:
@@ -73,25 +94,23 @@ def register(task: Task) -> None:
     def run(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
         result = _start(task, args, kwargs)
         try:
-            value = _as_json(_call(result))
+            value = _call(result)
+            if inspect.iscoroutine(value):  # of an `async def` under a plain decorator
+                value = async_to_sync(_wait)(value)
         except BaseException as error:
             _finish(result, error=error)
             raise
-        return _finish(result, value)
+        return _finish(result, _as_json(value))
 
     async def arun(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
-        # As in an ASGI request, the ORM and the receivers of signals get a thread for this run.
-        async with ThreadSensitiveContext():
+        async with own_thread():
+            result = await sync_to_async(_start)(task, args, kwargs)
             try:
-                result = await sync_to_async(_start)(task, args, kwargs)
-                try:
-                    value = _as_json(await _call(result))
-                except BaseException as error:
-                    await sync_to_async(_finish)(result, error=error)
-                    raise
-                return await sync_to_async(_finish)(result, value)
-            finally:
-                await sync_to_async(connections.close_all)()
+                value = await _call(result)
+            except BaseException as error:
+                await sync_to_async(_finish)(result, error=error)
+                raise
+            return await sync_to_async(_finish)(result, _as_json(value))
 
     job(task.module_path, queue=task.queue_name)(arun if iscoroutinefunction(task.func) else run)
     _tasks[task.module_path] = task

@@ -1,6 +1,10 @@
+import asyncio
+import functools
 import logging
 import threading
 
+from django.core.cache import caches
+from django.db import connections
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 from django.tasks import task
@@ -10,7 +14,7 @@ import muster
 from muster.django import options
 from shop.models import Order
 
-opened, heard = [], []
+opened, heard, used_caches = [], [], set()
 
 
 class SoldOut(Exception):
@@ -25,7 +29,7 @@ def note_connection(connection, **_):
 
 @receiver([task_started, task_finished])
 def note_signal(task_result, **_):
-    Order.objects.exists()  # refused on the event loop
+    connections["default"].cursor()  # refused on the event loop
     heard.append([task_result.id, task_result.status])
 
 
@@ -60,10 +64,55 @@ def broken(user):
 
 
 @task
-def not_json(circular):
+def unstorable(what):
     circle = []
     circle.append(circle)
-    return circle if circular else {1}
+    return {"circle": circle, "set": {1}, "nan": float("nan"), "lazy": range(10**15),
+            "long": "x" * 300_000}[what]
+
+
+@task(takes_context=True, priority=10)
+def placement(context):
+    own = context.task_result.task
+    if context.attempt == 1:
+        raise SoldOut
+    return [own.queue_name, own.priority, own.run_after and own.run_after.isoformat()]
+
+
+@task
+def counts_by_id(counts):
+    return {int(key): count for key, count in counts.items()}
+
+
+def with_client(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        return function("client", *args, **kwargs)
+    return wrapper
+
+
+@task
+@with_client
+def charge(client, order):
+    return [client, order]
+
+
+@task
+@with_client
+async def acharge(client, order):
+    await asyncio.sleep(0)
+    return [client, order]
+
+
+@task
+def count_caches():
+    used_caches.add(caches["default"])
+    return len(used_caches)
+
+
+@muster.job
+async def acount_orders():
+    return await Order.objects.acount()
 
 
 @muster.job
@@ -74,3 +123,9 @@ def open_connections():
 @muster.job
 def signals_of(id):
     return [status for one, status in heard if one == id]
+
+
+@task
+@options(after_commit=False)
+def report():
+    pass

@@ -2,8 +2,12 @@
 import contextlib
 import json
 import os
+import random
+import re
 import urllib.request
+from collections import UserDict, deque
 from datetime import datetime, timedelta
+from unittest import mock
 
 from django.db import transaction
 from django.tasks import default_task_backend
@@ -15,7 +19,19 @@ import muster
 from muster.django import get_job
 from muster.testing import Fake
 from shop import tasks
+from shop.mail import reminders
 from shop.models import Order
+from shop.test_transactions import SEED
+
+OPTIONS = {
+    "group_key": ["g", "none", "é" * 128, "é" * 129, "\0"], "ordered": [True, False],
+    "skip_parked": [True, False], "unique_until": ["started", "ended", "ever"],
+    "debounce": ["0s", "1s", "2s"], "debounce_max": ["1s"], "delay": ["0s", "1h", "3651d"],
+    "batch": ["b"], "after": [["a"], []], "run_if": ["completed", "ended", "ever"],
+    "expect": [0, 1, -1], "keep_result": [True, False], "priority": [0, 9, 10],
+    "max_attempts": [0, 1, 10**6 + 1], "run_timeout": ["0s", "49d", "50d"],
+    "backoff": ["fixed:1s", "linear:1s:1m", "fixed", "1s", "none"],
+}
 
 
 class Requests(muster.Hook):
@@ -38,12 +54,17 @@ def ended(result):
     return result
 
 
+def with_options(**options):
+    return mock.patch.object(tasks.echo.func, "muster_options", options, create=True)
+
+
 def stored(result):
     url = f"{os.environ['MUSTER_URL']}/v1/jobs/{get_job(result.id).id}"
     with urllib.request.urlopen(url) as answer:
         return json.load(answer)
 
 
+@override_settings(MUSTER_SEND_IN_TESTS=True)
 class Tasks(TransactionTestCase):
     def setUp(self):
         Requests.made.clear()
@@ -64,7 +85,7 @@ class Tasks(TransactionTestCase):
         self.assertEqual((result.return_value, result.attempts), (2, 2))
         [error] = result.errors
         self.assertIs(error.exception_class, tasks.SoldOut)
-        self.assertIn('raise SoldOut("no more")', error.traceback)
+        self.assertEqual(error.traceback.count('raise SoldOut("no more")'), 1)
         self.assertEqual(tasks.signals_of.submit(result.id).result(),
                          ["RUNNING", "FAILED", "RUNNING", "SUCCESSFUL"])
 
@@ -74,10 +95,49 @@ class Tasks(TransactionTestCase):
         self.assertIs(result.errors[0].exception_class, KeyError)
         self.assertEqual(get_job(result.id).group_key, "7")
 
-    def test_result_that_is_not_json_is_not_computed_again(self):
-        for circular in False, True:
-            result = ended(tasks.not_json.enqueue(circular))
-            self.assertEqual((result.status, result.attempts), ("FAILED", 1))
+    def test_result_that_cannot_be_stored_fails_only_its_reader(self):
+        for what in "circle", "set", "nan", "lazy", "long":
+            result = ended(tasks.unstorable.enqueue(what))
+            self.assertEqual((result.status, result.attempts), ("SUCCESSFUL", 1))
+            with self.assertRaises(muster.MusterError) as raised:
+                result.return_value
+            self.assertEqual(raised.exception.code,
+                             "too_big" if what == "long" else "invalid_result")
+
+    def test_accepts_what_djangos_backends_accept(self):
+        self.assertEqual(ended(tasks.counts_by_id.enqueue({7: 3})).return_value, {"7": 3})
+        value = {None: b"bytes", 1.5: range(2), True: UserDict(a=deque([1])), b"key": 0}
+        self.assertEqual(ended(tasks.echo.enqueue(value)).return_value[0],
+                         {"null": "bytes", "1.5": [0, 1], "true": {"a": [1]}, "key": 0})
+        for task in tasks.charge, tasks.acharge:
+            for result in task.enqueue(7), task.enqueue(order=7):
+                self.assertEqual(ended(result).return_value, ["client", 7])
+
+    def test_tasks_outside_of_the_tasks_module(self):
+        for task in reminders.remind, reminders.elsewhere.using(backend="default"):
+            self.assertEqual(ended(task.enqueue()).status, "SUCCESSFUL")
+
+    def test_result_keeps_queue_priority_and_time(self):
+        at = timezone.now()
+        for changes in {}, {"priority": 0}, {"queue_name": "mail", "priority": -7, "run_after": at}:
+            for block in contextlib.nullcontext, transaction.atomic:
+                task = tasks.placement.using(**changes)
+                with block():
+                    result = task.enqueue()
+                self.assertEqual(ended(result).return_value, [
+                    task.queue_name, task.priority, task.run_after and at.isoformat()])
+                self.assertEqual(task.get_result(result.id).task, task)
+
+    def test_own_meta_leaves_the_nearest_priority_and_time(self):
+        at = timezone.now().replace(microsecond=0) + timedelta(days=1)
+        with with_options(meta="ours"):
+            result = tasks.echo.using(priority=50, run_after=at).enqueue()
+        task = tasks.echo.get_result(result.id).task
+        self.assertEqual((get_job(result.id).meta, task.priority, task.run_after), ("ours", 60, at))
+
+    def test_a_cache_serves_many_tasks(self):
+        counts = [ended(tasks.count_caches.enqueue()).return_value for _ in range(6)]
+        self.assertLessEqual(counts[-1], 3)  # the slots
 
     def test_priorities_and_run_after(self):
         at = timezone.now().replace(microsecond=0) + timedelta(days=1)
@@ -108,8 +168,9 @@ class Tasks(TransactionTestCase):
         for task in tasks.item_of, tasks.aitem_of:
             for pk in order.pk, 0:
                 ended(task.enqueue(pk))
+        self.assertEqual(tasks.acount_orders.submit().result(), 1)
         opened, still_open = tasks.open_connections.submit().result()
-        self.assertGreaterEqual(opened, 6)
+        self.assertGreaterEqual(opened, 7)
         self.assertEqual(still_open, 0)
 
     def test_waits_for_the_commit(self):
@@ -146,6 +207,67 @@ class Tasks(TransactionTestCase):
             self.assertRaisesRegex(ValueError, "size", tasks.echo.enqueue, size=float("nan"))
             self.assertRaisesRegex(TypeError, "order is not", tasks.item_of.enqueue, Order())
         self.assertEqual(Requests.made, [])
+
+    def check_refused_before_the_commit(self, enqueue):
+        """Exactly if muster refuses it without a transaction. Returns whether it does."""
+        codes = []
+        for block in contextlib.nullcontext, transaction.atomic:
+            with block():
+                try:
+                    enqueue()
+                    codes.append(None)
+                except muster.MusterError as error:
+                    codes.append(error.code)
+        self.assertEqual(bool(codes[0]), bool(codes[1]), codes)
+        return bool(codes[0])
+
+    def test_options_are_refused_before_the_commit(self):
+        print(f"MUSTER_SEED={SEED}", flush=True)
+        chance, refused = random.Random(SEED), set()
+        for number in range(200):
+            names = chance.sample([*OPTIONS], chance.randint(1, 3))
+            chosen = {name: chance.choice(OPTIONS[name]) for name in names}
+            if chance.random() < 0.3:
+                chosen["unique_key"] = "key"
+            if chosen.get("after"):  # nothing may depend on what the broker has stored
+                chosen |= {"expect": 0}
+            if "batch" in chosen:
+                chosen["batch"] = f"batch-{number}"
+            with self.subTest(chosen), with_options(**chosen):
+                task = tasks.echo.using(run_after=chance.choice([None, None, timezone.now()]))
+                refused.add(self.check_refused_before_the_commit(task.enqueue))
+        self.assertEqual(refused, {False, True})
+
+    def test_a_hook_may_complete_the_options(self):
+        class Tenant(muster.Hook):
+            def submit(self, submissions):
+                submissions[0].options["group_key"] = "tenant"
+                return contextlib.nullcontext()
+        with with_options(ordered=True), mock.patch("muster._config.config.hooks", [Tenant()]):
+            self.assertFalse(self.check_refused_before_the_commit(tasks.echo.enqueue))
+
+    def test_long_args_are_refused_before_the_commit(self):
+        numbers = [sign * 2**bits + step for bits in (5, 7, 8, 15, 16, 31, 32)
+                   for sign in (1, -1) for step in (-1, 0)]
+        mixed = [numbers, 0.5, None, True, *("é" * n for n in (15, 16, 127, 128, 2**15)),
+                 [0] * 15, [0] * 16, [0] * 2**16, dict.fromkeys("abcdefghijklmnop")]
+        with self.assertRaises(muster.SubmitError) as raised:
+            tasks.echo.enqueue([mixed, "x" * 2**18])
+        fitting = 2**19 - int(re.search(r"(\d+) bytes", str(raised.exception))[1])
+        for length in fitting, fitting + 1:
+            self.assertEqual(self.check_refused_before_the_commit(
+                lambda: tasks.echo.enqueue([mixed, "x" * length])), length > fitting)
+
+    def test_settings_are_refused_before_the_commit(self):
+        for variable in "MUSTER_URL", "MUSTER_API_TOKEN":
+            with mock.patch.dict(os.environ, {variable: "not valid"}):
+                self.assertTrue(self.check_refused_before_the_commit(tasks.echo.enqueue))
+
+    def test_an_unknown_limit_refuses_nothing(self):
+        with mock.patch.dict(os.environ, MUSTER_URL=f"{os.environ['MUSTER_URL']}/nowhere"):
+            with transaction.atomic():
+                self.assertEqual(tasks.echo.enqueue("x" * 300_000).status, "READY")
+                transaction.set_rollback(True)
 
     def test_unknown_results(self):
         foreign = muster.prepare("os.getcwd", {}).submit().id

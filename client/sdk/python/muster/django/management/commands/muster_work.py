@@ -1,38 +1,37 @@
 """manage.py muster_work: becomes muster-worker, whose child is this command with --handlers."""
 import argparse
 import logging
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import suppress
 from typing import Any
 
 from django.conf import settings
 from django.core.management import BaseCommand, CommandError
-from django.db import close_old_connections, reset_queries
-from django.tasks import task_backends
+from django.tasks import Task, task_backends
+from django.tasks.exceptions import InvalidTask
 from django.utils.autoreload import get_child_arguments
-from django.utils.module_loading import autodiscover_modules
 
 import muster
+from muster._config import config
+from muster._worker import actual_slots
 from muster.cli import launch
 from muster.django import Backend
+from muster.django._connections import Connections, own_thread, warn_of_small_pools
+from muster.django._discovery import import_task_modules
 
 
-class _Connections(muster.Hook):
-    """Treats the database connections of a job's thread as Django does around a request."""
-
-    @contextmanager
-    def run(self, run: muster.Run) -> Iterator[None]:
-        reset_queries()
-        close_old_connections()
-        try:
-            yield
-        finally:
-            close_old_connections()
+def _load_tasks(backends: list[Backend]) -> None:
+    """A task of another backend may come here with using(backend=...), which registers it."""
+    tasks = [value for module in import_task_modules() for value in vars(module).values()
+             if issubclass(type(value), Task)]  # isinstance() would evaluate lazy objects
+    for task in tasks:
+        for backend in backends:
+            with suppress(InvalidTask, muster.InvalidError):
+                task.using(backend=backend.alias)
 
 
 class Command(BaseCommand):
-    help = ("Runs the tasks in the module `tasks` of each application. Other options, such as "
-            "--slots and --queue, are those of muster-worker, or of `muster dev` and `muster up`.")
+    help = ("Runs the tasks of the installed apps. Other options, such as --slots and --queue, "
+            "are those of muster-worker, or of `muster dev` and `muster up`.")
 
     def create_parser(self, prog_name: str, subcommand: str, **kwargs: Any) -> Any:
         parser = super().create_parser(prog_name, subcommand, allow_abbrev=False, **kwargs)
@@ -61,12 +60,14 @@ class Command(BaseCommand):
             flags = "-uB" if options["mode"] == "dev" else "-u"
             launch(options["mode"] or "work", options["others"],
                    [python, flags, *rest, "--handlers"])
-        autodiscover_modules("tasks")
+        _load_tasks(backends)
         if settings.DEBUG and logging.getLogger("django").handlers:  # it prints its own records
             console = logging.StreamHandler()
             console.addFilter(lambda record: record.name.partition(".")[0] != "django")
             logging.basicConfig(level=logging.INFO, handlers=[console])
-        muster.add_hook(_Connections())
+        warn_of_small_pools(actual_slots())
+        muster.add_hook(Connections())
+        config.around_coroutine = own_thread
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
             muster.work(queues=queues.union(*(backend.queues for backend in backends)))

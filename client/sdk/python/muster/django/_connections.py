@@ -1,0 +1,57 @@
+"""Treats the connections to databases and caches around a job as a server does around a request."""
+import logging
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any
+
+from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
+from django.core.cache import caches
+from django.db import close_old_connections, connections, reset_queries
+
+from .. import Hook, Run
+
+_POOL_SIZE = 4  # psycopg's default
+
+
+class Connections(Hook):
+    def __init__(self) -> None:
+        self._idle_caches: list[dict[str, Any]] = []
+
+    @contextmanager
+    def run(self, run: Run) -> Iterator[None]:
+        """Django keeps its caches in context variables, and those end with each job."""
+        try:
+            own = self._idle_caches.pop()
+        except IndexError:
+            own = {alias: caches.create_connection(alias) for alias in caches}
+        for alias, cache in own.items():
+            caches[alias] = cache
+        reset_queries()
+        close_old_connections()
+        try:
+            yield
+        finally:
+            self._idle_caches.append(own)
+            close_old_connections()
+
+
+@asynccontextmanager
+async def own_thread() -> AsyncIterator[None]:
+    """As in an ASGI request, sync_to_async() gets a thread, and so the ORM its own connections."""
+    async with ThreadSensitiveContext() as context:
+        try:
+            yield
+        finally:
+            if context in SyncToAsync.context_to_thread_executor:  # the job has used its thread
+                await sync_to_async(connections.close_all)()
+
+
+def warn_of_small_pools(slots: int) -> None:
+    for alias, database in connections.settings.items():
+        if pool := database["OPTIONS"].get("pool"):
+            sizes = pool if isinstance(pool, dict) else {}
+            if (size := sizes.get("max_size") or sizes.get("min_size") or _POOL_SIZE) < slots:
+                logging.getLogger("muster").warning(
+                    "the pool of the database %r has %d connections for %d slots, so jobs will "
+                    "wait and may time out; raise its max_size, or lower --slots",
+                    alias, size, slots)

@@ -1,0 +1,62 @@
+"""Finds the modules of the installed apps that define tasks, without importing the others."""
+import ast
+import functools
+import importlib
+import logging
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from types import ModuleType
+
+from django.apps import AppConfig, apps
+from django.utils.module_loading import autodiscover_modules
+
+_DECORATORS = {"django.tasks.task", "django.tasks.base.task", "muster.job"}
+_MENTION = re.compile(rb"django\.tasks|muster|django import .*tasks")
+_SKIPPED = re.compile(r"tests?|test_.*|.*_test|conftest|migrations|node_modules|__(?!init__).*")
+
+
+@functools.cache
+def import_task_modules() -> list[ModuleType]:
+    """Imports each app's `tasks`. Also imports, and returns, every module that defines a task."""
+    autodiscover_modules("tasks")
+    modules = []
+    for app in apps.get_app_configs():
+        for name, path in () if app.name.startswith("django.") else _sources(app):
+            try:
+                if _defines_task(path):
+                    modules.append(importlib.import_module(name))
+            except (Exception, SystemExit):  # nobody may need it, so the other tasks must run
+                logging.getLogger("muster").exception("cannot import %s, so its tasks wait", name)
+    return modules
+
+
+def _sources(app: AppConfig) -> Iterator[tuple[str, Path]]:
+    """The names and files of its modules."""
+    for folder, folders, files in os.walk(app.path) if hasattr(app.module, "__path__") else ():
+        folders[:] = sorted(name for name in folders
+                            if _is_wanted(name) and not Path(folder, name, "pyvenv.cfg").exists())
+        package = ".".join([app.name, *Path(folder).relative_to(app.path).parts])
+        for path in (Path(folder, name) for name in sorted(files)):
+            if path.suffix == ".py" and _is_wanted(path.stem):
+                yield f"{package}.{path.stem}".removesuffix(".__init__"), path
+
+
+def _is_wanted(name: str) -> bool:
+    return name.isidentifier() and not _SKIPPED.fullmatch(name)
+
+
+def _defines_task(path: Path) -> bool:
+    """Whether the source uses one of the decorators, under any name that it has imported."""
+    if not _MENTION.search(source := path.read_bytes()):
+        return False
+    nodes = [*ast.walk(ast.parse(source, path.name))]
+    imported = {alias.asname or alias.name:
+                f"{node.module}.{alias.name}" if isinstance(node, ast.ImportFrom) else alias.name
+                for node in nodes if isinstance(node, (ast.Import, ast.ImportFrom))
+                for alias in node.names}
+    used = [one for node in nodes for one in getattr(node, "decorator_list", ())]
+    used += [node.func for node in nodes if isinstance(node, ast.Call)]
+    names = (ast.unparse(one).partition(".") for one in used)
+    return any(imported.get(first, first) + dot + rest in _DECORATORS for first, dot, rest in names)

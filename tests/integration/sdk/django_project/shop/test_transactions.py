@@ -1,0 +1,142 @@
+"""A task is sent if, and only if, every transaction around it commits.
+
+MUSTER_SEED repeats a run.
+"""
+import contextlib
+import os
+import random
+
+from asgiref.sync import async_to_sync
+from django.db import DatabaseError, connections, transaction
+from django.test import TestCase, TransactionTestCase
+
+from muster.testing import Fake
+from shop import tasks
+from shop.models import Order
+
+DATABASES = "default", "ledger"
+SEED = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+
+
+class Planned(Exception):
+    pass
+
+
+def sent(fake):
+    return [args["args"][0] for args in fake.args_of("shop.tasks.echo")]
+
+
+class Program:
+    """Random steps. Each submit writes a row in each transaction around it, so that the databases
+    themselves say what has committed."""
+
+    def __init__(self, seed, fake):
+        self.random, self.fake = random.Random(seed), fake
+        self.around, self.steps, self.mistimed = {}, [], []
+
+    def run(self, depth=0):
+        nesting = [self.atomic] * 4 + [self.savepoint, self.manual, self.callback, self.callback]
+        failures = [self.fail, self.fail_in_sql, self.mark_for_rollback]
+        steps = [self.submit] * 5 + failures + nesting * (depth < 4)
+        for _ in range(self.random.randint(1, 4)):
+            step, database = self.random.choice(steps), self.random.choice(DATABASES)
+            self.steps.append(f"{'  ' * depth}{step.__name__} {database}")
+            caught = [Planned, DatabaseError]
+            with contextlib.suppress(*caught * (not depth or self.random.random() < 0.6)):
+                step(database, depth + 1)
+
+    def submit(self, _database, _depth):
+        name = str(len(self.steps))
+        around = self.around[name] = [one for one in DATABASES if connections[one].in_atomic_block]
+        self.random.choice([tasks.echo.enqueue] * 9 + [async_to_sync(tasks.echo.aenqueue)])(name)
+        if (name in sent(self.fake)) == bool(around):
+            self.mistimed.append(name)
+        for database in around:
+            Order.objects.using(database).create(item=name)
+
+    def fail(self, _database, _depth):
+        raise Planned
+
+    def fail_in_sql(self, database, _depth):
+        connections[database].cursor().execute("SELECT missing")
+
+    def mark_for_rollback(self, database, _depth):
+        transaction.set_rollback(True, database)
+
+    def atomic(self, database, depth):
+        with transaction.atomic(database, savepoint=self.random.random() < 0.7):
+            self.run(depth)
+
+    def savepoint(self, database, depth):
+        savepoint = transaction.savepoint(database)
+        self.run(depth)
+        end = self.random.choice([transaction.savepoint_commit, transaction.savepoint_rollback])
+        end(savepoint, database)
+
+    def manual(self, database, depth):
+        if connections[database].in_atomic_block or not transaction.get_autocommit(database):
+            return
+        transaction.set_autocommit(False, database)
+        try:
+            for _ in range(2):
+                connections[database].cursor().execute("BEGIN")  # SQLite's driver leaves it out
+                with transaction.atomic(database):
+                    self.run(depth)
+                self.random.choice([transaction.commit, transaction.rollback])(database)
+        finally:
+            transaction.rollback(database)
+            transaction.set_autocommit(True, database)
+
+    def callback(self, database, depth):
+        transaction.on_commit(lambda: self.run(depth), database, self.random.random() < 0.2)
+
+    def committed(self):
+        rows = {one: {order.item for order in Order.objects.using(one)} for one in DATABASES}
+        return [name for name, around in self.around.items()
+                if all(name in rows[database] for database in around)]
+
+
+class Transactions(TransactionTestCase):
+    databases = DATABASES
+
+    def test_random_programs(self):
+        print(f"MUSTER_SEED={SEED}", flush=True)
+        self.enterContext(self.assertLogs("django.db.backends.base"))  # of robust callbacks
+        for seed in range(SEED, SEED + 300):
+            with Fake() as fake:
+                program = Program(seed, fake)
+                program.run()
+            steps = "\n".join([f"MUSTER_SEED={seed}", *(
+                f"{number:3} {step}" for number, step in enumerate(program.steps, 1))])
+            self.assertEqual(sorted(sent(fake), key=int), program.committed(), steps)
+            self.assertEqual(program.mistimed, [], steps)
+            for database in DATABASES:
+                Order.objects.using(database).all().delete()
+
+    def test_tasks_keep_their_place_among_the_callbacks(self):
+        with Fake() as fake, self.assertRaises(ZeroDivisionError), transaction.atomic():
+            transaction.on_commit(lambda: tasks.echo.enqueue(1))
+            tasks.echo.enqueue(2)
+            transaction.on_commit(lambda: tasks.echo.enqueue(3))
+            transaction.on_commit(lambda: 1 / 0)
+            tasks.echo.enqueue(4)
+        self.assertEqual(sent(fake), [1, 2, 3, 4])
+
+    def test_a_task_can_ask_not_to_wait(self):
+        with Fake() as fake, transaction.atomic():
+            result = tasks.report.enqueue()
+            transaction.set_rollback(True)
+        self.assertEqual([job.id for job in fake.all], [result.id])
+
+
+class InATestCase(TestCase):
+    databases = DATABASES
+
+    def test_captured_callbacks_of_one_database_stand_for_the_commit(self):
+        for database in DATABASES:
+            with Fake() as fake, self.captureOnCommitCallbacks(using=database, execute=True):
+                tasks.echo.enqueue("kept")
+                with transaction.atomic("ledger"):
+                    tasks.echo.enqueue("rolled back")
+                    transaction.set_rollback(True, "ledger")
+            self.assertEqual(sent(fake), ["kept"])
