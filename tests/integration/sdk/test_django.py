@@ -57,7 +57,7 @@ class Django(unittest.TestCase):
 
     def result(self, kind):
         job = self.json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
-        self.assertEqual(job["state"], "completed", job["error"])
+        self.assertEqual(job.get("state"), "completed", job["error"])
         return job["result"]
 
     def test_project(self):
@@ -120,6 +120,17 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         wait_for(lambda: self.json("show", waiting)["progress"], "an async job runs")
         self.assertEqual(self.result("look")["sql"], 7)
         self.json("cancel", waiting)
+
+    def test_gevent_patched_after_the_library_is_loaded(self):
+        self.reader.save("green.py", """from gevent import monkey
+monkey.patch_all()
+import muster
+@muster.job("nap")
+def nap():
+    muster.current().sleep(0.01)
+    return muster.prepare("other", {}).submit().duplicate""")
+        self.start("python -c 'from muster.cli import main; main()' up green")
+        self.assertEqual([self.result("nap") for _ in range(3)], [False] * 3)
 
     def test_sentry_gets_each_failure_once(self):
         sentry = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sentry)

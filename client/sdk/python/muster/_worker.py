@@ -5,12 +5,12 @@ import asyncio
 import contextvars
 import logging
 import os
+import queue  # gevent may replace its classes later
 import sys
 import threading
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from queue import SimpleQueue
 from typing import Any
 
 from ._channel import Channel
@@ -46,10 +46,10 @@ class _Worker:
         self._jobs, self._channel, self._slots, self._loop = jobs, channel, slots, loop
         self._runs: dict[str, Run] = {}
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
-        self._for_main: SimpleQueue[Run | Exception | None] = SimpleQueue()
-        self._for_threads: SimpleQueue[Callable[[], Line]] = SimpleQueue()
+        self._for_main: queue.SimpleQueue[Run | Exception | None] = queue.SimpleQueue()
+        self._for_threads: queue.SimpleQueue[Callable[[], Line]] = queue.SimpleQueue()
         self._idle_threads = threading.Semaphore(0)
-        self._unflushed: SimpleQueue[bool] = SimpleQueue()
+        self._unflushed: queue.SimpleQueue[bool] = queue.SimpleQueue()
 
     def run(self) -> None:
         """Runs the event loop until the channel closes. It pauses for a job on this thread."""
@@ -192,7 +192,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
     hello = {"hello": 1, "slots": slots, "kinds": [*kinds],
-             "queues": sorted({check_name(queue, "the queue") for queue in queues})}
+             "queues": sorted({check_name(name, "the queue") for name in queues})}
     channel = Channel()
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
     handler = _JobLog()
