@@ -82,8 +82,8 @@ class Rails(Case):
             "6 jobs run at once, but the pool of the database primary has 5"), 1)
 
     def result(self, kind: str) -> object:
-        with urllib.request.urlopen(f"{self.url}/v1/jobs", json.dumps({"kind": kind}).encode(),
-                                    timeout=40) as answer:
+        body = json.dumps({"kind": kind, "max_attempts": 1}).encode()
+        with urllib.request.urlopen(f"{self.url}/v1/jobs", body, timeout=40) as answer:
             job = json.load(answer)["id"]
         with urllib.request.urlopen(f"{self.url}/v1/jobs/{job}?wait=30s", timeout=40) as answer:
             return json.load(answer).get("result")
