@@ -3,10 +3,12 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/os/signals.h"
 #include "proto/base/os/writable.h"
@@ -86,7 +88,7 @@ static void on_signal(int sig, siginfo_t *info, void *context)
     static struct sigterm_senders senders;
 
     (void)context;
-    if (sig != SIGTERM || !sigterm_is_echo(&senders, info->si_pid))
+    if (sig != SIGTERM || !sigterm_is_echo(&senders, info->si_pid == getppid(), clock_ms()))
         stop_for(sig);
 }
 
@@ -167,19 +169,31 @@ static void set_variables(const struct config *config)
         (void)setenv("MUSTER_API_TOKEN", inherited, 1);
 }
 
+/* Returns a copy of an application's command, or NULL without memory. A shell that stays as its
+ * parent must not die of a SIGTERM to every process, or the application would be killed with it. */
+static char *outlast_sigterm(const char *command)
+{
+    const char *trap = strncmp(command, "exec ", strlen("exec ")) ? "trap : TERM; " : "";
+    char *copy;
+
+    return asprintf(&copy, "%s%s", trap, command) < 0 ? NULL : copy;
+}
+
 /* Starts the supervisor with all commands. Call this before there is any thread. */
 static int start_supervisor(const struct config *config, struct supervisor *ret)
 {
     const char **commands = calloc(config->exec_count + 1, sizeof *commands);
-    int err;
+    char *app = config->app ? outlast_sigterm(config->app) : NULL;
+    int err = MUSTER_ENOMEM;
 
-    if (!commands)
-        return MUSTER_ENOMEM;
-    commands[0] = config->app;
-    for (size_t i = 0; i < config->exec_count; i++)
-        commands[i] = config->execs[i].command;
-    err = supervisor_start(commands, config->app ? 1 : config->exec_count, ret);
+    if (commands && (app || !config->app)) {
+        commands[0] = app;
+        for (size_t i = 0; i < config->exec_count; i++)
+            commands[i] = config->execs[i].command;
+        err = supervisor_start(commands, config->app ? 1 : config->exec_count, ret);
+    }
     free(commands); /* the child has a copy */
+    free(app);
     return err;
 }
 

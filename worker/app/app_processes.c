@@ -186,6 +186,17 @@ static void remove_ended(struct app_process *p)
 
 /* ---- reading ---- */
 
+/* One that asks for it before any job may do so at each start. */
+static void on_draining(struct app_process *p)
+{
+    if (p->stage != APP_SERVING)
+        return;
+    command_say(&p->app->command, false, ": a process wants no more jobs, as after SIGTERM");
+    if (!p->had_job)
+        start_later(p->app, RESTART_US);
+    process_retire(p);
+}
+
 /* Reads only one chunk, so that no process can keep the worker from its other work. Returns false
  * if there was nothing. */
 static bool read_lines(struct app_process *p)
@@ -200,7 +211,7 @@ static bool read_lines(struct app_process *p)
         if (!p->greeted)
             take_hello(p, line);
         else if (runs_take_line(p, line))
-            process_retire(p);
+            on_draining(p);
     }
     return true;
 }

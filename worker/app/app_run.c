@@ -17,7 +17,7 @@
 #include "worker/serve/serve_outcome.h"
 
 #define WAIT_US      (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2) /* of a suspect, for a process */
-#define REPORT_MS    2000u           /* to kill a process, and to report its jobs */
+#define REPORT_MS    5000u           /* to get a job, kill it and report it */
 #define SUSPECTS_MAX (2 * SLOTS_MAX) /* some never come again, since other workers run them */
 #define OTHERS_NAMED 3u
 #define OTHERS_BYTES 640u

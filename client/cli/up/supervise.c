@@ -15,7 +15,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
-#define ECHO_MS 200 /* launchers such as npm pass on a Ctrl-C that we have got already */
+#define REPEAT_MS 200 /* launchers such as npm pass on a Ctrl-C that we have got already */
 
 /* ---- parts ---- */
 
@@ -121,7 +121,7 @@ static void quit(struct up *up)
     struct part *worker = &up->parts[PART_WORKER];
     if (!up->quitting)
         up->signalled_ms = clock_ms();
-    else if (clock_ms() >= up->signalled_ms + ECHO_MS && worker->state == PART_STOPPING &&
+    else if (clock_ms() >= up->signalled_ms + REPEAT_MS && worker->state == PART_STOPPING &&
              !worker->hurried)
         worker->due_ms = 0;
     up->quitting = true;
@@ -169,7 +169,8 @@ static void take_signals(struct up *up, int fd, bool in_terminal)
             reap(up);
         else if (info.ssi_signo == SIGHUP && !in_terminal)
             reload(up);
-        else if (info.ssi_signo != SIGTERM || !sigterm_is_echo(&up->sigterms, (pid_t)info.ssi_pid))
+        else if (info.ssi_signo != SIGTERM ||
+                 !sigterm_is_echo(&up->sigterms, (pid_t)info.ssi_pid == getppid(), clock_ms()))
             quit(up);
     }
 }

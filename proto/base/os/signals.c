@@ -5,10 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/signalfd.h>
-#include <unistd.h>
 
 #include "proto/base/err.h"
-#include "proto/base/os/clock.h"
 
 #define ECHO_MS 5000
 
@@ -57,10 +55,11 @@ void signals_default(void)
     unblock_all();
 }
 
-bool sigterm_is_echo(struct sigterm_senders *s, pid_t sender)
+bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms)
 {
-    bool is_parent = sender == getppid();
-    uint64_t now = clock_ms(), other = atomic_load(&s->last_ms[!is_parent]);
+    /* In this order, two threads cannot each take their signal for the echo of the other's. */
+    uint64_t other = atomic_load(&s->last_ms[!from_parent]);
+    uint64_t own = atomic_exchange(&s->last_ms[from_parent], now_ms);
 
-    return !atomic_exchange(&s->last_ms[is_parent], now) && other && now < other + ECHO_MS;
+    return !own && other && now_ms < other + ECHO_MS;
 }

@@ -6,7 +6,6 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 /* Call this first in main(). It unblocks all signals, and ignores only those that are ignored for a
  * reason: SIGHUP (nohup), SIGINT and SIGQUIT (background jobs of a shell), SIGPIPE (service
@@ -24,7 +23,8 @@ struct sigterm_senders {
 };
 
 /* Call it for each SIGTERM. Returns whether it only repeats the one before: where a platform sends
- * SIGTERM to every process, a parent that passes it on makes two of it. Async-signal-safe. */
-bool sigterm_is_echo(struct sigterm_senders *s, pid_t sender);
+ * SIGTERM to every process, a parent that passes it on makes two of it. `now_ms` is not 0.
+ * Async-signal-safe. */
+bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms);
 
 #endif

@@ -89,6 +89,7 @@ else:
     CHANNEL = socket.socket(fileno=int(PLACE))
 while "gate" in HELLO and not is_open(HELLO["gate"]):
     threading.Event().wait(0.02)
+signal.signal(signal.SIGTERM, lambda *_: CHANNEL.sendall(b'{"draining":true}\n'))
 print("a banner", flush=True)
 send(**HELLO)
 for text in CHANNEL.makefile("rb"):

@@ -151,17 +151,21 @@ class Trouble(App):
         worker = self.start("--drain-timeout=1h")
         neighbour, pid = self.running(gate="gate")
         cancelled, _ = self.running(gate="never", deaf=True)
-        late, _ = self.running("--run-timeout=5s", "--max-attempts=1", gate="never", deaf=True)
         self.json("cancel", cancelled)
-        for job in cancelled, late:
-            self.logged(worker, f"job {job} (a) does not stop; its process gets no new jobs")
-        self.assertNotEqual(self.result()["pid"], pid)
+        self.logged(worker, f"job {cancelled} (a) does not stop; its process gets no new jobs")
+        second_neighbour, second_pid = self.running(gate="gate")
+        self.assertNotEqual(second_pid, pid)
+        late, _ = self.running("--run-timeout=100ms", "--max-attempts=1", gate="never", deaf=True)
+        self.logged(worker, f"job {late} (a) does not stop")
         self.assertEqual(self.show(late)["state"], "running")
         self.cluster.open_gate()
         self.assertEqual(self.error(late)[0], "timeout")
-        self.assertFalse(os.path.exists(f"/proc/{pid}"))
-        self.assertEqual([one["outcome"] for one in self.show(neighbour)["attempts"]],
-                         ["completed"])
+        self.assertFalse(os.path.exists(f"/proc/{second_pid}"))
+        wait_for(lambda: not os.path.exists(f"/proc/{pid}"), "the end of the first process")
+        for job, outcome in ((late, "timeout"), (neighbour, "completed"),
+                             (second_neighbour, "completed")):
+            attempts = self.wait_state(job, "completed", "parked")["attempts"]
+            self.assertEqual([one["outcome"] for one in attempts], [outcome])
 
     def test_a_stuck_job_is_killed_before_the_broker_gives_it_up(self):
         """However long the drain timeout is: it must not run twice at once."""
@@ -287,6 +291,18 @@ class Replacing(App):
         self.cluster.open_gate()
         self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], pid)
         self.wait_handled("end", str(pid))
+
+    def test_sigterm_to_every_process_and_a_shell_in_between(self):
+        worker = self.start()
+        job, _ = self.running(gate="gate")
+        for pid in worker.tree()[1:]:
+            os.kill(pid, signal.SIGTERM)
+        self.logged(worker, "a process wants no more jobs")
+        worker.signal(signal.SIGTERM)
+        self.logged(worker, "waiting up to")
+        self.cluster.open_gate()
+        self.assertEqual(worker.wait(), 0)
+        self.assertEqual([one["outcome"] for one in self.show(job)["attempts"]], ["completed"])
 
     def test_max_memory(self):
         worker = self.start("--max-memory=40MiB")
