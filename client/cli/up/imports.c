@@ -2,6 +2,7 @@
  * to start names only some of its files. */
 #include "client/cli/up/imports.h"
 
+#include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,13 +28,18 @@ void imports_clear_list(struct imports *im)
     im->offset = 0;
 }
 
+static void add_name(struct imports *im, const char *path)
+{
+    (void)json_object_set_new_nocheck(im->names, strrchr(path, '/') + 1, json_null());
+}
+
 static void add_file(struct imports *im, const char *path)
 {
     if (*path != '/' || json_object_get(im->stamps, path) ||
         json_object_size(im->stamps) >= FILES_MAX)
         return;
     (void)json_object_set_new_nocheck(im->stamps, path, json_integer(stamp_of(path)));
-    (void)json_object_set_new_nocheck(im->names, strrchr(path, '/') + 1, json_null());
+    add_name(im, path);
 }
 
 /* A last line without its newline is still being written. */
@@ -52,10 +58,24 @@ static void read_list(struct imports *im)
     (void)fclose(file);
 }
 
+/* While a folder is missing, as during a build, the nearest one above tells of its return. */
+static void watch_folder(struct imports *im, const char *path, int notify_fd, uint32_t events)
+{
+    char room[PATH_MAX + 1];
+    (void)snprintf(room, sizeof room, "%s", path);
+    for (char *folder = dirname(room); inotify_add_watch(notify_fd, folder, events) < 0;
+         folder = dirname(folder)) {
+        if (errno != ENOENT) {
+            im->unwatched = true;
+            return;
+        }
+        add_name(im, folder);
+    }
+}
+
 const char *imports_look(struct imports *im, int notify_fd, uint32_t events)
 {
     const char *path, *changed = NULL;
-    char folder[PATH_MAX + 1];
     json_t *known;
     im->stamps = im->stamps ? im->stamps : json_object();
     im->names = im->names ? im->names : json_object();
@@ -63,9 +83,7 @@ const char *imports_look(struct imports *im, int notify_fd, uint32_t events)
     read_list(im);
     json_object_foreach(im->stamps, path, known)
     {
-        (void)snprintf(folder, sizeof folder, "%s", path);
-        if (inotify_add_watch(notify_fd, dirname(folder), events) < 0)
-            im->unwatched = true;
+        watch_folder(im, path, notify_fd, events);
         json_int_t stamp = stamp_of(path);
         if (stamp != json_integer_value(known))
             changed = path;

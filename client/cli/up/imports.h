@@ -13,8 +13,8 @@ struct imports {
     char list[PATH_MAX]; /* the path of that file */
     long offset;         /* how much of it was read */
     json_t *stamps;      /* {path: a hash of its file_stamp} */
-    bool unwatched;      /* inotify misses one of them, as while a build replaces its folder */
-    json_t *names;       /* {the last part of each path: null} */
+    bool unwatched;      /* inotify misses one of them, so look again soon */
+    json_t *names;       /* {the last part of each path, and of missing folders: null} */
 };
 
 /* Empties the list, or creates it. The files that were read from it stay known. */

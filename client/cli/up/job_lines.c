@@ -10,12 +10,10 @@
 #include "client/cli/up/waiting_jobs.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
-#include "proto/base/os/log_line.h"
 #include "proto/json/json.h"
 
 #define MESSAGE_WIDTH 500
 #define BEHIND_MS     200
-#define LOOK_MS       1000
 #define WORD_BYTES    16
 #define TICK_TOPIC    "broker.stats" /* comes every second */
 #define SKIPPED_TOPIC "schedule.skipped"
@@ -136,9 +134,6 @@ static void print_job(const struct display *d, const char *word, const json_t *e
     print_link(d, slice_str(json_text(event, "id")));
 }
 
-#define WAITING_JOBS_FORMAT                                                                        \
-    "%s: no worker runs this kind in queue %s; check the kind and the queue, or add a handler"
-
 static void print_waiting(void *user, const char *queue, const char *kind)
 {
     const struct display *d = user;
@@ -237,24 +232,4 @@ int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_brok
     waiting_jobs_fini(&d.waiting);
     json_decref(d.blockers);
     return status;
-}
-
-static void log_waiting(void *user, const char *queue, const char *kind)
-{
-    (void)user;
-    log_line("warn", "jobs wait: " WAITING_JOBS_FORMAT, kind, queue);
-}
-
-int job_lines_run_quiet(struct cli *cli, bool expects_worker)
-{
-    struct waiting_jobs waiting = {.expects_worker = expects_worker};
-    int status = cli_open(cli);
-    if (status)
-        return status;
-    on_live(NULL);
-    (void)fflush(stdout);
-    for (;;) {
-        clock_sleep_ms(LOOK_MS);
-        waiting_jobs_look(&waiting, cli, log_waiting, NULL);
-    }
 }

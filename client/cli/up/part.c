@@ -11,8 +11,8 @@
 
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/dev_log.h"
-#include "client/cli/up/job_lines.h"
 #include "client/cli/up/part_args.h"
+#include "client/cli/up/waiting_jobs.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
@@ -35,7 +35,7 @@ static const struct {
     [PART_DEFAULTS] = {"muster defaults", NULL, SECTION_DEFAULTS, false},
     [PART_LIMITS] = {"muster limit", NULL, SECTION_LIMITS, false},
     [PART_WEB] = {"muster web", "muster web: ready ", SECTION_WEB, true},
-    [PART_JOB_LINES] = {"the display of jobs", JOB_LINES_READY, SECTION_WEB, false},
+    [PART_JOB_LINES] = {"the report of jobs", JOB_LINES_READY, SECTION_WEB, false},
     [PART_ALERTS] = {"muster alerts", "muster alerts: ready", SECTION_ALERTS, false},
     [PART_SCHEDULER] = {"the scheduler", "muster scheduler: ready ", SECTION_SCHEDULES, true},
     [PART_WORKER] = {"the worker", "muster-worker: ready ", SECTION_WORKER, true},
@@ -215,11 +215,11 @@ static bool is_hopeless(const struct up *up, const struct part *p, int status)
 
 /* SIGHUP ends a program that has only just started. Some platforms send SIGTERM to every process.
  */
-static bool was_meant_to_end(const struct up *up, const struct part *p, int status)
+static bool was_meant_to_end(const struct up *up, enum part_id id, int status)
 {
     int by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-    return p->state == PART_STOPPING || by == SIGHUP ||
-           (up->quitting && (status == 0 || by == SIGTERM));
+    bool stopped = by == SIGTERM || (status == 0 && !part_runs_once(id));
+    return up->parts[id].state == PART_STOPPING || by == SIGHUP || (up->quitting && stopped);
 }
 
 void part_ended(struct up *up, enum part_id id, int status)
@@ -228,7 +228,7 @@ void part_ended(struct up *up, enum part_id id, int status)
     struct source s = {.up = up, .id = id};
     relay_end(&p->out, filter_out, &s);
     relay_end(&p->err, filter_err, &s);
-    bool meant = was_meant_to_end(up, p, status);
+    bool meant = was_meant_to_end(up, id, status);
     p->pid = 0;
     p->state = PART_DUE;
     p->due_ms = 0;

@@ -8,6 +8,7 @@
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/job_lines.h"
+#include "client/cli/up/waiting_jobs.h"
 
 #define WORDS_MAX (OPTION_TEXTS_MAX + 20)
 
@@ -34,12 +35,6 @@ static void add_option(struct words *w, const char *name, const char *value)
 static bool is_set(const struct up *up, enum section section, const char *key, const char *variable)
 {
     return config_file_value(&up->config, section, key, variable) != NULL;
-}
-
-static bool has_variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value && *value;
 }
 
 static void add_program(struct words *w, const struct up *up, const char *name,
@@ -95,9 +90,8 @@ static void worker_words(struct words *w, const struct up *up)
     /* for handlers that submit jobs */
     (void)setenv("MUSTER_URL", up->url, 1);
     (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);
-    if (up->own_tokens && *up->token && !has_variable("MUSTER_API_TOKEN") &&
-        !has_variable("MUSTER_TOKEN"))
-        (void)setenv("MUSTER_TOKEN", up->token, 1);
+    if (up->own_tokens && *up->token && !getenv("MUSTER_API_TOKEN"))
+        (void)setenv("MUSTER_TOKEN", up->token, 0);
     if (o->app_listen)
         (void)setenv("MUSTER_CHANNEL_TOKEN", up->token, 0);
     if (up->dev)
@@ -187,7 +181,8 @@ bool part_wanted(const struct up *up, enum part_id id)
 /* The file's database is meant for production: dev would become its standby, and run its jobs. */
 static bool has_production_store(const struct up *up)
 {
-    return up->dev && !has_variable("MUSTERD_STORE") && is_set(up, SECTION_BROKER, "store", NULL);
+    const char *own = getenv("MUSTERD_STORE");
+    return up->dev && !(own && *own) && is_set(up, SECTION_BROKER, "store", NULL);
 }
 
 int part_become(struct up *up, enum part_id id)
@@ -207,7 +202,7 @@ int part_become(struct up *up, enum part_id id)
     if (id == PART_JOB_LINES) {
         connect_cli(up);
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
-                       : job_lines_run_quiet(up->cli, part_wanted(up, PART_WORKER));
+                       : waiting_jobs_run(up->cli, part_wanted(up, PART_WORKER));
     }
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")

@@ -27,7 +27,7 @@ enum part_id {
     PART_DEFAULTS, /* sets them, and exits */
     PART_LIMITS,   /* the same */
     PART_WEB,
-    PART_JOB_LINES,
+    PART_JOB_LINES, /* for up, only about jobs without a worker */
     PART_ALERTS,
     PART_SCHEDULER,
     PART_WORKER,

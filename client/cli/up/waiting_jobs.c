@@ -4,55 +4,100 @@
 
 #include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 
+#define LOOK_MS     1000
 #define REPORT_LOOK 2 /* after the first, a reload may still bring the kind */
 
-/* A worker connects only when its code has started. */
-static bool has_worker(const struct cli *cli)
+struct look {
+    const json_t *before; /* the counts of the last one */
+    json_t *counts;
+    const muster_reply_t *workers;
+    waiting_jobs_fn *report;
+    void *user;
+};
+
+static bool lists(struct slice worker, const char *key, const char *name)
 {
-    muster_reply_t *reply = NULL;
-    bool found =
-        muster_workers(cli->client, CLI_TIMEOUT_MS, &reply) == 0 && field_list_of(reply).count > 0;
-    muster_reply_destroy(&reply);
-    return found;
+    struct field_list names = field_entries_of(field_value(worker, key));
+    struct wire_token text;
+    for (struct slice entry; field_list_next(&names, &entry);) {
+        struct wire_reader reader = {entry};
+        if (wire_read(&reader, &text) == 0 &&
+            (slice_is(text.bytes, name) || slice_is(text.bytes, "*")))
+            return true;
+    }
+    return false;
 }
 
-static void look_at_queue(struct waiting_jobs *w, const json_t *before, struct slice figures,
-                          waiting_jobs_fn *report, void *user)
+/* A worker that drains gets no jobs either, but then neither the kind nor the queue is wrong. */
+static bool is_known(const muster_reply_t *reply, const char *queue, const char *kind)
+{
+    struct field_list workers = field_list_of(reply);
+    for (struct slice worker; field_list_next(&workers, &worker);)
+        if (lists(worker, "queues", queue) && lists(worker, "kinds", kind))
+            return true;
+    return false;
+}
+
+static void look_at_queue(const struct look *l, struct slice figures)
 {
     char queue[NAME_MAX_BYTES + 1], kind[sizeof queue], key[2 * sizeof queue];
     struct field_list kinds = field_entries_of(field_value(figures, "waiting"));
     (void)snprintf(queue, sizeof queue, "%.*s", SLICE_FMT(field_text(figures, "queue")));
     for (struct slice waiting; field_list_next(&kinds, &waiting);) {
-        if (!field_bool(waiting, "no_worker", false))
-            continue;
         (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(waiting, "kind")));
+        if (!field_bool(waiting, "no_worker", false) || is_known(l->workers, queue, kind))
+            continue;
         (void)snprintf(key, sizeof key, "%s %s", queue, kind);
-        json_int_t looks = json_integer_value(json_object_get(before, key)) + 1;
-        if (json_object_set_new(w->looks, key, json_integer(looks)) == 0 && looks == REPORT_LOOK)
-            report(user, queue, kind);
+        json_int_t count = json_integer_value(json_object_get(l->before, key)) + 1;
+        if (json_object_set_new(l->counts, key, json_integer(count)) == 0 && count == REPORT_LOOK)
+            l->report(l->user, queue, kind);
     }
 }
 
 void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
                        void *user)
 {
-    struct ask a = ask_queues();
-    muster_reply_t *reply = NULL;
-    a.request.queues.metrics = 1;
-    if ((!w->expects_worker || has_worker(cli)) &&
-        question_ask(cli->client, &a, CLI_TIMEOUT_MS, &reply) == 0) {
-        struct field_list queues = field_list_of(reply);
-        json_t *before = w->looks;
-        w->looks = json_object();
-        for (struct slice figures; field_list_next(&queues, &figures);)
-            look_at_queue(w, before, figures, report, user);
-        json_decref(before);
+    struct ask ask = ask_queues();
+    muster_reply_t *workers = NULL, *queues = NULL;
+    ask.request.queues.metrics = 1;
+    if (muster_workers(cli->client, CLI_TIMEOUT_MS, &workers) == 0 &&
+        (!w->expects_worker || field_list_of(workers).count > 0) &&
+        question_ask(cli->client, &ask, CLI_TIMEOUT_MS, &queues) == 0) {
+        struct look l = {w->looks, json_object(), workers, report, user};
+        struct field_list list = field_list_of(queues);
+        for (struct slice figures; field_list_next(&list, &figures);)
+            look_at_queue(&l, figures);
+        json_decref(w->looks);
+        w->looks = l.counts;
     }
-    muster_reply_destroy(&reply);
+    muster_reply_destroy(&workers);
+    muster_reply_destroy(&queues);
 }
 
 void waiting_jobs_fini(struct waiting_jobs *w)
 {
     json_decref(w->looks);
+}
+
+static void log_waiting(void *user, const char *queue, const char *kind)
+{
+    (void)user;
+    log_line("warn", "jobs wait: " WAITING_JOBS_FORMAT, kind, queue);
+}
+
+int waiting_jobs_run(struct cli *cli, bool expects_worker)
+{
+    struct waiting_jobs w = {.expects_worker = expects_worker};
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    fputs(JOB_LINES_READY, stdout);
+    (void)fflush(stdout);
+    for (;;) {
+        clock_sleep_ms(LOOK_MS);
+        waiting_jobs_look(&w, cli, log_waiting, NULL);
+    }
 }

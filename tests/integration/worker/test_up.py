@@ -85,7 +85,11 @@ class Up(UpCase):
         self.send("wrok")
         self.send(queue="mial")
         self.says(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
-        self.assertEqual(up.log().count("jobs wait"), 2)
+        self.http(f"workers/{self.http('workers')[0]['name']}/drain", {})
+        self.send()  # its worker knows the kind
+        self.send("last")
+        self.says(up, "jobs wait: last")
+        self.assertEqual(up.log().count("jobs wait"), 3)
         self.assertEqual(up.stop(), 0)
         self.says(self.start("up", *ANY_PORT), "jobs wait: wrok")
 
