@@ -19,7 +19,7 @@ spec: # without `replicas`, so that an apply does not undo scaling
           envFrom: [configMapRef: {name: muster-client}]
           env: # for handlers that submit jobs
             - {name: MUSTER_URL, value: "http://muster-web:7680"}
-            - name: MUSTER_API_TOKEN
+            - name: MUSTER_TOKEN
               valueFrom:
                 secretKeyRef: {name: muster-keys, key: app.token}
           resources:
