@@ -53,8 +53,8 @@ struct head {
 static int record_fd = -1;
 static dev_t device;
 static atomic_long syncs_left;
-/* Held from a change until it is recorded, so that both have the same order. So is a lock on the
- * recording: who kills the process takes one of them first, and the recording stays whole. */
+/* Held from a change until it is recorded, so that both have the same order. A file lock on the
+ * recording is held as long. A kill waits for one of the two, so no change goes unrecorded. */
 static pthread_mutex_t order = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
 static int depth; /* of `order` */
 

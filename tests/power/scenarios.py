@@ -11,7 +11,7 @@ from broker import DATA, Killed
 from lib.released import FIRST, SECOND, THIRD, released
 from promises import Broken, Promise
 from session import Session
-from workload import NEWEST_FORMAT, Workload
+from workload import TOP_LEVEL, Workload
 
 BACKUP = "backups/first"
 RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD}
@@ -83,7 +83,7 @@ def upgrade(level: int, session: Session) -> None:
     """Today's broker takes over the files of a release, and then needs its own format. A
     release leaves format 6 if it is killed."""
     with contextlib.suppress(Killed), session.serving(program=released_broker(level)):
-        workload = Workload(session, min(level, NEWEST_FORMAT))
+        workload = Workload(session, min(level, TOP_LEVEL))
         workload.steps(14)
         workload.raise_format()
         if level == 6:

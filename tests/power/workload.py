@@ -13,14 +13,14 @@ from lib.programs import PATIENCE
 from promises import Promise, State
 from session import Session
 
-NEWEST_FORMAT = 5
+TOP_LEVEL = 5  # the newest store format that needs requests of its own
 RETRY, DELETE = 1, 2  # actions of PARKED
 
 
 class Workload:
     """Uses only what the store format `level` can hold."""
 
-    def __init__(self, session: Session, level: int = NEWEST_FORMAT) -> None:
+    def __init__(self, session: Session, level: int = TOP_LEVEL) -> None:
         self.session, self.rng, self.level = session, session.rng, level
         self.name = f"w{session.now()}-{self.rng.getrandbits(32)}"  # of its kind and its queue
         self.client = session.connect(wire.Client)
@@ -104,7 +104,7 @@ class Workload:
     # ---- running ----
 
     def change(self, ids: list[int], **fields: Any) -> State:
-        if self.level < NEWEST_FORMAT and fields.get("state") in ("completed", "cancelled"):
+        if self.level < TOP_LEVEL and fields.get("state") in ("completed", "cancelled"):
             fields["payload"] = None  # not kept by the releases
         for job_id in ids:
             number, job = self.jobs[job_id]
