@@ -1,6 +1,7 @@
 """The settings of this process, and its hooks."""
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
@@ -28,6 +29,14 @@ class Hook:
         return nullcontext()
 
 
+def _async_to_sync(function: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda *args: asyncio.run(function(*args))
+
+
+def _sync_to_async(function: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda *args: asyncio.to_thread(function, *args)
+
+
 @dataclass
 class Config:
     url: str | None = None
@@ -37,6 +46,8 @@ class Config:
     entered_fake: Fake | None = None
     failure_logger: str = "muster"
     around_coroutine: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
+    async_to_sync: Callable[..., Any] = _async_to_sync
+    sync_to_async: Callable[..., Any] = _sync_to_async
 
     @property
     def fake(self) -> Fake | None:

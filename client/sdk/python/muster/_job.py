@@ -6,6 +6,7 @@ import functools
 import inspect
 import sys
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, ov
 from ._client import Submission, Submitted, resolve
 from ._errors import ArgsError, InvalidError, Park
 from ._options import JobOptions, Options, check_name, check_options
-from ._values import carry, hints_of, load
+from ._values import carry, hints_of, load, signature_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -35,13 +36,14 @@ class Job(Generic[P, R]):
 
     def __init__(self, function: Callable[..., Any], kind: str,
                  options: Mapping[str, Any] | None = None) -> None:
+        refuse_generator(function, kind)
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = check_options(kind, options or {}, JobOptions.__annotations__)
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
-        self._signature = inspect.signature(function)
+        self._signature = signature_of(function)
         parameters = self._signature.parameters.values()
         self._whole = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
         self._rest = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
@@ -137,15 +139,21 @@ class Job(Generic[P, R]):
         if self._whole:
             return dict.fromkeys(names, data)
         if not isinstance(data := {} if data is None else data, dict):
-            raise Park(f"the args must be an object with the keys of {self._signature}",
+            raise Park(f"the args must be an object with the keys of ({', '.join(names)})",
                        "invalid_args")
         if missing := self._required - data.keys():
             raise ArgsError(f"the args lack {', '.join(sorted(missing))}", "invalid_args")
         known = {key: value for key, value in data.items() if key in names and key != self._rest}
         rest = {key: value for key, value in data.items() if key not in known}
         if rest and not self._rest:
-            raise ArgsError(f"the function has no parameter {', '.join(rest)}", "invalid_args")
+            raise ArgsError(f"the function has no parameter {', '.join(rest)}; use the keys of "
+                            f"({', '.join(names)})", "invalid_args")
         return {**known, self._rest: rest} if self._rest else known
+
+
+def refuse_generator(function: Callable[..., Any], kind: str) -> None:
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise InvalidError(f"{kind} has a yield, so a call would not run it; return a list instead")
 
 
 def bind(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
@@ -156,7 +164,7 @@ def bind(function: Callable[..., Any], signature: inspect.Signature, args: Seque
     except TypeError:
         if not inspect.isfunction(function) or not hasattr(function, "__wrapped__"):
             raise
-    inspect.signature(function, follow_wrapped=False).bind(*args, **kwargs)
+    signature_of(function, follow_wrapped=False).bind(*args, **kwargs)
     return None
 
 
@@ -197,21 +205,36 @@ def job(kind: Any = None, /, **options: Any) -> Any:
         cls: type[Job[..., Any]] = Job
         if inspect.iscoroutinefunction(function):
             cls = AsyncJob
-        new = cls(function, kind or _name_of(function), options)
-        old = registry.get(new.kind, new)
-        if _name_of(old.function) != _name_of(function):  # a module may be loaded again
-            raise InvalidError(f"{new.kind} is already the kind of {_name_of(old.function)}")
+        new = cls(function, kind or f"{_module_of(function)}.{function.__name__}", options)
+        old = registry.get(new.kind)
+        if old and _origin(old.function) != _origin(function):  # a module may be loaded again
+            raise InvalidError(f"{new.kind} is already the kind of {_origin(old.function)}; give "
+                               f'{_origin(function)} another with @muster.job("KIND")')
         registry[new.kind] = new
         return new
     return register
 
 
-def _name_of(function: Callable[..., Any]) -> str:
+def _module_of(function: Callable[..., Any]) -> str:
+    """As the worker will import it."""
     module = function.__module__
-    if module == "__main__":  # as the worker will import it
+    if module == "__main__":
         spec = getattr(sys.modules[module], "__spec__", None)
         module = spec.name if spec else Path(sys.argv[0]).stem
-    return f"{module}.{function.__name__}"
+    return module
+
+
+def _origin(function: Callable[..., Any]) -> str:
+    """Also names what it encloses: without functools.wraps, a decorator gives all one name."""
+    found = [function]
+    for outer in found:
+        for cell in getattr(outer, "__closure__", None) or ():
+            with suppress(ValueError):  # the cell is empty
+                if inspect.isfunction(inner := cell.cell_contents) and inner not in found:
+                    found.append(inner)
+    names = (f"{_module_of(one)}.{one.__qualname__.rpartition('<locals>.')[2]}" for one in found
+             if one is function or "<locals>" not in one.__qualname__)
+    return " around ".join(dict.fromkeys(names))
 
 
 def registered_jobs() -> list[Job[..., Any]]:

@@ -126,10 +126,12 @@ class Run:
     def _perform(self) -> Line:
         """Runs the job in this thread, and returns the answer."""
         with self._attempt():
-            self._result = self._call()
-            if inspect.iscoroutine(self._result):
-                self._result = asyncio.run(self._wait(self._result))
+            self._result = self._resolve(self._call())
         return self._answer
+
+    def _resolve(self, value: Any) -> Any:
+        """Runs a coroutine from this thread, as for an `async def` under a plain decorator."""
+        return config.async_to_sync(self._wait)(value) if inspect.iscoroutine(value) else value
 
     async def _aperform(self) -> Line:
         """Runs the job in this task, which a stop cancels."""

@@ -4,9 +4,11 @@
 """
 import dataclasses
 import functools
+import inspect
 import json
 import math
 import re
+import sys
 from collections import abc
 from contextlib import suppress
 from datetime import date, time
@@ -26,6 +28,13 @@ _SEQUENCES = list, tuple, set, frozenset
 
 to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
+if sys.version_info >= (3, 14):  # its annotations are lazy, and may name what is not defined
+    from annotationlib import Format
+    signature_of = functools.partial(inspect.signature, annotation_format=Format.FORWARDREF)
+    _type_hints = functools.partial(get_type_hints, format=Format.FORWARDREF)
+else:
+    signature_of, _type_hints = inspect.signature, get_type_hints
+
 
 @functools.lru_cache(maxsize=4096)
 def hints_of(annotated: Any) -> dict[str, Any]:
@@ -33,7 +42,7 @@ def hints_of(annotated: Any) -> dict[str, Any]:
     unknown: dict[str, Any] = {}
     while True:
         try:
-            return get_type_hints(annotated, localns=unknown or None)
+            return _type_hints(annotated, localns=unknown or None)
         except (NameError, AttributeError, TypeError) as error:
             name = getattr(error, "name", None)
             if not isinstance(error, NameError) or not name or name in unknown:

@@ -176,9 +176,9 @@ class Fake:
 
     async def _aattempt(self, job: FakeJob) -> FakeJob:
         run = self._begin(job)
-        attempt = run._aperform() if run._job and run._job.is_async else asyncio.to_thread(
-            run._perform)
-        return self._end(job, await asyncio.create_task(attempt))
+        is_async = run._job and run._job.is_async
+        perform = run._aperform if is_async else config.sync_to_async(run._perform)
+        return self._end(job, await asyncio.create_task(perform()))
 
     def _end(self, job: FakeJob, answer: Line) -> FakeJob:
         cancelled = self._runs.pop(job.id)._stop_reason and "ok" not in answer

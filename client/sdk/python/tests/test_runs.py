@@ -3,11 +3,16 @@ import asyncio
 import dataclasses
 import pickle
 import sys
+from datetime import date
+from typing import TYPE_CHECKING
 
 import pytest
 
 import muster
 from muster.testing import Fake
+
+if TYPE_CHECKING:
+    from fractions import Fraction
 
 
 def ended(function, **options):
@@ -117,6 +122,81 @@ def test_a_kind_has_one_function():
     muster.job("taken")(throw)
     with pytest.raises(muster.InvalidError, match="already the kind of test_runs.throw"):
         muster.job("taken")(ended)
+
+
+def without_wraps(function):
+    def wrapper(*args):
+        wrapper.has_run = True
+        return function(*args)
+    return wrapper
+
+
+class Invoices:
+    def sync():
+        pass
+
+
+class Users:
+    def sync():
+        pass
+
+
+@pytest.mark.parametrize("first, second", [(Invoices.sync, Users.sync), (throw, ended)])
+@pytest.mark.parametrize("decorate", [without_wraps, lambda f: without_wraps(without_wraps(f))])
+def test_a_decorator_without_wraps_cannot_mix_up_jobs(first, second, decorate, monkeypatch):
+    monkeypatch.setattr("muster._job.registry", {})
+    for _ in "loaded", "loaded again":
+        muster.job(decorate(first))
+    with pytest.raises(muster.InvalidError, match=f"already the kind .*{first.__qualname__}"):
+        muster.job(decorate(second))
+
+
+def test_methods_of_one_name_cannot_be_mixed_up():
+    muster.job(Invoices.sync)
+    with pytest.raises(muster.InvalidError, match="already the kind of test_runs.Invoices.sync"):
+        muster.job(Users.sync)
+
+
+def test_each_test_may_define_its_job_anew():
+    def define():
+        @muster.job
+        def again():
+            again.submit()
+    define()
+
+    @muster.job
+    def again():
+        return "the latest"
+    with Fake():
+        assert again.submit().result() == "the latest"
+
+
+def test_a_generator_is_refused_since_it_would_not_run():
+    def rows():
+        yield
+
+    async def arows():
+        yield
+    for function in rows, arows:
+        with pytest.raises(muster.InvalidError, match="rows has a yield"):
+            muster.job(function)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 14), reason="it evaluates annotations at once")
+def test_an_annotation_may_name_what_only_the_type_checker_knows():
+    @muster.job
+    def report(day: date, share: Fraction | None) -> date:
+        return day
+    with Fake():
+        assert report.submit(date.min, None).result() == date.min
+
+
+@pytest.mark.parametrize("args", [[7], {"order": 7, "user": 1}])
+def test_an_error_of_args_names_the_parameters_without_their_defaults(args):
+    with Fake([muster.Job(lambda order, api_key="secret": None, "job")]) as fake:
+        muster.prepare("job", args).submit()
+        [job] = fake.run()
+    assert "order, api_key" in job.error["message"] and "secret" not in str(job)
 
 
 def test_open_telemetry(monkeypatch):

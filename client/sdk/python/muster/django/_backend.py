@@ -1,7 +1,6 @@
 """Django's tasks as jobs: the kind is the function's path, the args are {"args", "kwargs"}."""
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -13,6 +12,7 @@ from django.utils import timezone
 from .. import Options, Submission, prepare
 from .._client import resolve
 from .._job import bind
+from .._values import signature_of
 from . import _commit, _placement, _results, _tasks
 from ._precheck import precheck
 
@@ -91,7 +91,7 @@ class Backend(BaseTaskBackend):
 def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
              chosen: Mapping[str, Any]) -> Submission[Any]:
     context = [None] if task.takes_context else []
-    bound = bind(task.func, inspect.signature(task.func), [*context, *args], kwargs)
+    bound = bind(task.func, signature_of(task.func), [*context, *args], kwargs)
     for name, value in (bound.arguments if bound else {"args": args, **kwargs}).items():
         _check_json(f"{task.module_path}: {name}", value)
     if bound:

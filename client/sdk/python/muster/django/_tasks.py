@@ -1,10 +1,8 @@
 """The tasks that this process knows, and how one of them runs as a job."""
-import inspect
 import logging
 import os
 import socket
 import traceback
-from collections.abc import Awaitable
 from contextvars import ContextVar
 from typing import Any
 
@@ -18,6 +16,7 @@ from django.utils import timezone
 from .. import Snooze, current, job
 from .._config import config
 from .._errors import unwrap
+from .._job import refuse_generator
 from . import _placement, _results
 from ._connections import own_thread
 from ._discovery import import_task_modules
@@ -29,6 +28,8 @@ _tasks: dict[str, Task] = {}
 _is_muted = ContextVar("muster.django.is_muted", default=False)
 logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
 config.failure_logger = "django.tasks.muster"
+# With these, the ORM stays on the caller's connections, such as in the transaction of a TestCase.
+config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
 
 
 def find(kind: str) -> Task:
@@ -68,8 +69,8 @@ def _finish(result: TaskResult, value: Any = None, error: BaseException | None =
     _results.update(result, finished_at=timezone.now(), _return_value=value,
                     status=TaskResultStatus.FAILED if failed else TaskResultStatus.SUCCESSFUL)
     before = _is_muted.set(failed and not config.fake)
-    try:
-        task_finished.send(type(result.task.get_backend()), task_result=result)
+    try:  # a receiver must not change the outcome, and so repeat work that is done
+        task_finished.send_robust(type(result.task.get_backend()), task_result=result)
     finally:
         _is_muted.reset(before)
     return value
@@ -82,21 +83,16 @@ def _as_json(value: Any) -> Any:
         return current()._not_stored(error)
 
 
-async def _wait(awaitable: Awaitable[Any]) -> Any:
-    return await awaitable
-
-
 def register(task: Task) -> None:
     """Makes it a kind of job. The copies that using() makes change nothing."""
     if (known := _tasks.get(task.module_path)) and known.func is task.func:
         return
+    refuse_generator(task.func, task.module_path)
 
     def run(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
         result = _start(task, args, kwargs)
         try:
-            value = _call(result)
-            if inspect.iscoroutine(value):  # of an `async def` under a plain decorator
-                value = async_to_sync(_wait)(value)
+            value = current()._resolve(_call(result))
         except BaseException as error:
             _finish(result, error=error)
             raise

@@ -33,6 +33,12 @@ def note_signal(task_result, **_):
     heard.append([task_result.id, task_result.status])
 
 
+@receiver(task_finished)
+def audit(task_result, **_):
+    if task_result.kwargs.get("order") == "breaks the audit":
+        raise SoldOut
+
+
 @task
 def echo(value=None, **more):
     logging.getLogger(__name__).info("echoing")
@@ -48,6 +54,11 @@ def item_of(order):
 async def aitem_of(context, order):
     item = (await Order.objects.aget(pk=order)).item
     return [item, context.task_result.id, threading.current_thread() is threading.main_thread()]
+
+
+@task
+async def aorder(order):
+    await Order.objects.acreate(item=order)
 
 
 @task(takes_context=True)
@@ -102,6 +113,13 @@ def charge(client, order):
 async def acharge(client, order):
     await asyncio.sleep(0)
     return [client, order]
+
+
+@task
+@with_client
+@options(run_timeout="100ms", max_attempts=1)
+async def wait_forever(client):
+    await asyncio.Event().wait()
 
 
 @task

@@ -9,6 +9,7 @@ from collections import UserDict, deque
 from datetime import datetime, timedelta
 from unittest import mock
 
+from asgiref.sync import sync_to_async
 from django.db import transaction
 from django.tasks import default_task_backend
 from django.tasks.exceptions import TaskResultDoesNotExist
@@ -46,6 +47,10 @@ class Requests(muster.Hook):
 
 
 muster.add_hook(Requests())
+
+
+def rows():
+    yield
 
 
 def ended(result):
@@ -103,6 +108,14 @@ class Tasks(TransactionTestCase):
                 result.return_value
             self.assertEqual(raised.exception.code,
                              "too_big" if what == "long" else "invalid_result")
+
+    def test_a_receiver_that_raises_does_not_repeat_the_task(self):
+        for task in tasks.charge, tasks.aorder:
+            result = ended(task.enqueue(order="breaks the audit"))
+            self.assertEqual((result.status, result.attempts), ("SUCCESSFUL", 1))
+
+    def test_an_async_task_under_a_plain_decorator_is_cancelled(self):
+        self.assertIn("CancelledError", ended(tasks.wait_forever.enqueue()).errors[0].traceback)
 
     def test_accepts_what_djangos_backends_accept(self):
         self.assertEqual(ended(tasks.counts_by_id.enqueue({7: 3})).return_value, {"7": 3})
@@ -269,6 +282,9 @@ class Tasks(TransactionTestCase):
                 self.assertEqual(tasks.echo.enqueue("x" * 300_000).status, "READY")
                 transaction.set_rollback(True)
 
+    def test_a_generator_is_refused(self):
+        self.assertRaisesRegex(muster.InvalidError, "rows has a yield", tasks.task, rows)
+
     def test_unknown_results(self):
         foreign = muster.prepare("os.getcwd", {}).submit().id
         for id in "", "../queues", 7, "0000000000000", f"{0:08}-{0:024}", "f" * 8 + "-" + "f" * 24:
@@ -285,3 +301,19 @@ class WithTheFake(TestCase):
             self.assertEqual(len(jobs.run()), 1)
             result.refresh()
         self.assertEqual(result.return_value, "tea")
+
+    def enqueue_reader_and_writer(self):
+        with self.captureOnCommitCallbacks(execute=True):
+            tasks.item_of.enqueue(Order.objects.create(item="tea").pk)
+            tasks.aorder.enqueue("milk")
+        tasks.acount_orders.submit()
+
+    def test_async_jobs_share_the_tests_transaction(self):
+        with Fake() as jobs:
+            self.enqueue_reader_and_writer()
+            self.assertEqual([job.result for job in jobs.run()], ["tea", None, 2])
+
+    async def test_jobs_share_the_transaction_of_an_async_test(self):
+        with Fake() as jobs:
+            await sync_to_async(self.enqueue_reader_and_writer)()
+            self.assertEqual([job.result for job in await jobs.arun()], ["tea", None, 2])
