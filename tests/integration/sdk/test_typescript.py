@@ -21,6 +21,7 @@ SENTRY = """import * as Sentry from "@sentry/node";
 import { configure } from "muster-jobs";
 
 Sentry.init({ dsn: process.env.SENTRY_DSN });
+process.on("SIGTERM", () => Sentry.close().then(() => process.exit())); // sends the last failures
 configure({
   hooks: [{
     run: (_, next) => Sentry.withIsolationScope(next),
@@ -35,6 +36,11 @@ BOTH = 'Sentry.addIntegration(Sentry.captureConsoleIntegration({ levels: ["error
 # For the test: SIGHUP ends the process, but only when Sentry has sent all that it has.
 FOR_TEST = """export const { setTag } = Sentry;
 process.on("SIGHUP", () => Sentry.flush().then(() => process.exit()));"""
+POOL = """console.log("opened");
+process.once("SIGTERM", (signal) => setTimeout(() => {
+  console.log("closed by", signal);
+  process.exit();
+}));"""
 
 
 class SentryServer(http.server.BaseHTTPRequestHandler):
@@ -115,15 +121,16 @@ class Library(WebCase):
 
     def test_logs_lack_what_is_attached_to_an_error(self):
         worker = self.start_worker(slots=1)
-        for kind in "throw", "forget", "rethrow", "crash":
+        for kind in "throw", "forget", "crash", "rethrow":
             with self.subTest(kind):
                 job = self.ended(self.send(kind, {"message": "refused"}))
                 self.assertRegex(job["attempts"][0]["log"], r"(?s)TypeError: refused\n +at .*"
                                  r"jobs\.js.*\nCaused by RangeError: the cause\n")
                 self.assertNotIn(SECRET, json.dumps(job))
-                if kind in ("throw", "forget"):  # the others print as in any other program
-                    self.assertIn(f"job {job['id']} ({kind}) failed in attempt 1: TypeError",
-                                  worker.log())
+                self.assertIn("uncaught exception: TypeError" if kind == "crash" else
+                              f"job {job['id']} ({kind}) failed in attempt 1: TypeError",
+                              worker.log())
+                if kind != "rethrow":  # which prints the whole error itself
                     self.assertNotIn(SECRET, worker.log())
 
     def test_sigterm_cuts_no_job(self):
@@ -135,6 +142,21 @@ class Library(WebCase):
         self.assertEqual(worker.wait(), 0)
         self.assertEqual([attempt["outcome"] for attempt in self.ended(job)["attempts"]],
                          ["completed"])
+
+    def test_shutdown_handlers_run_after_the_last_job(self):
+        (self.project / "pool.js").write_text(POOL)
+        worker = self.start_worker(SETUP="./pool.js")
+        job = self.begun("hold", {"file": self.gate})
+        os.kill(self.handlers(), signal.SIGTERM)
+        wait_for(lambda: worker.out().count("opened") == 2, "another process has started")
+        self.assertEqual(self.ended(self.send("warn"))["state"], "completed")
+        self.assertNotIn("closed", worker.out())
+        self.cluster.open_gate()
+        self.assertEqual([attempt["outcome"] for attempt in self.ended(job)["attempts"]],
+                         ["completed"])
+        wait_for(lambda: "closed" in worker.out(), "the old process has closed its pool")
+        self.assertEqual(worker.stop(), 0)  # which sends no signal to the handlers
+        self.assertEqual(worker.out().count("closed by SIGTERM"), 2)
 
     def test_new_args_wait_for_new_code(self):
         old = self.start_worker()

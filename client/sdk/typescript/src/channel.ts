@@ -4,6 +4,7 @@ import net from "node:net";
 import { invalid } from "./errors.js";
 import { decode } from "./json.js";
 import type { Answer, Report, Reporter } from "./run.js";
+import { deferSigterm } from "./shutdown.js";
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
@@ -33,12 +34,11 @@ function die(message: string): never {
   process.exit(1);
 }
 
-/** The process exits when the channel closes. */
 export class Channel implements Reporter {
   readonly #socket: net.Socket;
   #unsent = "";
 
-  constructor(hello: object, receive: (message: object) => void) {
+  constructor(hello: object, receive: (message: object) => void, onClose: () => void) {
     const { MUSTER_CHANNEL: address, MUSTER_CHANNEL_TOKEN: token } = process.env;
     this.#socket = connect(address, process.env.MUSTER_CHANNEL_SOCKET);
     // Programs that a job starts must not take the channel for theirs.
@@ -56,12 +56,11 @@ export class Channel implements Reporter {
         receive(message);
       }
     });
-    this.#socket.on("end", () => process.exit());
+    this.#socket.on("end", onClose);
     this.#socket.on("error", (error) => die(`no connection to the worker: ${error.message}`));
     process.on("exit", this.#flush);
     const isRemote = address?.startsWith("tcp:");
-    // Heroku and systemd signal every process. The worker closes the channel after the last answer.
-    if (!isRemote) process.on("SIGTERM", () => this.#send('{"draining":true}\n'));
+    if (!isRemote) deferSigterm(() => this.#send('{"draining":true}\n'));
     this.#socket.write(`${JSON.stringify(isRemote ? { ...hello, token } : hello)}\n`);
   }
 

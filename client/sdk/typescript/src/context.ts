@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
+import { format } from "node:util";
 import { bare, withBareErrors } from "./bare-error.js";
 import type { Run } from "./job.js";
 import type { JobRun } from "./run.js";
@@ -55,10 +56,8 @@ export function catchStrayErrors(): void {
   process.on("unhandledRejection", (error) => {
     const run = currentRun.getStore();
     if (run?.ended) {
-      console.error(
-        `unhandled rejection after job ${run.id} (${run.kind}) had ended:`,
-        bare(error),
-      );
+      const job = `job ${run.id} (${run.kind})`;
+      console.error(`unhandled rejection after ${job} had ended:`, bare(error));
     } else if (run) {
       run.log("unhandled rejection; is an await missing?");
       run.reject(error);
@@ -67,5 +66,14 @@ export function catchStrayErrors(): void {
     }
   });
   // After an uncaught exception nothing can be trusted, so the process still ends.
-  process.on("uncaughtExceptionMonitor", (error) => runningJob()?.log(bare(error)));
+  process.on("uncaughtExceptionMonitor", (error) => {
+    runningJob()?.log(bare(error));
+    if (process.listenerCount("uncaughtException") === 0) process.once("uncaughtException", crash);
+  });
+}
+
+/** Node.js itself would print all that is attached to the error. */
+function crash(error: unknown): never {
+  process.stderr.write(format("uncaught exception: %O\n", bare(error)));
+  process.exit(1);
 }

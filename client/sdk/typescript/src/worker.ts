@@ -6,6 +6,7 @@ import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { checkName } from "./options.js";
 import { byKind, type JobLine, JobRun } from "./run.js";
+import { shutDown } from "./shutdown.js";
 
 export { isJob };
 
@@ -52,13 +53,17 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
   }
 
   // `draining` needs no action: the worker sends no more jobs, and then closes the channel.
-  const channel = new Channel(hello(kinds, options), (message: Message) => {
+  function receive(message: Message): void {
     const { token, stop, kind } = message;
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
     if (stop && run) within(run, () => run.stop(stop));
     else if (!stop && kind) start(message as JobLine);
-  });
+  }
+
+  // Jobs that have lost their channel run again elsewhere, so they must end at once.
+  const onClose = () => (running.size > 0 ? process.exit() : shutDown());
+  const channel = new Channel(hello(kinds, options), receive, onClose);
   teeConsole();
   catchStrayErrors();
 }
