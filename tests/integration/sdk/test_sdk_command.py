@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -26,12 +27,13 @@ export const say = job("say", {
 """
 ENV_FILES = {
     ".env": '\ufeffA=base\r\nB=base\r\nexport C = "two\\nlines # $B" # why\r\nREAL=file\r\n',
-    ".env.development": "B=development\nD=${B}-${NONE:-else}-\\$B-$D # why\nE='x\ny'\n",
+    ".env.development": "B=development\nD=${B}-${NONE:-else}-\\$B-$D # why\nE='x\ny'\n"
+                        "F=${NONE:-${B}/$A}-${A:-${B}}",
     ".env.production": "A=production\n",
     ".env.local": "B=local\n",
 }
 VARIABLES = {"A": "base", "B": "local", "C": "two\nlines # local", "D": "local-else-$B-",
-             "E": "x\ny", "REAL": "real", "NODE_ENV": "development"}
+             "E": "x\ny", "F": "local/base-base", "REAL": "real", "NODE_ENV": "development"}
 # What follows a name in .env: (its value with dotenv, and with Next.js)
 PASSWORDS = {"='a$b${c}'": ("a$b${c}", "a"), r"='a\$b'": (r"a\$b", "a$b"),
              "='it's'": ("it's", "it's"), "='ends in \\'": ("ends in \\", "ends in \\"),
@@ -208,6 +210,10 @@ class Command(Case):
                     ".env.production": f"MUSTER_BACKEND={self.cluster.endpoints['backend']}"})
         worker = self.start("work", "jobs.cjs", "--slots", "2")
         self.wait_output(worker, "jobs.cjs exports no job")
+        self.write({"jobs.cjs": 'const cause = Object.assign(Error("refused"), { k: 47 + "11x" });'
+                                'throw Error("no settings", { cause });'})
+        worker.signal(signal.SIGHUP)
+        self.wait_output(worker, "Caused by Error: refused")
         self.write({"jobs.cjs": "\nmodule.exports = {;"})
         worker.signal(signal.SIGHUP)
         self.wait_output(worker, "jobs.cjs:2")
@@ -219,6 +225,7 @@ class Command(Case):
         self.assertEqual(self.muster("submit", "mode", "--wait").out, '"production"\n')
         self.assertEqual(worker.stop(), 0)
         self.assertIn("for the log", worker.out())
+        self.assertNotIn("4711x", worker.log())
 
     def test_handlers_on_a_laptop(self):
         channel = self.listen_for_handlers()["MUSTER_CHANNEL"]
@@ -327,7 +334,8 @@ class Command(Case):
     def enter_workspace(self):
         self.write(WORKSPACE)
         self.link()
-        (self.project / "node_modules/prices").symlink_to("../packages/prices")
+        for name in "prices", "unbuilt":
+            (self.project / "node_modules" / name).symlink_to(f"../packages/{name}")
         self.project /= "app"
 
     def check_reloads(self, dev, total):
@@ -345,6 +353,12 @@ class Command(Case):
             self.wait_output(dev, f"new.cjs:{line}")
         self.write({"../packages/new.cjs": "module.exports = 2;"})
         wait_for(lambda: total() == 6, "the file that could not be loaded")
+        self.write({"../packages/unbuilt/package.json": '{"exports": "./dist/a.js"}',
+                    "../packages/new.cjs": 'module.exports = require("unbuilt");'})
+        wait_for(lambda: re.search(r"(?s)dist/a\.js.*(did not start|waiting for a file)",
+                                   dev.log() + dev.out()), "the failure")
+        self.write({"../packages/unbuilt/dist/a.js": "module.exports = 3;"})
+        wait_for(lambda: total() == 7, "the package that was not built yet")
         self.kill(dev)
 
     def test_dev_reloads_for_every_imported_file(self):

@@ -11,7 +11,7 @@ type Value = { text: string; singleQuoted: boolean };
 const ASSIGNMENT =
   /^[^\S\n]*(?:export\s+)?([\w.-]+)(?:\s*=|:[^\S\n])(\s*'(?:\\'|[^'])*'|\s*"(?:\\"|[^"])*"|\s*`(?:\\`|[^`])*`|[^#\n]*)[^\S\n]*(?:#.*)?$/gm;
 const QUOTED = /^(["'`])([\s\S]*)\1$/;
-const REFERENCE = /\\\$|\$(\w+)|\$\{(\w+)(?::-([^}]*))?\}/g;
+const REFERENCE = /\\\$|\$(\w+)|\$\{(\w+)(?::-((?:\$\{[^}]*\}|[^}])*))?\}/g;
 
 /** The first file that has a variable wins. */
 function fileNames(mode: Mode): string[] {
@@ -67,7 +67,7 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
       if (bare && value === undefined && !isNext) {
         warn?.(`${name} in .env names a variable that is not set; to keep a $, use single quotes`);
       }
-      return value || fallback;
+      return value || replaceReferences(name, fallback);
     });
   }
 

@@ -1,7 +1,7 @@
 // Hooks into how Node.js loads modules: allows `server-only`, and notes the application's files.
 import { appendFileSync } from "node:fs";
 import Module, { type ResolveHook } from "node:module";
-import { sep } from "node:path";
+import { isAbsolute, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** The name or the descriptor of a file that lists the sources, for `muster dev` to watch. */
@@ -16,12 +16,22 @@ const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: SyncHoo
 const noted = new Set<string>();
 let sourceList: SourceList;
 
-function noteSource(path: string): void {
-  if (!sourceList || noted.has(path) || path.includes(`${sep}node_modules${sep}`)) return;
+function note(path: string): void {
+  if (!sourceList || noted.has(path)) return;
   noted.add(path);
   try {
     appendFileSync(sourceList, `${path}\n`);
   } catch {} // `muster dev` has ended
+}
+
+function noteSource(path: string): void {
+  if (!path.includes(`${sep}node_modules${sep}`)) note(path);
+}
+
+/** A file that an import has missed may still come, as when a workspace is being built. */
+export function noteMissing({ message }: Error): void {
+  const path = /^Cannot find (?:module|package) '(.+?)'(?:$|\.| imported)/m.exec(message)?.[1];
+  if (path && isAbsolute(path)) note(path);
 }
 
 function noteResolved<T extends { url: string }>(resolved: T): T {

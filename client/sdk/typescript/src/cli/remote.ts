@@ -45,7 +45,8 @@ function watchSources(changed: () => void): void {
 /** Whether watchSources() covers this file. */
 function isWatched(path: string): boolean {
   const folders = relative(".", dirname(path));
-  return SOURCE.test(basename(path)) && !isAbsolute(folders) && !/(^|[\\/])\./.test(folders);
+  const isSkipped = isAbsolute(folders) || /(^|[\\/])(\.|node_modules)/.test(folders);
+  return SOURCE.test(basename(path)) && !isSkipped;
 }
 
 /** Runs Node.js with these arguments until this process is stopped. */

@@ -2,10 +2,11 @@
 // usage: node runner.js development|production FILE [ADDRESS-FOR-A-DEBUGGER]
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { bare } from "../bare-error.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
 import { openInspector } from "./inspector.js";
-import { hookModules, treatTypeScriptAsModules } from "./loader.js";
+import { hookModules, noteMissing, treatTypeScriptAsModules } from "./loader.js";
 import { SOURCES_FD } from "./remote.js";
 import { findTsx, provideJsxRuntime } from "./tsx.js";
 
@@ -23,12 +24,13 @@ function stop(message: string): never {
 }
 
 function cannotLoad(error: unknown): never {
-  if (!(error instanceof Error)) stop(`${file} threw: ${String(error)}`);
+  if (!(error instanceof Error)) stop(`${file} threw: ${bare(error).message}`);
+  noteMissing(error);
   error.stack = (error.stack ?? String(error)).replace(NOT_THE_USERS, "").trimEnd();
   // Node.js tells the place of a syntax error in an ES module only if nobody catches it.
   if (error.stack.startsWith("SyntaxError") && !error.stack.includes("\n")) throw error;
   console.error(error.stack);
-  if (error.cause) console.error("Caused by", error.cause);
+  if (error.cause) console.error("Caused by", bare(error.cause));
   if (!tsx && stripsTypes && NEEDS_TSX.test(error.stack)) {
     console.error(
       "For `@/` paths, imports without .ts or `type`, and enums, install tsx: npm install tsx",
