@@ -9,9 +9,9 @@ for name in sys.argv[1:]:
     try:
         importlib.import_module(name.removesuffix(".py").removeprefix("./").replace("/", "."))
     except Exception as error:
-        told = traceback.TracebackException.from_exception(error)
-        told.stack[:] = [frame for frame in told.stack[1:] if "importlib" not in frame.filename]
-        sys.exit(f"muster: cannot import {name}\n{''.join(told.format())}".rstrip())
+        trace = traceback.TracebackException.from_exception(error)
+        trace.stack[:] = [frame for frame in trace.stack[1:] if "importlib" not in frame.filename]
+        sys.exit(f"muster: cannot import {name}\n{''.join(trace.format())}".rstrip())
 try:
     work()
 except MusterError as error:

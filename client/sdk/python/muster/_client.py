@@ -135,13 +135,13 @@ def _results(submissions: list[Submission[R]], entries: list[Entry],
              alone: bool) -> list[Submitted[R]]:
     results: list[Submitted[R] | SubmitError] = []
     for submission, entry in zip(submissions, entries):
-        if isinstance(told := entry.outcome, MusterError):
-            results.append(error := SubmitError(told, entry.may_exist, entry.key))
+        if isinstance(outcome := entry.outcome, MusterError):
+            results.append(error := SubmitError(outcome, entry.may_exist, entry.key))
             if alone:
-                raise error from told.__cause__
+                raise error from outcome.__cause__
         else:
-            results.append(Submitted(told["id"], told["duplicate"], told["watch_token"],
-                                     told.get("batch_watch_token"), submission.result_type))
+            results.append(Submitted(outcome["id"], outcome["duplicate"], outcome["watch_token"],
+                                     outcome.get("batch_watch_token"), submission.result_type))
     stored = [result for result in results if isinstance(result, Submitted)]
     if len(stored) < len(results):
         raise SubmitManyError(results)

@@ -73,18 +73,18 @@ class Run:
         """May be called for every row: of reports in quick succession, only the last is sent."""
         report = {"done": done, "total": total, "percent": percent,
                   "text": text and text[:_TEXT_MAX]}
-        self._tell(progress={key: dump(value, key) for key, value in report.items()
+        self._send(progress={key: dump(value, key) for key, value in report.items()
                              if value is not None})
 
     def save_checkpoint(self, value: object) -> None:
         """Says that all up to here is done. The next attempt has this JSON as `checkpoint`."""
         if value is None:
             raise InvalidError("the checkpoint is None; save a value that says what is done")
-        self._tell(checkpoint=_small(carry(value, Any, "checkpoint"), "the checkpoint"))
+        self._send(checkpoint=_small(carry(value, Any, "checkpoint"), "the checkpoint"))
 
     def log(self, text: str) -> None:
         """Writes a line to the job's log, as `logging` does."""
-        self._tell(log=f"{text}\n"[-_TEXT_MAX:])
+        self._send(log=f"{text}\n"[-_TEXT_MAX:])
 
     @property
     def stopping(self) -> bool:
@@ -104,7 +104,7 @@ class Run:
             woken.wait(seconds)
         self.raise_if_stopped()
 
-    def _tell(self, **report: object) -> None:
+    def _send(self, **report: object) -> None:
         if not self._answer:
             self._report({"token": self.token, **report})
 

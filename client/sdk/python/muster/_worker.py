@@ -75,7 +75,7 @@ class _Worker:
     def _read(self) -> None:
         try:
             for lines in self._channel:
-                if runs := [run for line in lines if (run := self._take(line))]:
+                if runs := [run for line in lines if (run := self._dispatch(line))]:
                     self._loop.call_soon_threadsafe(self._start_tasks, runs)
         except Exception as error:
             if not self._channel.is_forked:  # gevent's threads live on in a child
@@ -86,8 +86,8 @@ class _Worker:
             os._exit(0)
         self._on_main(None)
 
-    def _take(self, line: Line) -> Run | None:
-        """Returns a run that is for the loop."""
+    def _dispatch(self, line: Line) -> Run | None:
+        """Starts or stops a run. One that is for the event loop is returned instead."""
         if "refused" in line:
             raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
         if "token" not in line:  # such as `draining`, after which the channel closes

@@ -32,16 +32,16 @@ class FakeJob(JobInfo):
 
     options: dict[str, Any] = field(default_factory=dict)
 
-    def _take(self, line: Line) -> None:
-        """Takes a report or the answer of the current attempt."""
+    def _apply(self, line: Line) -> None:
+        """Applies a report or the answer of the current attempt."""
         attempt = self.attempts[-1]
         self.checkpoint = line.get("checkpoint", self.checkpoint)
         if "log" in line:
             attempt.log = (attempt.log or "") + line["log"]
-        if told := line.get("progress"):
-            if told.get("total"):
-                told["percent"] = 100 * told.get("done", 0) / told["total"]
-            self.progress = dict.fromkeys(("done", "total", "percent", "text")) | told
+        if progress := line.get("progress"):
+            if progress.get("total"):
+                progress["percent"] = 100 * progress.get("done", 0) / progress["total"]
+            self.progress = dict.fromkeys(("done", "total", "percent", "text")) | progress
         for answer in line.keys() & _OUTCOMES:
             attempt.outcome, self.state = _OUTCOMES[answer]
             if answer == "ok":
@@ -171,7 +171,7 @@ class Fake:
         job.attempts.append(Attempt(len(job.attempts) + 1))
         line = {**job.options, **vars(job), "attempt": job.failures + 1,
                 "token": f"{job.id}.{len(job.attempts)}", "attempts": None}
-        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._take)
+        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply)
         return run
 
     async def _aattempt(self, job: FakeJob) -> FakeJob:
@@ -182,7 +182,7 @@ class Fake:
 
     def _end(self, job: FakeJob, answer: Line) -> FakeJob:
         cancelled = self._runs.pop(job.id)._stop_reason and "ok" not in answer
-        job._take({"discard": True} if cancelled else answer)
+        job._apply({"discard": True} if cancelled else answer)
         self._settle()
         return job
 

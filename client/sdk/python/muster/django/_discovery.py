@@ -51,7 +51,7 @@ def _defines_task(path: Path) -> bool:
     """Whether the source uses one of the decorators, under any name that it has imported."""
     if not _MENTION.search(source := path.read_bytes()):
         return False
-    nodes = [*ast.walk(ast.parse(source, path.name))]
+    nodes = [*ast.walk(ast.parse(source, path))]
     imported = {alias.asname or alias.name:
                 f"{node.module}.{alias.name}" if isinstance(node, ast.ImportFrom) else alias.name
                 for node in nodes if isinstance(node, (ast.Import, ast.ImportFrom))
