@@ -5,6 +5,17 @@
 set(long data_sync key_args nextjs package postgres postgres_away released released_conformance
          released_libraries sql_views waiting web_events web_history web_lost web_views)
 
+# Each release is built by a test of its own, so that those that need it do not wait on their clock.
+foreach(release FIRST SECOND THIRD)
+  add_test(NAME build_release.${release}
+           COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(
+    build_release.${release}
+    PROPERTIES FIXTURES_SETUP release_${release} SKIP_RETURN_CODE 77 COST 100
+               ENVIRONMENT_MODIFICATION MUSTER_BIN=set:${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+endforeach()
+
 # muster_integration(NAME...): a test for each test_NAME.py, with its folder's name as a label.
 function(muster_integration)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME subject)
@@ -19,6 +30,10 @@ function(muster_integration)
     if(name IN_LIST long)
       set_tests_properties(integration.${name} PROPERTIES COST 50)
     endif()
+    file(STRINGS test_${name}.py imported REGEX "^from lib.released import ")
+    string(REGEX MATCHALL "FIRST|SECOND|THIRD" releases "${imported}")
+    list(TRANSFORM releases PREPEND release_)
+    set_tests_properties(integration.${name} PROPERTIES FIXTURES_REQUIRED "${releases}")
     muster_test_threads(integration.${name})
   endforeach()
 endfunction()

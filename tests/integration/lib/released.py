@@ -71,3 +71,7 @@ class Mixed(Cluster):
             return command
         return [str(released(self.commit) / "build/bin" / os.path.basename(command[0])),
                 *command[1:]]
+
+
+if __name__ == "__main__":
+    released({"FIRST": FIRST, "SECOND": SECOND, "THIRD": THIRD}[sys.argv[1]])
