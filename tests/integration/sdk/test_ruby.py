@@ -68,7 +68,8 @@ class Connection
   def transaction = puts("BEGIN;") || (yield && puts("#{$end};"))
 end
 puts "CREATE TABLE users (name text);"
-%w[ROLLBACK COMMIT].each { sign_up(Connection.new, $end = _1) }
+# A bulk must not carry the job out of its transaction.
+Muster.bulk { %w[ROLLBACK COMMIT].each { sign_up(Connection.new, $end = _1) } }
 sql = Connection.new.method(:exec_params)
 Muster.bulk do
   Muster.submit_many("big", [2**63 + 1], sql:, at: Time.utc(2030, 1, 31, 9), run_timeout: 60.5,
@@ -192,6 +193,10 @@ class Page(Case):
         self.cluster.start_broker()
         muster = ["ruby", LIBRARY / "exe/muster", "work"]
         self.assertIn("there is no config/environment.rb", self.output(*muster, status=1))
+        (self.project / "typo.rb").write_text(FILES["jobs.rb"].replace("backoff", "backof"))
+        self.assertRegex(self.output(*muster[:2], "handle", "typo.rb", status=1,
+                                     RUBYLIB=str(LIBRARY / "lib")),
+                         r"\Amuster: \S+/typo.rb:5: unknown option :backof; .*\n\Z")
         (self.project / "jobs.rb").rename(self.project / "my jobs.rb")
         options = [word for word in self.cluster.worker_command(name="ruby")[1:]
                    if not str(word).startswith("--exec")]

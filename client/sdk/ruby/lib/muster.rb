@@ -51,9 +51,11 @@ module Muster
     def submit_all(submissions)
       config.around(:submit, submissions) do
         submissions.each(&:seal)
-        refusals = @after_commit&.defer(submissions) { refusal(_1) } || {}
+        # After the commit, the application could no longer undo what a refused job belongs to.
+        refusals = @after_commit&.defer(submissions) { backend.refusal(_1) unless @fake } || {}
         accepted = submissions.reject { refusals.key?(_1) }
-        Thread.current[:muster_bulk]&.concat(accepted.each { _1.await(:bulk) })
+        # With `sql`, a job must stay in its transaction, which may end before the bulk does.
+        open_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
         due = accepted.reject(&:waiting?)
         outcomes = refusals.merge(due.zip(store(due)).to_h)
         outcomes.empty? ? [] : submissions.map { outcomes[_1] }
@@ -65,15 +67,21 @@ module Muster
       SubmitManyError.check(store(submissions.select { _1.release(scope) }))
     end
 
-    # Sends the block's submits together when it ends, and none of them if it raises.
+    # Sends the block's submits together when it ends, even by `return`, and none if it raises.
     def bulk
       outer = Thread.current[:muster_bulk]
-      collected = Thread.current[:muster_bulk] = []
-      yield
-      Thread.current[:muster_bulk] = outer
-      outer&.concat(collected) ? [] : release(collected, :bulk)
-    ensure
-      Thread.current[:muster_bulk] = outer
+      begin
+        Thread.current[:muster_bulk] = { Process.pid => [] }
+        yield
+      rescue Exception # rubocop:disable Lint/RescueException
+        open_bulk&.clear
+        raise
+      ensure
+        collected = open_bulk.to_a
+        Thread.current[:muster_bulk] = outer
+        stored = open_bulk&.concat(collected) ? [] : release(collected, :bulk)
+      end
+      stored
     end
 
     def find(id) = backend.find(id)
@@ -133,19 +141,14 @@ module Muster
       @client
     end
 
-    # After the commit, the application could no longer undo what the job belongs to.
-    def refusal(submission)
-      backend.check(submission) unless @fake
-      nil
-    rescue Error => e
-      SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
-    end
+    # The submissions of the innermost `bulk`. A forked child has no part in that of its parent.
+    def open_bulk = Thread.current[:muster_bulk]&.[](Process.pid)
 
     def store(submissions)
       outcomes = submissions.chunk_while { |a, b| a.sql.equal?(b.sql) }.flat_map do |part|
         part.first.sql && !@fake ? SQL.submit(part) : backend.submit(part)
       end
-      submissions.zip(outcomes) { |job, told| job.on_stored&.call(told) if told.is_a?(Submitted) }
+      submissions.zip(outcomes) { |job, sent| job.on_stored&.call(sent) if sent.is_a?(Submitted) }
       outcomes
     end
   end

@@ -95,11 +95,32 @@ class LibraryTest < Minitest::Test
     assert_equal [[1], [2]], stored.map(&:result)
   end
 
+  def test_bulk_sends_when_its_block_is_left_early
+    Muster.bulk { Echo.perform_async(1) || break }
+    catch(:halt) { Muster.bulk { Muster.bulk { Echo.perform_async(2) || throw(:halt) } } }
+    assert_equal [[1], [2]], @jobs.of(Echo)
+  end
+
+  def test_a_child_neither_joins_nor_sends_the_bulk_of_its_parent
+    child = nil
+    Muster.bulk { Echo.perform_async(1) || (child = fork) || Echo.perform_async(2) }
+    exit!(@jobs.of(Echo) == [[2]]) unless child
+    assert_equal [true, [[1]]], [Process.wait2(child).last.success?, @jobs.of(Echo)]
+  end
+
+  def test_a_typo_shows_no_args
+    run = Muster::Run.new({ "id" => "1", "kind" => "mail", "args" => "secret" })
+    error = assert_raises(NoMethodError) { run.job_id }
+    refute_match "secret", error.message + run.inspect
+  end
+
   def test_whatever_a_job_raises_is_its_failure
     assert_equal "SystemExit", attempt { exit }.error[:code]
     assert_equal "LoadError", attempt { require "no/such/file" }.error[:code]
     assert_equal "a\uFFFD", attempt { raise "a\xff".b }.error[:message]
     assert_equal "b\uFFFD", attempt { raise "b\xff" }.error[:message]
+    faulty = IOError.new.tap { _1.define_singleton_method(:message) { raise "no response" } }
+    assert_equal({ code: "IOError", message: "no response" }, attempt { raise faulty }.error)
   end
 
   def test_a_parked_job_has_a_code_and_no_result

@@ -32,11 +32,17 @@ module Muster
         else run("muster", *words)
         end
       rescue Error => e
-        $stderr.write("muster: #{e.message}\n")
+        $stderr.write("muster: #{place_in_application(e) if words in ["handle", _]}#{e.message}\n")
         exit(e.code == "unreachable" ? UNAVAILABLE : 1)
       end
 
       private
+
+      # Such as the line with a misspelled option.
+      def place_in_application(error)
+        line = error.backtrace.find { _1.start_with?("/") && !_1.start_with?("#{ROOT}/") }
+        line&.sub(/:in .*/, ": ")
+      end
 
       def help(...)
         $stdout.write(USAGE)

@@ -33,8 +33,8 @@ module Muster
       end
     end
 
-    # Raises what is known to keep this submission from being stored, without sending it.
-    def check(submission)
+    # The SubmitError that this submission is known to get, or nil. It is not sent.
+    def refusal(submission)
       @http.check_settings
       OptionRules.check(submission.options)
       size = Values.packed_size(JSON.parse(submission.json))
@@ -42,6 +42,8 @@ module Muster
 
       raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
                       "(max-payload)", code: "too_big")
+    rescue Error => e
+      SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
     end
 
     def find(id) = job(ask("GET", job_path(id), "attempts"))

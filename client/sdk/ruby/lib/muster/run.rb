@@ -28,6 +28,9 @@ module Muster
     %w[id kind queue args attempt token group_key batch meta traceparent schedule
        checkpoint].each { |key| define_method(key) { @line[key] } }
 
+    # Keeps args, also those of the worker's other jobs, out of logs and error messages.
+    def inspect = "#<#{self.class} #{kind} #{id}>"
+
     def after = @line["after"] || []
     def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
 
@@ -135,6 +138,8 @@ module Muster
 
       log(trace(error))
       error.is_a?(Park) ? { park: fault(error.code, error) } : { error: fault(error.class, error) }
+    rescue StandardError => e # from the error's own `message`; it must not end the other jobs
+      { error: fault(error.class, e) }
     end
 
     def trace(error)

@@ -10,6 +10,7 @@ module Muster
     def initialize(kind, args, options = {}, index = nil)
       @kind = Options.to_name(kind, "the kind")
       @args = args
+      @awaited = []
       @json = Values.dump(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
       @options = options.to_h { |name, value| [name, Options.key?(name) ? key(value) : value] }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
@@ -30,8 +31,8 @@ module Muster
     def after_commit? = @after_commit && !sql
 
     # Holds it back until the end of something around it: a `bulk` or a transaction.
-    def await(scope) = (@awaited ||= {}.compare_by_identity)[scope] = true
-    def waiting? = !@awaited.nil? && !@awaited.empty?
+    def await(scope) = @awaited << scope
+    def waiting? = @awaited.any?
 
     # Returns true once, when the last of them has ended.
     def release(scope) = @awaited.delete(scope) && !waiting?
