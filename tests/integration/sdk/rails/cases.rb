@@ -10,7 +10,10 @@ require "puma/launcher"
 
 # With nothing but queue_adapter = :muster.
 class HelpersTest < ActiveJob::TestCase
+  ADAPTER_AT_BOOT = ActiveJob::Base.queue_adapter_name
+
   test "Rails's helpers see the jobs" do
+    assert_equal "test", ADAPTER_AT_BOOT
     assert_enqueued_with(job: Shop::FlakyJob, args: ["helped", "IOError", 1]) do
       Shop::FlakyJob.set(batch: "any").perform_later("helped", "IOError", 1)
     end
@@ -205,6 +208,15 @@ class TransactionTest < MusterTest
 
   def immediate?(job)
     requests { User.transaction { job.perform_later && raise(ActiveRecord::Rollback) } }.any?
+  end
+
+  test "a transaction counts within another role, which has its own handler up to Rails 7.0" do
+    ActiveRecord::Base.try(:legacy_connection_handling=, true)
+    User.transaction do
+      assert_nil ActiveRecord::Base.connected_to(role: :reading) { later(EchoJob) }.provider_job_id
+    end
+  ensure
+    ActiveRecord::Base.try(:legacy_connection_handling=, false)
   end
 
   test "the transaction around a test does not count" do

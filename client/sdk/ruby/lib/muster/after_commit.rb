@@ -8,9 +8,11 @@ module Muster
     # The submissions that are known to share the fate of a transaction, and so can share a request.
     BY_TRANSACTION = ObjectSpace::WeakMap.new
 
+    # With legacy_connection_handling, `connected_to(role:)` swaps the handler.
     def self.pools
-      handler = ::ActiveRecord::Base.connection_handler
-      handler.try(:each_connection_pool) || handler.all_connection_pools
+      base = ::ActiveRecord::Base
+      handlers = [base.default_connection_handler, base.connection_handler].uniq
+      handlers.flat_map { _1.try(:each_connection_pool)&.to_a || _1.all_connection_pools }
     end
 
     # The connections of this thread that are in a transaction. That around a test is not joinable.

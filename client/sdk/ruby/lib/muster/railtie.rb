@@ -26,9 +26,12 @@ module Muster
     ActiveSupport.on_load(:active_record) { Muster.after_commit = AfterCommit }
 
     # From Rails 7.2 on, the test helpers would use the application's adapter, and refuse it.
+    # The setting may still change until Active Job is loaded.
     initializer "muster.test_adapter", before: "active_job.set_configs" do |app|
-      settings = app.config.try(:active_job)
-      settings.queue_adapter = :test if ::Rails.env.test? && settings&.queue_adapter == :muster
+      ActiveSupport.on_load(:active_job) do
+        settings = app.config.try(:active_job) if ::Rails.env.test?
+        settings.queue_adapter = :test if settings&.queue_adapter in :muster | "muster"
+      end
     end
 
     Muster.before_work do

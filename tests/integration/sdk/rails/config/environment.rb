@@ -21,6 +21,8 @@ class Application < Rails::Application
   config.action_mailer.delivery_method = :file
   config.action_mailer.deliver_later_queue_name = "letters"
   config.active_job.queue_adapter = :muster
+  # As a file in config/initializers would, with a value from the environment.
+  initializer("adapter") { config.active_job.queue_adapter = "muster" } if Rails.version >= "7"
 end
 
 # Sentry sends before the job ends, so that a test can tell when no event comes.
