@@ -1,8 +1,7 @@
 // Errors for logs, without what is attached to them: that of a failed request has its headers.
 import { inspect, types } from "node:util";
-import { classNameOf } from "./errors.js";
+import { CAUSES_MAX, classNameOf } from "./errors.js";
 
-const CAUSES_MAX = 20;
 const INSPECT_LEVELS = 3;
 const INSPECT_ITEMS = 100;
 const OWN_FRAMES = /\n +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]$/gm;
@@ -13,7 +12,7 @@ export function isError(value: unknown): value is Error {
 }
 
 /** Anything can be thrown. An object without a text of its own shows only its keys. */
-export function messageOf(thrown: unknown): string {
+function messageOf(thrown: unknown): string {
   const object = Object(thrown);
   if (typeof object.message === "string") return object.message;
   const text = object === thrown && !object.toString ? "[object" : String(thrown);

@@ -154,17 +154,11 @@ export function watchBatch(
   let timer: ReturnType<typeof setTimeout> | undefined;
   let stopped = false;
 
-  /** Undefined: no answer for now. */
-  async function read(): Promise<BatchView | undefined> {
-    const batch = await get<BatchView>(address + query);
-    if (batch === null) return { ...view, error: new Error("the batch is no longer available") };
-    if (batch?.state === "failed") batch.error = new Error("the batch has failed");
-    return batch;
-  }
-
   async function poll(): Promise<void> {
-    const now = await read();
+    let now = await get<BatchView>(address + query);
     if (stopped) return;
+    if (now === null) now = { ...view, error: new Error("the batch is no longer available") };
+    else if (now?.state === "failed") now.error = new Error("the batch has failed");
     if (!now?.error && now?.state !== "completed")
       timer = setTimeout(poll, now ? POLL_MS : RETRY_MS);
     if (!now || JSON.stringify(now) === JSON.stringify(view)) return;

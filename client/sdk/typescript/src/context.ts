@@ -30,12 +30,12 @@ export function teeConsole(): void {
     colorMode: false,
     ignoreErrors: false,
   }) as unknown as Methods;
-  const global = console as unknown as Methods;
+  const patched = console as unknown as Methods;
   let depth = 0; // one method may call another, as table() calls log()
   for (const [name, toLog] of Object.entries(inJob)) {
-    const previous = global[name]; // Node's own, or an error tracker's wrapper
+    const previous = patched[name]; // Node's own, or an error tracker's wrapper
     if (typeof toLog !== "function" || !previous) continue;
-    global[name] = (...values) => {
+    patched[name] = (...values) => {
       try {
         if (depth++ === 0 && runningJob()) toLog(...values.map((value) => withBareErrors(value)));
         previous.apply(console, values);

@@ -111,7 +111,7 @@ share(Hold, "Hold");
 export class Discard extends Error {}
 share(Discard, "Discard");
 
-const CAUSES_MAX = 20;
+export const CAUSES_MAX = 20;
 
 /** The first of these four among an error and its causes: libraries wrap what a callback throws. */
 export function findVerdict(error: unknown): Park | Snooze | Hold | Discard | undefined {

@@ -57,7 +57,7 @@ const STOP_MESSAGES: Record<string, string> = {
 /** Database drivers count in BigInts or strings. */
 const toNumber = (count: unknown) => (count == null ? undefined : Number(count));
 
-function fault(type: "error" | "park", error: unknown): Answer {
+function errorAnswer(type: "error" | "park", error: unknown): Answer {
   const { code, name } = Object(error);
   const { message, cause, errors } = bare(error);
   const isText = (value: unknown) => typeof value === "string" && value.trim();
@@ -112,7 +112,7 @@ export class JobRun implements Run {
   readonly #args: unknown;
   readonly #reporter: Reporter;
   #controller: AbortController | undefined;
-  #hasTakenSignal = false;
+  #signalWasRead = false;
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   /** What AsyncLocalStorage had when the handler threw, such as an error tracker's scope. */
@@ -144,7 +144,7 @@ export class JobRun implements Run {
 
   /** Made on first use, because it costs more than all the rest of an empty job. */
   get signal(): AbortSignal {
-    this.#hasTakenSignal = true;
+    this.#signalWasRead = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
   }
@@ -221,7 +221,7 @@ export class JobRun implements Run {
     this.#controller.abort(reason);
   }
 
-  /** Never rejects. `onFailure` is called after the hooks of that name. */
+  /** Never rejects. `onFailure` is called after the hooks `failure`. */
   async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
@@ -252,7 +252,7 @@ export class JobRun implements Run {
       const args = job.schema ? await parseArgs(job.schema, this.#args) : this.#args;
       const result = await job.handler(args as never, this);
       // It may have left a loop such as `while (!signal.aborted)`, with its work half done.
-      if (this.#hasTakenSignal) this.signal.throwIfAborted();
+      if (this.#signalWasRead) this.signal.throwIfAborted();
       // These fail the attempt whatever it returns, and the hooks should see that.
       if (this.#unhandled || this.#stopped === "timeout") this.signal.throwIfAborted();
       return result;
@@ -278,12 +278,12 @@ export class JobRun implements Run {
       const verdict = findVerdict(error);
       if (verdict instanceof Hold) return hold(verdict);
       if (verdict instanceof Snooze) return snooze(verdict);
-      if (verdict instanceof Park) return this.#fail(error, fault("park", verdict));
+      if (verdict instanceof Park) return this.#fail(error, errorAnswer("park", verdict));
       if (verdict) return ["discard", "true"];
       if (this.#stopped === "drain") return ["release", "true"];
-      return this.#fail(error, fault("error", error));
+      return this.#fail(error, errorAnswer("error", error));
     } catch (second) {
-      return this.#fail(second, fault("error", second));
+      return this.#fail(second, errorAnswer("error", second));
     }
   }
 

@@ -48,13 +48,10 @@ export const resolve: ResolveHook = async (name, context, next) =>
   name === SERVER_ONLY ? EMPTY : noteResolved(await next(name, context));
 
 function hookImport(): void {
-  if (registerHooks) {
-    registerHooks({
-      resolve: (name, _context, next) => (name === SERVER_ONLY ? EMPTY : noteResolved(next(name))),
-    });
-  } else {
-    Module.register?.(import.meta.url, { data: sourceList });
-  }
+  const resolve: SyncHook = (name, _context, next) =>
+    name === SERVER_ONLY ? EMPTY : noteResolved(next(name));
+  if (registerHooks) registerHooks({ resolve });
+  else Module.register?.(import.meta.url, { data: sourceList });
 }
 
 function hookRequire(): void {
