@@ -4,12 +4,14 @@ import http.server
 import json
 import pathlib
 import threading
+import unittest
 import urllib.request
 
 from lib import rails
 from lib.cluster import Case
 from lib.main import main
 from lib.pages import FENCED, PART
+from lib.postgres import BINARIES, Postgres
 from lib.programs import wait_for
 
 GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma",
@@ -121,6 +123,19 @@ class Rails(Case):
 
     def test_random_transactions_in_rails_7_2(self) -> None:
         self.check_transactions(newer=True)
+
+    @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
+    def test_aborted_transactions_of_postgresql(self) -> None:
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        for newer in False, True:
+            environment = rails.environment(*GEMS, "pg", newer=newer)
+            cases = self.cluster.start(
+                "aborted", ["ruby", "aborted.rb"],
+                environment | {"RAILS_ENV": "test", "PGHOST": str(postgres.folder)},
+                cwd=rails.application(self.cluster.folder / "app"))
+            self.assertEqual(cases.wait(120), 0, cases.out() + cases.log())
+            self.assertRegex(cases.out(), r"2 runs, .* 0 failures, 0 errors, 0 skips")
 
     def test_the_page(self) -> None:
         environment = rails.environment(*GEMS)

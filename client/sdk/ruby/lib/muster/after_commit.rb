@@ -7,6 +7,7 @@ module Muster
   class AfterCommit
     # The submissions that are known to share the fate of a transaction, and so can share a request.
     BY_TRANSACTION = ObjectSpace::WeakMap.new
+    PQTRANS_INERROR = 3 # of libpq
 
     # With legacy_connection_handling, `connected_to(role:)` swaps the handler.
     def self.pools
@@ -42,7 +43,9 @@ module Muster
     def before_committed! = join_transaction
 
     # Also if another record's callback has raised, since the data is committed.
-    def committed!(**) = Muster.release(@peers.slice!(0..).sort_by(&:number), @connection)
+    def committed!(**)
+      Muster.release(@peers.slice!(0..).sort_by(&:number), @connection) unless @aborted
+    end
 
     def rolledback!(**) = nil
     def trigger_transactional_callbacks? = true
@@ -51,6 +54,14 @@ module Muster
 
     def join_transaction
       @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)
+      @aborted = aborted?
+    end
+
+    # After an error that the application has rescued, PostgreSQL answers COMMIT with a rollback,
+    # and Rails takes that for a commit.
+    def aborted?
+      @connection.adapter_name.start_with?("Post") &&
+        @connection.raw_connection.try(:transaction_status) == PQTRANS_INERROR
     end
   end
 end
