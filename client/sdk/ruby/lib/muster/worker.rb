@@ -33,13 +33,13 @@ module Muster
     end
 
     # Heroku and systemd send SIGTERM to every process. The worker lets the jobs finish, and then
-    # closes the channel. Children that jobs fork inherit the handler, and must end as usual.
+    # closes the channel. The application's own handler might exit, so only forked children call it.
     def drain_on_sigterm
       pid = Process.pid
       previous = trap(:TERM) do |signal|
-        @channel.write_soon({ draining: true }, more: true) if Process.pid == pid
-        if previous.respond_to?(:call) then previous.call(signal)
-        elsif Process.pid != pid then raise SignalException, signal
+        if Process.pid == pid then @channel.write_soon({ draining: true }, more: true)
+        elsif previous.respond_to?(:call) then previous.call(signal)
+        else raise SignalException, signal
         end
       end
     end

@@ -178,6 +178,7 @@ def take_commands():
 
 
 if ROLE == "work":
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     muster.work(slots=int(sys.argv[2]))
 elif ROLE == "fake":
     with Fake():

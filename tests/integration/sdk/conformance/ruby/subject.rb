@@ -107,6 +107,7 @@ end
 
 if role == "work"
   Muster.config.slots = Integer(value)
+  trap(:TERM) { exit }
   Muster.work
 else
   role == "fake" ? Muster.fake : Muster.config.timeout = value

@@ -140,6 +140,7 @@ async function obey(line) {
 }
 
 if (role === "work") {
+  process.on("SIGTERM", () => process.exit());
   work(jobs, { slots: Number(value) });
 } else {
   if (role === "fake") fakeJobs(jobs);
