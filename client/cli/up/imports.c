@@ -9,15 +9,40 @@
 #include <sys/inotify.h>
 
 #include "proto/base/map.h"
+#include "proto/base/os/file.h"
 #include "proto/base/os/file_stamp.h"
 
-#define FILES_MAX 100000
+#define FILES_MAX   100000
+#define CONTENT_MAX (16u << 20)
 
 static json_int_t stamp_of(const char *path)
 {
     struct stat about;
     struct file_stamp stamp = stat(path, &about) ? (struct file_stamp){0} : file_stamp_of(&about);
     return (json_int_t)(hash_bytes(slice_of(&stamp, sizeof stamp)) >> 1);
+}
+
+/* The stamp stands in for a file that cannot be read whole. */
+static json_int_t content_of(const char *path)
+{
+    struct buf bytes;
+    buf_init(&bytes, CONTENT_MAX);
+    json_int_t hash =
+        file_read(path, &bytes) ? stamp_of(path) : (json_int_t)(hash_bytes(buf_slice(&bytes)) >> 1);
+    buf_fini(&bytes);
+    return hash;
+}
+
+/* By its content, since an application may write a file anew at each start, and then load it. */
+static bool has_changed(const char *path, json_t *known)
+{
+    json_t *stamp = json_array_get(known, 0), *content = json_array_get(known, 1);
+    json_int_t stamp_now = stamp_of(path), before = json_integer_value(content);
+    if (stamp_now == json_integer_value(stamp))
+        return false;
+    (void)json_integer_set(stamp, stamp_now);
+    (void)json_integer_set(content, content_of(path));
+    return json_integer_value(content) != before;
 }
 
 void imports_clear_list(struct imports *im)
@@ -35,10 +60,11 @@ static void add_name(struct imports *im, const char *path)
 
 static void add_file(struct imports *im, const char *path)
 {
-    if (*path != '/' || json_object_get(im->stamps, path) ||
-        json_object_size(im->stamps) >= FILES_MAX)
+    if (*path != '/' || json_object_get(im->files, path) ||
+        json_object_size(im->files) >= FILES_MAX)
         return;
-    (void)json_object_set_new_nocheck(im->stamps, path, json_integer(stamp_of(path)));
+    json_int_t stamp = stamp_of(path);
+    (void)json_object_set_new_nocheck(im->files, path, json_pack("[II]", stamp, content_of(path)));
     add_name(im, path);
 }
 
@@ -77,17 +103,15 @@ const char *imports_look(struct imports *im, int notify_fd, uint32_t events)
 {
     const char *path, *changed = NULL;
     json_t *known;
-    im->stamps = im->stamps ? im->stamps : json_object();
+    im->files = im->files ? im->files : json_object();
     im->names = im->names ? im->names : json_object();
     im->unwatched = inotify_add_watch(notify_fd, im->list, IN_MODIFY) < 0;
     read_list(im);
-    json_object_foreach(im->stamps, path, known)
+    json_object_foreach(im->files, path, known)
     {
         watch_folder(im, path, notify_fd, events);
-        json_int_t stamp = stamp_of(path);
-        if (stamp != json_integer_value(known))
+        if (has_changed(path, known))
             changed = path;
-        (void)json_integer_set(known, stamp);
     }
     return changed;
 }
@@ -99,6 +123,6 @@ bool imports_have_name(const struct imports *im, const char *name)
 
 void imports_fini(struct imports *im)
 {
-    json_decref(im->stamps);
+    json_decref(im->files);
     json_decref(im->names);
 }

@@ -12,7 +12,7 @@
 struct imports {
     char list[PATH_MAX]; /* the path of that file */
     long offset;         /* how much of it was read */
-    json_t *stamps;      /* {path: a hash of its file_stamp} */
+    json_t *files;       /* {path: [hashes of its file_stamp and of its content]} */
     bool unwatched;      /* inotify misses one of them, so look again soon */
     json_t *names;       /* {the last part of each path, and of missing folders: null} */
 };

@@ -1,4 +1,5 @@
 """muster dev: what it prints, and what it does when files are saved."""
+import itertools
 import json
 import os
 import re
@@ -14,9 +15,12 @@ from lib.up import ANY_PORT, APP, COMMAND, UpCase
 
 SCHEDULE = "schedules:\n  %s: {every: 1h, kind: other}\n"
 LISTS_ITS_FILES = """import os
+with open(f".{os.getpid()}", "w") as generated:
+    generated.write("the same at each start")
+os.rename(generated.name, "generated.json")
 with open(os.environ["MUSTER_DEV_SOURCES"], "a") as sources:
     sources.write("".join(os.path.abspath(name) + "\\n"
-                          for name in ("texts.json", "../common/dist/lib.txt")))
+                          for name in ("texts.json", "../common/dist/lib.txt", "generated.json")))
 """
 # In a user namespace, the limit can be lowered without harm to others.
 FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
@@ -92,20 +96,19 @@ class Dev(UpCase):
         self.save("common/dist/lib.txt", "1")
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
-        def reloads(name, starts):
-            """A change counts once dev has read the list, which nothing shows."""
-            wait_for(lambda: self.save(name, "2") or f"{name} changed; reloading" in dev.log(),
-                     dev.log)
-            self.says(dev, "application 1 starts", starts)
         self.says(dev, "application 1 starts")
-        reloads("app/texts.json", 2)
-        reloads("common/dist/lib.txt", 3)
-        self.result()
-        seen = dev.log().count("reloading")
+        # A change counts once dev has read the list, which only a reload shows.
+        versions = itertools.count(2)
+        wait_for(lambda: self.save("app/texts.json", str(next(versions)))
+                 or "texts.json changed; reloading" in dev.log(), dev.log)
+        self.says(dev, "application 1 starts", 2)
+        self.save("common/dist/lib.txt", "2")
+        self.says(dev, "lib.txt changed; reloading")
         shutil.rmtree(self.folder / "common/dist")
-        self.says(dev, "reloading", seen + 1)
+        self.says(dev, "lib.txt changed; reloading", 2)
         self.save("common/dist/lib.txt", "3")
-        self.says(dev, "reloading", seen + 2)
+        self.says(dev, "lib.txt changed; reloading", 3)
+        self.assertNotIn("generated.json", dev.log())
 
     def test_mistyped_kinds(self):
         self.save("app.py", "this is no Python:")
