@@ -1,5 +1,6 @@
 """Gaps of the feed with real processes: whoever was too slow, cut off or away when the broker
 restarted is told so, reads the state again, and from there sees what the broker sees."""
+import contextlib
 import os
 import re
 import signal
@@ -22,6 +23,16 @@ def anonymous(program):
     """Bytes of memory that no file backs."""
     with open(f"/proc/{program.pid}/status", encoding="ascii") as status:
         return 1024 * int(re.search(r"RssAnon:\s*(\d+)", status.read())[1])
+
+
+@contextlib.contextmanager
+def held(throttle, monitor):
+    """The monitor is stopped meanwhile, so however long that takes, it notices no silence."""
+    monitor.signal(signal.SIGSTOP)
+    throttle.hold()
+    yield
+    throttle.go()
+    monitor.signal(signal.SIGCONT)
 
 
 class Load:
@@ -166,11 +177,10 @@ class FeedGaps(Case):
     def test_only_the_beat_tells(self):
         """What was missed was the last that happened: no event comes that could show it."""
         monitor, throttle = self.throttled()
-        throttle.hold()
-        load = Load(self.cluster).submit(5000, jobs_a_frame=20)
-        load.submit(5, jobs_a_frame=1, queues=["tail"])
-        load.peer.ask("SNAPSHOT")  # with it all events have left
-        throttle.go()
+        with held(throttle, monitor):
+            load = Load(self.cluster).submit(5000, jobs_a_frame=20)
+            load.submit(5, jobs_a_frame=1, queues=["tail"])
+            load.peer.ask("SNAPSHOT")  # with it all events have left
         self.wait_healed(monitor)
         view = self.wait_equal(monitor)
         self.assertGreater(view.gaps[0]["turns"], 0)
@@ -182,9 +192,8 @@ class FeedGaps(Case):
         self.addCleanup(throttle.close)
         monitor = self.cluster.start_muster("text", "monitor", f"--feed={throttle.endpoint}")
         wait_for(lambda: "0 queues" in monitor.out(), "the snapshot")
-        throttle.hold()
-        Load(self.cluster).submit(5000, jobs_a_frame=20)
-        throttle.go()
+        with held(throttle, monitor):
+            Load(self.cluster).submit(5000, jobs_a_frame=20)
         gap = re.compile(r"^muster: gap( on \S+)? \(\d+ turns?\): events were missed; "
                          r"reloading the state$", re.M)
         wait_for(lambda: gap.search(monitor.log()), monitor.log)
