@@ -2,6 +2,7 @@
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import tempfile
 import unittest
@@ -181,8 +182,9 @@ class Page(Case):
 
     def test_forked_children_end_as_usual_and_leave_the_channel_alone(self):
         self.cluster.start_broker()
+        command = shlex.quote(f"{LIBRARY}/exe/muster")
         worker = self.start(*self.cluster.worker_command(
-            f"--app=exec ruby {LIBRARY}/exe/muster handle children.rb", name="ruby", kinds={}))
+            f"--app=exec ruby {command} handle children.rb", name="ruby", kinds={}))
         job = self.wait_state(self.submit("children", "--max-attempts=1"), "completed", "parked")
         self.assertEqual(job.get("result"), ["TERM", 0, 0, 3, 1], job)
         self.assertNotIn("from a child", str(job))

@@ -125,7 +125,7 @@ class Library(WebCase):
             with self.subTest(kind):
                 job = self.ended(self.send(kind, {"message": "refused"}))
                 self.assertRegex(job["attempts"][0]["log"], r"(?s)TypeError: refused\n +at .*"
-                                 r"jobs\.js.*\nCaused by RangeError: the cause\n")
+                                 r"jobs\.js.*\nCaused by RangeError: the cause of .*\n")
                 self.assertNotIn(SECRET, json.dumps(job))
                 self.assertIn("uncaught exception: TypeError" if kind == "crash" else
                               f"job {job['id']} ({kind}) failed in attempt 1: TypeError",

@@ -25,7 +25,8 @@ function wrapConsole(name) {
 
 function errorOf(message) {
   const headers = { authorization: process.env.API_KEY };
-  const cause = Object.assign(new RangeError("the cause"), headers);
+  // Sentry drops an event that has the cause and the stack of the one before.
+  const cause = Object.assign(new RangeError(`the cause of ${message}`), headers);
   return Object.assign(new TypeError(message, { cause }), headers);
 }
 
