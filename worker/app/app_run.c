@@ -16,12 +16,13 @@
 #include "worker/lib/handler/run.h"
 #include "worker/serve/serve_outcome.h"
 
-#define WAIT_US      (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2) /* of a suspect, for a process */
-#define REPORT_MS    5000u           /* to get a job, kill it and report it */
-#define SUSPECTS_MAX (2 * SLOTS_MAX) /* some never come again, since other workers run them */
-#define OTHERS_NAMED 3u
-#define OTHERS_BYTES 640u
-#define KEEP_BYTES   262144u
+#define WAIT_US        (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2) /* of a suspect, for a process */
+#define REPORT_MS      5000u           /* to get a job, kill it and report it */
+#define SUSPECTS_MAX   (2 * SLOTS_MAX) /* some never come again, since other workers run them */
+#define OTHERS_NAMED   3u
+#define OTHERS_BYTES   640u
+#define RESULT_WAS_CUT "muster: the result was cut, since it exceeds the broker's max-payload\n"
+#define KEEP_BYTES     262144u
 
 /* Two runs of a job can meet in a process. */
 static uint64_t key_of(uint64_t id, uint32_t run)
@@ -368,6 +369,8 @@ static void take_said(struct app_run *r, const struct serve_answer *said, const 
             run_stop_resumable(a, r);
         return;
     }
+    if (said->verdict == SERVE_OK && said->result.len > muster_run_result_max(run))
+        take_reports(r, &(struct serve_answer){.log = slice_str(RESULT_WAS_CUT)});
     if (*inexact && a->now_us >= a->inexact_us) {
         exec_tell_near(run, &a->command, inexact);
         a->inexact_us = a->now_us + SECOND_US; /* a slow log would hold up this thread */

@@ -77,7 +77,9 @@ class Jobs(App):
     def test_a_result_that_is_too_large(self):
         """It is cut as it was written, since parsing it would hold up the worker."""
         self.start()
-        text = self.result(rows=200000)
+        job = self.put(rows=200000)
+        text = self.wait_state(job, "completed")["result"]
+        self.assertIn("the result was cut", self.muster("logs", job).out)
         self.assertTrue(text.startswith('[["\\"]"], ["'), text[:50])
         self.assertTrue(text.endswith("[cut: the output had 1800003 bytes]"), text[-50:])
 
