@@ -4,6 +4,11 @@
 
 #include "client/cli/cli.h"
 
+/* Ends a message about something that only the `muster` of a library can do. */
+#define WITH_LIBRARIES                                                                             \
+    "comes with the libraries: use `npx --no muster`, `bundle exec muster`, or the `muster` of "   \
+    "your Python environment"
+
 struct command {
     const char *name; /* one word or two */
     const char *usage;

@@ -65,10 +65,8 @@ static int parse_command(struct cli *cli, struct line *l, int *at, int argc, cha
             return argc - *at < 2 && !l->help_word ? EXIT_USAGE : -1;
         }
         if (strcmp(argv[*at], "work") == 0)
-            return cli_usage(cli, "",
-                             "`muster work` comes with the libraries: run the muster of your "
-                             "project, as by `npx muster work` or `bundle exec muster work`; "
-                             "without a library, use muster-worker");
+            return cli_usage(
+                cli, "", "`muster work` " WITH_LIBRARIES "; without a library, use muster-worker");
         bool two = command_is_group(argv[*at]) && argc - *at > 1;
         return cli_usage(cli, "", "unknown command %s%s%s%s", argv[*at], two ? " " : "",
                          two ? argv[*at + 1] : "", nearest_hint(near, hint));

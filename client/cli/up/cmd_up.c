@@ -68,8 +68,17 @@ static int prepare_token(struct up *up)
     return up->own_tokens || up->options->app_listen ? data_dir_token(up) : 0;
 }
 
+/* As in `muster dev jobs.ts`. */
+static bool is_source_file(const char *word)
+{
+    return strchr(word, '.') && !strchr(word, '/') && access(word, F_OK) == 0 && access(word, X_OK);
+}
+
 static int prepare(struct up *up, char **words, int count)
 {
+    if (count && is_source_file(words[0]))
+        return cli_usage(up->cli, up_name(up),
+                         "%s is no command; running a file of jobs " WITH_LIBRARIES, words[0]);
     if (count && !(up->app = quote_words(words, count)))
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)

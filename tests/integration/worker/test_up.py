@@ -152,6 +152,10 @@ class Up(UpCase):
             up = self.launch("up", *ANY_PORT)
             self.assertEqual(up.wait(), 2)
             self.assertIn(told, up.log())
+        self.save("jobs.ts", "")
+        dev = self.launch("dev", "jobs.ts")
+        self.assertEqual(dev.wait(), 2)
+        self.assertIn("running a file of jobs comes with the libraries", dev.log())
         self.save("muster.yaml", "worker: {command: ./work}")
         self.says(self.start("up", *ANY_PORT), "no worker runs: `worker` in muster.yaml has no")
 
