@@ -45,7 +45,7 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
     try {
       return (await context.with(trace.setSpan(context.active(), span), next)) as T;
     } catch (error) {
-      if (!isFailure(error, run?.signal.reason?.code)) throw error;
+      if (!isFailure(error, run?.signal?.reason?.code)) throw error;
       span.setAttribute("error.type", classNameOf(error) ?? "_OTHER");
       span.recordException(error instanceof Error ? error : String(error));
       span.setStatus({ code: STATUS_ERROR, message: String(error) });
