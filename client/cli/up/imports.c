@@ -15,10 +15,15 @@
 #define FILES_MAX   100000
 #define CONTENT_MAX (16u << 20)
 
-static json_int_t stamp_of(const char *path)
+static struct file_stamp read_stamp(const char *path)
 {
     struct stat about;
-    struct file_stamp stamp = stat(path, &about) ? (struct file_stamp){0} : file_stamp_of(&about);
+    return stat(path, &about) ? (struct file_stamp){0} : file_stamp_of(&about);
+}
+
+static json_int_t stamp_of(const char *path)
+{
+    struct file_stamp stamp = read_stamp(path);
     return (json_int_t)(hash_bytes(slice_of(&stamp, sizeof stamp)) >> 1);
 }
 
@@ -58,13 +63,17 @@ static void add_name(struct imports *im, const char *path)
     (void)json_object_set_new_nocheck(im->names, strrchr(path, '/') + 1, json_null());
 }
 
+/* A file that was saved after the list was written is not the one that was loaded. */
 static void add_file(struct imports *im, const char *path)
 {
     if (*path != '/' || json_object_get(im->files, path) ||
         json_object_size(im->files) >= FILES_MAX)
         return;
     json_int_t stamp = stamp_of(path);
-    (void)json_object_set_new_nocheck(im->files, path, json_pack("[II]", stamp, content_of(path)));
+    json_int_t content = content_of(path);
+    if (read_stamp(path).changed_ns >= read_stamp(im->list).modified_ns)
+        stamp = content = -1;
+    (void)json_object_set_new_nocheck(im->files, path, json_pack("[II]", stamp, content));
     add_name(im, path);
 }
 

@@ -347,7 +347,7 @@ class Command(Case):
         for count, (name, text) in enumerate(changes.items(), 1):
             self.write({name: text})
             wait_for(lambda count=count: total() == count, f"the new {name}")
-        for line in (1, 2):  # after the second time, the new file is certainly being watched
+        for line in (1, 2):  # the second save may come before dev has read of the new file
             self.write({"../packages/new.cjs": "\n" * (line - 1) + "module.exports = {;",
                         "../packages/early.mjs": 'export { default } from "./new.cjs";'})
             self.wait_output(dev, f"new.cjs:{line}")

@@ -1,5 +1,4 @@
 """muster dev: what it prints, and what it does when files are saved."""
-import itertools
 import json
 import os
 import re
@@ -20,7 +19,7 @@ with open(f".{os.getpid()}", "w") as generated:
 os.rename(generated.name, "generated.json")
 with open(os.environ["MUSTER_DEV_SOURCES"], "a") as sources:
     sources.write("".join(os.path.abspath(name) + "\\n"
-                          for name in ("texts.json", "../common/dist/lib.txt", "generated.json")))
+                          for name in ("generated.json", "texts.json", "../common/dist/lib.txt")))
 """
 # In a user namespace, the limit can be lowered without harm to others.
 FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
@@ -97,10 +96,8 @@ class Dev(UpCase):
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
         self.says(dev, "application 1 starts")
-        # A change counts once dev has read the list, which only a reload shows.
-        versions = itertools.count(2)
-        wait_for(lambda: self.save("app/texts.json", str(next(versions)))
-                 or "texts.json changed; reloading" in dev.log(), dev.log)
+        self.save("app/texts.json", "2")  # perhaps before dev has read the list
+        self.says(dev, "texts.json changed; reloading")
         self.says(dev, "application 1 starts", 2)
         self.save("common/dist/lib.txt", "2")
         self.says(dev, "lib.txt changed; reloading")
@@ -108,7 +105,8 @@ class Dev(UpCase):
         self.says(dev, "lib.txt changed; reloading", 2)
         self.save("common/dist/lib.txt", "3")
         self.says(dev, "lib.txt changed; reloading", 3)
-        self.assertNotIn("generated.json", dev.log())
+        # The first time, it may have the same time as the list.
+        self.assertLessEqual(dev.log().count("generated.json"), 1)
 
     def test_mistyped_kinds(self):
         self.save("app.py", "this is no Python:")
