@@ -1,9 +1,14 @@
 /* schema.c: runs numbered migrations, and sets up the views for roles that only read. */
 #include "broker/store/pg/schema.h"
 
+#include <poll.h>
 #include <stdio.h>
 
+#include "broker/store/pg/heartbeat.h"
 #include "broker/store/pg/pg.h"
+
+#define LINGER_MS 1000 /* for which the connections of a stopped broker may still be listed */
+#define POLL_MS   50
 
 static const struct {
     const char *table, *sql;
@@ -96,6 +101,50 @@ static int begin_schema(struct db *db, struct buf *ret_text)
                       " since timestamptz NOT NULL DEFAULT now())");
 }
 
+/* The connections of brokers, by their lock or their name (takeover.h). One that waits for our lock
+ * of muster.version is starting, and will see the new version. */
+static int find_brokers(struct db *db)
+{
+    PGresult *row;
+    int error =
+        db_rows(db, &row, NULL,
+                "SELECT string_agg(DISTINCT application_name, ', '), pg_stat_clear_snapshot()"
+                " FROM pg_stat_activity WHERE datname = current_database()"
+                " AND (application_name ~ '^musterd (serving|standby|no-room) shard ' OR pid IN"
+                "  (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = %d))"
+                " AND pg_backend_pid() <> ALL (pg_blocking_pids(pid))",
+                LOCK_CLASS);
+    if (error)
+        return error;
+    if (!PQgetisnull(row, 0, 0)) {
+        snprintf(db->error, sizeof db->error,
+                 "an older broker uses the database (%.110s): stop all brokers, the standbys "
+                 "first, then repeat --migrate",
+                 PQgetvalue(row, 0, 0));
+        error = MUSTER_EINUSE;
+    }
+    PQclear(row);
+    return error;
+}
+
+/* An older broker checks the version only when it starts, and would drop the options of jobs that
+ * it does not know. A new epoch ends one that is only cut off. */
+static int exclude_brokers(struct db *db)
+{
+    int error = db_run(db, "LOCK muster.version");
+    if (!error)
+        error = find_brokers(db);
+    for (int ms = 0; error == MUSTER_EINUSE && ms < LINGER_MS; ms += POLL_MS) {
+        poll(NULL, 0, POLL_MS);
+        error = find_brokers(db);
+    }
+    if (error)
+        return error;
+    db->error[0] = '\0';
+    return db_run(db, "UPDATE muster.shard SET epoch = epoch + 1;"
+                      "UPDATE muster.beat SET epoch = epoch + 1");
+}
+
 static int migrate(struct db *db, struct buf *ret_text)
 {
     uint64_t from;
@@ -104,6 +153,8 @@ static int migrate(struct db *db, struct buf *ret_text)
         return error ? error : is_newer(db, from);
     if (from == 0)
         error = begin_schema(db, ret_text);
+    else if (from < VERSION)
+        error = exclude_brokers(db);
     for (uint64_t i = from; i < VERSION && !error; i++)
         error = db_script(db, migrations[i].sql);
     if (!error)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "broker/store/pg/heartbeat.h"
+#include "broker/store/pg/schema.h"
 
 #define POLL_MS     50
 #define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (heartbeat.c) */
@@ -98,6 +99,8 @@ static int try(struct standby *s, uint64_t *ret_epoch)
                        "SELECT pg_try_advisory_lock(%d, %u)::int,"
                        " (SELECT beat FROM muster.beat WHERE shard = %u)",
                        LOCK_CLASS, shard, shard);
+    if (!error && found[0]) /* it may have been migrated while this broker was cut off */
+        error = schema_check(s->lock);
     if (!error && found[0])
         error = raise_epoch(s, ret_epoch);
     else if (!error)

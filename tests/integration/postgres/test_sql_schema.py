@@ -1,13 +1,15 @@
 """musterd --migrate in databases as people have them, and who may do what afterwards."""
 import re
+import signal
 import subprocess
 
+from test_postgres import STANDBY
 from test_sql_jobs import FromSql
 
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
-from lib.programs import bin_folder
+from lib.programs import bin_folder, wait_for
 from lib.released import SECOND, THIRD, released
 
 SUBMIT = "SELECT muster.submit('k')"
@@ -185,6 +187,51 @@ class Migrate(Empty):
         self.assert_takes_jobs()
         self.assertEqual([self.by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])
+
+    def start_old(self, name, line):
+        command = self.cluster.broker_command(data=self.cluster.folder / name)
+        old = self.cluster.start(name, [released(SECOND) / "build/bin/musterd", *command[1:]])
+        old.wait_ready(line)
+        return old
+
+    def assert_refused(self, broker):
+        status, _, err = self.musterd("--migrate")
+        self.assertEqual(status, 3, err)
+        self.assertIn(broker, err)
+        self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "3")
+
+    def test_not_under_an_older_broker(self):
+        """It would drop the options that it does not know, and so would its standby."""
+        self.migrate(released(SECOND) / "build/bin")
+        self.cluster.settings["shard"] = 7
+        old = self.start_old("old", READY)
+        self.assert_refused("serving shard 7")
+        standby = self.start_old("standby", STANDBY)
+        standby.signal(signal.SIGSTOP)
+        self.assertEqual(old.stop(), 0)
+        self.assert_refused("standby shard 7")
+        standby.kill()
+        self.assertIn("before 3", self.migrate())
+        self.assert_takes_jobs()
+        self.assertIn("is ready", self.migrate())
+
+    def test_an_older_broker_that_was_cut_off_does_not_return(self):
+        self.migrate(released(SECOND) / "build/bin")
+        old = self.start_old("old", READY)
+        old.signal(signal.SIGSTOP)
+        wait_for(lambda: not self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                                      " WHERE application_name LIKE 'musterd%'"), "no sessions")
+        self.migrate()
+        old.signal(signal.SIGCONT)
+        self.assertEqual(old.wait(), 1)
+
+    def test_a_standby_does_not_take_over_a_newer_schema(self):
+        self.migrate()
+        broker, standby = self.cluster.start_broker(), self.stand_by()
+        self.sql("INSERT INTO muster.version VALUES (99)")
+        broker.kill()
+        self.assertEqual(standby.wait(), 3)
+        self.assertIn("a newer musterd", standby.log())
 
     def test_the_views_of_readers_get_new_columns(self):
         self.migrate()
