@@ -12,6 +12,7 @@
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/pg.h"
 #include "broker/store/store.h"
+#include "broker/store/wal/wal_file.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 
@@ -58,6 +59,18 @@ static void on_problem(void *user, const char *text)
         return;
     screen_clear(s);
     printf("problem: %s\n", text);
+}
+
+static void on_warning(void *user, const char *text)
+{
+    screen_clear(user);
+    fprintf(stderr, "musterd: %s\n", text);
+}
+
+static void warn_of_log(struct screen *s, const struct inspection *found)
+{
+    if (found->torn_log)
+        on_warning(s, WAL_TORN_WARNING);
 }
 
 static int fail(struct screen *s, int error, const char *why)
@@ -130,6 +143,7 @@ int offline_verify(const char *data)
     char why[REASON_BYTES] = "";
     screen_begin(&s);
     int error = inspect(&x, data, why, sizeof why);
+    warn_of_log(&s, &x);
     if (error)
         return fail(&s, error, why);
     screen_clear(&s);
@@ -155,6 +169,7 @@ int offline_compact(const char *data)
     c.found.verify.user = &s;
     screen_begin(&s);
     int error = compact_run(&c, why, sizeof why);
+    warn_of_log(&s, &c.found);
     if (error)
         return fail(&s, error, why);
     screen_clear(&s);
@@ -218,12 +233,6 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
     return error;
 }
 
-static void on_warning(void *user, const char *text)
-{
-    screen_clear(user);
-    fprintf(stderr, "musterd: %s\n", text);
-}
-
 static int restore_from_database(struct restore *r, const struct config *c, char *why)
 {
     const struct pg_move move = {.address = c->restore,
@@ -267,6 +276,7 @@ int offline_restore(const struct config *c)
     int error = c->store                      ? restore_to_database(&r, c, why)
                 : config_restores_database(c) ? restore_from_database(&r, c, why)
                                               : restore_run(&r, why, sizeof why);
+    warn_of_log(&s, &r.found);
     screen_clear(&s);
     if (!error)
         print_restored(&r, c);

@@ -119,10 +119,15 @@ static void stand_by(void *user)
     log_write(LEVEL_INFO, "standing by", LOG_FIELDS(log_number("shard", p->broker.config->shard)));
 }
 
+static void warn_of_data(const char *text)
+{
+    log_write(LEVEL_WARN, text, LOG_NO_FIELDS);
+}
+
 static void warn_of_store(void *user, const char *text)
 {
     (void)user;
-    log_write(LEVEL_WARN, text, LOG_NO_FIELDS);
+    warn_of_data(text);
 }
 
 static int open_shared(struct parts *p, const struct config *c, const struct store_options *options,
@@ -151,6 +156,7 @@ static int open_store(struct parts *p, const struct config *c)
     options.parked_age_ms = c->parked_age;
     options.parked_bytes = c->parked_bytes;
     options.disk_reserve = c->disk_reserve;
+    options.warn = warn_of_data;
     int error = c->store ? open_shared(p, c, &options, why, sizeof why)
                          : store_open_lmdb(&p->store, &options, why, sizeof why);
     int status = error ? EXIT_NOT_YET : check_shard(p->store, c);
@@ -163,7 +169,7 @@ static int open_store(struct parts *p, const struct config *c)
                     c->store ? "cannot open the store" : "cannot open the data directory", why);
     if (!c->store)
         warn_of_place(c->data);
-    else if (file_exists(c->data, DATA_FILE))
+    else if (folder_find_data(c->data, why, sizeof why) == 0)
         log_write(
             LEVEL_WARN,
             "the data directory has a data file, which is not used with `store`: if the database "

@@ -16,6 +16,7 @@ KIND = "bench.noop"
 SLOTS = 4
 BATCH = "0" * 16  # the first value that flow_load gives an option
 LOG_BLOCK = 4096
+LOG_FILLER = b"\xa5"
 LOG_HEAD = struct.Struct("<4xI8xQ")
 
 
@@ -88,7 +89,8 @@ class Broker:
             def head(block):
                 """The length and the round of its record."""
                 found = os.pread(file.fileno(), LOG_HEAD.size, block * LOG_BLOCK)
-                return LOG_HEAD.unpack(found) if found else (0, None)
+                written = found.strip(LOG_FILLER)
+                return LOG_HEAD.unpack(found) if written else (0, None)
             if head(1)[1] != self.round:
                 self.round, self.block = head(1)[1], 1
             while self.round and (found := head(self.block))[1] == self.round:

@@ -75,7 +75,8 @@ static void read_wal(struct slice input)
     struct buf changes;
     char why[256] = "";
     buf_init(&changes, WAL_BYTES);
-    int error = wal_file_read(fuzz_folder(), round, &changes, why, sizeof why);
+    bool torn;
+    int error = wal_file_read(fuzz_folder(), round, &changes, &torn, why, sizeof why);
     CHECK(!error || (error == MUSTER_EDAMAGED && *why));
     buf_fini(&changes);
 }

@@ -27,27 +27,38 @@ static void found(struct verify *v, const char *text)
         v->on_problem(v->user, text);
 }
 
-/* Finds out which file to check. */
-static int find_file(struct inspection *x, const char *directory, char path[FILE_PATH_BYTES],
-                     char *why, size_t why_size)
+/* Says what a directory is that has neither a manifest nor a data file. */
+static int explain_absence(const char *directory, char *why, size_t why_size)
 {
-    bool manifest = file_exists(directory, MANIFEST_FILE);
-    bool data = file_exists(directory, DATA_FILE);
-    x->is_backup = manifest;
-    if (manifest || data)
-        return file_path(path, directory, manifest ? BACKUP_FILE : DATA_FILE, why, why_size);
-    bool there = file_exists(directory, "");
-    if (there && access(directory, X_OK) != 0)
-        return file_failed(why, why_size, "look into", directory);
-    if (file_exists(directory, DATA_MOVED) && lmdb_file_refuse_copies(directory, why, why_size))
+    if (file_find(directory, DATA_MOVED, why, why_size) == 0 &&
+        lmdb_file_refuse_copies(directory, why, why_size))
         return MUSTER_ENOTFOUND;
-    bool unready = file_exists(directory, BACKUP_UNREADY) || file_exists(directory, BACKUP_FILE);
+    bool there = file_find(directory, "", why, why_size) != MUSTER_ENOTFOUND;
+    bool unready = file_find(directory, BACKUP_UNREADY, why, why_size) == 0 ||
+                   file_find(directory, BACKUP_FILE, why, why_size) == 0;
     snprintf(why, why_size, "%.150s %s", directory,
              unready ? "has an unfinished backup, which cannot be used"
              : there ? "is not a data directory (it has no " DATA_FILE
                        ") or a backup (it has no " MANIFEST_FILE ")"
                      : "is not there");
     return MUSTER_ENOTFOUND;
+}
+
+/* Finds out which file to check. */
+static int find_file(struct inspection *x, const char *directory, char path[FILE_PATH_BYTES],
+                     char *why, size_t why_size)
+{
+    int error = file_find(directory, MANIFEST_FILE, why, why_size);
+    x->is_backup = !error;
+    if (error == MUSTER_ENOTFOUND)
+        error = file_find(directory, DATA_FILE, why, why_size);
+    if (error == MUSTER_ENOTFOUND)
+        return explain_absence(directory, why, why_size);
+    if (error == MUSTER_EDENIED && access(directory, X_OK) != 0)
+        return file_failed(why, why_size, "look into", directory);
+    return error
+               ? error
+               : file_path(path, directory, x->is_backup ? BACKUP_FILE : DATA_FILE, why, why_size);
 }
 
 static int check_sum(struct inspection *x, const char *directory, const char *path, char *why,
@@ -98,7 +109,7 @@ static int begin(struct inspection *x, const char *directory, const char *path, 
     why[0] = '\0';
     error = engine_begin(*e);
     if (!error)
-        error = wal_missing(*e, directory, &missing, why, why_size);
+        error = wal_missing(*e, directory, &missing, &x->torn_log, why, why_size);
     x->without_log = missing.len && access(path, W_OK) != 0;
     if (!error && missing.len && !x->without_log) {
         engine_destroy(*e);

@@ -8,6 +8,7 @@
 struct inspection {
     bool is_backup;           /* out: it has a manifest */
     bool without_log;         /* it is read-only: only the checksums of its log were checked */
+    bool torn_log;            /* out: the last record of its log is incomplete */
     struct manifest manifest; /* out, only for backups */
     struct verify verify;     /* in: its functions; out: the results */
 };

@@ -6,6 +6,7 @@
  * takes more than a millisecond, and fewer than 2^14 id counters are used per millisecond. */
 #include "broker/store/backup/restore.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -222,8 +223,8 @@ static int check_target(struct restoring *x)
 {
     bool made;
     struct stat st;
-    if (stat(x->r->data, &st) != 0)
-        return 0; /* claiming it creates it and its parents */
+    if (stat(x->r->data, &st) != 0) /* claiming it creates it and its parents */
+        return errno == ENOENT ? 0 : file_failed(x->why, x->why_size, "look for", x->r->data);
     return folder_for_new(x->r->data, LOCK_FILE, &made, x->why, x->why_size);
 }
 

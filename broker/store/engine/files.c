@@ -66,12 +66,28 @@ int file_path(char ret[FILE_PATH_BYTES], const char *directory, const char *name
     return MUSTER_EINVAL;
 }
 
-bool file_exists(const char *directory, const char *name)
+int file_find(const char *directory, const char *name, char *why, size_t why_size)
 {
     struct stat st;
     char path[FILE_PATH_BYTES];
-    return snprintf(path, sizeof(path), "%s/%s", directory, name) < FILE_PATH_BYTES &&
-           lstat(path, &st) == 0;
+    int error = file_path(path, directory, name, why, why_size);
+    if (error || lstat(path, &st) == 0)
+        return error;
+    return errno == ENOENT || errno == ENOTDIR ? MUSTER_ENOTFOUND
+                                               : file_failed(why, why_size, "look for", path);
+}
+
+int folder_find_data(const char *directory, char *why, size_t why_size)
+{
+    struct stat st;
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, directory, DATA_FILE, why, why_size);
+    if (error)
+        return error;
+    if (stat(path, &st) == 0)
+        return st.st_size ? 0 : MUSTER_ENOTFOUND;
+    return errno == ENOENT || errno == ENOTDIR ? MUSTER_ENOTFOUND
+                                               : file_failed(why, why_size, "look for", path);
 }
 
 /* Fails if the folder has any entry except `besides`. The root of a filesystem may have
@@ -82,16 +98,19 @@ static int check_empty(const char *directory, const char *besides, char *why, si
     if (!d)
         return file_failed(why, why_size, "open", directory);
     int error = 0;
-    for (struct dirent *e; !error && (e = readdir(d)) != NULL;) {
+    for (struct dirent *e; !error && (errno = 0, e = readdir(d)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
             strcmp(e->d_name, "lost+found") == 0 || (besides && strcmp(e->d_name, besides) == 0))
             continue;
-        bool unready = strstr(e->d_name, ".unfinished") || (strcmp(e->d_name, BACKUP_FILE) == 0 &&
-                                                            !file_exists(directory, MANIFEST_FILE));
+        bool unready = strstr(e->d_name, ".unfinished") ||
+                       (strcmp(e->d_name, BACKUP_FILE) == 0 &&
+                        file_find(directory, MANIFEST_FILE, why, why_size) == MUSTER_ENOTFOUND);
         snprintf(why, why_size, "%.120s is not empty: it has %.60s%s", directory, e->d_name,
                  unready ? ", left over from an unfinished copy; remove it" : "");
         error = MUSTER_EINVAL;
     }
+    if (!error && errno)
+        error = file_failed(why, why_size, "read", directory);
     closedir(d);
     return error;
 }

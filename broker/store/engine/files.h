@@ -39,7 +39,11 @@ int file_failed(char *why, size_t why_size, const char *what, const char *path);
 /* Builds directory/name. Returns MUSTER_EINVAL if it is too long. */
 int file_path(char ret[FILE_PATH_BYTES], const char *directory, const char *name, char *why,
               size_t why_size) MUSTER_MUSTCHECK;
-bool file_exists(const char *directory, const char *name);
+/* Returns 0 if directory/name exists, and MUSTER_ENOTFOUND, without touching `why`, if it does not.
+ * After any other error, it may exist. */
+int file_find(const char *directory, const char *name, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* The same for the data file; an empty one, or a link to nothing, is not found. */
+int folder_find_data(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 /* Provides an empty folder. An existing one may only contain lost+found and the file `besides` (or
  * NULL). A missing one is created (0700) if its parent exists; then *ret_made is true. */

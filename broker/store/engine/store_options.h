@@ -19,6 +19,7 @@ struct store_options {
     uint64_t key_age_ms;   /* idempotency keys and client sessions: 24 h */
     uint64_t map_bytes;    /* of address space; 0: as much as possible (tests use little) */
     bool copy; /* a copy of data that is stored elsewhere: never synced (pg/local_copy.h) */
+    void (*warn)(const char *text); /* of what may have been lost, when opening; may be NULL */
 };
 
 #define STORE_OPTIONS_DEFAULT                                                                      \

@@ -167,18 +167,20 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
         {DATA_UNREADY, "has an unfinished restore; empty it and restore again"},
         {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
                      "back with --restore postgresql://USER@HOST/DATABASE"},
-        {WAL_FILE, "has " WAL_FILE ", but not the " DATA_FILE " that needs it: put that back, or "
-                   "delete " WAL_FILE " to start without any jobs"},
+        {WAL_FILE, "has " WAL_FILE ", but the " DATA_FILE " that needs it is missing or empty: put "
+                   "that back, or delete " WAL_FILE " to start without any jobs"},
     };
-    if (file_exists(directory, DATA_FILE))
-        return 0;
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        if (!file_exists(directory, rows[i].file))
-            continue;
-        snprintf(why, why_size, "%s %s", directory, rows[i].text);
-        return MUSTER_EINVAL;
+    int error = folder_find_data(directory, why, why_size);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && error == MUSTER_ENOTFOUND; i++) {
+        error = file_find(directory, rows[i].file, why, why_size);
+        if (!error) {
+            snprintf(why, why_size, "%s %s", directory, rows[i].text);
+            return MUSTER_EINVAL;
+        }
     }
-    return 0;
+    if (error == MUSTER_EDENIED) /* this says who owns the directory */
+        (void)check_access(directory, "", X_OK, why, why_size);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 /* Btrfs writes changed data to new blocks. A full disk has none, so jobs could not end. */
@@ -241,7 +243,8 @@ int lmdb_file_claim(const char *directory, enum claim_mode mode, int *ret_fd, ch
 
 void lmdb_file_clear(const char *directory)
 {
-    if (file_exists(directory, DATA_FILE))
+    char why[64];
+    if (folder_find_data(directory, why, sizeof why) == 0)
         file_remove(directory, DATA_UNREADY);
 }
 

@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 
 /* Returns MUSTER_EINVAL and explains what to do if the directory has a backup, an unfinished
- * copy or moved jobs, but no data file. */
+ * copy, moved jobs or a log, but no data file or an empty one. Other errors: see file_find(). */
 int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 enum claim_mode {
     CLAIM_READ,  /* for an existing directory, which may be on a read-only filesystem */

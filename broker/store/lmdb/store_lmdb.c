@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/store/engine/files.h"
@@ -407,18 +406,21 @@ static int create_file(struct lmdb_engine *l, const char *directory, char *why, 
 }
 
 /* A file that cannot be looked at may still be there, and a new one would replace it. */
-static int check_or_create_file(struct lmdb_engine *l, const char *directory, char *why,
-                                size_t why_size)
+static int check_or_create_file(struct lmdb_engine *l, const struct store_options *options,
+                                char *why, size_t why_size)
 {
-    struct stat st;
     char path[FILE_PATH_BYTES];
-    int error = file_path(path, directory, DATA_FILE, why, why_size);
+    int error = file_path(path, options->directory, DATA_FILE, why, why_size);
+    if (!error)
+        error = file_find(options->directory, DATA_FILE, why, why_size);
     if (error)
-        return error;
-    if (lstat(path, &st) == 0)
-        return lmdb_check(path, CHECK_BYTES, why, why_size);
-    return errno == ENOENT ? create_file(l, directory, why, why_size)
-                           : file_failed(why, why_size, "read", path);
+        return error == MUSTER_ENOTFOUND ? create_file(l, options->directory, why, why_size)
+                                         : error;
+    /* The first two releases leave an empty file if their first start is cut. */
+    if (options->warn && folder_find_data(options->directory, why, why_size) == MUSTER_ENOTFOUND)
+        options->warn(DATA_FILE " is empty, so the broker starts without jobs; if it had any, "
+                                "stop it and restore a backup");
+    return lmdb_check(path, CHECK_BYTES, why, why_size);
 }
 
 static int open_engine(struct lmdb_engine *l, const struct store_options *options, char *why,
@@ -432,7 +434,7 @@ static int open_engine(struct lmdb_engine *l, const struct store_options *option
     l->map_bytes = options->map_bytes ? options->map_bytes : MAP_BYTES;
     l->reserve = options->disk_reserve;
     if (!error)
-        error = check_or_create_file(l, options->directory, why, why_size);
+        error = check_or_create_file(l, options, why, why_size);
     if (error)
         return error;
     error = open_env(l, options->directory, options->copy ? MDB_NOSYNC : 0);

@@ -155,7 +155,12 @@ static int check_inbox(struct moving *x)
 /* A move to the same place may be repeated, since it may have been interrupted. */
 static int check_departure(struct moving *x, const char *place)
 {
-    if (file_exists(x->m->data, DATA_FILE) || file_exists(x->m->data, MANIFEST_FILE)) {
+    int error = file_find(x->m->data, DATA_FILE, x->why, x->why_size);
+    if (error == MUSTER_ENOTFOUND)
+        error = file_find(x->m->data, MANIFEST_FILE, x->why, x->why_size);
+    if (error && error != MUSTER_ENOTFOUND)
+        return error;
+    if (!error) {
         snprintf(x->why, x->why_size,
                  "%.200s has jobs already: if they were moved there, start the broker; otherwise "
                  "use another --data",

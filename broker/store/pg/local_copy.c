@@ -116,17 +116,37 @@ static void close_engine(struct local_copy *c)
     c->engine = NULL;
 }
 
-/* A copy that cannot be trusted may still be the only one with commits that the database has lost.
- * If it is damaged, it has no mark. */
-static void peek_at_mark(struct local_copy *c)
+static int read_untrusted_mark(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES];
-    if (!file_exists(c->directory, DATA_FILE) ||
-        file_path(path, c->directory, DATA_FILE, c->why, sizeof c->why) ||
-        lmdb_check(path, UINT64_MAX, c->why, sizeof c->why) ||
-        engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why) || find_mark(c))
-        c->epoch = c->number = 0;
+    int error = folder_find_data(c->directory, c->why, sizeof c->why);
+    if (!error)
+        error = file_path(path, c->directory, DATA_FILE, c->why, sizeof c->why);
+    if (!error)
+        error = lmdb_check(path, UINT64_MAX, c->why, sizeof c->why);
+    if (!error)
+        error = engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why);
+    if (error)
+        return error;
+    error = find_mark(c);
+    return c->engine ? error : MUSTER_EDAMAGED; /* see failed() */
+}
+
+/* A copy that cannot be trusted may still be the only one with commits that the database has lost.
+ * If it is damaged, it has no mark. If it only cannot be read now, it must stay. */
+static int peek_at_mark(struct local_copy *c)
+{
+    int error = read_untrusted_mark(c);
     close_engine(c);
+    if (error == MUSTER_ENOTFOUND || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) {
+        c->epoch = c->number = 0;
+        return 0;
+    }
+    size_t len = strlen(c->why);
+    if (error)
+        snprintf(c->why + len, sizeof c->why - len,
+                 "; if this lasts and the database has lost nothing, delete the local copy");
+    return error;
 }
 
 static int renew(struct local_copy *c)
@@ -150,10 +170,8 @@ int local_copy_open(struct local_copy *c, const struct store_options *options)
         return error;
     c->options.directory = c->directory;
     c->options.copy = true;
-    if (is_of_this_boot(c))
-        return open_engine(c);
-    peek_at_mark(c);
-    return 0;
+    c->options.warn = NULL; /* the database has what the copy lacks */
+    return is_of_this_boot(c) ? open_engine(c) : peek_at_mark(c);
 }
 
 void local_copy_close(struct local_copy *c)

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/store/engine/files.h"
 #include "broker/store/engine/write_set.h"
 #include "broker/store/tables/meta.h"
 
@@ -50,19 +51,35 @@ struct slice wal_unmarked(enum table table, struct slice key, struct slice value
     return is_format && mark_decode(value, &round, &plain) ? plain : value;
 }
 
-int wal_missing(struct engine *e, const char *directory, struct buf *ret, char *why,
+/* A log is only created when the data file has a store. */
+static int refuse_stray_log(const char *directory, char *why, size_t why_size)
+{
+    int error = file_find(directory, WAL_FILE, why, why_size);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    snprintf(why, why_size,
+             "%.100s has " WAL_FILE ", but its " DATA_FILE " has no store: put the right one "
+             "back, or restore a backup",
+             directory);
+    return MUSTER_EDAMAGED;
+}
+
+int wal_missing(struct engine *e, const char *directory, struct buf *ret, bool *ret_torn, char *why,
                 size_t why_size)
 {
     struct wal_round round;
     struct slice key = slice_str(META_FORMAT), value, plain;
     buf_init(ret, WAL_BYTES);
+    *ret_torn = false;
     int error = engine_get(e, TABLE_META, key, &value);
-    if (error && error != MUSTER_ENOTFOUND) {
+    if (error == MUSTER_ENOTFOUND)
+        return refuse_stray_log(directory, why, why_size);
+    if (error) {
         snprintf(why, why_size, "%s", e->error);
         return error;
     }
-    if (error || !mark_decode(value, &round, &plain))
+    if (!mark_decode(value, &round, &plain))
         return 0;
     (void)write_set_put(ret, TABLE_META, key, plain);
-    return wal_file_read(directory, round, ret, why, why_size);
+    return wal_file_read(directory, round, ret, ret_torn, why, why_size);
 }

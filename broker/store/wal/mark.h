@@ -12,9 +12,9 @@ int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo) MUS
 /* Returns the value that any row has without the mark. */
 struct slice wal_unmarked(enum table table, struct slice key, struct slice value);
 /* Sets `ret` to the write set that completes the data in the engine's transaction and removes its
- * mark; empty if it has none. The caller frees it, even after an error. Errors: those of
- * wal_file_read(). */
-int wal_missing(struct engine *e, const char *directory, struct buf *ret, char *why,
+ * mark; empty if it has none. The caller frees it, even after an error. `ret_torn` and errors: as
+ * in wal_file_read(). */
+int wal_missing(struct engine *e, const char *directory, struct buf *ret, bool *ret_torn, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

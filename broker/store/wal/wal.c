@@ -235,14 +235,19 @@ static int commit_missing(struct engine *lmdb, const struct buf *missing)
 }
 
 /* The log stays as it is until the commit is durable, so this can be interrupted at any point. */
-static int recover(struct engine *lmdb, const char *directory, char *why, size_t why_size)
+static int recover(struct engine *lmdb, const struct store_options *options, char *why,
+                   size_t why_size)
 {
+    const char *directory = options->directory;
+    bool torn = false;
     struct buf missing = {0};
     why[0] = '\0';
     int error = engine_begin(lmdb);
     if (!error)
-        error = wal_missing(lmdb, directory, &missing, why, why_size);
+        error = wal_missing(lmdb, directory, &missing, &torn, why, why_size);
     engine_abort(lmdb);
+    if (!error && torn && options->warn)
+        options->warn(WAL_TORN_WARNING);
     if (!error && missing.len)
         error = commit_missing(lmdb, &missing);
     if (!error && missing.len)
@@ -267,7 +272,7 @@ int wal_open_lmdb(struct engine **ret, const struct store_options *options, char
     struct engine *lmdb = NULL;
     int error = engine_lmdb(&lmdb, options, why, why_size);
     if (!error)
-        error = recover(lmdb, options->directory, why, why_size);
+        error = recover(lmdb, options, why, why_size);
     guard_leave(&g);
     if (error)
         engine_destroy(lmdb);
@@ -280,9 +285,10 @@ int wal_recover(const char *directory, char *why, size_t why_size)
 {
     const struct store_options options = {.directory = directory};
     struct engine *lmdb = NULL;
-    if (!file_exists(directory, WAL_FILE))
-        return 0;
-    int error = wal_open_lmdb(&lmdb, &options, why, why_size);
+    int error = file_find(directory, WAL_FILE, why, why_size);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    error = wal_open_lmdb(&lmdb, &options, why, why_size);
     engine_destroy(lmdb);
     return error;
 }

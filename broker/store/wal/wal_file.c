@@ -1,6 +1,7 @@
 /* wal_file.c: a record starts at a block: CRC-32C of the rest (4 bytes), length of the changes (4),
  * file (8), round (8), changes. Numbers are little-endian. The first block has an empty record of
- * round 0, and is never written again. */
+ * round 0, and is never written again. All other bytes are FILLER, so that zeros show damage; in
+ * the logs of release a71977c they are 0. */
 #include "broker/store/wal/wal_file.h"
 
 #include <errno.h>
@@ -15,8 +16,10 @@
 #include "broker/store/tables/codec.h"
 #include "proto/base/crc32c.h"
 
-#define RECORD_MAX (WAL_HEAD_BYTES + WAL_CHANGES_MAX)
-#define SUM_BYTES  4
+#define RECORD_MAX   (WAL_HEAD_BYTES + WAL_CHANGES_MAX)
+#define SUM_BYTES    4
+#define FILLER       0xa5
+#define SECTOR_BYTES 512u /* a disk writes each of them whole or not at all */
 
 static size_t record_bytes(size_t changes)
 {
@@ -49,15 +52,17 @@ int wal_file_append(struct wal_file *f, struct slice changes)
     if (bytes > RECORD_MAX || f->end + bytes > WAL_BYTES)
         return MUSTER_ENOSPACE;
     struct enc sum = {f->blocks}, e = {f->blocks + SUM_BYTES};
-    memset(f->blocks, 0, bytes);
+    memset(f->blocks, FILLER, bytes);
     enc_u32(&e, (uint32_t)changes.len);
     enc_u64(&e, f->round.file);
     enc_u64(&e, f->round.number);
     enc_raw(&e, changes);
     enc_u32(&sum, checksum(f->blocks, changes.len));
     int error = write_blocks(f, bytes, f->end);
-    if (error)
+    if (error) {
+        f->end = WAL_BYTES; /* a record torn on top of a part of this one would look damaged */
         return error;
+    }
     f->end += bytes;
     return fdatasync(f->fd) == 0 ? 0 : MUSTER_EIO;
 }
@@ -73,7 +78,7 @@ static int fill(struct wal_file *f)
 {
     int error = 0;
     (void)fcntl(f->fd, F_SETFL, O_DIRECT); /* faster, where the filesystem has it */
-    memset(f->blocks, 0, RECORD_MAX);
+    memset(f->blocks, FILLER, RECORD_MAX);
     for (size_t at = 0; at < WAL_BYTES && !error; at += RECORD_MAX)
         error = write_blocks(f, RECORD_MAX, at);
     return error ? error : wal_file_append(f, SLICE_EMPTY);
@@ -112,39 +117,123 @@ void wal_file_close(struct wal_file *f)
 
 /* ---- reading ---- */
 
-/* Whether an intact record of this file starts at `at`. */
-static bool record_at(const uint8_t *log, size_t at, uint64_t file, uint64_t *ret_round,
-                      struct slice *ret_changes)
+struct head {
+    uint32_t sum, len;
+    struct wal_round round;
+};
+
+static struct head head_at(const uint8_t *log, size_t at)
 {
-    struct slice head = slice_of(log + at, 2 * sizeof(uint32_t));
-    struct dec d = dec_of(slice_of(log + at + head.len, WAL_BYTES - at - head.len));
-    if (dec_u64(&d) != file)
-        return false;
-    *ret_round = dec_u64(&d);
-    *ret_changes = dec_raw(&d, slice_u32_at(head, 1));
-    return !d.bad && slice_u32_at(head, 0) == checksum(log + at, ret_changes->len);
+    struct slice numbers = slice_of(log + at, 2 * sizeof(uint32_t));
+    struct dec d = dec_of(slice_of(log + at + numbers.len, WAL_HEAD_BYTES - numbers.len));
+    struct head h = {.sum = slice_u32_at(numbers, 0), .len = slice_u32_at(numbers, 1)};
+    h.round.file = dec_u64(&d);
+    h.round.number = dec_u64(&d);
+    return h;
+}
+
+static bool fits(struct head h, size_t at)
+{
+    return h.len <= WAL_CHANGES_MAX && at + WAL_HEAD_BYTES + h.len <= WAL_BYTES;
+}
+
+/* Whether the checksum at `at` is that of a record of `round`, whichever its head names. */
+static bool is_intact(const uint8_t *log, size_t at, struct wal_round round)
+{
+    struct head h = head_at(log, at);
+    uint8_t head[WAL_HEAD_BYTES - SUM_BYTES];
+    struct enc e = {head};
+    enc_u32(&e, h.len);
+    enc_u64(&e, round.file);
+    enc_u64(&e, round.number);
+    return fits(h, at) &&
+           h.sum == crc32c(crc32c(0, head, sizeof head), log + at + WAL_HEAD_BYTES, h.len);
+}
+
+/* How many bytes from `at` on have this value. */
+static size_t run_length(const uint8_t *log, size_t at, uint8_t value)
+{
+    size_t end = at;
+    while (end < WAL_BYTES && log[end] == value)
+        end++;
+    return end - at;
+}
+
+/* What follows the last intact record. A torn write leaves each of its sectors old or new. In the
+ * first round the old ones are blank; later they may have any part of an earlier record. */
+enum tail { TAIL_CLEAN, TAIL_TORN, TAIL_DAMAGED };
+
+/* The first sector of a bad record was written, so its head is right unless it is damaged. */
+static enum tail tail_with_head(const uint8_t *log, size_t end, struct head h, uint8_t blank)
+{
+    size_t bytes = WAL_HEAD_BYTES + (size_t)h.len;
+    if (!fits(h, end))
+        return TAIL_DAMAGED;
+    for (size_t at = SECTOR_BYTES; at < bytes; at += SECTOR_BYTES)
+        if (h.round.number > 1 || run_length(log, end + at, blank) >= SECTOR_BYTES)
+            return TAIL_TORN;
+    return TAIL_DAMAGED;
+}
+
+static enum tail tail_of_first_round(const uint8_t *log, size_t end, uint8_t blank)
+{
+    size_t blanks = run_length(log, end, blank);
+    if (blanks < SECTOR_BYTES)
+        return TAIL_DAMAGED;
+    return blanks < RECORD_MAX && end + blanks < WAL_BYTES ? TAIL_TORN : TAIL_CLEAN;
+}
+
+/* Zeros may be the args of an earlier record and of a torn one, but of no more than that. */
+static enum tail tail_of_later_round(const uint8_t *log, size_t end, uint8_t blank)
+{
+    size_t zeros = run_length(log, end, 0);
+    if (zeros < SECTOR_BYTES || (blank == 0 && end + zeros == WAL_BYTES))
+        return TAIL_CLEAN;
+    return zeros < 2 * RECORD_MAX ? TAIL_TORN : TAIL_DAMAGED;
+}
+
+static enum tail tail_at(const uint8_t *log, size_t end, struct wal_round round)
+{
+    struct head h = head_at(log, end);
+    uint8_t blank = log[WAL_HEAD_BYTES] ? FILLER : 0; /* after the empty record */
+    if (is_intact(log, end, round))
+        return TAIL_DAMAGED; /* in its head */
+    if (h.round.file == round.file && h.round.number == round.number)
+        return tail_with_head(log, end, h, blank);
+    if (round.number == 1)
+        return tail_of_first_round(log, end, blank);
+    if (h.round.file == round.file) /* an earlier record, unless it was partly overwritten */
+        return is_intact(log, end, h.round) ? TAIL_CLEAN : TAIL_TORN;
+    return tail_of_later_round(log, end, blank);
 }
 
 /* Returns what is wrong, or NULL. A record is only written when the one before it is durable, so a
  * power cut can tear the last one, but leaves no gap. */
-static const char *collect(const uint8_t *log, struct wal_round round, struct buf *ret)
+static const char *collect(const uint8_t *log, struct wal_round round, struct buf *ret,
+                           bool *ret_torn)
 {
-    uint64_t number;
-    struct slice changes;
-    if (!record_at(log, 0, round.file, &number, &changes))
+    static const char damaged[] = "has a damaged record";
+    struct head h = head_at(log, 0);
+    if (h.round.file != round.file || !is_intact(log, 0, h.round))
         return "is damaged, or belongs to another " DATA_FILE;
     size_t end = WAL_BLOCK_BYTES;
     for (size_t at = end; at < WAL_BYTES; at += WAL_BLOCK_BYTES) {
-        if (at < end || !record_at(log, at, round.file, &number, &changes) || number < round.number)
+        h = head_at(log, at);
+        if (at < end || h.round.file != round.file || h.round.number < round.number)
             continue;
-        if (number > round.number)
+        bool intact = is_intact(log, at, h.round);
+        if (intact && h.round.number > round.number)
             return "is newer than " DATA_FILE;
-        if (at > end)
-            return "has a damaged record";
-        (void)buf_append(ret, changes.data, changes.len);
-        end += record_bytes(changes.len);
+        if (at > end && h.round.number == round.number)
+            return damaged;
+        if (!intact)
+            continue;
+        (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
+        end += record_bytes(h.len);
     }
-    return NULL;
+    enum tail tail = end < WAL_BYTES ? tail_at(log, end, round) : TAIL_CLEAN;
+    *ret_torn = tail == TAIL_TORN;
+    return tail == TAIL_DAMAGED ? damaged : NULL;
 }
 
 static int refuse(const char *directory, const char *problem, char *why, size_t why_size)
@@ -175,12 +264,12 @@ static int load(const char *directory, uint8_t *log, char *why, size_t why_size)
     return error;
 }
 
-int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, char *why,
-                  size_t why_size)
+int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, bool *ret_torn,
+                  char *why, size_t why_size)
 {
     uint8_t *log = calloc(1, WAL_BYTES);
     int error = log ? load(directory, log, why, why_size) : MUSTER_ENOMEM;
-    const char *problem = error ? NULL : collect(log, round, ret);
+    const char *problem = error ? NULL : collect(log, round, ret, ret_torn);
     free(log);
     if (problem)
         return refuse(directory, problem, why, why_size);

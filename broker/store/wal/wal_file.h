@@ -11,6 +11,10 @@
 #define WAL_HEAD_BYTES  24u
 #define WAL_CHANGES_MAX ((64u << 10) - WAL_HEAD_BYTES) /* bytes in one record */
 
+#define WAL_TORN_WARNING                                                                           \
+    "the last record of data.wal is incomplete and does not count. After a power cut, nothing "    \
+    "acknowledged is lost; otherwise the file may be damaged, and the last commits lost"
+
 struct wal_round {
     uint64_t file;   /* random, so that no payload of a job can pass for a record */
     uint64_t number; /* from 1 on */
@@ -33,9 +37,10 @@ void wal_file_start_over(struct wal_file *f);
  * record is not in the log. MUSTER_EIO, with errno: it may be, so nothing may follow it. */
 int wal_file_append(struct wal_file *f, struct slice changes) MUSTER_MUSTCHECK;
 
-/* Appends the changes of all records of a round to `ret`. Errors: MUSTER_EDAMAGED (also if the log
- * is missing, or is not that of `round`), MUSTER_EDENIED, MUSTER_EIO, MUSTER_ENOMEM. */
-int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, char *why,
-                  size_t why_size) MUSTER_MUSTCHECK;
+/* Appends the changes of all records of a round to `ret`. *ret_torn: what follows them looks like a
+ * write that a power cut has torn. Errors: MUSTER_EDAMAGED (also if the log is missing, or is not
+ * that of `round`), MUSTER_EDENIED, MUSTER_EIO, MUSTER_ENOMEM. */
+int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, bool *ret_torn,
+                  char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

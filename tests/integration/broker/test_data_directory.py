@@ -318,6 +318,58 @@ class Crashed(DataDirectory):
         away.rename(file)
         self.expect_jobs()
 
+    def expect_refusal(self, problem):
+        before = self.files()
+        for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
+            status, out, err = self.musterd("--data", self.cluster.data, *flags)
+            self.assertEqual(status, 3, err)
+            self.assertIn(problem, out + err)
+        self.assertTrue(self.files() == before)
+
+    def test_an_empty_data_file_is_refused(self):
+        file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
+        file.rename(away)
+        file.touch()
+        self.expect_refusal("empty")
+        file.unlink()
+        file.symlink_to(self.cluster.folder / "not mounted")
+        self.assertEqual(self.musterd(*self.cluster.broker_command()[1:])[0], 3)
+        away.replace(file)
+        self.expect_jobs()
+
+    def test_an_empty_data_file_without_a_log(self):
+        """The first two releases leave it if their first start is cut."""
+        (self.cluster.data / "data.wal").unlink()
+        os.truncate(self.cluster.data / "data.mdb", 0)
+        (self.cluster.data / "data.mdb.moved").touch()
+        self.assertIn("were moved", self.musterd(*self.cluster.broker_command()[1:])[2])
+        (self.cluster.data / "data.mdb.moved").unlink()
+        self.assertRegex(self.cluster.start_broker().log(), "warn .*data.mdb is empty")
+        self.submit("work")
+
+    def test_a_zeroed_end_of_the_log_is_refused(self):
+        log = self.cluster.data / "data.wal"
+        content = log.read_bytes()
+        log.write_bytes(content[:4096].ljust(len(content), b"\0"))
+        self.expect_refusal("data.wal has a damaged record")
+
+    def test_a_torn_write_is_reported(self):
+        self.assertNotIn("data.wal", self.cluster.start_broker().log())
+        self.jobs.append(self.submit("work"))  # the first commit goes to the data file
+        self.submit("work", f'"{"x" * 2000}"')
+        self.cluster.broker.kill()
+        log = self.cluster.data / "data.wal"
+        content = bytearray(log.read_bytes())
+        sector = content.index(b"x" * 2000) // 512 * 512 + 512
+        content[sector:sector + 512] = content[-512:]  # as it was before the write
+        log.write_bytes(content)
+        copy = shutil.copytree(self.cluster.data, self.cluster.folder / "copy")
+        for flag in "--verify", "--compact":
+            status, _, err = self.musterd(flag, "--data", copy)
+            self.assertEqual((status, "data.wal is incomplete" in err), (0, True), err)
+        self.expect_jobs()
+        self.assertRegex(self.cluster.broker.log(), "warn .*data.wal is incomplete")
+
 
 class WithoutLog(DataDirectory):
     """The broker says why it has none, and loses nothing."""

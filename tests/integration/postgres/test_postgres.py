@@ -134,11 +134,12 @@ class Away(Shared):
         jobs = [self.submit("later", "--delay=1h") for _ in range(3)]
         broker.kill()
         folder = self.cluster.data / "postgresql"
-        (folder / "boot").write_text("another\n")
-        (folder / "data.mdb").write_bytes(b"nonsense" * 5000)
-        self.cluster.start_broker()
-        self.assertEqual({self.show(job)["state"] for job in jobs}, {"scheduled"})
-        self.cluster.broker.kill()
+        for content in b"nonsense" * 5000, b"", bytes(8192):
+            (folder / "boot").write_text("another\n")
+            (folder / "data.mdb").write_bytes(content)
+            self.cluster.start_broker()
+            self.assertEqual({self.show(job)["state"] for job in jobs}, {"scheduled"})
+            self.cluster.broker.kill()
         data = bytearray((folder / "data.mdb").read_bytes())
         data[8192:] = bytes(len(data) - 8192)
         (folder / "data.mdb").write_bytes(data)

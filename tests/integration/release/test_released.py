@@ -283,6 +283,17 @@ class Data(Case):
             self.assertEqual([job["id"] for job in self.json("list")][-6:], jobs)
             self.assertEqual(older.stop(), 0)
 
+    def test_compacting_after_a_crash_is_a_way_back(self):
+        cluster = self.cluster
+        cluster.start_broker()
+        jobs = [self.submit("work") for _ in range(3)]
+        cluster.broker.kill()
+        self.assertEqual(cluster.start("musterd", [cluster.broker_command()[0], "--compact",
+                                                   f"--data={cluster.data}"]).wait(), 0)
+        cluster.old = frozenset(["musterd"])
+        cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], jobs)
+
     def test_failing_jobs_are_counted(self):
         """The release does not keep this count, also when it runs in between."""
         cluster = self.cluster

@@ -200,6 +200,20 @@ static void compacting_and_starting_lose_no_job(void **state)
     sweep_work(*state, start, judge_kept);
 }
 
+/* One file says that no store may be created here. */
+static void an_error_does_not_hide_a_file(void **state)
+{
+    assert_int_equal(back_up(*state), 0);
+    file_remove(target, BACKUP_FILE);
+    reason = EIO;
+    for (struct sweep s = {0}; sweep_next(&s);) {
+        sweep_arm(&s);
+        int error = start(*state);
+        sweep_arm(NULL);
+        assert_int_not_equal(error, 0);
+    }
+}
+
 static void a_first_start_can_be_repeated(void **state)
 {
     sweep_work(*state, start, judge_first_start);
@@ -247,7 +261,7 @@ static int move_out(struct fixture *fx)
 
 static void judge_move_out(struct fixture *fx, int error)
 {
-    if (error && !file_exists(target, DATA_FILE) && move_out(fx) != 0)
+    if (error && file_find(target, DATA_FILE, why, sizeof why) && move_out(fx) != 0)
         fail_msg("the next move: %s", why);
     judge_copy(fx, 0);
 }
@@ -291,6 +305,12 @@ static int follow_empty_shard(struct fixture *fx)
     return follow(fx, shard + 1);
 }
 
+static int follow_after_reboot(struct fixture *fx)
+{
+    local_copy_distrust(target);
+    return follow_empty_shard(fx);
+}
+
 static void judge_aside(struct fixture *fx, int error)
 {
     char aside[128], copy[128];
@@ -313,6 +333,7 @@ static void a_copy_that_is_ahead_is_never_lost(void **state)
     remove_all(target);
     assert_int_equal(follow(*state, shard), 0);
     sweep_briefly(*state, follow_empty_shard, judge_aside);
+    sweep_briefly(*state, follow_after_reboot, judge_aside);
     db_close(&db);
 }
 
@@ -359,6 +380,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restore_is_whole_or_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(compacting_and_starting_lose_no_job, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_first_start_can_be_repeated, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_error_does_not_hide_a_file, set_up, tear_down),
 #if MUSTER_STORE_PG
         cmocka_unit_test_setup_teardown(a_move_can_be_repeated, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),

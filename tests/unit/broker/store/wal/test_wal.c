@@ -1,11 +1,13 @@
 /* test_wal.c: the write-ahead log: what it saves, and that neither aborts, crashes nor failing
  * disks lose a commit. Power cuts are in tests/power/. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/wal/wal.h"
 #include "broker/store/wal/wal_file.h"
 #include "tests/lib/store_mem.h"
@@ -179,12 +181,135 @@ static void damage_is_not_taken_for_the_end(void **state)
             log[block * WAL_BLOCK_BYTES + at] ^= 2;
         }
     }
-    log[3 * WAL_BLOCK_BYTES + WAL_HEAD_BYTES] ^= 1; /* the last one may be torn */
-    fx_write_file(wal, log, size);
-    assert_int_equal(start(fx), 0);
-    assert_int_equal(fx_counters(fx, "queue").ready, 2);
     free(log);
     free(older);
+}
+
+static void a_log_needs_a_store(void **state)
+{
+    struct fixture *fx = *state;
+    struct engine *fresh;
+    char data[128];
+    snprintf(data, sizeof data, "%s/" DATA_FILE, fx->dir);
+    submit(fx, 1, 1);
+    store_close(&fx->store);
+    assert_int_equal(unlink(data), 0);
+    assert_int_equal(engine_lmdb_file(&fresh, data, FILE_WRITE, fx->why, sizeof fx->why), 0);
+    engine_destroy(fresh);
+    expect_refusal(fx, "has no store");
+}
+
+/* ---- the last record ---- */
+
+#define SECTOR      512u
+#define LAST        (2 * WAL_BLOCK_BYTES) /* where it starts */
+#define FIRST_BYTES 100
+
+enum verdict { CLEAN, TORN, DAMAGED };
+
+/* A log before and after the write of its last record. */
+struct write {
+    struct fixture *fx;
+    struct wal_round round;
+    char path[128];
+    uint8_t *before, *after;
+};
+
+/* Earlier rounds have records of `old_bytes` zeros. */
+static struct write write_last(struct fixture *fx, uint64_t round, size_t old_bytes, size_t bytes)
+{
+    static uint8_t zeros[WAL_CHANGES_MAX], changes[WAL_CHANGES_MAX];
+    struct write w = {.fx = fx};
+    struct wal_file f;
+    size_t size;
+    memset(changes, 'c', sizeof changes);
+    snprintf(w.path, sizeof w.path, "%s/" WAL_FILE, fx->dir);
+    assert_int_equal(wal_file_create(&f, fx->dir, fx->why, sizeof fx->why), 0);
+    for (wal_file_start_over(&f); f.round.number < round; wal_file_start_over(&f))
+        for (int i = 0; i < 4; i++)
+            assert_int_equal(wal_file_append(&f, slice_of(zeros, old_bytes)), 0);
+    assert_int_equal(wal_file_append(&f, slice_of(changes, FIRST_BYTES)), 0);
+    w.before = fx_read_file(w.path, &size);
+    assert_int_equal(wal_file_append(&f, slice_of(changes, bytes)), 0);
+    w.after = fx_read_file(w.path, &size);
+    w.round = f.round;
+    wal_file_close(&f);
+    return w;
+}
+
+/* Reads the log with these bytes in place of those at `at`. */
+static enum verdict read_with(const struct write *w, size_t at, const uint8_t *bytes, size_t len)
+{
+    struct buf changes;
+    bool torn = false;
+    int fd = open(w->path, O_WRONLY | O_CLOEXEC);
+    buf_init(&changes, WAL_BYTES);
+    assert_int_equal(pwrite(fd, bytes, len, (off_t)at), len);
+    int error = wal_file_read(w->fx->dir, w->round, &changes, &torn, w->fx->why, sizeof w->fx->why);
+    assert_int_equal(pwrite(fd, w->after + at, len, (off_t)at), len);
+    assert_true(error ? error == MUSTER_EDAMAGED : changes.len == FIRST_BYTES);
+    close(fd);
+    buf_fini(&changes);
+    return error ? DAMAGED : torn ? TORN : CLEAN;
+}
+
+static void write_free(struct write *w)
+{
+    free(w->before);
+    free(w->after);
+}
+
+static void a_torn_write_is_never_damage(void **state)
+{
+    const size_t old_bytes[] = {10, 3 * SECTOR, WAL_CHANGES_MAX};
+    uint8_t left[4 * SECTOR];
+    for (size_t i = 0; i < 4; i++) {
+        struct write w = write_last(*state, i ? 2 : 1, i ? old_bytes[i - 1] : 0, 3 * SECTOR);
+        for (unsigned written = 0; written < 15; written++) { /* a bit for each sector */
+            for (size_t at = 0; at < sizeof left; at++)
+                left[at] = (written >> at / SECTOR & 1 ? w.after : w.before)[LAST + at];
+            enum verdict verdict = read_with(&w, LAST, left, sizeof left);
+            assert_int_not_equal(verdict, DAMAGED);
+            if (written & 1 || (written && i % 2 == 0))
+                assert_int_equal(verdict, TORN);
+            if (!written && i < 3)
+                assert_int_equal(verdict, CLEAN);
+        }
+        write_free(&w);
+    }
+}
+
+static enum verdict read_flipped(const struct write *w, size_t at)
+{
+    uint8_t byte = w->after[LAST + at] ^ 2;
+    return read_with(w, LAST + at, &byte, 1);
+}
+
+static void a_flipped_bit_is_never_ignored(void **state)
+{
+    for (uint64_t round = 1; round <= 2; round++) {
+        struct write w = write_last(*state, round, 10, 50);
+        for (size_t at = 0; at <= WAL_HEAD_BYTES; at++)
+            if (at != 5) /* a length of two sectors */
+                assert_int_equal(read_flipped(&w, at), DAMAGED);
+        write_free(&w);
+        w = write_last(*state, round, 10, 3 * SECTOR);
+        assert_int_equal(read_flipped(&w, 2 * SECTOR), round == 1 ? DAMAGED : TORN);
+        write_free(&w);
+    }
+}
+
+static void zeros_are_never_ignored(void **state)
+{
+    uint8_t *zeros = calloc(1, WAL_BYTES);
+    for (uint64_t round = 1; round <= 2; round++) {
+        struct write w = write_last(*state, round, 10, 50);
+        assert_int_equal(read_with(&w, LAST, zeros, SECTOR), round == 1 ? DAMAGED : TORN);
+        assert_int_equal(read_with(&w, LAST, zeros, 128u << 10), DAMAGED);
+        assert_int_equal(read_with(&w, LAST, zeros, WAL_BYTES - LAST), DAMAGED);
+        write_free(&w);
+    }
+    free(zeros);
 }
 
 /* ---- at random, beside the engine in memory ---- */
@@ -266,9 +391,16 @@ static void only_commits_remain(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(only_small_commits_are_logged),   TEST(a_failed_sync_is_final),
-        TEST(a_refused_write_is_not),          TEST(it_rests_when_space_is_short),
-        TEST(damage_is_not_taken_for_the_end), TEST(only_commits_remain),
+        TEST(only_small_commits_are_logged),
+        TEST(a_failed_sync_is_final),
+        TEST(a_refused_write_is_not),
+        TEST(it_rests_when_space_is_short),
+        TEST(damage_is_not_taken_for_the_end),
+        TEST(only_commits_remain),
+        TEST(a_log_needs_a_store),
+        TEST(a_torn_write_is_never_damage),
+        TEST(a_flipped_bit_is_never_ignored),
+        TEST(zeros_are_never_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
