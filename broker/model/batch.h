@@ -273,6 +273,8 @@ struct op {
             bool temporary_keys, in_order;  /* as in SUBMIT */
             struct batch_terms terms;
             uint32_t *stored_flags; /* out, in the arena, with job_keys or after: of each new job */
+            bool *debounced; /* out, in the arena, with debounce: which jobs replaced a holder's
+                                args */
             /* no run from before the broker's start can still be going on */
             bool settled;
             uint8_t session[SESSION_ID_BYTES];
@@ -289,10 +291,10 @@ struct op {
             struct job_head head;          /* the new head */
             uint64_t old_seq;              /* lane row before this, if it has no row by ID */
             uint8_t cause;                 /* enum update_cause */
-            uint64_t expires_ms;           /* as in its spec, unless a person removed it */
+            bool never_expires;            /* it has no expiry, or a person removed it */
             bool from_start;               /* delete its checkpoint */
             bool want;                     /* return the record with args, unless it is blocked */
-            bool starts;                   /* it is handed out when this is stored */
+            bool starts;                   /* it is handed out, if it is stored as ready */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             uint8_t batches;               /* as in end_row */
             const struct attempt *attempt; /* to record, or NULL */

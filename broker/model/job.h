@@ -95,6 +95,14 @@ static inline uint32_t job_given_back(const struct job_head *head)
     return (head->flags & JOB_GIVEN_BACK) / GIVEN_BACK_ONCE;
 }
 
+/* The expiry of a job into which a debounced submit is merged. */
+static inline uint64_t job_later_expiry(const struct job_spec *job, const struct job_spec *submit)
+{
+    if (!job->expires_ms || !submit->expires_ms)
+        return 0;
+    return job->expires_ms > submit->expires_ms ? job->expires_ms : submit->expires_ms;
+}
+
 /* Whether the store has to know about its next start. */
 static inline bool job_start_counts(const struct job_head *head, const struct job_spec *spec)
 {

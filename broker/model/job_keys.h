@@ -42,4 +42,11 @@ static inline struct job_spec job_keys_shift(struct job_keys *rest, const struct
     return spec;
 }
 
+/* Whether only its unique key makes its group. */
+static inline bool job_group_is_key(const struct job_spec *spec)
+{
+    return spec->ordered && spec->skip_parked && spec->unique_key.len &&
+           slice_eq(spec->group_key, spec->unique_key);
+}
+
 #endif

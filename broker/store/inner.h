@@ -261,12 +261,14 @@ int unique_holder(struct store *s, uint32_t lane, const struct job_spec *spec,
                   uint64_t *ret_id) MUSTER_MUSTCHECK;
 /* Gives the key to a new job. */
 int unique_claim(struct store *s, uint32_t lane, struct slice key, uint64_t id) MUSTER_MUSTCHECK;
+/* Gives the key, if any, back to a job that was retried, unless another live job has it. */
+int unique_reclaim(struct store *s, const struct job_head *head, struct slice key) MUSTER_MUSTCHECK;
 /* Merges a debounced job of the OP_SUBMIT into the job `holder`. */
 int unique_debounce(struct store *s, const struct op *op, uint64_t holder,
                     struct slice args) MUSTER_MUSTCHECK;
-/* Call before a job's head is replaced. If its time has come, but it was postponed meanwhile, this
- * schedules `head` again. `spec` is the stored one, and may change. */
-void unique_postpone(const struct job_head *old, struct job_head *head, struct job_spec *spec);
+/* Call before a job's head is replaced. If it is to be ready or to start, but was postponed
+ * meanwhile, this schedules `head` again. The spec of `old` may change. */
+void unique_postpone(const struct store *s, struct record *old, bool starts, struct job_head *head);
 
 /* ---- schedules.c: definitions and states ---- */
 

@@ -371,6 +371,8 @@ static void place_all(struct core *core, struct band *band, const struct op *op)
                 publish_job(core, TOPIC_JOB_SUBMITTED, 0, &head, SLICE_EMPTY, SLICE_EMPTY);
             }
             placed++;
+        } else if (op->submit.debounced && op->submit.debounced[i]) {
+            job_debounced(core, op->submit.ids[i], op->submit.spec);
         }
         args += len;
     }

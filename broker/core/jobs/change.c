@@ -60,7 +60,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
     if (job->head.state == JOB_RUNNING)
         op->update.head.state = JOB_READY;
     op->update.old_seq = old_seq;
-    op->update.expires_ms = job->spec->expires_ms;
+    op->update.never_expires = !job->spec->expires_ms;
     op->update.job = job;
     job->head.flags |= JOB_HAS_ROW;
     op->update.batches = job_batches_named(job->spec);
@@ -306,7 +306,7 @@ void change_overdue(struct core *core, struct job *job)
         end_unwanted(core, job);
         return;
     }
-    if (is_expired(core, job->spec)) {
+    if (is_expired(core, &job->head, job->spec)) {
         change_end(core, job, JOB_EV_EXPIRE, NULL);
         return;
     }
@@ -329,22 +329,9 @@ void change_due(struct core *core, struct job *job)
     become_due(core, job, false);
 }
 
-static void lift_deadline(struct core *core, struct job *job)
-{
-    struct job_spec like = *job->spec;
-    if (!like.expires_ms)
-        return; /* keep sharing its spec with other jobs */
-    like.expires_ms = 0;
-    struct job_spec *spec = spec_take(core, &like);
-    if (!spec)
-        return;
-    spec_release(job->spec);
-    job->spec = spec;
-}
-
 void change_run_now(struct core *core, struct job *job, bool from_start)
 {
-    lift_deadline(core, job);
+    job_set_expiry(core, job, 0);
     job->head.due_ms = core->wall_ms;
     become_due(core, job, from_start);
 }
@@ -360,7 +347,7 @@ void change_revive(struct core *core, struct job *job, bool from_start)
     job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
     job->head.seq = core_draw_ids(core, 1);
     job->head.due_ms = core->wall_ms;
-    lift_deadline(core, job);
+    job_set_expiry(core, job, 0);
     bool ran = leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
     op->update.want = wants_args(core, job);
@@ -546,6 +533,8 @@ void on_stored_update(struct core *core, struct op *op)
     const struct record *r = op->update.record;
     if (r && op->update.starts)
         job_set_args(job, op->memory, r->args, r->checkpoint);
+    if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
+        (void)leave(core, job); /* the store has postponed this start */
     job->changes--;
     lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
     if (job->changes == 0 && job->place == PLACE_NONE) {

@@ -36,12 +36,12 @@ void grant_stopping(struct core *core, struct job *job)
     job->place = PLACE_STOPPING;
 }
 
-static void sent(struct core *core, struct job *job)
+static void end_unsent(struct core *core, struct job *job, enum limited_step step)
 {
     const struct lane *lane = lane_at(core, job->head.lane);
     job->unsent = false;
     lane->queue->uncommitted_ends++;
-    limiters_count(core, lane, LIMITED_STARTS_AFTER_COMMIT);
+    limiters_count(core, lane, step);
 }
 
 void ungrant(struct core *core, struct job *job)
@@ -60,7 +60,7 @@ void ungrant(struct core *core, struct job *job)
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
-        sent(core, job);
+        end_unsent(core, job, LIMITED_WITHDRAWN);
 }
 
 /* The same by the session's kinds, if too many bands of other kinds come first. */
@@ -279,7 +279,7 @@ void send_regrants(struct core *core, struct batch *batch)
         if (!job || !job->unsent || job->place != PLACE_OUT || job->changes > 0)
             continue;
         struct session *s = job->session;
-        sent(core, job);
+        end_unsent(core, job, LIMITED_STARTS_AFTER_COMMIT);
         if (session_takes(s)) {
             begin_now(core, job);
             gather(core, s, job);

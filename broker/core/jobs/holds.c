@@ -21,7 +21,7 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
     change.to.hold.until_ms = core_smooth_ms(core) + (ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS);
     change.to.hold.by = job->head.id;
     lane->queue->holds++;
-    if (end->hold == HOLD_GROUP && job->spec->group_key.len) {
+    if (end->hold == HOLD_GROUP && job->spec->group_key.len && !job_group_is_key(job->spec)) {
         change.to.scope = LIMIT_OF_GROUP;
         change.to.group = job->spec->group_key;
         (void)group_change(core, change);

@@ -217,6 +217,26 @@ void spec_release(struct job_spec *spec)
         free(spec);
 }
 
+void job_set_expiry(struct core *core, struct job *job, uint64_t expires_ms)
+{
+    struct job_spec like = *job->spec;
+    if (like.expires_ms == expires_ms)
+        return; /* keep sharing its spec with other jobs */
+    like.expires_ms = expires_ms;
+    struct job_spec *spec = spec_take(core, &like);
+    if (!spec)
+        return;
+    spec_release(job->spec);
+    job->spec = spec;
+}
+
+void job_debounced(struct core *core, uint64_t id, const struct job_spec *submit)
+{
+    struct job *job = job_find(core, id);
+    if (job)
+        job_set_expiry(core, job, job_later_expiry(job->spec, submit));
+}
+
 void progress_forget(struct job *job)
 {
     free(job->progress);

@@ -114,6 +114,10 @@ void job_stopped(struct core *core, struct job *job, const struct run_end *end);
  * caller owns a reference. NULL when out of memory. */
 struct job_spec *spec_take(struct core *core, const struct job_spec *like);
 void spec_release(struct job_spec *spec);
+/* Only in memory. 0: it never expires. */
+void job_set_expiry(struct core *core, struct job *job, uint64_t expires_ms);
+/* The store has merged a debounced submit into this job, which need not be in memory. */
+void job_debounced(struct core *core, uint64_t id, const struct job_spec *submit);
 
 /* Memory for jobs, allocated in slabs of 512. */
 struct job_pool {

@@ -75,9 +75,9 @@ static void refresh(struct core *core, struct limiter *l)
  * many at once. */
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
 {
+    bool committed = step == LIMITED_STARTS_AFTER_COMMIT || step == LIMITED_WITHDRAWN;
     l->used += (uint32_t)((step == LIMITED_TAKES_SLOT) - (step == LIMITED_FREES_SLOT));
-    l->unsent +=
-        (uint32_t)((step == LIMITED_AWAITS_COMMIT) - (step == LIMITED_STARTS_AFTER_COMMIT));
+    l->unsent += (uint32_t)((step == LIMITED_AWAITS_COMMIT) - committed);
     if (l->row.limit.rate_count && (step == LIMITED_STARTS || step == LIMITED_STARTS_AFTER_COMMIT))
         l->paid_ns = rate_charge(&l->row.limit, l->paid_ns, core_smooth_ms(core));
     refresh(core, l);

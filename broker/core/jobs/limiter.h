@@ -49,7 +49,8 @@ enum limited_step {
     LIMITED_FREES_SLOT,
     LIMITED_STARTS,
     LIMITED_AWAITS_COMMIT,
-    LIMITED_STARTS_AFTER_COMMIT
+    LIMITED_STARTS_AFTER_COMMIT,
+    LIMITED_WITHDRAWN /* it awaited a commit, and does not start */
 };
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step);
 

@@ -45,14 +45,27 @@ uint32_t lane_room(const struct lane *lane)
     return allowed(lane->limiter, true, allowed(lane->queue->limiter, true, UINT32_MAX));
 }
 
-bool is_expired(const struct core *core, const struct job_spec *spec)
+/* Unix ms: the store's time for the oldest batch whose answers are not all known. */
+static uint64_t answered_until_ms(const struct core *core)
 {
-    return spec->expires_ms && core->wall_ms >= spec->expires_ms;
+    const struct batch *b = core->stored;
+    if (!b && core->in_flight_count > 0)
+        b = core->in_flight[0];
+    return b && b->wall_ms < core->wall_ms ? b->wall_ms : core->wall_ms;
+}
+
+/* A debounced submit that is being stored may extend the expiry of a unique job. */
+bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec)
+{
+    if (!spec->expires_ms)
+        return false;
+    bool absorbs = spec->unique_key.len && !(head->flags & JOB_STARTED);
+    return (absorbs ? answered_until_ms(core) : core->wall_ms) >= spec->expires_ms;
 }
 
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec)
 {
-    return head->flags & JOB_UNWANTED || is_expired(core, spec) ||
+    return head->flags & JOB_UNWANTED || is_expired(core, head, spec) ||
            core_smooth_ms(core) >= total_ends_ms(head, spec);
 }
 

@@ -66,7 +66,7 @@ static inline uint64_t total_ends_ms(const struct job_head *head, const struct j
 }
 
 /* Whether it has expired or is unwanted; then change_overdue() ends it instead. */
-bool is_expired(const struct core *core, const struct job_spec *spec);
+bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec);
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec);
 
 /* For people: what holds back the ready jobs of the lane. */

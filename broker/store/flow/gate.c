@@ -151,6 +151,12 @@ int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec 
     return go_through(s, lane, spec, head);
 }
 
+/* Like any delayed job, it joins the line when it is due. */
+static bool is_postponed(const struct job_head *head, const struct job_spec *spec)
+{
+    return head->state == JOB_SCHEDULED && spec->unique_key.len && !(head->flags & JOB_STARTED);
+}
+
 static int update_in_group(struct store *s, const struct lane *lane, const struct op *op,
                            const struct record *old, struct job_head *head)
 {
@@ -163,6 +169,8 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
         return error;
     if (head->state != JOB_READY) {
         head->flags &= ~(uint32_t)PLACE_FLAGS;
+        if (is_postponed(head, &old->spec))
+            disown(g, head->id);
     } else if (old->head.state != JOB_READY || op->update.requeue) {
         pass(s, g, head, ordered);
     } else if (op->update.starts) {

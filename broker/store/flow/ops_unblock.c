@@ -30,6 +30,11 @@ static int answer_with(struct unblocking *u, const struct record *job)
     return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
 }
 
+static const struct record *last_answer(const struct unblocking *u)
+{
+    return &u->op->unblock.records[u->op->unblock.count - 1];
+}
+
 static uint64_t next_seq(const struct unblocking *u)
 {
     return u->op->unblock.first_seq + (uint64_t)u->op->unblock.count * ID_STEP;
@@ -134,6 +139,8 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
     error = answer_with(u, &job);
     if (!error)
         error = job_put(s, &job.head, &job.spec, job.args);
+    if (!error) /* it may have waited for the job that had its key; the answer's copy is valid */
+        error = unique_reclaim(s, &job.head, last_answer(u)->spec.unique_key);
     if (!error)
         error = gate_move(s, g, &blocked, &job.head, first->ordered);
     if (!error)

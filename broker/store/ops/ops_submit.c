@@ -228,6 +228,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     if (!error && holder && outcome == SUBMIT_NEW) {
         outcome = SUBMIT_DUPLICATE;
         error = spec.debounce_ms ? unique_debounce(s, op, holder, args) : 0;
+        if (spec.debounce_ms)
+            op->submit.debounced[index] = true;
     }
     if (op->submit.outcomes) {
         op->submit.outcomes[index] = outcome;
@@ -261,6 +263,11 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
     if (job_keys_any(&col->job_keys) || op->submit.spec->after.len) {
         op->submit.stored_flags = batch_alloc(b, count * sizeof(uint32_t));
         if (!op->submit.stored_flags)
+            return store_nomem(s);
+    }
+    if (op->submit.spec->debounce_ms) {
+        op->submit.debounced = batch_alloc(b, count * sizeof(bool));
+        if (!op->submit.debounced)
             return store_nomem(s);
     }
     int error = lane_touch(s, lane);
@@ -338,6 +345,7 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     op->submit.outcomes = NULL;
     op->submit.ids = NULL;
     op->submit.stored_flags = NULL;
+    op->submit.debounced = NULL;
     if (op->submit.number) {
         error = client_row_find(s, op->submit.session, &client);
         if (!error)

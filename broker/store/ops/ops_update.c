@@ -106,6 +106,15 @@ static int check_token(struct store *s, const struct op *op, const struct job_he
     return 0;
 }
 
+static int update_gated(struct store *s, const struct lane *lane, struct op *op,
+                        struct record *present, struct job_head *head)
+{
+    unique_postpone(s, present, op->update.starts, head);
+    int error = gate_update(s, lane, op, present, head);
+    op->update.stored = *head;
+    return error ? error : unique_reclaim(s, head, present->spec.unique_key);
+}
+
 int op_update(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
@@ -129,7 +138,8 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         error = lane_of_record(s, present.head.lane, TABLE_JOB, key_u64(&k, head.id), &lane);
     if (error)
         return error;
-    present.spec.expires_ms = op->update.expires_ms;
+    if (op->update.never_expires)
+        present.spec.expires_ms = 0;
     head.lane = present.head.lane;
     head.flags |= JOB_HAS_ROW;
     if (!(present.head.flags & JOB_NOTIFY))
@@ -137,11 +147,8 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (head.state == JOB_RUNNING)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
-    if (!error && is_gated(&present.spec)) {
-        unique_postpone(&present.head, &head, &present.spec);
-        error = gate_update(s, lane, op, &present, &head);
-        op->update.stored = head;
-    }
+    if (!error && is_gated(&present.spec))
+        error = update_gated(s, lane, op, &present, &head);
     if (!error)
         error = leave(s, lane, &present.head, had_row);
     if (!error && op->update.from_start)

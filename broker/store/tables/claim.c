@@ -169,27 +169,36 @@ int key_stopped(struct store *s, uint64_t id, bool goes_on)
  * A row counts only while its job exists, so nothing has to be done when the job ends. To
  * key_is_over() it is a very old idempotency key. */
 
-/* The submit says how long it may be merged: one that needs a run after it always gets one. */
-static bool absorbs(const struct store *s, const struct record *job, const struct job_spec *submit)
+static bool has_passed(const struct store *s, uint64_t expires_ms)
 {
-    bool expired = job->spec.expires_ms && job->spec.expires_ms <= s->now_ms;
-    if (expired || job->head.state == JOB_PARKED)
-        return false;
-    return submit->unique_until || !(job->head.flags & JOB_STARTED);
+    return expires_ms && expires_ms <= s->now_ms;
 }
 
-int unique_holder(struct store *s, uint32_t lane, const struct job_spec *spec, uint64_t *ret_id)
+static bool absorbs(const struct store *s, const struct record *job, bool until_ended)
 {
-    struct key k;
+    if (has_passed(s, job->spec.expires_ms) || job->head.state == JOB_PARKED)
+        return false;
+    return until_ended || !(job->head.flags & JOB_STARTED);
+}
+
+static int find_holder(struct store *s, struct slice key, bool until_ended, uint64_t *ret_id)
+{
     struct key_record row;
     struct record job;
     *ret_id = 0;
-    int error = get(s, key_unique(&k, lane, spec->unique_key), &row);
+    int error = get(s, key, &row);
     if (!error)
         error = job_get(s, row.id, &job);
-    if (!error && absorbs(s, &job, spec))
+    if (!error && absorbs(s, &job, until_ended))
         *ret_id = row.id;
     return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* The submit says how long it may be merged: one that needs a run after it always gets one. */
+int unique_holder(struct store *s, uint32_t lane, const struct job_spec *spec, uint64_t *ret_id)
+{
+    struct key k;
+    return find_holder(s, key_unique(&k, lane, spec->unique_key), spec->unique_until, ret_id);
 }
 
 int unique_claim(struct store *s, uint32_t lane, struct slice key, uint64_t id)
@@ -198,30 +207,52 @@ int unique_claim(struct store *s, uint32_t lane, struct slice key, uint64_t id)
     return put(s, key_unique(&k, lane, key), &(struct key_record){.id = id});
 }
 
-/* The core may have the job in memory, so its due time stays until the core reports it. */
+int unique_reclaim(struct store *s, const struct job_head *head, struct slice key)
+{
+    struct key k;
+    uint64_t holder;
+    if (!key.len || head->state == JOB_PARKED)
+        return 0;
+    struct slice row = key_unique(&k, head->lane, key);
+    int error = find_holder(s, row, true, &holder);
+    return error || holder ? error : put(s, row, &(struct key_record){.id = head->id});
+}
+
+/* The core may have the job in memory, so its head stays until the core reports it. */
 int unique_debounce(struct store *s, const struct op *op, uint64_t holder, struct slice args)
 {
     struct record job;
     int error = job_get(s, holder, &job);
     if (error)
         return error;
-    if (job.head.state == JOB_SCHEDULED && !(job.head.flags & JOB_BLOCKED)) {
-        const struct job_spec *first = job.spec.debounce_ms ? &job.spec : op->submit.spec;
-        uint64_t latest_ms = job.head.created_ms + first->debounce_max_ms;
-        job.spec.postponed_ms = op->submit.due_ms < latest_ms ? op->submit.due_ms : latest_ms;
-    }
+    const struct job_spec *first = job.spec.debounce_ms ? &job.spec : op->submit.spec;
+    uint64_t latest_ms = job.head.created_ms + first->debounce_max_ms;
+    job.spec.postponed_ms = op->submit.due_ms < latest_ms ? op->submit.due_ms : latest_ms;
+    job.spec.expires_ms = job_later_expiry(&job.spec, op->submit.spec);
     return job_put(s, &job.head, &job.spec, args);
 }
 
-/* If the core has changed the due time, as after the clock went back, the stored times are void. */
-void unique_postpone(const struct job_head *old, struct job_head *head, struct job_spec *spec)
+/* The stored time is void if the clock went back, or the core has made the job due at another time,
+ * as for a person who wants it to run. */
+static bool is_overruled(const struct store *s, const struct job_head *old,
+                         const struct job_head *head)
 {
-    uint64_t until_ms = spec->postponed_ms;
-    spec->postponed_ms = 0;
-    if (until_ms <= old->due_ms || head->state != JOB_READY || head->due_ms != old->due_ms)
+    return s->now_ms < old->created_ms || (head->seq != old->seq && head->due_ms != old->due_ms);
+}
+
+void unique_postpone(const struct store *s, struct record *old, bool starts, struct job_head *head)
+{
+    struct job_spec *spec = &old->spec;
+    if (!spec->unique_key.len || old->head.flags & JOB_STARTED || head->state != JOB_READY)
+        return;
+    if (spec->postponed_ms <= s->smooth_ms || is_overruled(s, &old->head, head))
+        spec->postponed_ms = 0;
+    /* The core may not be sure of the expiry yet: see is_expired(). */
+    if (!spec->postponed_ms && !(starts && has_passed(s, spec->expires_ms)))
         return;
     head->state = JOB_SCHEDULED;
-    head->due_ms = until_ms;
-    head->delay_ms = until_ms - old->due_ms;
-    head->flags &= ~(uint32_t)JOB_AT;
+    head->due_ms = spec->postponed_ms ? spec->postponed_ms : s->smooth_ms;
+    head->delay_ms = head->due_ms - s->smooth_ms;
+    head->begun_ms = 0;
+    head->flags &= ~(uint32_t)(JOB_AT | JOB_STARTS_TOTAL);
 }

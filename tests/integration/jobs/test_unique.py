@@ -3,7 +3,7 @@ import msgpack
 
 from lib.cluster import Case
 from lib.main import main
-from lib.wire import FAILED, PARKED, id_text
+from lib.wire import FAILED, PARKED, SNOOZED, id_text, nested
 
 HOUR = 3600000
 
@@ -55,12 +55,42 @@ class Unique(Case):
         self.assertEqual(list(worker.jobs(1)), [second])
         self.assertNotEqual(second, first)
 
+    def test_a_retried_job_takes_its_key_back_once_that_is_free(self):
+        worker = self.cluster.raw_worker(credit=4)
+        first = self.unique(unique_until=1)
+        worker.results(1, worker.jobs(1), outcome=PARKED)
+        worker.expect("RESULTS_ACK")
+        self.unique(unique_until=1)
+        worker.results(2, worker.jobs(1))
+        worker.expect("RESULTS_ACK")
+        self.muster("retry", id_text(first))
+        self.assertEqual(self.unique(unique_until=1), first)
+
+        worker.results(3, worker.jobs(1), outcome=PARKED)
+        worker.expect("RESULTS_ACK")
+        holder = self.unique(unique_until=1)
+        running = worker.jobs(1)
+        self.muster("retry", id_text(first))
+        self.assertEqual(self.unique(unique_until=1), holder)
+        worker.results(4, running)
+        self.assertEqual(list(worker.jobs(1)), [first])
+        self.assertEqual(self.unique(unique_until=1), first)
+
+    def test_a_hold_is_for_the_kind_unless_the_job_has_a_group(self):
+        worker, detail = self.cluster.raw_worker(credit=4), nested("DETAIL", delay_ms=HOUR, hold=1)
+        for number, (group, kinds) in enumerate((("g", []), ("", ["k"])), 1):
+            self.unique(key=f"u{number}", **columns(group=[group]))
+            worker.results(number, worker.jobs(1), SNOOZED, detail_lengths=[len(detail)],
+                           details=detail)
+            worker.expect("RESULTS_ACK")
+            self.assertEqual([limit["kind"] for limit in self.client.ask("LIMITS")[0]], kinds)
+
     def test_a_job_in_memory_starts_with_the_last_args(self):
         worker = self.cluster.raw_worker(credit=1, slots=1)
         self.client.submit("k")
         running = worker.jobs(1)
         waiting = self.unique("old")
-        self.assertEqual(self.unique("new", debounce_ms=HOUR), waiting)
+        self.assertEqual(self.unique("new", debounce_ms=1), waiting)
         worker.results(1, running)
         jobs = worker.expect("JOBS")
         self.assertEqual((msgpack.unpackb(jobs.args), jobs.group_keys), ("new", b"u"))

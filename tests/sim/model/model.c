@@ -254,7 +254,7 @@ static void commit_end(struct model *m, const struct end_row *row)
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
         model_broken("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                      j->granted_run, j->reported_run);
-    model_flow_end(j, row);
+    model_flow_end(m, j, row);
     model_batches_end(m, j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;

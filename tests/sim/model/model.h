@@ -43,11 +43,11 @@ struct known_job {
     struct list link;               /* in `alive` */
     int queue, kind, group, unique; /* numbers of their names, or NO_NAME */
     bool ordered, skip_parked, blocked;
-    bool owns; /* ordered, and has had its turn: the others wait for its end */
-    bool was_parked, may_have_started, expires;
-    bool hurried;    /* somebody has asked to run it now */
-    bool owed;       /* a submit was merged into it since its last start */
-    bool lease_over; /* of the granted run */
+    bool owns;         /* ordered, and has had its turn: the others wait for its end */
+    bool start_stored; /* its unique key no longer absorbs a submit that needs a run */
+    bool hurried;      /* somebody has asked to run it now */
+    bool owed;         /* a submit was merged into it since its last start */
+    bool lease_over;   /* of the granted run */
     uint32_t attempts;
     uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
     uint64_t ready_ms,
@@ -125,7 +125,7 @@ struct model {
     } lanes[MODEL_LANES];
     struct known_limits limits;
     struct known_job
-        *holders[NAMES][NAMES][NAMES]; /* the last job of a queue, kind and unique key */
+        *holders[NAMES][NAMES][NAMES]; /* the job that has a unique key of a queue and kind */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
     /* model_batches.c */

@@ -45,24 +45,43 @@ static void judge_order(const struct model *m, const struct known_job *j)
     }
 }
 
+static bool has_expired(const struct model *m, const struct known_job *j)
+{
+    return j->expires_ms && j->expires_ms <= m->batch_wall_ms;
+}
+
+static bool holds_key(const struct model *m, const struct known_job *j)
+{
+    return j && !j->ended && j->state != JOB_PARKED && !has_expired(m, j);
+}
+
+static void judge_debounce(const struct model *m, const struct known_job *j, const char *what)
+{
+    if (!m->clock_set && !j->hurried && m->batch_wall_ms < j->not_before_ms)
+        model_broken("job %s %s %llu ms before its debounce is over", j->args, what,
+                     ull(j->not_before_ms - m->batch_wall_ms));
+}
+
 /* The store has put the job into this state. */
 static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
 {
     bool admitted = state == JOB_READY && j->state != JOB_READY;
     if (admitted && j->ordered)
         judge_order(m, j);
-    if (admitted && !m->clock_set && !j->hurried && m->batch_wall_ms < j->not_before_ms)
-        model_broken("job %s is ready %llu ms before its debounce is over", j->args,
-                     ull(j->not_before_ms - m->batch_wall_ms));
+    if (j->state != JOB_READY && !j->blocked && (admitted || flags & JOB_BLOCKED))
+        judge_debounce(m, j, "is due");
     if (admitted) {
         j->ready_ms = m->batch_opened_ms;
         j->owns = j->ordered;
     }
-    if (state == JOB_PARKED) {
-        j->was_parked = true;
+    if (state == JOB_PARKED)
         j->owns &= !j->skip_parked;
-    }
+    if (state == JOB_SCHEDULED && j->unique != NO_NAME && !j->start_stored)
+        j->owns = false; /* it is postponed */
     j->state = state;
+    if (j->unique != NO_NAME && state != JOB_PARKED &&
+        !holds_key(m, m->holders[j->queue][j->kind][j->unique]))
+        m->holders[j->queue][j->kind][j->unique] = j;
     model_batches_enter(m, j, state, flags);
     j->blocked = flags & JOB_BLOCKED && !j->awaits;
     if (j->blocked && (state != JOB_SCHEDULED || j->group == NO_NAME))
@@ -89,8 +108,7 @@ static void take_key(struct model *m, struct known_job *j)
 {
     struct known_job **holder = &m->holders[j->queue][j->kind][j->unique];
     const struct known_job *h = *holder;
-    if (h && !h->ended && !h->was_parked && !h->expires &&
-        (j->unique == UNIQUE_ENDED || !h->may_have_started))
+    if (holds_key(m, h) && (j->unique == UNIQUE_ENDED || !h->start_stored))
         model_broken("job %s is new, and %s has its unique key", j->args, h->args);
     *holder = j;
     if (j->unique == UNIQUE_DEBOUNCED)
@@ -114,7 +132,6 @@ void model_flow_add(struct model *m, struct known_job *j, const struct op *op, u
     j->skip_parked = spec->skip_parked;
     j->created_ms = op->submit.created_ms;
     j->expires_ms = spec->expires_ms;
-    j->expires = spec->expires_ms != 0;
     if (j->unique != NO_NAME)
         take_key(m, j);
     j->state = JOB_SCHEDULED;
@@ -137,9 +154,11 @@ void model_flow_merge(struct model *m, struct known_job *j, const struct op *op,
     if (unique != UNIQUE_DEBOUNCED)
         return;
     j->args_hash = hash_bytes(args);
-    if (m->batch_wall_ms < j->not_before_ms)
-        j->not_before_ms =
-            min_u64(op->submit.created_ms + DEBOUNCE_MS, j->created_ms + DEBOUNCE_MAX_MS);
+    j->not_before_ms =
+        min_u64(op->submit.created_ms + DEBOUNCE_MS, j->created_ms + DEBOUNCE_MAX_MS);
+    uint64_t expires_ms = op->submit.spec->expires_ms;
+    if (j->expires_ms && (!expires_ms || expires_ms > j->expires_ms))
+        j->expires_ms = expires_ms;
 }
 
 /* ---- changes ---- */
@@ -149,7 +168,7 @@ static void take_hold(struct model *m, const struct known_job *j)
     struct known_scope *scope = &m->limits.kinds[j->kind];
     if (j->hold.scope == HOLD_QUEUE)
         scope = &m->limits.queues[j->queue];
-    else if (j->hold.scope == HOLD_GROUP && j->group != NO_NAME)
+    else if (j->hold.scope == HOLD_GROUP && j->group != NO_NAME && j->group < NAMES)
         scope = model_group(m, j);
     struct asked_change hold = {
         .batch = m->batch, .asked_ms = j->hold.asked_ms, .hold_ms = j->hold.ms};
@@ -181,15 +200,19 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
         take_hold(m, j);
     if (j->state == JOB_READY) { /* it may be a start */
-        j->may_have_started = true;
         known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
         if (j->group != NO_NAME)
             charge_group(m, j);
     }
+    if (op->update.starts && h->state == JOB_READY) {
+        judge_debounce(m, j, "starts");
+        j->start_stored = true;
+    }
     j->changed_ms = m->batch_opened_ms;
     j->attempts = h->attempts;
-    j->expires_ms = op->update.expires_ms;
+    if (op->update.never_expires)
+        j->expires_ms = 0;
     j->seq = h->seq;
     enter(m, j, h->state, h->flags);
 }
@@ -208,8 +231,10 @@ void model_flow_unblock(struct model *m, const struct op *op)
     }
 }
 
-void model_flow_end(struct known_job *j, const struct end_row *row)
+void model_flow_end(const struct model *m, struct known_job *j, const struct end_row *row)
 {
+    if (row->state == JOB_EXPIRED && !m->clock_set && !has_expired(m, j))
+        model_broken("job %s expires before its time, or that of a submit merged into it", j->args);
     if (j->owed && row->state == JOB_COMPLETED)
         model_broken("job %s completes, and no run began after a submit was merged into it",
                      j->args);

@@ -18,7 +18,7 @@ void model_flow_merge(struct model *m, struct known_job *j, const struct op *op,
                       struct slice args);
 /* Call these before `j` is changed. */
 void model_flow_update(struct model *m, struct known_job *j, const struct op *op);
-void model_flow_end(struct known_job *j, const struct end_row *row);
+void model_flow_end(const struct model *m, struct known_job *j, const struct end_row *row);
 void model_flow_unblock(struct model *m, const struct op *op);
 /* After the batch's operations. */
 void model_flow_committed(struct model *m, const struct batch *b);

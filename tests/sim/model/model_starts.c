@@ -122,7 +122,6 @@ void model_started(struct model *m, const struct action *a)
         struct known_job *j = model_job(m, a->jobs.jobs[i]->head.id);
         core_job_grant(m->core, a->jobs.jobs[i], &g);
         j->lease_over = j->owed = false;
-        j->may_have_started = true;
         j->timeout_ms = m->now_ms + g.run_timeout_ms;
         j->total_timeout = a->jobs.jobs[i]->spec->total_timeout_ms > 0;
     }

@@ -425,8 +425,129 @@ static void test_a_job_in_memory_starts_with_the_latest_args(void **state)
     submit((struct jobs){.unique = "u", .args = "1", .debounce_ms = 10});
     pass(10);
     submit((struct jobs){.unique = "u", .args = "2", .debounce_ms = 10});
+    pass(10);
     crowd_complete(&crowd, 1);
     assert_int_equal(given_args, '2');
+}
+
+/* With a debounce of 100 ms, and so of at most 1 s. */
+static uint64_t edit(const char *args, uint64_t expires_in_ms)
+{
+    crowd.on_action = note_args;
+    return submit((struct jobs){
+        .unique = "u", .args = args, .debounce_ms = 100, .expires_in_ms = expires_in_ms});
+}
+
+static void assert_starts_in(uint64_t ms, uint64_t id, char args)
+{
+    pass(ms - 1);
+    assert_int_equal(crowd.held_count, 0);
+    pass(1);
+    assert_int_equal(last_held(), id);
+    assert_int_equal(given_args, args);
+}
+
+static void test_an_edit_postpones_a_ready_job_and_frees_its_slot_and_group(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 1, 1);
+    crowd_submit(&crowd, "a", 1, 1, 0);
+    uint64_t id = edit("1", 0);
+    pass(100);
+    uint64_t other = submit((struct jobs){.group = "u", .ordered = true});
+    edit("2", 0);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(last_held(), other);
+    crowd_complete(&crowd, 1);
+    assert_starts_in(100, id, '2');
+    assert_int_equal(crowd.runs[0], 1);
+}
+
+static void test_edits_postpone_a_blocked_job_up_to_the_maximum(void **state)
+{
+    (void)state;
+    crowd_hello(&crowd, 5, 5);
+    edit("0", 0);
+    pass(100);
+    uint64_t id = edit("1", 0);
+    pass(500);
+    edit("2", 0);
+    crowd_complete(&crowd, 1);
+    for (int i = 0; i < 9; i++) {
+        pass(50);
+        edit("3", 0);
+    }
+    assert_starts_in(50, id, '3');
+}
+
+static void test_a_postponed_start_outlasts_a_restart_but_not_an_order_to_run(void **state)
+{
+    (void)state;
+    uint64_t id = edit("1", 0);
+    pass(100);
+    edit("2", 0);
+    crash();
+    crowd_hello(&crowd, 5, 5);
+    pass(10);
+    assert_int_equal(crowd.held_count, 0);
+    edit("3", 0);
+    order(PARKED_RUN_DELAYED, id);
+    assert_int_equal(last_held(), id);
+}
+
+static void test_a_postponed_start_uses_up_no_rate(void **state)
+{
+    (void)state;
+    struct limit_row to = {LIMIT_OF_KIND, slice_str("a"), .limit = per_second(1)};
+    step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_RATE, to}});
+    uint64_t id = edit("1", 0);
+    pass(100);
+    edit("2", 0);
+    crowd_hello(&crowd, 5, 5);
+    assert_starts_in(100, id, '2');
+}
+
+static void test_the_latest_expiry_of_its_edits_counts(void **state)
+{
+    static const struct {
+        uint64_t first_ms, second_ms, worker_ms; /* the second edit comes after 90 ms */
+        bool runs;
+    } cases[] = {{150, 150, 149, true}, {150, 150, 150, false}, {150, 0, 5000, true},
+                 {0, 150, 5000, true},  {900, 150, 800, true},  {900, 150, 810, false}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        edit("1", cases[i].first_ms);
+        pass(90);
+        edit("2", cases[i].second_ms);
+        pass(cases[i].worker_ms);
+        crowd_hello(&crowd, 5, 5);
+        assert_int_equal(crowd.held_count, cases[i].runs);
+        stop(state);
+        start(state);
+    }
+}
+
+static void test_a_job_does_not_expire_while_its_edit_is_being_stored(void **state)
+{
+    (void)state;
+    struct job_text job = {"2", .unique = "u"};
+    struct submit_text text = {.number = 2,
+                               .queue = "q",
+                               .kind = "a",
+                               .priority = PRIORITY_DEFAULT,
+                               .spec = job_spec_default,
+                               .jobs = &job,
+                               .count = 1};
+    text.spec.debounce_ms = 100;
+    crowd_hello(&crowd, 5, 5);
+    uint64_t id = edit("1", 100);
+    pass(99);
+    struct event e = event_submit(CLIENT, &text);
+    harness_step(&crowd.h, &e);
+    event_release(&e);
+    harness_step(&crowd.h, &(struct event){.type = EV_TURN});
+    harness_advance(&crowd.h, 1, false);
+    harness_settle(&crowd.h);
+    assert_starts_in(99, id, '2');
 }
 
 static void test_prefetching_does_not_starve_a_unique_job(void **state)
@@ -461,6 +582,12 @@ int main(void)
         TEST(test_running_a_job_now_skips_no_limit),
         TEST(test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line),
         TEST(test_a_job_in_memory_starts_with_the_latest_args),
+        TEST(test_an_edit_postpones_a_ready_job_and_frees_its_slot_and_group),
+        TEST(test_edits_postpone_a_blocked_job_up_to_the_maximum),
+        TEST(test_a_postponed_start_outlasts_a_restart_but_not_an_order_to_run),
+        TEST(test_a_postponed_start_uses_up_no_rate),
+        TEST(test_the_latest_expiry_of_its_edits_counts),
+        TEST(test_a_job_does_not_expire_while_its_edit_is_being_stored),
         TEST(test_prefetching_does_not_starve_a_unique_job),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
