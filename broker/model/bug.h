@@ -8,4 +8,9 @@
     what ". This is a bug in muster, and nothing acknowledged is lost: start the broker again, "   \
          "and report this message"
 
+/* For a stored count, over which the broker does not stop. */
+#define MISCOUNT_TEXT                                                                              \
+    "a stored count is wrong, so jobs of this group or batch may start too early or not at all. "  \
+    "This is a bug in muster: report this message, with the output of musterd --verify"
+
 #endif

@@ -4,6 +4,7 @@
 
 #include <zmq.h>
 
+#include "broker/model/bug.h"
 #include "broker/run/admission.h"
 #include "broker/run/audit.h"
 #include "broker/run/drops.h"
@@ -127,6 +128,9 @@ static void read_store(struct broker *b)
         struct batch *next = batch->next;
         struct event event = {.type = EV_STORED, .stored = {.batch = batch}};
         batch->next = NULL;
+        if (batch->miscount.len)
+            log_write(LEVEL_ERROR, MISCOUNT_TEXT,
+                      LOG_FIELDS({.key = "count", .text = batch->miscount}));
         loop_step(b, &event);
         batch = next;
     }

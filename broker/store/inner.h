@@ -52,6 +52,8 @@ struct flow {
     struct idmap bands;         /* lane << 8 | priority, if their rows in TURN have changed */
     struct strmap batches;      /* name -> struct batch_edit, not written yet */
     struct batch_edit *edits;   /* the same as a list */
+    bool miscounted;            /* it has found a wrong count, */
+    char miscount[512];         /* this one; kept until another is found */
 };
 
 struct store {

@@ -70,6 +70,8 @@ static int tx_commit(struct store *s, struct batch *last)
         error = flow_flush(s);
     if (!error && last)
         error = turns_report(s, last);
+    if (!error && last)
+        error = miscount_report(s, last);
     if (!error)
         error = clients_flush(s);
     if (!error)
@@ -85,6 +87,7 @@ static int tx_commit(struct store *s, struct batch *last)
     } else {
         engine_abort(s->engine);
     }
+    s->flow.miscounted &= !last;
     s->id_high = s->id_high_new;
     s->schedule_high = s->schedule_high_new;
     clients_forget(s);

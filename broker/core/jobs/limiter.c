@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
+#include "broker/model/bug.h"
 #include "proto/base/text/text.h"
 
 struct limiter *limiter_find(const struct core *core, enum limit_scope scope, struct slice name)
@@ -76,6 +77,10 @@ static void refresh(struct core *core, struct limiter *l)
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
 {
     bool committed = step == LIMITED_STARTS_AFTER_COMMIT || step == LIMITED_WITHDRAWN;
+    if ((step == LIMITED_FREES_SLOT && l->used == 0) || (committed && l->unsent == 0)) {
+        core_fail(core, BUG_TEXT("a limit has counted fewer jobs than it has"));
+        return;
+    }
     l->used += (uint32_t)((step == LIMITED_TAKES_SLOT) - (step == LIMITED_FREES_SLOT));
     l->unsent += (uint32_t)((step == LIMITED_AWAITS_COMMIT) - committed);
     if (l->row.limit.rate_count && (step == LIMITED_STARTS || step == LIMITED_STARTS_AFTER_COMMIT))

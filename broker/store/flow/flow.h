@@ -75,6 +75,11 @@ int job_batch_result(struct store *s, const struct job_batch *batch, uint64_t af
 /* Reads two rows, however many batches there are. Never MUSTER_ENOTFOUND. */
 int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTCHECK;
 
+/* ---- counts.c ---- */
+
+/* Sets b->miscount at the end of a transaction. */
+int miscount_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+
 /* ---- turns.c: table TURN ---- */
 
 /* The job that goes next: the group's owner, if it has one. MUSTER_ENOTFOUND: the line is empty, or

@@ -54,13 +54,15 @@ static int leave(struct store *s, struct group *g, const struct job_head *head, 
 {
     struct key k;
     struct group_record *r = &g->record;
-    r->state.active -= head->state == JOB_READY && r->state.active > 0;
-    r->state.reserved -= head->flags & JOB_RESERVED && r->state.reserved > 0;
+    if (head->state == JOB_READY)
+        group_count_down(s, g, &r->state.active, "active jobs");
+    if (head->flags & JOB_RESERVED)
+        group_count_down(s, g, &r->state.reserved, "reserved starts");
     if (!(head->flags & JOB_BLOCKED))
         return 0;
     struct line_record job = in_line(head, ordered);
     key_line(&k, r->line, &job);
-    r->state.blocked -= r->state.blocked > 0;
+    group_count_down(s, g, &r->state.blocked, "blocked jobs");
     if (!r->state.blocked)
         r->line = 0;
     return row_drop(s, TABLE_LINE, key_slice(&k));
@@ -295,7 +297,7 @@ static int stopped(struct store *s, struct slice key, const struct stopping_reco
     if (error)
         return error;
     if (g) {
-        g->record.state.active -= g->record.state.active > 0;
+        group_count_down(s, g, &g->record.state.active, "active jobs");
         disown(g, key_u64_at(key, 0));
     }
     return row_drop(s, TABLE_STOPPING, key);

@@ -102,4 +102,14 @@ int waiter_gone(struct store *s, struct slice names) MUSTER_MUSTCHECK;
 /* The first in the batch's line from `sweep_from` on. MUSTER_ENOTFOUND: none. */
 int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id) MUSTER_MUSTCHECK;
 
+/* ---- counts.c: checks of the counts. A wrong one is reported with the commit, and never passes 0.
+ * It does not stop the broker: it may have been stored long ago, and would stop every restart.
+ * `what` names it. ---- */
+
+void group_miscounted(struct store *s, const struct group *g, const char *what);
+void group_count_down(struct store *s, const struct group *g, uint64_t *count, const char *what);
+void job_batch_miscounted(struct store *s, const struct batch_edit *e, const char *what);
+void job_batch_count_down(struct store *s, const struct batch_edit *e, uint64_t *count,
+                          const char *what);
+
 #endif

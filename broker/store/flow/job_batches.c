@@ -131,7 +131,7 @@ static int change_state(struct store *s, struct batch_edit *e, enum job_batch_st
     if (error)
         return error;
     if (from < BATCH_STATE_COUNT)
-        totals.in_state[from]--;
+        job_batch_count_down(s, e, &totals.in_state[from], "batches in the state");
     if (to < BATCH_STATE_COUNT)
         totals.in_state[to]++;
     e->record.ended_ms = to < BATCH_FAILED ? 0 : s->now_ms;
@@ -185,6 +185,14 @@ static void sweep_if_decided(struct job_batch *b, unsigned before)
         b->sweep_from = 1;
 }
 
+/* A member that is stopping is both pending and lost. */
+static bool job_batch_adds_up(const struct job_batch *b)
+{
+    uint64_t rest = b->parked + b->completed;
+    return rest + b->pending <= b->members && rest + b->lost <= b->members &&
+           rest + b->pending + b->lost >= b->members;
+}
+
 int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
                     enum member_state to)
 {
@@ -194,10 +202,16 @@ int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member
         return error;
     struct job_batch *b = &e->record;
     unsigned before = decided(b);
-    b->pending += (uint64_t)((to <= MEMBER_STOPPING) - (from <= MEMBER_STOPPING));
-    b->parked += (uint64_t)((to == MEMBER_PARKED) - (from == MEMBER_PARKED));
+    if (from == MEMBER_PARKED)
+        job_batch_count_down(s, e, &b->parked, "parked members");
+    else
+        job_batch_count_down(s, e, &b->pending, "pending members");
+    b->pending += to <= MEMBER_STOPPING;
+    b->parked += to == MEMBER_PARKED;
     b->completed += to == MEMBER_COMPLETED;
     b->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
+    if (!job_batch_adds_up(b))
+        job_batch_miscounted(s, e, "members");
     if (!b->failed_job && (b->parked || b->lost)) {
         b->failed_job = id;
         b->failed_ms = s->now_ms;
@@ -291,7 +305,7 @@ int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
             error = row_drop(s, TABLE_RESULT, key_pair(&k, b->number, r.id));
         if (error)
             break;
-        b->results--;
+        job_batch_count_down(s, e, &b->results, "results");
         b->results_dropped++;
         if (*steps_left == 0)
             break;

@@ -84,6 +84,10 @@ int group_file(struct store *s, struct group *g)
     struct line_record first;
     struct group_record *r = &g->record;
     int error = line_first(s, r, &first);
+    if (error == MUSTER_ENOTFOUND && r->state.blocked && !r->state.owner)
+        group_miscounted(s, g, "blocked jobs");
+    if (r->state.reserved > r->state.active)
+        group_miscounted(s, g, "reserved starts");
     if (error)
         return error == MUSTER_ENOTFOUND ? file_without_line(s, g) : error;
     struct group_verdict v = group_verdict(s, g, first.id, first.ordered);

@@ -67,7 +67,10 @@ int waiter_gone(struct store *s, struct slice names)
     int error = 0;
     while (names.len && !error) {
         error = job_batch_edit(s, batch_names_shift(&names), NULL, &e);
-        if (!error && --e->record.waiters == 0)
+        if (error)
+            break;
+        job_batch_count_down(s, e, &e->record.waiters, "waiters");
+        if (e->record.waiters == 0)
             e->record.sweep_from = 0;
     }
     return error;

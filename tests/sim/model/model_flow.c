@@ -244,6 +244,8 @@ void model_flow_end(const struct model *m, struct known_job *j, const struct end
 void model_flow_committed(struct model *m, const struct batch *b)
 {
     bool fruitless = true;
+    if (b->miscount.len)
+        model_broken("the store has miscounted the %.*s", SLICE_FMT(b->miscount));
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         fruitless &= op->type == OP_MARK || (op->type == OP_UNBLOCK && op->unblock.count == 0);

@@ -172,6 +172,8 @@ void fx_commit(struct fixture *fx)
 {
     if (fx_try_commit(fx) != 0)
         fail_msg("commit: %s", fx->why);
+    if (fx->b->miscount.len)
+        fail_msg("commit: miscounted the %.*s", SLICE_FMT(fx->b->miscount));
 }
 
 uint64_t fx_draw(struct fixture *fx, uint32_t count)

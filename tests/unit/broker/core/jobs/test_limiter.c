@@ -384,6 +384,17 @@ static void test_a_group_that_waits_for_its_turn_waits_for_a_worker(void **state
     assert_int_equal(queue.oldest_waiting_ms, 5000);
 }
 
+static void test_a_count_below_zero_is_a_bug(void **state)
+{
+    (void)state;
+    struct core *core = crowd.h.core;
+    struct limit_change change = {LIMIT_CONCURRENCY,
+                                  {LIMIT_OF_KIND, slice_str("idle"), .limit.capped = true}};
+    assert_int_equal(limiter_change(core, &change), WHY_NONE);
+    limiter_count(core, limiter_find(core, LIMIT_OF_KIND, change.to.name), LIMITED_FREES_SLOT);
+    assert_true(core->failed);
+}
+
 static void test_the_largest_rates_do_not_overflow(void **state)
 {
     (void)state;
@@ -421,6 +432,8 @@ int main(void)
         BOTH(test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers),
         cmocka_unit_test_prestate_setup_teardown(
             test_a_group_that_waits_for_its_turn_waits_for_a_worker, start, stop, &of_queue),
+        cmocka_unit_test_prestate_setup_teardown(test_a_count_below_zero_is_a_bug, start, stop,
+                                                 &of_queue),
         cmocka_unit_test(test_the_largest_rates_do_not_overflow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -181,8 +181,8 @@ static void test_a_turn_of_no_group_is_damage(void **state)
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
-/* Replaces the row of the group "00000" with one that has a good checksum, and submits to it. */
-static void assert_damage(struct fixture *fx, struct group_record r)
+/* Replaces the row of the group "00000" with one that has a good checksum. */
+static void put_group(struct fixture *fx, struct group_record r)
 {
     struct key k;
     struct enc e;
@@ -193,8 +193,42 @@ static void assert_damage(struct fixture *fx, struct group_record r)
     group_encode(&e, &r);
     assert_int_equal(row_put(fx->store, &e, TABLE_GROUP, key_slice(&k), PUT_SET), 0);
     assert_int_equal(engine_commit(fx->engine), 0);
+}
+
+static void assert_damage(struct fixture *fx, struct group_record r)
+{
+    put_group(fx, r);
     submit(fx, 1, 1, 5);
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
+}
+
+static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
+{
+    static const struct {
+        struct group_state stored;
+        uint64_t ends; /* the first job is ready, with a reserved start; the second is blocked */
+        const char *report;
+    } cases[] = {
+        {{.reserved = 1}, 0, "active jobs of group 00000 in queue default"},
+        {{.active = 1}, 0, "reserved starts of group 00000 in queue default"},
+        {{.active = 1, .reserved = 3}, 0, "reserved starts of group 00000 in queue default"},
+        {{.active = 1, .reserved = 1}, 1, "blocked jobs of group 00000 in queue default"},
+        {{.active = 1, .blocked = 2}, 1, "blocked jobs of group 00000 in queue default"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        fixture_again(state);
+        struct fixture *fx = *state;
+        fx_lane(fx, 1, "default", "k");
+        limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
+        uint64_t first = submit(fx, 2, 1, 5)->submit.first_id;
+        fx_commit(fx);
+        put_group(fx, (struct group_record){.state = cases[i].stored});
+        complete(fx, first + cases[i].ends * 256);
+        assert_int_equal(fx_try_commit(fx), 0);
+        assert_true(slice_is(fx->b->miscount, cases[i].report));
+        submit(fx, 1, 1, 6);
+        fx_commit(fx);
+    }
 }
 
 static void test_a_group_that_cannot_be_is_damage(void **state)
@@ -280,6 +314,7 @@ int main(void)
         ON(lmdb, test_a_new_limit_reaches_many_groups_in_slices),
         ON(memory, test_a_group_stays_until_its_rate_is_paid),
         ON(memory, test_a_turn_of_no_group_is_damage),
+        ON(memory, test_a_wrong_count_is_reported_and_stops_nothing),
         ON(memory, test_a_group_that_cannot_be_is_damage),
         ON(memory, test_a_job_in_line_for_another_lane_is_damage),
         ON(memory, test_groups_are_listed_in_pages_and_shown_with_their_jobs),

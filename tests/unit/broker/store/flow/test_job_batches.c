@@ -473,6 +473,50 @@ static void test_a_waiter_shows_the_batch_that_it_waits_for(void **state)
     blob_unref(shown.memory);
 }
 
+static void put_batch(struct fixture *fx, const char *name, struct job_batch b)
+{
+    struct enc e;
+    b.queue = slice_str("q");
+    b.after = SLICE_EMPTY;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(row_begin(fx->store, JOB_BATCH_BOUND + b.queue.len, &e), 0);
+    job_batch_encode(&e, &b);
+    assert_int_equal(row_put(fx->store, &e, TABLE_BATCH, slice_str(name), PUT_SET), 0);
+    assert_int_equal(engine_commit(fx->engine), 0);
+}
+
+static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
+{
+    static const struct {
+        uint64_t pending, parked, waiters;
+        size_t ends; /* the pending member, the parked one, or the waiter */
+        const char *report;
+    } cases[] = {{0, 1, 1, 0, "pending members of batch b in queue q"},
+                 {1, 0, 1, 1, "parked members of batch b in queue q"},
+                 {1, 1, 0, 2, "waiters of batch b in queue q"},
+                 {3, 1, 1, 0, "members of batch b in queue q"},
+                 {1, 0, 1, 0, "members of batch b in queue q"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        fixture_again(state);
+        struct fixture *fx = *state;
+        uint64_t first = members(fx, "b", 2);
+        become(fx, first + 256, JOB_PARKED);
+        waiter(fx, "", "b", RUN_IF_COMPLETED);
+        commit(fx);
+        struct job_batch b = batch_of(fx, "b");
+        b.pending = cases[i].pending;
+        b.parked = cases[i].parked;
+        b.waiters = cases[i].waiters;
+        put_batch(fx, "b", b);
+        fx_end(fx, first + cases[i].ends * 256, 1, JOB_CANCELLED)->flags =
+            cases[i].ends ? JOB_HAS_ROW : 0;
+        assert_int_equal(fx_try_commit(fx), 0);
+        assert_true(slice_is(fx->b->miscount, cases[i].report));
+        b = batch_of(fx, "b");
+        assert_true(b.pending <= 2 && b.parked <= 1 && b.waiters <= 1); /* none has wrapped */
+    }
+}
+
 int main(void)
 {
 #define ON(engine, test) cmocka_unit_test_setup_teardown(test, fixture_##engine, fixture_down)
@@ -495,6 +539,7 @@ int main(void)
         ON(memory, test_a_parked_member_that_is_deleted_by_age_is_lost),
         ON(memory, test_batches_are_listed_by_name_state_and_right),
         ON(memory, test_results_are_read_in_pages),
+        ON(memory, test_a_wrong_count_is_reported_and_stops_nothing),
         ON(memory, test_a_waiter_shows_the_batch_that_it_waits_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
