@@ -2,7 +2,7 @@
  *
  * A frame is one msgpack array of four elements: [type, version, request, {key: value, ...}].
  * Decoding allocates nothing, borrows from the frame, and checks every length against the rest of
- * it before use. */
+ * it before use. An absent field is empty but never NULL, so readers may add an offset of 0. */
 #ifndef PROTO_WIRE_WIRE_H
 #define PROTO_WIRE_WIRE_H
 

@@ -165,7 +165,7 @@ static int check_required(const struct wire_desc *desc, uint64_t has, const stru
     return wire_refuse(why, MUSTER_EPROTO, field->name, "missing");
 }
 
-/* Reads the map into `message`, the struct described by desc, which must be zeroed. */
+/* Reads the map into `message`, the struct described by desc, which must be blank. */
 static int decode_map(const struct wire_desc *desc, struct wire_reader *r, uint8_t *message,
                       const struct wire_why *why)
 {
@@ -235,7 +235,7 @@ int wire_decode(struct slice frame, struct msg *msg, char *why, size_t why_size)
                            (unsigned long long)type);
     reason.message = desc->name;
     uint8_t *message = (uint8_t *)msg + offsetof(struct msg, hello);
-    memset(message, 0, desc->size);
+    memcpy(message, desc->blank, desc->size);
     error = decode_map(desc, &r, message, &reason);
     if (error)
         return error;
@@ -250,7 +250,7 @@ static int decode_nested(const struct wire_desc *desc, struct slice bytes, void 
                          const struct wire_why *why)
 {
     struct wire_reader r = {bytes};
-    memset(message, 0, desc->size);
+    memcpy(message, desc->blank, desc->size);
     int error = decode_map(desc, &r, message, why);
     if (!error && r.left.len)
         error = wire_refuse(why, MUSTER_EPROTO, NULL, "%zu bytes after its end", r.left.len);

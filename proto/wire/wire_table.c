@@ -18,10 +18,34 @@
     ;
 #include "proto/wire/messages.def"
 
+#define NO_BYTES                                                                                   \
+    {                                                                                              \
+        (const uint8_t *)"", 0                                                                     \
+    }
+#define BLANK_NUM 0
+#define BLANK_STR NO_BYTES
+#define BLANK_BIN NO_BYTES
+#define BLANK_STRS                                                                                 \
+    {                                                                                              \
+        .raw = NO_BYTES                                                                            \
+    }
+#define BLANK_COL8  NO_BYTES
+#define BLANK_COL32 NO_BYTES
+#define BLANK_COL64 NO_BYTES
+
+#define MESSAGE(symbol, type, name) static const struct msg_##name blank_##name = {.has = 0,
+#define NESTED(symbol, name)        MESSAGE(symbol, 0, name)
+
+#define FIELD(name, key, kind, field, need, max, about) .field = BLANK_##kind,
+#define MESSAGE_END(name)                                                                          \
+    }                                                                                              \
+    ;
+#include "proto/wire/messages.def"
+
 #define ROW(symbol, name)                                                                          \
     {                                                                                              \
 #symbol, fields_##name, sizeof(fields_##name) / sizeof(fields_##name[0]) - 1,              \
-            sizeof(struct msg_##name), 0
+            &blank_##name, sizeof(struct msg_##name), 0
 #define MESSAGE(symbol, type, name)                     [MSG_##symbol] = ROW(symbol, name)
 #define NESTED(symbol, name)                            [WIRE_NESTED_##symbol] = ROW(symbol, name)
 #define FIELD(name, key, kind, field, need, max, about) | NEED_##need *MSG_KEY_BIT(key)

@@ -29,6 +29,7 @@ struct wire_desc {
     const char *name; /* NULL: there is no such message */
     const struct wire_field *fields;
     size_t field_count;
+    const void *blank; /* the message's struct with all fields absent */
     size_t size;       /* of the message's struct */
     uint64_t required; /* bits of the required keys */
 };

@@ -243,6 +243,38 @@ static void test_round_trip(void **state)
     free(m);
 }
 
+static void check_pointers(const struct wire_desc *desc, const void *decoded)
+{
+    for (size_t i = 0; i < desc->field_count; i++) {
+        const struct wire_field *field = &desc->fields[i];
+        const void *value = (const uint8_t *)decoded + field->offset;
+        if (field->kind == FIELD_STRS)
+            value = &((const struct strs *)value)->raw;
+        if (field->kind != FIELD_NUM && !((const struct slice *)value)->data)
+            fail_msg("%s.%s is a null pointer", desc->name, field->name);
+    }
+}
+
+/* Readers add offsets to these pointers, which is undefined for NULL even if the offset is 0. */
+static void test_absent_fields_are_no_null_pointers(void **state)
+{
+    (void)state;
+    struct msg got;
+    struct msg_detail detail;
+    struct msg_schedule schedule;
+    char why[128];
+    for (uint8_t type = 0; type < MSG_TYPE_MAX; type++) {
+        const uint8_t no_fields[] = {0x94, type, PROTOCOL_VERSION, 0, 0x80};
+        int error = wire_decode(slice_of(no_fields, sizeof no_fields), &got, why, sizeof why);
+        if (error != MUSTER_EUNKNOWN_TYPE)
+            check_pointers(&wire_descs[type], message(&got));
+    }
+    assert_int_equal(wire_decode_detail(slice_str("\x80"), &detail), 0);
+    check_pointers(&wire_descs[WIRE_NESTED_DETAIL], &detail);
+    assert_int_equal(wire_decode_schedule(slice_str("\x80"), &schedule, NULL, 0), MUSTER_EPROTO);
+    check_pointers(&wire_descs[WIRE_NESTED_SCHEDULE], &schedule);
+}
+
 static void test_detail(void **state)
 {
     (void)state;
@@ -383,9 +415,13 @@ static void test_map_writer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_map_writer),    cmocka_unit_test(test_round_trip),
-        cmocka_unit_test(test_detail),        cmocka_unit_test(test_schedule),
-        cmocka_unit_test(test_refusal_names), cmocka_unit_test(test_full_buffer),
+        cmocka_unit_test(test_map_writer),
+        cmocka_unit_test(test_round_trip),
+        cmocka_unit_test(test_absent_fields_are_no_null_pointers),
+        cmocka_unit_test(test_detail),
+        cmocka_unit_test(test_schedule),
+        cmocka_unit_test(test_refusal_names),
+        cmocka_unit_test(test_full_buffer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
