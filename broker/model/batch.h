@@ -109,6 +109,7 @@ struct queue_counters {
 struct queue_info {
     struct slice name;
     bool paused;
+    bool parked_full; /* it refuses new jobs, because its parked ones have used up their space */
     struct queue_counters counters;
 };
 

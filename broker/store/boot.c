@@ -195,6 +195,7 @@ int queues_copy(struct store *s, struct page *page, struct queue_info **ret, uin
     for (struct queue *queue; (queue = strmap_next(&s->queues, &at)) != NULL;)
         infos[count++] = (struct queue_info){.name = page_copy(page, queue->name),
                                              .paused = queue->record.paused,
+                                             .parked_full = queue_is_full(s, queue),
                                              .counters = queue->record.counters};
     *ret = infos;
     *ret_count = count;

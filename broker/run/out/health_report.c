@@ -19,7 +19,7 @@ struct findings {
     uint32_t count;
     struct {
         const char *code;
-        char text[SERVING_WHY_BYTES + 64];
+        char text[SERVING_WHY_BYTES + NAME_MAX_BYTES];
     } list[FINDINGS_MAX];
 };
 
@@ -65,6 +65,24 @@ static void find_warnings(struct findings *f, const struct broker *b,
             intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
+/* One warning for all, since its code is a label of a metric. */
+static void find_full_queues(struct findings *f, const struct queue_view *queues, uint32_t count)
+{
+    struct slice name = SLICE_EMPTY;
+    uint32_t full = 0;
+    char others[sizeof " (and 4294967295 more)"] = "";
+    for (uint32_t i = 0; i < count; i++)
+        if (queues[i].info.parked_full && full++ == 0)
+            name = queues[i].info.name;
+    if (full > 1)
+        (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", full - 1);
+    if (full)
+        add(f, "parked_full",
+            "queue %.*s%s refuses new jobs: its parked jobs have used up their space; retry or "
+            "delete them, or raise parked-bytes",
+            SLICE_FMT(name), others);
+}
+
 static void put_findings(struct map_writer *map, const char *key, const struct findings *f)
 {
     struct buf *out = put_key(map, key);
@@ -91,11 +109,13 @@ void health_report_look(struct broker *b)
     b->inbox_late = late;
 }
 
-void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake)
+void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake,
+                   const struct queue_view *queues, uint32_t count)
 {
     struct findings reasons = {0}, warnings = {0};
     find_reasons(&reasons, b, intake);
     find_warnings(&warnings, b, intake);
+    find_full_queues(&warnings, queues, count);
     struct map_writer map = wire_map_begin(out);
     put_bool(&map, "healthy", reasons.count == 0);
     put_findings(&map, "reasons", &reasons);

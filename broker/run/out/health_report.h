@@ -2,11 +2,13 @@
 #ifndef BROKER_RUN_OUT_HEALTH_REPORT_H
 #define BROKER_RUN_OUT_HEALTH_REPORT_H
 
+#include "broker/core/action.h"
 #include "broker/run/pg/intake.h"
 
 /* Logs when jobs from SQL begin to wait too long. Call once per turn. */
 void health_report_look(struct broker *b);
-/* Appends the map. */
-void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake);
+/* Appends the map. `queues` are those that the reader may see. */
+void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake,
+                   const struct queue_view *queues, uint32_t count);
 
 #endif

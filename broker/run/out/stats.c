@@ -187,7 +187,8 @@ static void put_sql_jobs(struct map_writer *map, const struct broker *b,
     wire_map_end(&inner);
 }
 
-static void put_process(struct map_writer *map, struct broker *b, const struct core_stats *stats)
+static void put_process(struct map_writer *map, struct broker *b, const struct core_stats *stats,
+                        const struct queue_view *queues, uint32_t count)
 {
     char time[TIME_TEXT_BYTES], host[HOST_NAME_MAX + 1] = "";
     struct intake_status intake = intake_status(b->intake);
@@ -201,7 +202,7 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     put_text(map, "host", slice_str(host));
     put_standbys(map, b);
     put_float(map, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    health_report(put_key(map, "health"), b, &intake);
+    health_report(put_key(map, "health"), b, &intake, queues, count);
     put_sql_jobs(map, b, &intake);
     put_number(map, "rss_anon_bytes", resources_memory());
     put_number(map, "frames_dropped", dropped(b));
@@ -220,7 +221,7 @@ void reply_stats(struct buf *out, struct broker *b, const struct queue_view *que
     core_get_stats(b->core, &stats);
     core_get_figures(b->core, &figures);
     struct map_writer map = wire_map_begin(out);
-    put_process(&map, b, &stats);
+    put_process(&map, b, &stats, queues, count);
     put_totals(&map, queues ? &totals : NULL);
     reply_figures(&map, &figures);
     /* Another broker may know better by now. */

@@ -58,6 +58,36 @@ class Health(Case):
         self.assertEqual(self.wait_event(monitor)["health"], WELL)
         self.muster("--broker", "tcp://127.0.0.1:1,tcp://127.0.0.1:2", "health", status=2)
 
+    def warnings(self):
+        """{code: text}; they leave the broker healthy."""
+        return {one["code"]: one["text"] for one in self.json("health").get("warnings", [])}
+
+    def test_queue_that_refuses_jobs(self):
+        self.start_broker(parked_bytes=1)
+        self.cluster.start_worker(kinds={"bad": "exit 65"}, queues=["mail"])
+        self.submit("nobody")
+        self.wait_state(self.submit("bad", "--queue=mail"), "parked")
+        self.assertRegex(self.warnings()["parked_full"], "^queue mail refuses new jobs")
+        self.cluster.restart_broker(parked_bytes=1)
+        answer = self.muster("health")
+        self.assertEqual(answer.out, "healthy\n")
+        self.assertIn("warning: parked_full: queue mail ", answer.err)
+        self.muster("parked", "delete", "--all")
+        self.assertEqual(self.json("health"), WELL)
+
+    def test_no_scheduler(self):
+        clock = Clock(self.cluster.folder / "clock", time.time() - 7200)
+        self.start_broker(clock.environment())
+        for name in "hourly", "paused":
+            self.muster("schedule", "put", name, "--every=1h", "--kind=nobody")
+        self.muster("schedule", "pause", "paused")
+        self.cluster.broker.stop()
+        self.start_broker()
+        self.assertRegex(self.warnings()["schedule_overdue"], "^schedule hourly is overdue by ")
+        self.assertIn("warning: schedule_overdue: ", self.muster("health").err)
+        self.cluster.start_muster("scheduler", "scheduler")
+        wait_for(lambda: not self.warnings(), "the scheduler to catch up")
+
     def test_no_answer(self):
         """A broker that stands still is none: the connection alone says nothing."""
         self.start_broker()
