@@ -25,6 +25,7 @@ int new_job_of(const struct muster_job *job, struct new_job *ret)
     ret->args = slice_of(job->args, job->args_bytes);
     ret->options = job_options_unsaid;
     ret->source = (struct job_source){0};
+    ret->within = NULL;
     ret->temporary_key = ret->awaited = false;
     ret->nonblocking = job->nonblocking;
     ret->on_ack = job->on_ack;

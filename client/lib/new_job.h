@@ -5,6 +5,7 @@
 
 #include "client/lib/job_option.h"
 #include "muster/client.h"
+#include "proto/model/access.h"
 
 /* As source, position and seal in SUBMIT. The jobs of a source must be submitted in the order of
  * their positions, without gaps. */
@@ -19,9 +20,10 @@ struct new_job {
     struct slice args; /* one msgpack value; without data, an empty map */
     struct job_options options;
     struct job_source source;
-    bool temporary_key; /* as temporary_keys in SUBMIT */
-    bool nonblocking;   /* return MUSTER_EFULL instead of waiting for room */
-    bool awaited;       /* a thread waits for its acknowledgement */
+    const struct access *within; /* its batches must be of these queues; NULL: of any */
+    bool temporary_key;          /* as temporary_keys in SUBMIT */
+    bool nonblocking;            /* return MUSTER_EFULL instead of waiting for room */
+    bool awaited;                /* a thread waits for its acknowledgement */
     muster_ack_fn *on_ack;
     muster_end_fn *on_end;
     void *user;

@@ -12,7 +12,8 @@
 #define SPARE_LARGE_BYTES (4 * BATCH_BYTES_TARGET)
 #define SPARE_SMALL_BYTES 1024
 #define BATCH_BUFFER_MAX  (1u << 30) /* far above any broker's limit */
-#define TEMPLATE_BYTES    2048       /* of a SUBMIT without its columns and `after` */
+#define STR_HEADER_BYTES  2          /* in msgpack, of a name */
+#define TEMPLATE_BYTES    2048       /* of a SUBMIT without its columns, `after` and `queues` */
 
 static const uint8_t empty_map[] = {0x80};
 
@@ -38,6 +39,7 @@ static void batch_free(struct outbox_batch *b)
         buf_fini(&b->columns[i].values);
     }
     buf_fini(&b->template.texts);
+    access_fini(&b->template.within);
     buf_fini(&b->frame);
     free(b->jobs);
     free(b);
@@ -58,7 +60,17 @@ static bool template_fits(const struct outbox_template *t, const struct new_job 
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
            t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
-           job_options_equal(&t->options, &job->options);
+           job_options_equal(&t->options, &job->options) &&
+           (job->within ? access_same(&t->within, job->within) : !t->within.count);
+}
+
+static int set_within(struct outbox_template *t, const struct access *within)
+{
+    access_fini(&t->within);
+    t->within_bytes = 0;
+    for (uint32_t i = 0; within && i < within->count; i++)
+        t->within_bytes += within->patterns[i].len + STR_HEADER_BYTES;
+    return within ? access_set(&t->within, within->patterns, within->count) : 0;
 }
 
 /* Checks what the jobs of a batch have in common, once per batch. */
@@ -67,6 +79,8 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     int error = name_valid(slice_str(job->kind)) ? job_options_check(&job->options) : MUSTER_EINVAL;
     if (!error)
         error = job_options_copy(&t->options, &job->options, &t->texts);
+    if (!error && (job->within || t->within.count))
+        error = set_within(t, job->within);
     if (error)
         return error;
     memcpy(t->kind, job->kind, strlen(job->kind) + 1);
@@ -144,10 +158,11 @@ void outbox_give_back(struct outbox_batch *b)
 
 size_t outbox_batch_bytes(const struct outbox_batch *b)
 {
-    return TEMPLATE_BYTES + b->template.options.values[JOB_OPTION_after].number + b->bytes;
+    return TEMPLATE_BYTES + b->template.options.values[JOB_OPTION_after].number +
+           b->template.within_bytes + b->bytes;
 }
 
-/* Of all that template_fits() compares. */
+/* Of all that template_fits() compares, except `within`, which rarely is the only difference. */
 static uint64_t hash_of(const struct new_job *job)
 {
     uint64_t flags = (job->on_end ? 2u : 0u) | (job->temporary_key ? 1u : 0u);
@@ -450,6 +465,7 @@ void outbox_message(const struct outbox_batch *b, uint64_t confirmed, struct msg
     m->source = t->source.hash;
     m->position = t->source.position;
     m->seal = t->source.seal;
+    m->queues = (struct strs){.items = t->within.patterns, .count = t->within.count};
     job_options_encode(&t->options, m);
     put_column(&b->columns[OUTBOX_ARGS], &m->arg_lengths, &m->args);
     put_column(&b->columns[OUTBOX_KEYS], &m->key_lengths, &m->keys);

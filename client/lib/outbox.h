@@ -25,6 +25,8 @@
 struct outbox_template {
     struct job_options options;
     struct job_source source; /* with the position of the first job, and the seal of the last */
+    struct access within;     /* a copy of the job's */
+    size_t within_bytes;      /* of that, in the SUBMIT */
     bool notify, temporary_keys, in_order;
     char kind[NAME_MAX_BYTES + 1];
     struct buf texts; /* of the options */

@@ -111,9 +111,11 @@ int take_batches(struct request *r)
     if (m->state.len && state == BATCH_STATE_COUNT)
         return refuse(r, MUSTER_EINVAL,
                       "state: a batch is open, running, parked, failed or completed");
+    if (m->queues.count)
+        narrow_access(r, &m->queues);
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
     bool searches =
-        job_batch_is_exact(m->name) || m->state.len || !access_is_whole(&r->sender->access);
+        job_batch_is_exact(m->name) || m->state.len || !access_is_whole(r->event->access);
     struct op *read =
         answered_from_store(r, answer_batches, OP_BATCHES, searches ? LOOK_MAX : limit);
     read->batches.name = m->name;

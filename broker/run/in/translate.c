@@ -121,6 +121,23 @@ static const struct access *take_patterns(struct translator *t, const struct str
     return &t->within;
 }
 
+/* Two patterns share queues only if one includes the other, and then those of the narrower one. */
+void narrow_access(struct request *r, const struct strs *queues)
+{
+    struct translator *t = r->translator;
+    const struct access *key = &r->sender->access, *asked = take_patterns(t, queues);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < asked->count; i++)
+        if (access_covers(key, asked->patterns[i]))
+            t->shared[count++] = asked->patterns[i];
+    for (uint32_t i = 0; i < key->count; i++)
+        if (access_covers(asked, key->patterns[i]))
+            t->shared[count++] = key->patterns[i];
+    t->narrowed = count ? (struct access){.patterns = t->shared, .count = count} : access_none;
+    t->narrowed.owner = key->owner;
+    r->event->access = &t->narrowed;
+}
+
 /* IDs contain the time of the submit, so nothing outside of that range is examined. */
 static int take_search(struct request *r, const struct msg_list *list)
 {

@@ -7,6 +7,7 @@
 #include "broker/core/action.h"
 #include "broker/net/keyring.h"
 #include "proto/base/err.h"
+#include "proto/settings/access_file.h"
 #include "proto/wire/msg.h"
 
 enum side { SIDE_WORKER, SIDE_CLIENT, SIDE_COUNT };
@@ -28,7 +29,9 @@ struct translator {
     uint64_t key_rate; /* messages a second; 0: no limit */
     uint64_t now_ms;
     struct slice queues[QUEUES_PER_WORKER];
-    struct access within; /* LIST: `queues` */
+    struct access within; /* `queues` of LIST, SUBMIT or BATCHES */
+    struct slice shared[QUEUES_PER_WORKER + PATTERNS_MAX];
+    struct access narrowed; /* what `within` shares with the sender's key */
     struct slice kinds[KINDS_PER_WORKER];
     struct detail details[BATCH_JOBS_MAX];
     struct schedule_def defs[SCHEDULES_PER_PUT];
@@ -40,7 +43,9 @@ struct translator {
 };
 
 /* Decoding has checked the numbers of entries only against messages.def. */
-_Static_assert(MAX_hello_queues <= QUEUES_PER_WORKER && MAX_list_queues <= QUEUES_PER_WORKER,
+_Static_assert(MAX_hello_queues <= QUEUES_PER_WORKER && MAX_list_queues <= QUEUES_PER_WORKER &&
+                   MAX_submit_queues <= QUEUES_PER_WORKER &&
+                   MAX_batches_queues <= QUEUES_PER_WORKER,
                "translator.queues is too short");
 _Static_assert(MAX_hello_kinds <= KINDS_PER_WORKER, "translator.kinds is too short");
 _Static_assert(MAX_results_detail_lengths <= BATCH_JOBS_MAX, "translator.details is too short");

@@ -81,6 +81,8 @@ static int take_batch_options(struct request *r, const struct msg_submit *m)
                              .source = m->source,
                              .position = m->position,
                              .seal = m->seal != 0};
+    if (m->queues.count)
+        narrow_access(r, &m->queues);
     if (m->batch.len && batch_name_check(m->batch, why))
         return refuse(r, MUSTER_EINVAL, "batch: %s", why);
     if (m->after.len && batch_names_check(m->after, why))

@@ -26,6 +26,8 @@ int check_filter(struct request *r, const char *field, struct slice name);
 int check_pattern(struct request *r, const char *field, struct slice pattern);
 /* Whether the sender's key includes the queue. */
 int check_access(struct request *r, struct slice queue);
+/* Limits the event's rights to those of the sender's queues that match `queues`. */
+void narrow_access(struct request *r, const struct strs *queues);
 /* Describes an order for the audit log. */
 void about(struct request *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

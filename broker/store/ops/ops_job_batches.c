@@ -51,6 +51,62 @@ int members_begin(struct store *s, struct slice wanted, uint64_t *after)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
+/* ---- what an asker for some queues sees: a batch's members may be of any queue ---- */
+
+static int hide_failed_job(struct store *s, const struct access *access, struct job_batch *batch)
+{
+    struct key k;
+    struct record r;
+    struct lane *lane = NULL;
+    struct history_entry entry;
+    struct history_peek ended = {0};
+    uint64_t id = batch->failed_job;
+    int error = job_get(s, id, &r);
+    if (!error)
+        error = lane_of_record(s, r.head.lane, TABLE_JOB, key_u64(&k, id), &lane);
+    else if (error == MUSTER_ENOTFOUND && history_find(s, id, &entry))
+        error = history_peek(s, &entry, &ended);
+    if (error || !access_covers(access, lane ? lane->queue_name : ended.queue))
+        batch->failed_job = 0;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+static int hide_awaited(struct store *s, const struct access *access, struct page *page,
+                        struct job_batch *batch)
+{
+    uint8_t *names = page_alloc(page, batch->after.len);
+    struct enc shown = {names};
+    if (!names)
+        return store_nomem(s);
+    for (struct slice rest = batch->after; rest.len;) {
+        struct job_batch awaited;
+        struct slice name = batch_names_shift(&rest);
+        int error = job_batch_read(s, name, &awaited);
+        if (error && error != MUSTER_ENOTFOUND)
+            return error;
+        if (error || !access_covers(access, awaited.queue))
+            continue;
+        if (shown.at != names)
+            enc_raw(&shown, slice_str(","));
+        enc_raw(&shown, name);
+    }
+    batch->after = slice_of(names, (size_t)(shown.at - names));
+    return 0;
+}
+
+static int hide_other_queues(struct store *s, struct op *op, struct page *page)
+{
+    int error = history_flush(s);
+    for (uint32_t i = 0; i < op->batches.count && !error; i++) {
+        struct job_batch *batch = &op->batches.views[i].batch;
+        if (batch->failed_job)
+            error = hide_failed_job(s, op->access, batch);
+        if (!error && batch->after.len)
+            error = hide_awaited(s, op->access, page, batch);
+    }
+    return error;
+}
+
 /* ---- one batch ---- */
 
 /* The batch with this name, or op->result says why there is none for the asker. */
@@ -140,6 +196,8 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
     int error = flow_flush(s);
     if (!error)
         error = job_batch_is_exact(op->batches.name) ? find_one(s, op, page) : walk(s, op, page);
+    if (!error && !access_is_whole(op->access))
+        error = hide_other_queues(s, op, page);
     return page_answer(page, op, error);
 }
 

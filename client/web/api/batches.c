@@ -1,4 +1,5 @@
 /* batches.c: lists batches, returns one or waits for its end, and returns its results. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
@@ -28,34 +29,60 @@ static void tell_page(struct request *r, const char *key, const muster_reply_t *
 
 /* ---- many ---- */
 
+static void ask_in_scope(struct request *r, struct msg_batches filter, pending_reply_fn *then)
+{
+    const struct access *queues = &r->grant.token->queues;
+    filter.queues = (struct strs){.items = queues->patterns, .count = queues->count};
+    struct ask a = ask_batches(&filter);
+    pending_ask(r, &a, then);
+}
+
+static void ask_list_page(struct request *r, const char *after);
+
+/* The broker's cursor may name a batch of any queue. A token for some queues gets the name of its
+ * own last one instead, so the broker is asked until there is one. */
 static void tell_batches(struct request *r, int error, muster_reply_t *reply)
 {
-    if (error)
+    char last[NAME_MAX_BYTES + 1];
+    if (error) {
         pending_problem(r, error, reply, "");
-    else
+        return;
+    }
+    struct slice name = field_text(token_scope_last(r, reply_body(reply)), "name");
+    (void)snprintf(last, sizeof last, "%.*s", SLICE_FMT(name));
+    if (grant_is_whole(&r->grant))
         tell_page(r, "batches", reply, reply->after_name);
+    else if (*last || !reply->more)
+        tell_page(r, "batches", reply, last);
+    else
+        ask_list_page(r, reply->after_name);
+}
+
+static void ask_list_page(struct request *r, const char *after)
+{
+    const char *name;
+    uint64_t limit = LIST_DEFAULT;
+    if (!param_batch(r, "name", &name) || !param_number(r, "limit", 1, LIST_MAX, &limit))
+        return;
+    const struct msg_batches filter = {.name = slice_str(name),
+                                       .after = slice_str(after),
+                                       .state = slice_str(http_param(r, "state")),
+                                       .limit = limit};
+    ask_in_scope(r, filter, tell_batches);
 }
 
 void web_batches(struct request *r)
 {
-    const char *name, *after;
-    uint64_t limit = LIST_DEFAULT;
-    if (!param_batch(r, "name", &name) || !param_name(r, "after", &after) ||
-        !param_number(r, "limit", 1, LIST_MAX, &limit))
-        return;
-    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(name),
-                                                     .after = slice_str(after),
-                                                     .state = slice_str(http_param(r, "state")),
-                                                     .limit = limit});
-    pending_ask(r, &a, tell_batches);
+    const char *after;
+    if (param_name(r, "after", &after))
+        ask_list_page(r, after);
 }
 
 /* ---- one ---- */
 
 static void ask_batch(struct request *r, pending_reply_fn *then)
 {
-    struct ask a = ask_batches(&(struct msg_batches){.name = slice_str(r->name)});
-    pending_ask(r, &a, then);
+    ask_in_scope(r, (struct msg_batches){.name = slice_str(r->name)}, then);
 }
 
 struct waiting {
@@ -113,6 +140,14 @@ void web_batch(struct request *r)
 
 /* ---- its results ---- */
 
+static bool param_after(struct request *r, uint64_t *ret)
+{
+    const char *text = http_param(r, "after");
+    return !text || param_id(r, "after", text, ret);
+}
+
+static void ask_results_page(struct request *r, uint64_t after);
+
 static void tell_results(struct request *r, int error, muster_reply_t *reply)
 {
     char next[MUSTER_ID_TEXT_BYTES];
@@ -120,19 +155,32 @@ static void tell_results(struct request *r, int error, muster_reply_t *reply)
         pending_problem(r, error, reply, "");
         return;
     }
-    muster_id_format(reply->after, next);
-    tell_page(r, "results", reply, next);
+    struct id_page page = {.shown = field_id(token_scope_last(r, reply_body(reply))),
+                           .examined = reply->after};
+    if (!param_after(r, &page.from))
+        return;
+    uint64_t cursor = token_scope_cursor(r, &page);
+    muster_id_format(cursor, next);
+    if (reply->more && cursor == page.from)
+        ask_results_page(r, page.examined);
+    else
+        tell_page(r, "results", reply, next);
+}
+
+static void ask_results_page(struct request *r, uint64_t after)
+{
+    uint64_t limit = LIST_DEFAULT;
+    if (!param_number(r, "limit", 1, LIST_MAX, &limit))
+        return;
+    struct ask a = ask_batch_results(r->name, after, (uint32_t)limit);
+    pending_ask(r, &a, tell_results);
 }
 
 static void ask_results(struct request *r, int error, muster_reply_t *reply)
 {
-    uint64_t limit = LIST_DEFAULT, after = 0;
-    const char *text = http_param(r, "after");
-    if (!token_scope_batch(r, error, reply) || !param_number(r, "limit", 1, LIST_MAX, &limit) ||
-        (text && !param_id(r, "after", text, &after)))
-        return;
-    struct ask a = ask_batch_results(r->name, after, (uint32_t)limit);
-    pending_ask(r, &a, tell_results);
+    uint64_t after = 0;
+    if (token_scope_batch(r, error, reply) && param_after(r, &after))
+        ask_results_page(r, after);
 }
 
 void web_batch_results(struct request *r)

@@ -20,7 +20,8 @@ struct look {
     struct muster_filter filter; /* borrows from the request */
     struct error_groups *groups;
     struct client_search search;
-    uint64_t before, left, looked;
+    struct id_page page; /* all of the brokers' pages, as one */
+    uint64_t left, looked;
     uint32_t pages; /* remaining */
     bool begun;     /* there was at least one page */
 };
@@ -39,8 +40,9 @@ static void tell(struct request *r, bool more)
     const struct look *l = r->state;
     char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
     struct buf out;
-    muster_id_format(l->before, next);
-    time_format(job_id_time(l->before), time);
+    uint64_t cursor = token_scope_cursor(r, &l->page);
+    muster_id_format(cursor, next);
+    time_format(job_id_time(cursor), time);
     buf_init(&out, SIZE_MAX);
     struct map_writer map = wire_map_begin(&out);
     error_groups_write(l->groups, &map);
@@ -72,18 +74,20 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     }
     l->begun = true;
     while (!error && field_list_next(&jobs, &job)) {
-        l->left--;
         if (!grant_reaches(&r->grant, field_text(job, "queue")))
             continue;
+        l->left--;
         l->looked++;
+        l->page.shown = field_id(job);
         error = error_groups_add(l->groups, job);
     }
     if (error) {
         problem(r, error, "%s", "");
         return;
     }
-    bool more = muster_reply_more(reply, &l->before);
-    if (more && l->left && l->pages)
+    bool more = muster_reply_more(reply, &l->page.examined);
+    bool advanced = token_scope_cursor(r, &l->page) != l->page.from;
+    if (more && l->left && (l->pages || !advanced))
         ask_page(r);
     else
         tell(r, more);
@@ -92,9 +96,9 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
 static void ask_page(struct request *r)
 {
     struct look *l = r->state;
-    l->pages--;
+    l->pages -= l->pages > 0;
     l->filter.limit = l->left < PAGE_JOBS ? (uint32_t)l->left : PAGE_JOBS;
-    struct ask a = ask_list(&l->filter, &l->search, l->before);
+    struct ask a = ask_list(&l->filter, &l->search, l->page.examined);
     pending_ask(r, &a, looked);
 }
 
@@ -113,12 +117,13 @@ static bool param_group(struct request *r, uint64_t *ret)
 
 void web_errors(struct request *r)
 {
-    struct look l = {.before = UINT64_MAX, .left = LOOK_DEFAULT};
+    struct look l = {.page = {.from = UINT64_MAX, .falling = true}, .left = LOOK_DEFAULT};
     uint64_t group = 0;
     if (!param_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
         !param_group(r, &group) || !param_number(r, "look", 1, LOOK_MAX, &l.left) ||
-        !param_before(r, &l.before) || !param_failing(r, &l.search.failing))
+        !param_before(r, &l.page.from) || !param_failing(r, &l.search.failing))
         return;
+    l.page.examined = l.page.from;
     l.filter.state = l.search.failing ? NULL : "parked";
     l.search.ended = !l.search.failing && l.search.since_ms > 0; /* when they were parked */
     l.pages = (uint32_t)(l.left / PAGE_JOBS) + PAGES_MORE;

@@ -64,30 +64,58 @@ void web_job(struct request *r)
 
 /* ---- many ---- */
 
+static bool param_cursor(struct request *r, struct id_page *ret)
+{
+    const char *after = http_param(r, "after");
+    uint64_t before = UINT64_MAX;
+    *ret = (struct id_page){.falling = !after};
+    if ((after && !param_id(r, "after", after, &ret->from)) || !param_before(r, &before))
+        return false;
+    if (after && http_param(r, "before")) {
+        problem(r, MUSTER_EINVAL, "use either before or after, not both");
+        return false;
+    }
+    ret->from = after ? ret->from : before;
+    return true;
+}
+
 /* {"jobs": [...], "next": ID, "looked_to": TIME}: `next` continues the list as `before` or `after`,
- * or is null; `looked_to` is when the last examined job was submitted. */
+ * or is null; `looked_to` is its time, up to which the jobs were examined. */
+static void answer_page(struct request *r, const muster_reply_t *reply, uint64_t cursor)
+{
+    char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
+    struct buf out;
+    muster_id_format(cursor, next);
+    time_format(job_id_time(cursor), time);
+    buf_init(&out, reply_body(reply).len + 128);
+    struct map_writer map = wire_map_begin(&out);
+    token_scope_list(r, reply_body(reply), put_key(&map, "jobs"));
+    put_cstr(&map, "next", reply->more ? next : NULL);
+    put_cstr(&map, "looked_to", reply->more ? time : NULL);
+    wire_map_end(&map);
+    answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
+}
+
+static void ask_page(struct request *r, uint64_t from, bool falling);
+
 static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
 {
-    size_t bytes;
-    uint64_t after;
-    char next[MUSTER_ID_TEXT_BYTES] = "", time[TIME_TEXT_BYTES];
-    const void *body = muster_reply_body(reply, &bytes);
-    struct buf out;
+    struct id_page page;
     if (error) {
         pending_problem(r, error, reply, "");
         return;
     }
-    if (muster_reply_more(reply, &after))
-        muster_id_format(after, next);
-    time_format(job_id_time(after), time);
-    buf_init(&out, bytes + 128);
-    struct map_writer map = wire_map_begin(&out);
-    token_scope_list(r, slice_of(body, bytes), put_key(&map, "jobs"));
-    put_cstr(&map, "next", *next ? next : NULL);
-    put_cstr(&map, "looked_to", *next ? time : NULL);
-    wire_map_end(&map);
-    answer_value(r, 200, buf_slice(&out));
-    buf_fini(&out);
+    if (!param_cursor(r, &page))
+        return;
+    page.examined = reply->after;
+    if (!grant_is_whole(&r->grant))
+        page.shown = field_id(token_scope_last(r, reply_body(reply)));
+    uint64_t cursor = token_scope_cursor(r, &page);
+    if (reply->more && cursor == page.from && cursor != page.examined)
+        ask_page(r, page.examined, page.falling);
+    else
+        answer_page(r, reply, cursor);
 }
 
 static bool param_search(struct request *r, struct client_search *ret)
@@ -117,22 +145,23 @@ static bool param_list_filter(struct request *r, struct muster_filter *ret)
     return param_name(r, "queue", &ret->queue) && param_name(r, "kind", &ret->kind);
 }
 
+static void ask_page(struct request *r, uint64_t from, bool falling)
+{
+    struct muster_filter filter = {.after = falling ? 0 : from};
+    struct client_search search = {0};
+    uint64_t limit = LIST_DEFAULT;
+    if (!param_list_filter(r, &filter) || !param_search(r, &search) ||
+        !param_number(r, "limit", 1, LIST_MAX, &limit))
+        return;
+    filter.limit = (uint32_t)limit;
+    struct ask a = ask_list(&filter, &search, falling ? from : 0);
+    pending_ask(r, &a, tell_jobs);
+}
+
 /* Newest first, or with `after` by ascending ID. */
 void web_jobs(struct request *r)
 {
-    struct muster_filter filter = {0};
-    struct client_search search = {0};
-    uint64_t limit = LIST_DEFAULT, before = UINT64_MAX;
-    const char *after = http_param(r, "after");
-    if (!param_list_filter(r, &filter) || !param_search(r, &search) ||
-        !param_number(r, "limit", 1, LIST_MAX, &limit) ||
-        (after && !param_id(r, "after", after, &filter.after)) || !param_before(r, &before))
-        return;
-    if (after && http_param(r, "before")) {
-        problem(r, MUSTER_EINVAL, "use either before or after, not both");
-        return;
-    }
-    filter.limit = (uint32_t)limit;
-    struct ask a = ask_list(&filter, &search, after ? 0 : before);
-    pending_ask(r, &a, tell_jobs);
+    struct id_page page;
+    if (param_cursor(r, &page))
+        ask_page(r, page.from, page.falling);
 }

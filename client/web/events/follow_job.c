@@ -41,10 +41,10 @@ struct follow {
     struct list link;      /* in follows.unasked */
     struct list followers; /* struct follower */
     struct feed_listener listener;
-    struct buf state, progress;  /* as JSON */
-    struct buf watched;          /* the state, as visible with a watch token */
+    struct job_texts state;
+    struct buf progress;         /* as JSON */
     uint64_t states, progresses; /* number of changes, to notice followers with an older one */
-    uint64_t hash;               /* of `state` */
+    uint64_t hash;               /* of `state.whole` */
     uint64_t looked_ms;          /* when the broker was last asked */
     char last[16];               /* the feed's latest news of it: "completed" */
     bool waits, ended;
@@ -84,7 +84,9 @@ static void wake_all(struct follow *f)
 
 static const struct buf *state_for(const struct follower *who)
 {
-    return who->stream.request->grant.job ? &who->of->watched : &who->of->state;
+    const struct grant *g = &who->stream.request->grant;
+    const struct job_texts *state = &who->of->state;
+    return g->job ? &state->watched : grant_is_whole(g) ? &state->whole : &state->limited;
 }
 
 /* The event's ID is the position in the log before the pending text. It need not include the state,
@@ -136,20 +138,17 @@ static void on_text(void *user)
 
 /* ---- what the job is ---- */
 
-/* Takes ownership of the memory of both texts. */
-static void set_state(struct follow *f, struct buf *text, struct buf *watched, bool ended)
+/* Takes ownership of the memory of the texts. */
+static void set_state(struct follow *f, struct job_texts *texts, bool ended)
 {
     f->ended = ended;
-    if (slice_eq(buf_slice(&f->state), buf_slice(text))) {
-        buf_fini(text);
-        buf_fini(watched);
+    if (slice_eq(buf_slice(&f->state.whole), buf_slice(&texts->whole))) {
+        job_texts_fini(texts);
         return;
     }
-    buf_fini(&f->state);
-    buf_fini(&f->watched);
-    f->state = *text;
-    f->watched = *watched;
-    f->hash = hash_bytes(buf_slice(text));
+    job_texts_fini(&f->state);
+    f->state = *texts;
+    f->hash = hash_bytes(buf_slice(&texts->whole));
     f->states++;
     LIST_FOREACH (it, &f->followers)
         job_log_again(&CONTAINER_OF(it, struct follower, link)->log);
@@ -224,19 +223,17 @@ static void refuse_all(struct follow *f, int error)
 
 static void take_job(struct follow *f, struct slice job)
 {
-    struct buf text, watched;
+    struct job_texts texts;
     enum job_state state = field_job_state(job);
     f->unsure = false;
     f->waits = state == JOB_SCHEDULED || state == JOB_READY;
-    buf_init(&text, JOB_JSON_MAX);
-    buf_init(&watched, JOB_JSON_MAX);
-    if (job_json(job, &text) || job_json_watched(job, &watched)) {
-        buf_fini(&text);
-        buf_fini(&watched);
+    job_texts_init(&texts);
+    if (job_texts_format(job, &texts)) {
+        job_texts_fini(&texts);
         refuse_all(f, MUSTER_EPROTO);
         return;
     }
-    set_state(f, &text, &watched, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
+    set_state(f, &texts, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
     listen_to(f, field_text(job, "queue"));
     begin_all(f);
     wake_all(f);
@@ -245,16 +242,16 @@ static void take_job(struct follow *f, struct slice job)
 /* The job no longer exists, but the feed may have reported how it ended. */
 static void take_absence(struct follow *f, int error)
 {
-    struct buf text, watched;
+    struct job_texts texts;
     refuse_all(f, error);
     f->unsure = true;
     if ((error != MUSTER_ENOTFOUND && error != MUSTER_EGONE) || f->ended)
         return;
-    buf_init(&text, JOB_JSON_MAX);
-    buf_init(&watched, JOB_JSON_MAX);
-    job_json_absent(f->id, f->last, &text);
-    job_json_absent(f->id, f->last, &watched);
-    set_state(f, &text, &watched, true);
+    job_texts_init(&texts);
+    job_json_absent(f->id, f->last, &texts.whole);
+    job_json_absent(f->id, f->last, &texts.limited);
+    job_json_absent(f->id, f->last, &texts.watched);
+    set_state(f, &texts, true);
     wake_all(f);
 }
 
@@ -380,8 +377,7 @@ static void follow_free(struct follow *f)
     (void)idmap_remove(&f->all->jobs, f->id);
     feed_unlisten(&f->listener);
     list_remove(&f->link);
-    buf_fini(&f->state);
-    buf_fini(&f->watched);
+    job_texts_fini(&f->state);
     buf_fini(&f->progress);
     free(f);
 }
@@ -397,8 +393,7 @@ static struct follow *follow_of(struct follows *all, uint64_t id)
     list_init(&f->listener.link);
     list_init(&f->link);
     list_init(&f->followers);
-    buf_init(&f->state, JOB_JSON_MAX);
-    buf_init(&f->watched, JOB_JSON_MAX);
+    job_texts_init(&f->state);
     buf_init(&f->progress, JOB_JSON_MAX);
     if (!idmap_put(&all->jobs, id, f))
         return f;

@@ -20,7 +20,7 @@ static bool is_told(struct slice key, struct slice value)
     return value.len <= RESULT_MAX;
 }
 
-int job_json(struct slice job, struct buf *out)
+static int job_json(struct slice job, bool some_queues, struct buf *out)
 {
     struct field_list pairs = field_pairs_of(job);
     struct slice key, value;
@@ -31,19 +31,40 @@ int job_json(struct slice job, struct buf *out)
         if (is_told(key, value))
             put_pair(&map, key, value);
     wire_map_end(&map);
-    int error = told.error ? told.error : redact_to_json(buf_slice(&told), out);
+    int error = told.error ? told.error : redact_for_reader(buf_slice(&told), some_queues, out);
     buf_fini(&told);
     return error;
 }
 
-int job_json_watched(struct slice job, struct buf *out)
+static int job_json_watched(struct slice job, struct buf *out)
 {
     struct buf part;
     buf_init(&part, job.len + 256);
     token_scope_watched(job, &part);
-    int error = job_json(buf_slice(&part), out);
+    int error = job_json(buf_slice(&part), false, out);
     buf_fini(&part);
     return error;
+}
+
+void job_texts_init(struct job_texts *texts)
+{
+    buf_init(&texts->whole, JOB_JSON_MAX);
+    buf_init(&texts->limited, JOB_JSON_MAX);
+    buf_init(&texts->watched, JOB_JSON_MAX);
+}
+
+void job_texts_fini(struct job_texts *texts)
+{
+    buf_fini(&texts->whole);
+    buf_fini(&texts->limited);
+    buf_fini(&texts->watched);
+}
+
+int job_texts_format(struct slice job, struct job_texts *texts)
+{
+    int error = job_json(job, false, &texts->whole);
+    error = error ? error : job_json(job, true, &texts->limited);
+    return error ? error : job_json_watched(job, &texts->watched);
 }
 
 void job_json_absent(uint64_t id, const char *told, struct buf *out)

@@ -25,12 +25,13 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     struct batch_scope *s = user;
     s->question = NULL;
     s->error = error == MUSTER_ENOTFOUND ? 0 : error;
+    s->missing = s->missing || error == MUSTER_ENOTFOUND;
     if (!error && !grant_reaches(&s->request->grant, field_text(field_first(reply), "queue")))
         s->error = MUSTER_EDENIED;
     muster_reply_destroy(&reply);
 }
 
-int batch_scope_check(struct batch_scope *s, const struct request *r, const struct new_job *job,
+int batch_scope_check(struct batch_scope *s, const struct request *r, struct new_job *job,
                       char *why, size_t why_size)
 {
     struct slice batch = job_option_text(&job->options, JOB_OPTION_batch);
@@ -38,6 +39,7 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, const stru
     char names[NAMES_BYTES];
     if ((!batch.len && !after.len) || grant_is_whole(&r->grant))
         return 0;
+    job->within = &r->grant.token->queues;
     (void)snprintf(names, sizeof names, "%.*s,%.*s", SLICE_FMT(batch), SLICE_FMT(after));
     if (!s->names || strcmp(names, s->names) != 0) {
         batch_scope_fini(s);
@@ -56,5 +58,8 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, const stru
                        grant_name(&r->grant));
         admission_refused(r, why);
     }
-    return s->question ? MUSTER_EFULL : s->error;
+    int error = s->question ? MUSTER_EFULL : s->error;
+    if (!error && s->missing) /* anybody may begin that batch before the next job */
+        batch_scope_fini(s);
+    return error;
 }

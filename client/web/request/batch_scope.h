@@ -1,5 +1,6 @@
 /* batch_scope.h: keeps tokens that are limited to queues from joining or sealing the batches of
- * other queues. The broker cannot do that, since it only knows the key of muster web. */
+ * other queues. The broker checks that when it stores a job, by the `queues` of its SUBMIT. Older
+ * brokers ignore these, so the batches are also looked up before. */
 #ifndef CLIENT_WEB_REQUEST_BATCH_SCOPE_H
 #define CLIENT_WEB_REQUEST_BATCH_SCOPE_H
 
@@ -13,12 +14,13 @@ struct batch_scope {
     struct question *question;
     char *names;        /* with commas */
     const char *unseen; /* the rest of them; NULL: none */
+    bool missing;       /* one of them does not exist */
     int error;          /* of the last answer */
 };
 
-/* Returns 0 if the job may be submitted. MUSTER_EFULL: the broker is being asked, so wait as for
- * room (submit_queue.h). MUSTER_EDENIED comes with `why`. */
-int batch_scope_check(struct batch_scope *s, const struct request *r, const struct new_job *job,
+/* Sets job->within. Returns 0 if the job may be submitted. MUSTER_EFULL: the broker is being asked,
+ * so wait as for room (submit_queue.h). MUSTER_EDENIED comes with `why`. */
+int batch_scope_check(struct batch_scope *s, const struct request *r, struct new_job *job,
                       char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Call before the request ends. */
 void batch_scope_fini(struct batch_scope *s);

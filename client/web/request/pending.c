@@ -201,7 +201,8 @@ void answer_value(struct request *r, unsigned status, struct slice value)
 {
     struct buf text;
     buf_init(&text, ANSWER_MAX_BYTES);
-    if (value.len && !redact_to_json(value, &text) && !buf_append(&text, "\n", 1))
+    if (value.len && !redact_for_reader(value, !grant_is_whole(&r->grant), &text) &&
+        !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else
         pending_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");

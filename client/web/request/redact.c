@@ -1,10 +1,12 @@
 /* redact.c: copies msgpack and replaces values. */
 #include "client/web/request/redact.h"
 
+#include <stdio.h>
 #include <strings.h>
 
+#include "client/lib/reply_fields.h"
 #include "proto/base/text/words.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 static const char *all_keys; /* global, like the setting */
 
@@ -16,6 +18,7 @@ void redact_keys(const char *keys)
 struct copy {
     struct wire_reader from;
     struct buf *to;
+    bool some_queues; /* the reader's token is limited */
 };
 
 static bool is_hidden(struct slice key)
@@ -34,6 +37,33 @@ static bool is_of_users(struct slice key)
     return slice_is(key, "args") || slice_is(key, "result") || slice_is(key, "checkpoint");
 }
 
+/* A job of any queue can hold a kind. `waits` names it in `job`, and in its text:
+ * "kind K is held until T by job ID; ...". */
+static int copy_waits(struct copy *c)
+{
+    struct slice waits;
+    char text[1024];
+    if (wire_skip(&c->from, &waits))
+        return MUSTER_EPROTO;
+    struct slice reason = field_text(waits, "reason");
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(waits, "text")));
+    if (!slice_is(reason, "hold") || strstr(text, "kind ") != text) {
+        wire_raw(c->to, waits);
+        return 0;
+    }
+    char *by = strstr(text, " by job ");
+    if (by) {
+        const char *rest = by + strcspn(by, ";");
+        memmove(by, rest, strlen(rest) + 1);
+    }
+    struct map_writer map = wire_map_begin(c->to);
+    put_text(&map, "reason", reason);
+    put_cstr(&map, "text", text);
+    put_cstr(&map, "job", NULL);
+    wire_map_end(&map);
+    return 0;
+}
+
 static int copy_value(struct copy *c, bool of_users);
 
 static int copy_pair(struct copy *c, bool of_users)
@@ -46,6 +76,8 @@ static int copy_pair(struct copy *c, bool of_users)
     wire_raw(c->to, bytes);
     if (key.kind != WIRE_STR)
         return copy_value(c, of_users);
+    if (c->some_queues && !of_users && slice_is(key.bytes, "waits"))
+        return copy_waits(c);
     if (!of_users || !is_hidden(key.bytes))
         return copy_value(c, of_users || is_of_users(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);
@@ -76,21 +108,26 @@ static int copy_value(struct copy *c, bool of_users)
     return error;
 }
 
-int redact_to_json(struct slice value, struct buf *out)
+int redact_for_reader(struct slice value, bool some_queues, struct buf *out)
 {
     struct buf shown;
-    if (!all_keys)
+    if (!all_keys && !some_queues)
         return msgpack_to_json(value, out);
     int error = wire_answer_check(value); /* also limits its depth */
     if (error)
         return error;
     buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */
-    struct copy copy = {{value}, &shown};
+    struct copy copy = {{value}, &shown, some_queues};
     error = copy_value(&copy, false);
     error = error ? error : shown.error;
     error = error ? error : msgpack_to_json(buf_slice(&shown), out);
     buf_fini(&shown);
     return error;
+}
+
+int redact_to_json(struct slice value, struct buf *out)
+{
+    return redact_for_reader(value, false, out);
 }
 
 int redact_in_args(json_t *args)

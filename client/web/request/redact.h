@@ -15,6 +15,8 @@
 void redact_keys(const char *keys);
 /* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
+/* The same; for a reader of `some_queues`, also without the job that holds a kind. */
+int redact_for_reader(struct slice value, bool some_queues, struct buf *out) MUSTER_MUSTCHECK;
 /* Replaces the values of these keys in args. MUSTER_ENOMEM. */
 int redact_in_args(json_t *args) MUSTER_MUSTCHECK;
 

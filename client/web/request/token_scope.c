@@ -6,7 +6,10 @@
 #include "client/lib/reply_fields.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
+#include "proto/base/text/text.h"
 #include "proto/wire/map_writer.h"
+
+#define SECOND_MS 1000
 
 /* If not, logs it with `why`. */
 static bool check_queue(const struct request *r, struct slice queue, char *why, size_t why_size)
@@ -36,11 +39,11 @@ bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *
 bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply)
 {
     char why[ACCESS_WHY_BYTES];
-    if (error) {
+    if (error && (error != MUSTER_EDENIED || !reply || grant_is_whole(&r->grant))) {
         pending_problem(r, error, reply, "");
         return false;
     }
-    if (access_covers(&r->grant.token->queues, field_text(field_first(reply), "queue")))
+    if (!error && access_covers(&r->grant.token->queues, field_text(field_first(reply), "queue")))
         return true;
     (void)snprintf(why, sizeof why, "this token is not for the queue of this batch");
     admission_refused(r, why);
@@ -102,6 +105,28 @@ void token_scope_list(const struct request *r, struct slice array, struct buf *t
     wire_array(to, count);
     while (next_in_scope(r, &copied, &entry))
         wire_raw(to, entry);
+}
+
+struct slice token_scope_last(const struct request *r, struct slice array)
+{
+    struct field_list entries = field_entries_of(array);
+    struct slice last = SLICE_EMPTY;
+    for (struct slice entry; next_in_scope(r, &entries, &entry);)
+        last = entry;
+    return last;
+}
+
+/* The cursor goes back to the last possible ID of a second, or to the last job that was shown. No
+ * job of the token's lies between that and the examined one, so none is shown twice. */
+uint64_t token_scope_cursor(const struct request *r, const struct id_page *page)
+{
+    if (grant_is_whole(&r->grant))
+        return page->examined;
+    uint64_t second = job_id_time(page->examined) / SECOND_MS + page->falling;
+    uint64_t rounded = second ? job_id_at(second * SECOND_MS) - 1 : 0;
+    uint64_t known = page->shown ? page->shown : page->from;
+    bool further = page->falling ? rounded > known : rounded < known;
+    return further ? known : rounded;
 }
 
 void token_scope_answer(struct request *r, int error, muster_reply_t *reply)

@@ -21,6 +21,20 @@ bool token_scope_submit(const struct request *r, const struct new_job *job, char
                         size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
 void token_scope_list(const struct request *r, struct slice array, struct buf *to);
+/* Returns the last entry of such an array that is in scope; empty if there is none. */
+struct slice token_scope_last(const struct request *r, struct slice array);
+
+/* A page of a list by ID, after which the broker has more. */
+struct id_page {
+    uint64_t from;     /* the request's cursor */
+    uint64_t shown;    /* the last job in scope; 0: none */
+    uint64_t examined; /* the broker's cursor, which may be a job of any queue */
+    bool falling;
+};
+/* Returns a cursor for the next page that is no ID of another queue's job. If that is `from`, the
+ * list would not advance: ask the broker for more instead of answering. */
+uint64_t token_scope_cursor(const struct request *r, const struct id_page *page);
+
 /* For pending_ask(): answers with such an array, or the error. */
 void token_scope_answer(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */

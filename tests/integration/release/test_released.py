@@ -13,7 +13,7 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
 from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, released
-from lib.web import WebCase
+from lib.web_access import TokenCase
 from jobs.test_job_options import SAMPLES
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
@@ -124,7 +124,7 @@ class PartsOfThird(Parts):
     commit = THIRD
 
 
-class Web(WebCase):
+class Web(TokenCase):
     """The first release has no muster web."""
 
     broker_first = False
@@ -138,6 +138,9 @@ class Web(WebCase):
 
     def test_old_and_new(self):
         self.cluster.start_worker(kinds=KINDS)
+        self.make_token("team", "--role", "operate", "--queue", "default")
+        self.submit("work", "--queue=other", "--batch=other")
+        team = self.by("team")
         for old in "web", "musterd":
             with self.subTest(old=old):
                 self.connection.close()
@@ -145,9 +148,13 @@ class Web(WebCase):
                 self.cluster.broker.stop()
                 self.cluster.old = frozenset([old])
                 self.start_web()
-                job = self.post("/v1/jobs", {"kind": "work", "args": [1], "batch": old}, 201)["id"]
-                self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["result"], [1])
-                self.assertEqual(self.get(f"/v1/batches/{old}")["completed"], 1)
+                member = {"kind": "work", "args": [1], "batch": old}
+                job = self.post("/v1/jobs", member, 201, **team)["id"]
+                self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s", **team)["result"], [1])
+                self.assertEqual(self.get(f"/v1/batches/{old}", **team)["completed"], 1)
+                self.post("/v1/jobs", {**member, "batch": "other"}, 403, **team)
+        page = self.get("/v1/batches?limit=1&after=musterd", **team)
+        self.assertEqual(([one["name"] for one in page["batches"]], page["next"]), (["web"], None))
 
 
 class Newer(Case):

@@ -152,6 +152,22 @@ class Tenants(KeyCase):
         [own] = self.client.submit("work", queue="mine", keys=["order-7"])
         self.assertNotEqual(own, job)
 
+    def test_queues_narrow_a_key(self):
+        """`queues` keeps a client that acts for others out of batches, and never widens a key."""
+        self.other.submit("work", queue=BEYOND, batch="theirs")
+        self.client.submit("work", queue="mine.a", batch="a")
+        for batch, queues, allowed in (("a", ["mine.b"], False), ("a", ["theirs.*"], False),
+                                       ("theirs", ["*"], False), ("theirs", [BEYOND], False),
+                                       ("a", ["mine.a"], True), ("a", ["x", "m*"], True)):
+            with self.subTest(batch=batch, queues=queues):
+                for use in {"batch": batch}, {"after": batch}:
+                    self.client.send_raw(self.client.submit_message(
+                        "work", [{}], queue="mine.b", queues=queues, **use))
+                    outcomes = self.client.expect("SUBMIT_ACK").fields.get("outcomes")
+                    self.assertEqual(list(outcomes or [0]), [0 if allowed else 7])
+                seen = self.answer("BATCHES", queues=queues)[0]
+                self.assertEqual(batch in [one["name"] for one in seen], allowed)
+
     def test_a_session_of_theirs(self):
         """Who knows its id is not let into it: not by HELLO, not by sending again."""
         stranger = self.cluster.client(key=self.mine, hello=False)
