@@ -37,10 +37,9 @@ module Muster
     def drain_on_sigterm
       pid = Process.pid
       previous = trap(:TERM) do |signal|
-        if Process.pid == pid then @channel.write_soon({ draining: true }, more: true)
-        elsif previous.respond_to?(:call) then previous.call(signal)
-        else raise SignalException, signal
-        end
+        next @channel.write_soon({ draining: true }, more: true) if Process.pid == pid
+
+        previous.respond_to?(:call) ? previous.call(signal) : raise(SignalException, signal)
       end
     end
 
