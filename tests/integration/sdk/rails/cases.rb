@@ -98,7 +98,7 @@ class EnqueueTest < MusterTest
   end
 
   test "a new keyword is an ordinary failure for old code" do
-    job = ended(StoppingJob.set(max_attempts: 2).perform_later(new: 1))
+    job = ended(StoppingJob.set(max_attempts: 2, run_timeout: 60).perform_later(new: 1))
     assert_equal [2, "ArgumentError"], [job.failures, job.error[:code]]
   end
 
