@@ -1,10 +1,9 @@
 /* stats.c: the state of the broker and of this server. */
-#include <inttypes.h>
-
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
+#include "proto/wire/map_writer.h"
 
 #define INFO_BYTES 256
 
@@ -28,17 +27,16 @@ void web_readyz(struct request *r)
 void web_info(struct request *r)
 {
     struct muster_broker_info broker;
-    struct buf text;
-    if (muster_client_ready(r->web->client, 0, &broker)) {
-        http_answer_text(r, 200, "application/json", slice_str("{\"max_payload\":null}\n"));
-        return;
-    }
-    buf_init(&text, INFO_BYTES);
-    if (buf_printf(&text, "{\"max_payload\":%" PRIu32 "}\n", broker.max_payload))
-        problem(r, text.error, "%s", "");
+    struct buf out;
+    buf_init(&out, INFO_BYTES);
+    struct map_writer map = wire_map_begin(&out);
+    if (muster_client_ready(r->web->client, 0, &broker) == 0)
+        put_number(&map, "max_payload", broker.max_payload);
     else
-        http_answer(r, 200, "application/json", &text);
-    buf_fini(&text);
+        put_cstr(&map, "max_payload", NULL);
+    wire_map_end(&map);
+    answer_value(r, 200, buf_slice(&out));
+    buf_fini(&out);
 }
 
 void web_stats(struct request *r)
