@@ -21,9 +21,8 @@ static struct file_stamp read_stamp(const char *path)
     return stat(path, &about) ? (struct file_stamp){0} : file_stamp_of(&about);
 }
 
-static json_int_t stamp_of(const char *path)
+static json_int_t hash_stamp(struct file_stamp stamp)
 {
-    struct file_stamp stamp = read_stamp(path);
     return (json_int_t)(hash_bytes(slice_of(&stamp, sizeof stamp)) >> 1);
 }
 
@@ -32,17 +31,18 @@ static json_int_t content_of(const char *path)
 {
     struct buf bytes;
     buf_init(&bytes, CONTENT_MAX);
-    json_int_t hash =
-        file_read(path, &bytes) ? stamp_of(path) : (json_int_t)(hash_bytes(buf_slice(&bytes)) >> 1);
+    json_int_t hash = file_read(path, &bytes) ? hash_stamp(read_stamp(path))
+                                              : (json_int_t)(hash_bytes(buf_slice(&bytes)) >> 1);
     buf_fini(&bytes);
     return hash;
 }
 
-/* By its content, since an application may write a file anew at each start, and then load it. */
+/* Compares contents, not only times: an application that regenerates a file at each start would
+ * otherwise be reloaded forever. */
 static bool has_changed(const char *path, json_t *known)
 {
     json_t *stamp = json_array_get(known, 0), *content = json_array_get(known, 1);
-    json_int_t stamp_now = stamp_of(path), before = json_integer_value(content);
+    json_int_t stamp_now = hash_stamp(read_stamp(path)), before = json_integer_value(content);
     if (stamp_now == json_integer_value(stamp))
         return false;
     (void)json_integer_set(stamp, stamp_now);
@@ -69,11 +69,12 @@ static void add_file(struct imports *im, const char *path)
     if (*path != '/' || json_object_get(im->files, path) ||
         json_object_size(im->files) >= FILES_MAX)
         return;
-    json_int_t stamp = stamp_of(path);
     json_int_t content = content_of(path);
-    if (read_stamp(path).changed_ns >= read_stamp(im->list).modified_ns)
-        stamp = content = -1;
-    (void)json_object_set_new_nocheck(im->files, path, json_pack("[II]", stamp, content));
+    struct file_stamp stamp = read_stamp(path); /* second, so that it shows a save in between */
+    json_t *known = stamp.changed_ns < read_stamp(im->list).modified_ns
+                        ? json_pack("[II]", hash_stamp(stamp), content)
+                        : json_pack("[ii]", -1, -1);
+    (void)json_object_set_new_nocheck(im->files, path, known);
     add_name(im, path);
 }
 
