@@ -186,7 +186,8 @@ static void remove_ended(struct app_process *p)
 
 /* ---- reading ---- */
 
-/* One that asks for it before any job may do so at each start. */
+/* A process that asks to drain before its first job may do so at every start, so its replacement
+ * is delayed. */
 static void on_draining(struct app_process *p)
 {
     if (p->stage != APP_SERVING)

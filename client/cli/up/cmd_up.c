@@ -78,7 +78,9 @@ static int prepare(struct up *up, char **words, int count)
 {
     if (count && is_source_file(words[0]))
         return cli_usage(up->cli, up_name(up),
-                         "%s is no command; running a file of jobs " WITH_LIBRARIES, words[0]);
+                         "%s is a source file, not a command. Support for running a file of "
+                         "jobs " WITH_LIBRARIES,
+                         words[0]);
     if (count && !(up->app = quote_words(words, count)))
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)

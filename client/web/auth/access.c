@@ -160,8 +160,8 @@ static bool find_who(const struct access_rules *rules, const struct access_reque
     v->challenge = ASK;
     return refuse(v, 401,
                   "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
-                  "send \"Authorization: "
-                  "Bearer TOKEN\"; `muster web token NAME --role %s` makes one",
+                  "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
+                  "makes one",
                   least_role(r->right));
 }
 

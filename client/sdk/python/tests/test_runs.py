@@ -157,7 +157,7 @@ def test_methods_of_one_name_cannot_be_mixed_up():
         muster.job(Users.sync)
 
 
-def test_each_test_may_define_its_job_anew():
+def test_a_local_job_can_be_redefined_under_the_same_name():
     def define():
         @muster.job
         def again():
