@@ -495,6 +495,7 @@ struct batch {
     uint64_t disk_used, disk_free;
     int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
     uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */
+    uint64_t evicted;        /* finished jobs deleted early to make room for it */
     struct slice miscount;   /* in the arena: a count that the transaction found wrong, or empty */
     const struct flow_report *flow; /* in the arena of a transaction's last batch; NULL: no news */
 };

@@ -59,6 +59,7 @@ struct broker {
     uint64_t peers;                 /* approximate number of sessions on both sides */
     uint64_t refused[SIDE_COUNT][REFUSAL_COUNT];
     uint64_t put_off[REFUSAL_COUNT]; /* SUBMITs answered with BUSY, by reason */
+    uint64_t evicted;                /* finished jobs deleted early to make room */
     struct drop_report *drops;       /* drops.h */
     struct fence *fence;             /* fence.h */
 

@@ -15,7 +15,7 @@ struct drop_report {
     struct told router[SIDE_COUNT][ROUTER_COUNT_MAX];
     struct told refusal[SIDE_COUNT][REFUSAL_COUNT];
     struct told put_off[REFUSAL_COUNT];
-    struct told feed;
+    struct told feed, evicted;
     char why[SIDE_COUNT][REFUSAL_COUNT][WHY_BYTES]; /* the latest message */
     uint64_t next_ms; /* when the rest may be logged; UINT64_MAX: there is none */
 };
@@ -109,6 +109,11 @@ void drops_report(struct broker *b)
     report_side(b, SIDE_WORKER);
     report_side(b, SIDE_CLIENT);
     report_put_off(b);
+    if (may_log(b, &d->evicted, b->evicted, &new))
+        log_write(LEVEL_WARN,
+                  "the disk is nearly full, so the oldest finished jobs were deleted early; add "
+                  "space, or lower retain-bytes",
+                  LOG_FIELDS(log_number("count", new)));
     if (may_log(b, &d->feed, feed_malformed(b->feed), &new))
         log_write(LEVEL_WARN, "dropped invalid subscriptions",
                   LOG_FIELDS(log_text("socket", "feed"), log_number("count", new)));

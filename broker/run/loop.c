@@ -128,6 +128,7 @@ static void read_store(struct broker *b)
         struct batch *next = batch->next;
         struct event event = {.type = EV_STORED, .stored = {.batch = batch}};
         batch->next = NULL;
+        b->evicted += batch->evicted;
         if (batch->miscount.len)
             log_write(LEVEL_ERROR, MISCOUNT_TEXT,
                       LOG_FIELDS({.key = "count", .text = batch->miscount}));

@@ -90,10 +90,15 @@ struct store {
     uint32_t schedule_high_new;
     uint32_t keys_added;
     uint64_t trimmed_parked;
+    uint64_t evicted; /* finished jobs that were deleted to make room for it */
     struct pointers dirty_lanes, dirty_queues;
     struct strmap clients; /* session -> struct client */
     struct flow flow;
     struct lane *last_lane;
+
+    /* while the disk is full */
+    bool pinned;        /* deleting finished jobs has freed nothing, */
+    uint64_t last_free; /* and so many bytes were free at the last check */
 
     /* where sweeps continue; not stored, so a restart only delays them */
     struct key key_cursor;

@@ -1,10 +1,12 @@
-/* room.c: the maximum space that a group needs, and the disk reserve.
+/* room.c: the maximum space that a group needs, the disk reserve, and how to make room.
  *
  * Consecutive rows need their own size, doubled because pages may be split in half. Rows in other
  * places also change the pages around them, but each page only once, however many rows it has. The
  * engine knows how much that can be (engine_spread()). */
 #include "broker/store/room.h"
 
+#include "broker/store/tables/meta.h"
+#include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 
 /* Per row including its history, in addition to the payload, with half-full pages. */
@@ -14,6 +16,10 @@
 /* For counters, lists of free pages, and one page per table; the minimum for small pages. */
 #define FIXED_BYTES  (1u << 20)
 #define FIXED_PLACES 32
+
+#define EVICT_LEAST   (1u << 20)  /* beyond what is lacking, so that few commits have to wait */
+#define EVICT_MOST    (16u << 20) /* in one transaction */
+#define OVERHEAD_MOST 4           /* a row takes at most so many times its size in pages */
 
 struct need {
     uint64_t bytes;  /* of rows, assuming half-full pages */
@@ -222,7 +228,74 @@ static bool has_room(struct store *s, uint64_t need, struct room *ret)
            ret->free - need >= s->options.disk_reserve;
 }
 
-int room_check(struct store *s, struct batch *const *batches, size_t count, struct room *ret)
+/* ---- finished jobs give way ---- */
+
+static int commit_shrunk(struct store *s, uint64_t bytes)
+{
+    int error = engine_begin(s->engine);
+    if (!error)
+        error = history_shrink(s, bytes);
+    if (!error)
+        error = engine_commit(s->engine);
+    if (error) {
+        history_aborted(s);
+        return error;
+    }
+    s->evicted += s->history.jobs - s->history.jobs_new;
+    history_committed(s);
+    return 0;
+}
+
+/* LMDB reuses the pages that a commit has freed only after the next one. */
+static int commit_unchanged(struct store *s)
+{
+    int error = engine_begin(s->engine);
+    if (!error)
+        error = meta_put_number(s, META_EPOCH, s->epoch);
+    return error ? error : engine_commit(s->engine);
+}
+
+/* How many bytes of finished jobs to delete next; 0 if that would not help. With nothing free, not
+ * even a deletion can be written. */
+static uint64_t to_evict(const struct store *s, uint64_t need, const struct room *room)
+{
+    uint64_t lacking = need + s->options.disk_reserve - room->free;
+    if (!room->free || s->pinned || lacking / OVERHEAD_MOST >= s->history.bytes)
+        return 0;
+    return min_u64(lacking + EVICT_LEAST, EVICT_MOST);
+}
+
+/* A reader, such as a backup, pins the pages of deleted rows. Until space comes back, further
+ * finished jobs would go for nothing. */
+static void check_pinned(struct store *s, const struct room *room)
+{
+    s->pinned = room->free < s->last_free + EVICT_LEAST / 2;
+    s->last_free = room->free;
+}
+
+static int evict(struct store *s, uint64_t need, struct room *room)
+{
+    for (uint64_t bytes; s->refuse && (bytes = to_evict(s, need, room));) {
+        uint64_t before = room->free;
+        int error = commit_shrunk(s, bytes);
+        if (!error)
+            error = commit_unchanged(s);
+        if (error)
+            engine_abort(s->engine);
+        if (error == MUSTER_ENOSPACE) {
+            s->why[0] = '\0';
+            return 0;
+        }
+        if (error)
+            return store_failed(s, error);
+        s->refuse = has_room(s, need, room) ? 0 : MUSTER_EDISK_RESERVE;
+        s->pinned = s->refuse && s->history.bytes && room->free <= before;
+        s->last_free = room->free;
+    }
+    return 0;
+}
+
+int room_make(struct store *s, struct batch *const *batches, size_t count, struct room *ret)
 {
     struct need n = need_of(s, batches, count);
     s->args_room = count ? args_at_most(s, &n, batches[count - 1]->wall_ms) : 0;
@@ -231,5 +304,9 @@ int room_check(struct store *s, struct batch *const *batches, size_t count, stru
         s->args_room = 0;
         fits = has_room(s, n.bytes, ret);
     }
-    return fits ? 0 : MUSTER_EDISK_RESERVE;
+    s->refuse = fits ? 0 : MUSTER_EDISK_RESERVE;
+    s->evicted = 0;
+    if (s->pinned)
+        check_pinned(s, ret);
+    return fits ? 0 : evict(s, n.bytes, ret);
 }

@@ -6,9 +6,10 @@
 
 /* The maximum number of bytes by which these batches can grow the data file. */
 uint64_t room_needed(struct store *s, struct batch *const *batches, size_t count);
-/* Prepares the engine for the maximum that these batches need, and sets s->args_room to the size of
- * args that may be kept. Returns 0, or the error for refused submits. */
-int room_check(struct store *s, struct batch *const *batches, size_t count,
-               struct room *ret) MUSTER_MUSTCHECK;
+/* Prepares the engine for the maximum that these batches need, if necessary by deleting the oldest
+ * finished jobs in transactions of its own. Sets s->refuse, s->args_room and s->evicted. Returns 0
+ * or a fatal error. */
+int room_make(struct store *s, struct batch *const *batches, size_t count,
+              struct room *ret) MUSTER_MUSTCHECK;
 
 #endif

@@ -161,9 +161,10 @@ static int run_group(struct store *s, const struct group *g)
 static int commit_group(struct store *s, void *arg)
 {
     struct group *g = arg;
-    s->refuse = room_check(s, g->batches, g->count, &g->room);
+    int error = room_make(s, g->batches, g->count, &g->room);
     share_disk(s, &g->room);
-    int error = run_group(s, g);
+    if (!error)
+        error = run_group(s, g);
     while (error == MUSTER_ENOSPACE &&
            (s->refuse != MUSTER_ENOSPACE || engine_release(s->engine))) {
         group_unanswer(g);
@@ -190,6 +191,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
         b->disk_free = g->room.free;
         b->refuse = s->refuse;
         b->trimmed_parked = i == 0 ? s->trimmed_parked : 0;
+        b->evicted = i == 0 ? s->evicted : 0;
     }
 }
 

@@ -3,8 +3,8 @@
  * possible.
  *
  * LMDB cannot reuse pages of the snapshot while the read transaction is open, so the store's data
- * file may grow with every write. The backup therefore monitors free space and aborts before the
- * disk reserve is touched. */
+ * file may grow with every write. The backup therefore monitors free space, and aborts while jobs
+ * can still end. */
 #include "broker/store/backup/backup.h"
 
 #include <errno.h>
@@ -22,9 +22,10 @@
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
 #include "broker/store/wal/mark.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 
-/* A backup aborts if less than this is free in addition to the disk reserve. */
+/* A backup beside the data aborts if less than this is free in addition to the disk reserve. */
 #define MARGIN_BYTES (16ull << 20)
 #define COMMIT_BYTES (4ull << 20)  /* between checks of free space */
 #define SYNC_BYTES   (32ull << 20) /* so that the store's own syncs never wait long for ours */
@@ -35,6 +36,7 @@ struct copying {
     char *why;
     size_t why_size;
     uint64_t pending, unsynced; /* bytes since the last commit and the last sync */
+    uint64_t floor;             /* it aborts if the store has less space than this */
     bool made;                  /* we created the folder */
     bool begun;                 /* we created files in it */
 };
@@ -42,6 +44,15 @@ struct copying {
 static unsigned long long mib(uint64_t bytes)
 {
     return (unsigned long long)(bytes >> 20);
+}
+
+static int source_failed(struct copying *c, int error)
+{
+    if (!error || error == MUSTER_ENOTFOUND)
+        return 0;
+    c->b->fatal = error == MUSTER_EDAMAGED || error == MUSTER_EIO;
+    snprintf(c->why, c->why_size, "reading the store: %s", c->from->error);
+    return error;
 }
 
 /* ---- space ---- */
@@ -55,7 +66,7 @@ static int check_spare(struct copying *c)
         snprintf(c->why, c->why_size, "%s", c->from->error);
         return error;
     }
-    if (spare >= reserve + MARGIN_BYTES)
+    if (spare >= c->floor)
         return 0;
     snprintf(c->why, c->why_size,
              "%.80s has %llu MiB left, of which %llu MiB are the disk reserve: a backup takes "
@@ -70,16 +81,17 @@ static bool same_filesystem(const char *a, const char *b)
     return stat(a, &sa) == 0 && stat(b, &sb) == 0 && sa.st_dev == sb.st_dev;
 }
 
-/* Whether the backup will probably fit. */
+/* Whether the backup will probably fit. On another filesystem it costs the store only the pages
+ * that change meanwhile, so even a full store allows it half of what is left. */
 static int check_target(struct copying *c, uint64_t bytes)
 {
     uint64_t spare, reserve, room = folder_disk(c->b->directory).free;
     int error = engine_lmdb_spare(c->from, bytes + MARGIN_BYTES, &spare, &reserve);
     if (error)
-        return error;
+        return source_failed(c, error);
     bool same = same_filesystem(c->b->data, c->b->directory);
-    uint64_t beside = same ? reserve + MARGIN_BYTES : 0;
-    if (room >= bytes && (!same || spare >= bytes + beside))
+    c->floor = same ? reserve + MARGIN_BYTES : min_u64(reserve + MARGIN_BYTES, spare / 2);
+    if (room >= bytes && (!same || spare >= bytes + c->floor))
         return 0;
     snprintf(
         c->why, c->why_size, "%.100s has %llu MiB left, and the backup needs %llu MiB%s",
@@ -90,15 +102,6 @@ static int check_target(struct copying *c, uint64_t bytes)
 }
 
 /* ---- records ---- */
-
-static int source_failed(struct copying *c, int error)
-{
-    if (!error || error == MUSTER_ENOTFOUND)
-        return 0;
-    c->b->fatal = error == MUSTER_EDAMAGED || error == MUSTER_EIO;
-    snprintf(c->why, c->why_size, "reading the store: %s", c->from->error);
-    return error;
-}
 
 static int target_failed(struct copying *c, int error)
 {
@@ -218,8 +221,6 @@ static int copy_from_reader(struct copying *c)
     if (error)
         return error;
     error = source_failed(c, engine_lmdb_size(c->from, &records, &bytes));
-    if (!error)
-        error = check_spare(c);
     if (!error)
         error = check_target(c, bytes);
     if (!error) {

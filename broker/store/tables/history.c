@@ -315,6 +315,26 @@ int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log
                                 s->scratch.len - info_of(&s->history, last.number)->bytes);
 }
 
+static int drop_oldest(struct store *s)
+{
+    struct history *h = &s->history;
+    struct key k;
+    const struct history_row *info = info_of(h, h->first_new);
+    h->jobs_new -= info->jobs;
+    h->bytes_new -= info->bytes;
+    return row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new++));
+}
+
+int history_shrink(struct store *s, uint64_t bytes)
+{
+    struct history *h = &s->history;
+    uint64_t kept = h->bytes_new > bytes ? h->bytes_new - bytes : 0;
+    int error = 0;
+    while (!error && h->bytes_new > kept && h->first_new < h->next)
+        error = drop_oldest(s);
+    return error;
+}
+
 int history_trim(struct store *s)
 {
     struct history *h = &s->history;
@@ -326,15 +346,11 @@ int history_trim(struct store *s)
         bool too_many = h->jobs_new > o->retain_jobs || h->bytes_new > o->retain_bytes;
         if (!too_many && info->newest_ms >= oldest_ms)
             break;
-        struct key k;
-        int error = row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new));
+        int error = drop_oldest(s);
         if (error)
             return error;
         if (s->now_ms - info->newest_ms < TURNOVER_MS)
             h->turned_ms = s->now_ms;
-        h->jobs_new -= info->jobs;
-        h->bytes_new -= info->bytes;
-        h->first_new++;
     }
     return 0;
 }

@@ -99,6 +99,8 @@ int history_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Deletes the oldest rows that exceed the limits of age, count or size, but only a limited number
  * more per call than this transaction has added. */
 int history_trim(struct store *s) MUSTER_MUSTCHECK;
+/* Deletes the oldest rows, until they add up to `bytes` or none is left. */
+int history_shrink(struct store *s, uint64_t bytes) MUSTER_MUSTCHECK;
 /* Whether jobs finish so fast that they are kept for less than a minute. */
 bool history_turns_over(const struct history *h, uint64_t now_ms);
 /* Call last before the commit: it allocates what history_committed() needs. */

@@ -22,6 +22,7 @@ RESERVE_MIB = 8
 MARGIN_MIB = 16  # beside the reserve: below it no copy is made
 REFUSALS = ("disk_full", "disk_reserve")
 ARGS = b"\xc5\x03\xe8" + b"x" * 1000
+RESULT = b"\xc5\xfd\xe8" + b"x" * 65000
 NO_BTRFS = "btrfs needs mkfs.btrfs (btrfs-progs), loop devices and a kernel that has it"
 
 
@@ -39,11 +40,11 @@ def mount_image(folder, mib, *mkfs):
                                                                     folder)
 
 
-def mount_small(folder):
+def mount_small(folder, mib=DISK_MIB):
     """Mounts the disk; the name of its filesystem, or None."""
-    if mount_image(folder, DISK_MIB, "mkfs.ext4", "-q", "-F", "-m", "0"):
+    if mount_image(folder, mib, "mkfs.ext4", "-q", "-F", "-m", "0"):
         return "ext4"
-    return "tmpfs" if run("mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m", "none",
+    return "tmpfs" if run("mount", "-t", "tmpfs", "-o", f"size={mib}m", "none",
                           folder) else None
 
 
@@ -202,6 +203,48 @@ class Filled(Disk):
         self.check_good()
 
 
+class FinishedJobs(Disk):
+    """They would fill the disk long before `retain-bytes`."""
+
+    def complete(self, rounds):
+        """Runs jobs with 1 MiB of results a round, none of which may be refused; their ids."""
+        client, worker = self.cluster.client(), self.cluster.raw_worker(credit=4, slots=4)
+        ids, number = [], 0
+        for _ in range(rounds):
+            answer = client.submit("work", [ARGS] * 16, timeout=30)
+            self.assertIsInstance(answer, list, self.cluster.broker.log())
+            ids += answer
+            left = len(answer)
+            while left:
+                jobs = worker.expect("JOBS", timeout=30).job_ids()
+                left -= len(jobs)
+                number += 1
+                worker.results(number, dict.fromkeys(jobs, 1), result_lengths=[len(RESULT)] *
+                               len(jobs), results=RESULT * len(jobs))
+                worker.expect("RESULTS_ACK", timeout=30)
+        worker.send("GOODBYE")
+        return [wire.id_text(one) for one in ids]
+
+    def test_they_give_way(self):
+        program = self.cluster.start_worker("--exec", "first=echo 7")
+        first = self.submit("first", "--idempotency-key", "k", "--batch", "b", "--keep-result")
+        self.muster("wait", first)
+        program.stop()
+        ids = self.complete(DISK_MIB)
+        self.assertEqual(self.muster("--json", "show", first, status=3).error()["code"], "gone")
+        self.assertEqual(self.show(ids[-16 * 20])["state"], "completed")
+        self.assertEqual(self.submit("first", "--idempotency-key", "k"), first)
+        self.assertEqual(self.json("batch", "results", "b")["result"], 7)
+        self.assertRegex(self.cluster.broker.log(), "finished jobs were deleted early.* count=")
+        self.muster("backup", self.cluster.folder / "backup")
+        # Somebody else takes the rest, and the broker starts like that.
+        self.hog()
+        self.cluster.restart_broker()
+        self.complete(2 * RESERVE_MIB)
+        self.muster("health")
+        self.check_good()
+
+
 class BackupOnSmallDisk(Disk):
     def test_backup_without_room(self):
         client = self.cluster.client()
@@ -214,14 +257,20 @@ class BackupOnSmallDisk(Disk):
         self.assertFalse((self.disk / "backup").exists())
         # Elsewhere there is.
         self.muster("backup", self.cluster.folder / "backup")
-        # Nearly at the reserve none is begun: it would keep space from the jobs.
+        # Also when the store refuses new jobs.
         hog = self.hog()
-        answer = self.muster("--json", "backup", self.cluster.folder / "late", status=5)
-        self.assertEqual(answer.error()["code"], "disk_reserve")
-        self.assertFalse((self.cluster.folder / "late").exists())
+        more, busy = self.fill(client)
+        self.assertIn(busy.reason, REFUSALS)
+        ids += more
+        self.assertEqual(self.json("backup", self.cluster.folder / "late")["ready"], len(ids))
         self.assertEqual(self.drain(len(ids)), set(ids))
         hog.unlink()
         self.check_good()
+
+
+class BackupThatLosesRoom(Disk):
+    def mount(self):
+        return mount_small(self.disk, 2 * DISK_MIB)
 
     def test_backup_broken_off(self):
         """Room goes away while it is being made: it is broken off, and nothing of it is left."""

@@ -1,4 +1,4 @@
-"""PostgreSQL on a small disk of its own, which somebody else fills."""
+"""PostgreSQL on a small disk of its own, which somebody else fills; its local copy on one."""
 import os
 import pathlib
 import shutil
@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 
 from test_postgres import Shared
+from broker import test_small_disk
 from broker.test_small_disk import enter, hog, mount_image
 
 from lib.main import main
@@ -77,6 +78,11 @@ class Full(Shared):
         taken.unlink()
         wait_for(lambda: isinstance(client.submit("work"), list), "room for new jobs")
         self.assertGreaterEqual(self.reserve(), RESERVE)
+
+
+class LocalCopy(test_small_disk.FinishedJobs, Shared):
+    def check_good(self):
+        self.assertEqual(self.cluster.broker.stop(), 0)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 /* test_full.c: a disk that is full, or nearly; and what is fatal. */
+#include "broker/store/lmdb/lmdb_engine.h"
 #include "tests/lib/store_mem.h"
 #include "tests/unit/broker/store/fixture.h"
 
@@ -182,10 +183,9 @@ static void the_reserve_is_kept(void **state)
 
 #define FILLING 128 /* jobs a commit */
 
-/* A real bound: a small map (LMDB) or capacity (memory). Fill it, then end everything. */
-static void a_full_store_drains(void **state)
+/* A real bound: a small map (LMDB) or capacity (memory). */
+static void make_small(struct fixture *fx)
 {
-    struct fixture *fx = *state;
     struct store_options options = fx->options;
     options.map_bytes = 12u << 20;
     options.disk_reserve = 4u << 20;
@@ -200,6 +200,12 @@ static void a_full_store_drains(void **state)
         fx_reopen_with(fx, &options);
     }
     fx_lane(fx, 1, "default", "mail");
+}
+
+static void a_full_store_drains(void **state)
+{
+    struct fixture *fx = *state;
+    make_small(fx);
     static uint64_t ids[20000];
     uint32_t count = 0;
     for (;;) {
@@ -228,6 +234,65 @@ static void a_full_store_drains(void **state)
     fx_verify(fx);
 }
 
+/* Submits a job and completes it with a large result. Returns the submit's result. */
+static int run_large(struct fixture *fx, uint64_t *evicted)
+{
+    static char result[100000];
+    struct op *op = fx_submit(fx, 1, 1, "a");
+    fx_commit(fx);
+    *evicted += fx->b->evicted;
+    if (op->result)
+        return op->result;
+    uint64_t id = op->submit.first_id;
+    fx_end(fx, id, 1, JOB_COMPLETED)->result = slice_of(result, sizeof result);
+    fx_commit(fx);
+    *evicted += fx->b->evicted;
+    return 0;
+}
+
+static void finished_jobs_give_way(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t evicted = 0;
+    make_small(fx);
+    for (int i = 0; i < 130; i++)
+        assert_int_equal(run_large(fx, &evicted), 0);
+    fx_reopen(fx);
+    assert_in_range(fx->store->history.jobs, 30, 80);
+    assert_int_equal(fx->store->history.jobs + evicted, 130);
+    fx_verify(fx);
+}
+
+static void finished_jobs_stay_if_that_would_not_help(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t evicted = 0;
+    make_small(fx);
+    assert_int_equal(run_large(fx, &evicted), 0);
+    fx->store->options.disk_reserve = 20u << 20;
+    assert_int_equal(run_large(fx, &evicted), MUSTER_EDISK_RESERVE);
+    assert_int_equal(fx->store->history.jobs, 1);
+}
+
+static void a_reader_does_not_cost_all_finished_jobs(void **state)
+{
+    struct fixture *fx = *state;
+    struct engine *reader;
+    uint64_t evicted = 0;
+    make_small(fx);
+    for (int i = 0; i < 55; i++)
+        assert_int_equal(run_large(fx, &evicted), 0);
+    assert_int_equal(engine_lmdb_reader(&reader, fx->engine, fx->why, sizeof fx->why), 0);
+    assert_int_equal(engine_begin(reader), 0);
+    for (int refused = 0; refused < 20;)
+        refused += run_large(fx, &evicted) != 0;
+    assert_in_range(evicted, 1, 20);
+    engine_abort(reader);
+    engine_destroy(reader);
+    for (int i = 0; i < 40; i++)
+        assert_int_equal(run_large(fx, &evicted), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +304,10 @@ int main(void)
         BOTH(below_the_reserve_ends_go_on),
         BOTH(the_reserve_is_kept),
         BOTH(a_full_store_drains),
+        BOTH(finished_jobs_give_way),
+        BOTH(finished_jobs_stay_if_that_would_not_help),
+        cmocka_unit_test_setup_teardown(a_reader_does_not_cost_all_finished_jobs, fixture_lmdb,
+                                        fixture_down),
         cmocka_unit_test_setup_teardown(the_tail_is_released, fixture_lmdb, fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
