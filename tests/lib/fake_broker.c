@@ -114,7 +114,7 @@ const struct msg *fake_broker_expect(struct fake_broker *b, enum msg_type type)
         if (b->msg.type == type)
             return &b->msg;
         if (b->msg.type == MSG_HEARTBEAT)
-            fake_broker_send(b, &(struct msg){.type = MSG_HEARTBEAT});
+            fake_broker_send(b, &(struct msg){.type = MSG_HEARTBEAT, .request = b->msg.request});
         else if (b->msg.type != MSG_CREDIT)
             fail_msg("%s came instead of %s", msg_type_name(b->msg.type), msg_type_name(type));
     }
@@ -137,6 +137,7 @@ void fake_broker_welcome(struct fake_broker *b, uint64_t results_next)
     struct msg m = {.type = MSG_WELCOME};
 
     b->hello = fake_broker_expect(b, MSG_HELLO)->hello.number;
+    m.request = b->msg.request;
     m.welcome.version = 1;
     m.welcome.epoch = b->epoch;
     m.welcome.hello = b->hello;

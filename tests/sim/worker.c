@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 #include "tests/sim/network.h"
 #include "tests/sim/trace.h"
@@ -193,7 +194,7 @@ static void start_waiting(struct host *h, uint64_t now_ms)
             continue;
         }
         *at = job->next;
-        if (job_claim(job, STAGE_RUNNING))
+        if (job_claim(job, STAGE_RUNNING) && job_may_begin(job, clock_boot_us()))
             begin_run(h, slot, job, now_ms);
         else
             worker_core_finished(&h->link.core, job);

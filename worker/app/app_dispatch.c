@@ -1,5 +1,6 @@
 /* app_dispatch.c: gives each job to the process with the fewest, and each suspect to one that runs
  * only its group. Jobs in old and extra processes count against the worker's slots, too. */
+#include "proto/base/os/clock.h"
 #include "worker/app/app_state.h"
 
 #define UNWRITTEN_MAX (1u << 20) /* a process with more that it has not read gets no job */
@@ -112,6 +113,9 @@ static bool dispatch_first(struct app *a)
 
 void dispatch(struct app *a)
 {
+    if (!a->queue && !a->waiting_count)
+        return;
+    a->boot_us = clock_boot_us();
     dispatch_suspects(a);
     while (a->queue && dispatch_first(a))
         continue;

@@ -160,7 +160,8 @@ void run_start(struct app_run *r, struct app_process *p)
     uint64_t key = key_of(job->id, job->run);
     size_t before = p->out.len;
     muster_run_t *run = enter(r);
-    int err = idmap_get(&a->runs, key) ? MUSTER_ESTATE : serve_line_job(run, &p->out);
+    bool begins = job_may_begin(job, a->boot_us) && !idmap_get(&a->runs, key);
+    int err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
 
     stop_waiting(a, r);
     if (err == MUSTER_EPROTO)

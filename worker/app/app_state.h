@@ -82,7 +82,8 @@ struct app {
     struct command command;
     struct handle *handle; /* for the muster_run_* functions; all jobs share it */
     uint64_t now_us;
-    bool pending; /* there is something to do at once */
+    uint64_t boot_us; /* during dispatch() */
+    bool pending;     /* there is something to do at once */
     bool draining;
 
     struct app_hello hello; /* the latest */

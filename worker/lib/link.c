@@ -34,7 +34,13 @@ static void on_close(void *ctx, bool linger)
 static void on_send(void *ctx, const struct msg *m)
 {
     struct link *l = ctx;
+    struct msg stamped;
 
+    if (m->type == MSG_HELLO || m->type == MSG_HEARTBEAT) {
+        stamped = *m;
+        stamped.request = clock_boot_us();
+        m = &stamped;
+    }
     buf_reset(&l->out);
     if (!wire_encode(&l->out, m))
         (void)conn_send(&l->conn, buf_slice(&l->out)); /* if lost, it is sent again after a HELLO */

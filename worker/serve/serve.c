@@ -373,7 +373,7 @@ static void do_job(struct serving *s)
             serve_outcome_unbegun(s->run, s->child);
             return;
         }
-    } while (!exchange(s));
+    } while (job_may_begin(run_current(), clock_boot_us()) && !exchange(s));
 }
 
 void serve_run(muster_run_t *run, void *user)

@@ -31,13 +31,19 @@ static inline uint64_t clock_wall_ms(void)
     return clock_read_us(CLOCK_REALTIME) / 1000;
 }
 
+/* Microseconds since the machine booted, including its sleep. */
+static inline uint64_t clock_boot_us(void)
+{
+    return clock_read_us(CLOCK_BOOTTIME);
+}
+
 /* Milliseconds that the machine has slept since it booted, accurate to one or two. */
 static inline uint64_t clock_slept_ms(void)
 {
     uint64_t before, with_sleep;
     do {
         before = clock_us();
-        with_sleep = clock_read_us(CLOCK_BOOTTIME);
+        with_sleep = clock_boot_us();
     } while (clock_us() - before > 1000); /* interrupted between the two readings */
     return with_sleep > before ? (with_sleep - before) / 1000 : 0;
 }

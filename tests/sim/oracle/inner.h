@@ -24,6 +24,8 @@ struct seen_session {
     uint64_t connection, hello; /* the current ones */
     uint64_t hello_begun;       /* the highest, of which parts may be missing */
     uint64_t lease_ends_ms;
+    uint64_t heard_ms;    /* when the broker last renewed the lease */
+    uint32_t lapses;      /* how often it had been silent for a whole lease by then */
     uint64_t poll;        /* request number of its last SCHEDULES; 0 unless it is a scheduler */
     uint64_t credit;      /* the highest */
     struct idmap submits; /* number -> struct origin[] */
@@ -62,6 +64,8 @@ struct seen_run {
     struct seen_session *holder;
     uint64_t limit_ms, timeout_ms; /* how long it may take; when that is over */
     uint64_t listed;               /* the last HELLO that has it */
+    uint32_t lapses;               /* of its holder, before it was granted */
+    bool abandoned;                /* the broker has sent ABANDON for it */
     bool lease_lost;               /* the broker may have taken the job away */
     bool has_total; /* it may have a total_timeout, which a jump of the clock can end */
     bool began, returned;
@@ -164,6 +168,7 @@ void saw_abandon(struct oracle *o, const struct msg_abandon *m);
 void lease_renew(struct oracle *o, struct seen_session *s);
 void leases_end(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
+void judge_begin(const struct oracle *o, const struct seen_job *j, const struct seen_run *r);
 /* Whether its worker is at it under a lease. */
 bool is_running(const struct oracle *o, const struct seen_job *j);
 

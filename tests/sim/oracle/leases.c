@@ -39,7 +39,20 @@ static void lease_extend(struct oracle *o, struct seen_session *s, uint64_t ms)
 
 void lease_renew(struct oracle *o, struct seen_session *s)
 {
+    s->lapses += now_ms(o) - s->heard_ms >= o->lease_ms;
+    s->heard_ms = now_ms(o);
     lease_extend(o, s, o->lease_ms);
+}
+
+/* A new lease does not cover a run that the broker has given up since the old one ended. */
+void judge_begin(const struct oracle *o, const struct seen_job *j, const struct seen_run *r)
+{
+    uint64_t silent_ms = now_ms(o) - r->holder->heard_ms;
+    if (silent_ms >= o->lease_ms)
+        violation(o, PROMISE_BEGINS, j->id, "begins run %u after %" PRIu64 " ms of silence",
+                  r->number, silent_ms);
+    if (r->lapses != r->holder->lapses && (r != j->run || r->abandoned))
+        violation(o, PROMISE_BEGINS, j->id, "begins run %u of an earlier lease", r->number);
 }
 
 void oracle_broker_restarted(struct oracle *o)
@@ -117,6 +130,7 @@ void saw_abandon(struct oracle *o, const struct msg_abandon *m)
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
         if (place_in(m->ids, m->runs, j) == NOT_LISTED)
             continue;
+        j->run->abandoned = true;
         if (is_running(o, j) && !was_ordered(j, CANCEL))
             violation(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
                       j->run->number);

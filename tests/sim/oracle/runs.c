@@ -32,6 +32,7 @@ static void begin_run(struct oracle *o, const struct start *start)
                            .number = start->run,
                            .attempt = start->attempt,
                            .holder = start->worker,
+                           .lapses = start->worker->lapses,
                            .has_total = !j->origin || j->origin->options->total_timeout_ms,
                            .args = keep(o, start->args),
                            .limit_ms = start->timeout_ms,
@@ -110,6 +111,7 @@ void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice 
                   r->began ? "begun before" : "been given back");
     if (!slice_eq(args, r->args))
         violation(o, PROMISE_ORIGIN, run.id, "reaches its handler with other args");
+    judge_begin(o, job_for(o, run.id), r);
     r->began = true;
 }
 

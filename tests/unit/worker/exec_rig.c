@@ -84,6 +84,7 @@ struct job *exec_rig_start(struct exec_rig *r, size_t index, struct slice args, 
         job_bundle_free(r->bundle);
     r->bundle = job_bundle_new(&m, 0);
     assert_non_null(r->bundle);
+    r->bundle->lease_ends_us = UINT64_MAX;
     r->bundle->result_max = MAX_PAYLOAD_DEFAULT;
     r->bundle->lanes[0].handler = &r->commands[index];
     r->pool->ops->submit(r->pool, r->bundle);

@@ -150,6 +150,7 @@ struct job_bundle *job_bundle_new(const struct msg_jobs *m, uint64_t now_ms)
         return NULL;
     list_init(&b->link);
     b->arrived_ms = now_ms;
+    b->hello = m->hello;
     b->count = count;
     b->checkpoint_lengths = m->checkpoint_lengths;
     b->checkpoints = m->checkpoints;

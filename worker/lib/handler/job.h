@@ -75,6 +75,7 @@ struct job {
     /* written by the handler's thread, and read after the job has come back */
     bool decided;
     bool no_room;    /* this machine had no process or descriptor left for it */
+    bool lease_over; /* it did not begin: see job_may_begin() */
     uint8_t outcome; /* enum outcome */
     uint32_t run_us;
     uint32_t result_len;
@@ -87,6 +88,8 @@ struct job {
 struct job_bundle {
     struct list link;
     uint64_t arrived_ms;
+    uint64_t hello;                 /* the HELLO number that it came with */
+    _Atomic uint64_t lease_ends_us; /* by clock_boot_us() */
     uint32_t count;
     uint32_t out; /* jobs that are still at the handler threads */
 
@@ -139,6 +142,17 @@ static inline bool job_claim(struct job *job, enum job_stage stage)
 {
     uint8_t waiting = STAGE_WAITING;
     return atomic_compare_exchange_strong(&job->stage, &waiting, (uint8_t)stage);
+}
+
+/* Its owner calls this just before a handler gets the job, with clock_boot_us(). After the lease,
+ * the job may have run elsewhere or been cancelled, so it is released instead. */
+static inline bool job_may_begin(struct job *job, uint64_t boot_us)
+{
+    if (boot_us < atomic_load_explicit(&job->bundle->lease_ends_us, memory_order_relaxed))
+        return true;
+    job->lease_over = job->decided = true;
+    job->outcome = OUTCOME_RELEASED;
+    return false;
 }
 
 /* Asks a running job to stop; returns true if this reason is new. */

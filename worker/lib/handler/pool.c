@@ -17,6 +17,7 @@
 #define CHAIN_NS  1000000u /* a thread takes jobs for about this time */
 #define QUIET_US  500u     /* how long a thread may delay reporting finished jobs */
 #define LOOK_US   2000u
+#define AWAKE_US  500u /* no machine sleeps and wakes within this time */
 
 /* A thread. */
 struct seat {
@@ -24,9 +25,10 @@ struct seat {
     struct threads *pool;
     pthread_t thread;
     _Atomic(struct job *) current;
-    _Atomic(void *) owner; /* of its bundle */
-    struct handle *handle; /* its value is the handle that the current handler has */
-    int cancel_fd;         /* -1 until a handler asks for it; protected by the pool's lock */
+    _Atomic(void *) owner;    /* of its bundle */
+    struct handle *handle;    /* its value is the handle that the current handler has */
+    int cancel_fd;            /* -1 until a handler asks for it; protected by the pool's lock */
+    uint64_t now_us, boot_us; /* see read_clocks() */
 };
 
 struct threads {
@@ -81,13 +83,25 @@ static void lower_deadline(struct threads *p, uint64_t at)
     }
 }
 
-/* Runs the job unless it was revoked, and returns the time afterwards. */
+/* Returns the monotonic time. The lease counts the machine's sleep, and time limits do not; between
+ * short jobs, one reading serves both. */
+static inline uint64_t read_clocks(struct seat *seat)
+{
+    uint64_t boot_us = clock_boot_us(), passed = boot_us - seat->boot_us;
+
+    seat->boot_us = boot_us;
+    seat->now_us = passed < AWAKE_US ? seat->now_us + passed : clock_us();
+    return seat->now_us;
+}
+
+/* Runs the job unless it was revoked or its lease is over, and returns the time afterwards. */
 static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
 {
     struct threads *p = seat->pool;
     uint64_t end;
 
-    if (atomic_load(&p->closing) || !job_claim(job, STAGE_RUNNING))
+    if (atomic_load(&p->closing) || !job_claim(job, STAGE_RUNNING) ||
+        !job_may_begin(job, seat->boot_us))
         return now;
     atomic_store_explicit(&job->started_us, now, memory_order_relaxed);
     atomic_store_explicit(&job->alive_us, now, memory_order_relaxed);
@@ -103,7 +117,7 @@ static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
     run_leave();
     (void)handle_renew(seat->handle);
     atomic_store(&seat->current, NULL);
-    end = clock_us();
+    end = read_clocks(seat);
     job->run_us = end - now < UINT32_MAX ? (uint32_t)(end - now) : UINT32_MAX;
     return end;
 }
@@ -113,15 +127,15 @@ static uint64_t seat_run(struct seat *seat, struct job *job, uint64_t now)
 static void seat_run_chain(struct seat *seat, struct job *job, uint32_t count)
 {
     struct threads *p = seat->pool;
-    uint64_t began = clock_us(), told = began, now = began;
+    uint64_t began = read_clocks(seat), told = began, now = began;
 
     for (uint32_t i = 0; i < count; i++) {
         struct job *next = job->next; /* after it is pushed, the job no longer belongs to us */
         now = seat_run(seat, job, now);
         push_done(p, job);
         if (now - told >= QUIET_US || i + 1 == count || !atomic_load(&p->looks)) {
-            wake(p);
-            told = now;
+            wake(p); /* a system call, so the thread may have been stopped in it */
+            told = now = i + 1 < count ? read_clocks(seat) : now;
         }
         job = next;
     }

@@ -55,6 +55,7 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
     if (!b)
         return false;
     b->out = b->count;
+    atomic_init(&b->lease_ends_us, c->lease_ends_us);
     c->held_jobs += b->count;
     list_push_back(&c->fresh, &b->link);
     c->ops->start(c->ctx, b);
@@ -64,6 +65,22 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
 static struct job_bundle *bundle_of(struct list *link)
 {
     return CONTAINER_OF(link, struct job_bundle, link);
+}
+
+/* Jobs that came before the last HELLO keep their old lease, since ABANDON follows WELCOME. */
+static void renew_in(const struct worker_core *c, struct list *bundles)
+{
+    LIST_FOREACH (it, bundles)
+        if (bundle_of(it)->hello == c->hello)
+            atomic_store(&bundle_of(it)->lease_ends_us, c->lease_ends_us);
+}
+
+void held_renew(struct worker_core *c, uint64_t sent_us)
+{
+    c->lease_ends_us = sent_us + (uint64_t)c->lease_ms * 1000u;
+    c->lease_over = false;
+    renew_in(c, &c->fresh);
+    renew_in(c, &c->old);
 }
 
 /* Takes back jobs that have not started, and returns their number. */
@@ -258,8 +275,21 @@ static bool is_resumable(uint8_t outcome)
            outcome != OUTCOME_CANCELLED;
 }
 
+/* Asks for a confirmation at once: after the machine has slept, no heartbeat is due by the
+ * monotonic clock, and the broker would send the same jobs again and again. */
+static void on_lease_over(struct worker_core *c)
+{
+    c->lease_over = true;
+    c->beat_ms = 0;
+    c->ops->note(c->ctx, true,
+                 "returning jobs that had not begun: this worker was suspended or cut off for "
+                 "longer than its lease");
+}
+
 static void finished_run(struct worker_core *c, struct job *job)
 {
+    if (job->lease_over && !c->lease_over)
+        on_lease_over(c);
     if (job->fate != FATE_HELD) {
         c->abandoned--;
         learn_room(c, job);

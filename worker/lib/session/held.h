@@ -8,6 +8,9 @@
 /* Handles a JOBS message on the current route. Returns false if it could not be accepted, and the
  * broker must be told with a new HELLO. */
 bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now);
+/* The broker has answered the HELLO or HEARTBEAT that was sent at this time. The lease counts from
+ * then, because the answer may have waited for any time. */
+void held_renew(struct worker_core *c, uint64_t sent_us);
 /* Returns jobs that have not started within RELEASE_AFTER_MS. */
 void held_review(struct worker_core *c, uint64_t now);
 /* Returns all jobs that have not started. */

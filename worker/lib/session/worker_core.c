@@ -65,12 +65,6 @@ static bool is_idle(const struct worker_core *c)
     return c->held_jobs == 0 && c->abandoned == 0 && results_empty(&c->results) && !c->reports.over;
 }
 
-static void send_message(struct worker_core *c, const struct msg *m, uint64_t now)
-{
-    c->ops->send(c->ctx, m);
-    c->sent_ms = now;
-}
-
 /* ---- HELLO ---- */
 
 static void fill_identity(const struct worker_core *c, struct msg_hello *h)
@@ -96,7 +90,7 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
     h->results_next = results_first(&c->results);
 }
 
-static void send_parts(struct worker_core *c, const struct held_list *l, uint64_t now)
+static void send_parts(struct worker_core *c, const struct held_list *l)
 {
     uint32_t parts = (l->count + c->part_jobs - 1) / c->part_jobs;
 
@@ -116,7 +110,7 @@ static void send_parts(struct worker_core *c, const struct held_list *l, uint64_
             m.hello.held_runs = slice_of(l->runs + from, n * 4);
             m.hello.held_ms = slice_of(l->ms + from, n * 4);
         }
-        send_message(c, &m, now);
+        c->ops->send(c->ctx, &m);
     }
 }
 
@@ -135,7 +129,7 @@ static void greet(struct worker_core *c, uint64_t now)
     c->state = LINK_GREETING;
     c->greeted_ms = c->heard_ms = now;
     c->short_of_memory = false;
-    send_parts(c, &list, now);
+    send_parts(c, &list);
     free(list.ids);
 }
 
@@ -230,11 +224,13 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     if (c->state != LINK_GREETING || w->hello != c->hello)
         return;
     c->state = LINK_SERVING;
-    c->greeted_ms = now;
     c->epoch = w->epoch;
     c->heartbeat_ms =
         w->heartbeat_ms > HEARTBEAT_MIN_MS ? (uint32_t)w->heartbeat_ms : HEARTBEAT_MIN_MS;
     c->lease_ms = w->lease_ms > 2 * c->heartbeat_ms ? (uint32_t)w->lease_ms : 2 * c->heartbeat_ms;
+    c->beat_ms = c->greeted_ms + c->heartbeat_ms;
+    c->greeted_ms = now;
+    held_renew(c, m->request);
     c->spread_ms =
         w->reconnect_spread_ms < SPREAD_MAX_MS ? (uint32_t)w->reconnect_spread_ms : SPREAD_MAX_MS;
     c->max_payload = (uint32_t)w->max_payload;
@@ -291,9 +287,12 @@ static void on_log(struct worker_core *c, const struct msg *m, uint64_t now)
 
 static void on_heartbeat(struct worker_core *c, const struct msg *m, uint64_t now)
 {
-    if (c->state == LINK_SERVING && (m->heartbeat.has & MSG_BIT(heartbeat, epoch)) &&
-        m->heartbeat.epoch != c->epoch)
+    if (c->state != LINK_SERVING)
+        return;
+    if ((m->heartbeat.has & MSG_BIT(heartbeat, epoch)) && m->heartbeat.epoch != c->epoch)
         greet(c, now);
+    else if (m->request)
+        held_renew(c, m->request);
 }
 
 /* Messages sent before a new HELLO may each cause an UNKNOWN; only the first one requires a
@@ -363,12 +362,8 @@ static void send_reports(struct worker_core *c, uint64_t now)
 {
     struct msg m;
 
-    while (c->takes_reports && report_sender_next(&c->reports, now, &m)) {
-        if (m.type == MSG_PROGRESS) /* it is not answered, so it does not replace a heartbeat */
-            c->ops->send(c->ctx, &m);
-        else
-            send_message(c, &m, now);
-    }
+    while (c->takes_reports && report_sender_next(&c->reports, now, &m))
+        c->ops->send(c->ctx, &m);
 }
 
 /* The jobs are done all the same. */
@@ -385,7 +380,7 @@ static void tell_cut(struct worker_core *c)
     c->ops->note(c->ctx, true, text);
 }
 
-static void send_results(struct worker_core *c, uint64_t now)
+static void send_results(struct worker_core *c)
 {
     struct msg m = {.type = MSG_RESULTS};
 
@@ -393,7 +388,7 @@ static void send_results(struct worker_core *c, uint64_t now)
         tell_cut(c);
     while (results_next(&c->results, held_eager(c), &m.results)) {
         m.results.hello = c->hello;
-        send_message(c, &m, now);
+        c->ops->send(c->ctx, &m);
     }
 }
 
@@ -419,14 +414,14 @@ static void tell_credit(struct worker_core *c)
     m.credit.hello = c->hello;
     m.credit.credit = wanted;
     m.credit.busy = wanted == 0 && !c->draining;
-    c->ops->send(c->ctx, &m); /* it is not answered, so it does not replace a heartbeat */
+    c->ops->send(c->ctx, &m);
     c->credit = wanted;
     c->credit_told = true;
 }
 
 /* Ends the session when draining is done, and returns true. GOODBYE is only for a broker that has
  * received HELLO. */
-static bool end_if_drained(struct worker_core *c, uint64_t now)
+static bool end_if_drained(struct worker_core *c)
 {
     struct msg m = {.type = MSG_GOODBYE};
     bool greeted = c->state == LINK_SERVING || c->state == LINK_GREETING;
@@ -434,7 +429,7 @@ static bool end_if_drained(struct worker_core *c, uint64_t now)
     if (!c->draining || !is_idle(c))
         return false;
     if (greeted)
-        send_message(c, &m, now);
+        c->ops->send(c->ctx, &m);
     if (c->state != LINK_CLOSED)
         c->ops->close(c->ctx, greeted);
     c->state = LINK_ENDED;
@@ -456,11 +451,13 @@ static void tick_serving(struct worker_core *c, uint64_t now)
         return;
     }
     send_reports(c, now); /* first, since a retry must not be durable without its checkpoint */
-    send_results(c, now);
+    send_results(c);
     log_requests_answer(c, now);
     tell_credit(c);
-    if (now - c->sent_ms >= c->heartbeat_ms)
-        send_message(c, &m, now);
+    if (now >= c->beat_ms) { /* whatever else was sent, since only its answer confirms the lease */
+        c->ops->send(c->ctx, &m);
+        c->beat_ms = now + c->heartbeat_ms;
+    }
 }
 
 static void tick_link(struct worker_core *c, uint64_t now)
@@ -483,14 +480,14 @@ void worker_core_tick(struct worker_core *c, uint64_t now)
     held_review(c, now);
     if (c->draining)
         held_stop_resumable(c);
-    if (!end_if_drained(c, now))
+    if (!end_if_drained(c))
         tick_link(c, now);
     c->ticked_ms = now;
 }
 
 static uint64_t link_deadline(const struct worker_core *c)
 {
-    uint64_t silent = c->heard_ms + silence_limit(c), beat = c->sent_ms + c->heartbeat_ms;
+    uint64_t silent = c->heard_ms + silence_limit(c), beat = c->beat_ms;
 
     switch (c->state) {
     case LINK_CLOSED:

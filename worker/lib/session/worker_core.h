@@ -35,6 +35,7 @@ struct worker_identity {
 struct worker_core_ops {
     void (*open)(void *ctx); /* create a socket and connect; then call _connected or _lost */
     void (*close)(void *ctx, bool linger); /* close it; linger: send pending messages first */
+    /* The request number of HELLO and HEARTBEAT must become the time by clock_boot_us(). */
     void (*send)(void *ctx, const struct msg *m);
     /* Run all jobs in the bundle; each is returned once through worker_core_finished, even if
      * revoked. The current frame then belongs to the bundle. */
@@ -67,7 +68,10 @@ struct worker_core {
     uint64_t opened_ms;  /* start of the latest attempt; whoever makes it reports its failure */
     uint64_t greeted_ms; /* when HELLO was sent, then when WELCOME arrived */
     uint64_t unknown_ms; /* when the last UNKNOWN was answered with HELLO; 0: never */
-    uint64_t heard_ms, sent_ms;
+    uint64_t heard_ms;
+    uint64_t beat_ms;             /* when to send the next HEARTBEAT */
+    uint64_t lease_ends_us;       /* by the clock of `send` */
+    bool lease_over;              /* jobs have come back for that, since the last confirmation */
     uint64_t ticked_ms;           /* a long gap means that this process was suspended */
     uint32_t failures;            /* consecutive attempts without a lasting session */
     uint64_t told[TROUBLES_TOLD]; /* hashes of problems reported since the last session */

@@ -53,6 +53,7 @@ static struct job_bundle *bundle_of(enum kind kind, uint64_t first, uint32_t cou
     struct job_bundle *b = job_bundle_new(&m, 0);
 
     assert_non_null(b);
+    b->lease_ends_us = UINT64_MAX;
     return b;
 }
 
@@ -114,6 +115,25 @@ static void each_job_comes_back_once(void **state)
     p->ops->free(p);
     for (int i = 0; i < BUNDLES; i++)
         job_bundle_free(b[i]);
+}
+
+static void waiting_jobs_do_not_begin_after_their_lease(void **state)
+{
+    struct pool *p = pool_of(1);
+    struct job_bundle *b = bundle_of(WAIT_FOR_GATE, 1, 3);
+
+    (void)state;
+    p->ops->submit(p, b);
+    while (!p->ops->running(p))
+        continue;
+    b->lease_ends_us = clock_boot_us();
+    open_gate();
+    take(p, 3);
+    assert_int_equal(atomic_load(&ran), 1);
+    assert_int_equal(b->jobs[0].outcome, OUTCOME_COMPLETED);
+    assert_int_equal(b->jobs[2].outcome, OUTCOME_RELEASED);
+    p->ops->free(p);
+    job_bundle_free(b);
 }
 
 /* If none runs, nothing will make room. */
@@ -300,6 +320,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_job_comes_back_once),
+        cmocka_unit_test(waiting_jobs_do_not_begin_after_their_lease),
         cmocka_unit_test(all_slots_work),
         cmocka_unit_test(without_room_a_job_is_told_of_others),
         cmocka_unit_test(a_long_job_does_not_hide_finished_ones),

@@ -29,6 +29,7 @@ static void say_hello(struct rig *r, const struct msg_hello *h)
     size_t held = h->held_ids.len / 8;
 
     r->last_hello = h->number;
+    r->hello_ms = r->now;
     say(r, "HELLO %lu next=%lu", h->number, h->results_next);
     if (h->parts)
         say(r, " part %lu/%lu", h->part, h->parts);
@@ -228,6 +229,7 @@ void rig_welcome(struct rig *r, uint64_t epoch, uint64_t results_next)
 {
     struct msg m = {.type = MSG_WELCOME};
 
+    m.request = r->hello_ms * 1000;
     m.welcome.version = 1;
     m.welcome.epoch = epoch;
     m.welcome.hello = r->last_hello;
@@ -246,6 +248,11 @@ void rig_send(struct rig *r, enum msg_type type)
     struct msg m = {.type = type};
 
     receive(r, &m);
+}
+
+void rig_answer_beat(struct rig *r, uint64_t sent_ms)
+{
+    receive(r, &(struct msg){.type = MSG_HEARTBEAT, .request = sent_ms * 1000});
 }
 
 void rig_jobs_of(struct rig *r, uint64_t epoch, uint64_t hello, uint64_t first, uint32_t count)
@@ -325,6 +332,17 @@ bool rig_begin(struct rig *r, uint64_t number)
         return false;
     atomic_store(&job->started_us, r->now * 1000);
     return true;
+}
+
+bool rig_lease_allows(struct rig *r, uint64_t number, uint64_t at_ms)
+{
+    size_t at = find(r, number);
+
+    assert_true(job_claim(r->jobs[at], STAGE_RUNNING));
+    if (job_may_begin(r->jobs[at], at_ms * 1000))
+        return true;
+    worker_core_finished(&r->core, take(r, at));
+    return false;
 }
 
 void rig_end(struct rig *r, uint64_t number, enum outcome outcome, uint32_t run_us)

@@ -16,7 +16,7 @@ struct rig {
     size_t trace_len;
     struct job *jobs[RIG_JOBS]; /* started, and not come back */
     size_t job_count;
-    uint64_t last_hello;
+    uint64_t last_hello, hello_ms;
     uint64_t capabilities; /* that WELCOME tells */
     uint32_t max_payload;  /* likewise; 0: the usual one */
     const char *log;       /* of each job that runs; NULL: it shows none */
@@ -39,6 +39,8 @@ void rig_tick(struct rig *r);
 void rig_serve(struct rig *r);
 void rig_welcome(struct rig *r, uint64_t epoch, uint64_t results_next);
 void rig_send(struct rig *r, enum msg_type type); /* UNKNOWN, HEARTBEAT, GOODBYE */
+/* The answer to the HEARTBEAT that was sent at this time. */
+void rig_answer_beat(struct rig *r, uint64_t sent_ms);
 /* JOBS of `count` jobs from number `first` on, in the present route. */
 void rig_jobs(struct rig *r, uint64_t first, uint32_t count);
 void rig_jobs_of(struct rig *r, uint64_t epoch, uint64_t hello, uint64_t first, uint32_t count);
@@ -48,6 +50,8 @@ void rig_name(struct rig *r, enum msg_type type, uint64_t id_number,
 
 /* A handler begins; false when the job was taken back. */
 bool rig_begin(struct rig *r, uint64_t number);
+/* The pool is about to begin the job at this time, and returns it if its lease is over. */
+bool rig_lease_allows(struct rig *r, uint64_t number, uint64_t at_ms);
 /* A handler ends after run_us. */
 void rig_end(struct rig *r, uint64_t number, enum outcome outcome, uint32_t run_us);
 /* Begins and ends jobs from number `first` on. */

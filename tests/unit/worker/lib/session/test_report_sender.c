@@ -137,7 +137,7 @@ static void a_newer_checkpoint_waits_for_the_acknowledgement(void **state)
     rig_expect(&rig, "HEARTBEAT\n");
     acknowledge(1, 1, 1);
     second();
-    rig_expect(&rig, "CHECKPOINT 1:1:3=12\n");
+    rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
 
 /* The step before it may have taken long, and would be done again. */
@@ -158,7 +158,7 @@ static void a_checkpoint_after_a_pause_does_not_wait(void **state)
     rig_wait(&rig, 700);
     rig_expect(&rig, "");
     rig_wait(&rig, 200);
-    rig_expect(&rig, "CHECKPOINT 1:1:3=12\n");
+    rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
 
 static void a_run_ends_after_its_newest_checkpoint(void **state)

@@ -176,6 +176,49 @@ static void goodbye_of_the_broker_is_a_loss(void **state)
     rig_expect(&rig, "open\nHELLO 2 next=1\nfine: connected\nready\n");
 }
 
+static void the_lease_counts_from_what_was_answered(void **state)
+{
+    uint64_t greeted = rig.now;
+
+    (void)state;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 4);
+    assert_true(rig_lease_allows(&rig, 1, greeted + 9999));
+    rig.now += 60000; /* the answer has waited in the socket */
+    rig_answer_beat(&rig, greeted + 1000);
+    assert_true(rig_lease_allows(&rig, 2, greeted + 10999));
+    assert_false(rig_lease_allows(&rig, 3, greeted + 11000));
+    rig_answer_beat(&rig, rig.now);
+    assert_true(rig_lease_allows(&rig, 4, rig.now));
+}
+
+static void a_new_hello_does_not_confirm_earlier_jobs(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 1);
+    rig.now += 60000;
+    rig_send(&rig, MSG_UNKNOWN);
+    rig_welcome(&rig, 7, 0);
+    rig_jobs(&rig, 2, 1);
+    assert_false(rig_lease_allows(&rig, 1, rig.now));
+    assert_true(rig_lease_allows(&rig, 2, rig.now));
+}
+
+/* The machine has slept, which the session's own clock does not show. */
+static void jobs_without_a_lease_are_released_with_a_heartbeat(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 2);
+    assert_false(rig_lease_allows(&rig, 1, rig.now + 60000));
+    assert_false(rig_lease_allows(&rig, 2, rig.now + 60000));
+    rig_tick(&rig);
+    rig_expect(&rig, "start 2\ntrouble: returning jobs that had not begun: this worker was "
+                     "suspended or cut off for longer than its lease\n"
+                     "RESULTS 1 hello=1 1:released 2:released\nHEARTBEAT\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 
 int main(void)
@@ -191,6 +234,9 @@ int main(void)
         TEST(silence_is_at_most_half_the_lease),
         TEST(no_answer_to_hello_is_a_loss),
         TEST(goodbye_of_the_broker_is_a_loss),
+        TEST(the_lease_counts_from_what_was_answered),
+        TEST(a_new_hello_does_not_confirm_earlier_jobs),
+        TEST(jobs_without_a_lease_are_released_with_a_heartbeat),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,74 @@
+"""A worker begins no job after its lease, with any sort of handler."""
+import json
+import os
+import signal
+
+from lib.cluster import WORKER_READY, Case
+from lib.main import main
+from lib.programs import Program, bin_folder, preloaded, wait_for
+
+# Each takes the kind of its name, and notes the ID of every job that it begins.
+HANDLERS = {"exec": '--exec=exec=exec sh "$HANDLERS/work.sh"',
+            "echo": '--serve=echo=exec /usr/bin/python3 "$HANDLERS/serve.py"',
+            "app": '--app=exec /usr/bin/python3 -IS "$HANDLERS/app.py"'}
+
+
+class Workers(Case):
+    def start(self, environment: dict[str, str]) -> list[Program]:
+        hello = {"hello": 1, "slots": 4, "kinds": ["app"]}
+        (self.cluster.folder / "hello.json").write_text(json.dumps(hello))
+        command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
+        workers = [self.cluster.start(kind, [*command, flag], environment)
+                   for kind, flag in HANDLERS.items()]
+        for worker in workers:
+            worker.wait_ready(WORKER_READY)
+            self.json("submit", worker.name, "--wait")
+        return workers
+
+    def begun(self, job: str) -> int:
+        return sum(line[0] in ("start", "job") and line[1] == job
+                   for line in self.cluster.handled())
+
+
+class Suspended(Workers):
+    def hand_over(self, worker: Program) -> str | None:
+        """Stops it, and returns a job that lies in its socket; None if it was suspect by then."""
+        self.json("submit", worker.name, "--wait")
+        worker.signal(signal.SIGSTOP)
+        job = self.submit(worker.name)
+        wait_for(lambda: self.show(job)["state"] == "running"
+                 or self.show(job)["waits"]["reason"] == "no_worker", "a decision")
+        if self.show(job)["state"] == "running" or self.show(job)["attempts"]:
+            return job
+        worker.signal(signal.SIGCONT)
+        return None
+
+    def test_cancelled_meanwhile(self) -> None:
+        workers = self.start({})
+        jobs = [wait_for(lambda worker=worker: self.hand_over(worker), "a job at the worker")
+                for worker in workers]
+        wait_for(lambda: not self.json("workers"), "the end of the leases")
+        self.json("cancel", *jobs)
+        for worker in workers:
+            worker.signal(signal.SIGCONT)
+            self.json("submit", worker.name, "--wait")
+        self.assertEqual([self.begun(job) for job in jobs], [0, 0, 0])
+
+
+class MachineSleeps(Workers):
+    settings = {"heartbeat": "10m", "lease": "30m"}  # so it does not help to wait for a heartbeat
+
+    def test_jobs_are_returned_until_the_broker_answers(self) -> None:
+        slept = self.cluster.folder / "slept"
+        slept.touch()
+        library = bin_folder().parent / "tests" / "libsleep_clock.so"
+        workers = self.start(preloaded(str(library), SLEEP_CLOCK=str(slept)))
+        os.truncate(slept, 3600)
+        for worker in workers:
+            job = self.json("submit", worker.name, "--wait")
+            self.assertIn("returning jobs that had not begun", worker.log())
+            self.assertEqual((self.begun(job["id"]), job["failures"], job["losses"]), (1, 0, 0))
+
+
+if __name__ == "__main__":
+    main()
