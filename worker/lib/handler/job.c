@@ -212,11 +212,14 @@ struct job_note *job_note(struct job *job)
 
 void job_clear(struct job *job)
 {
-    if (job->note)
+    if (job->note) {
         free(job->note->log);
-    free(job->note);
-    free(job->result);
-    report_free(job->report);
+        free(job->note);
+    }
+    if (job->result) /* most jobs have none of the three, and each call costs */
+        free(job->result);
+    if (job->report)
+        report_free(job->report);
     job->report = NULL;
     job->note = NULL;
     job->result = NULL;
