@@ -10,7 +10,8 @@
 
 /* For a stored count, over which the broker does not stop. */
 #define MISCOUNT_TEXT                                                                              \
-    "a stored count is wrong, so jobs of this group or batch may start too early or not at all. "  \
-    "This is a bug in muster: report this message, with the output of musterd --verify"
+    "a stored count is wrong, so figures may be off, and jobs of a group or batch may start too "  \
+    "early or not at all. This is a bug in muster: report this message, with the output of "       \
+    "musterd --verify"
 
 #endif

@@ -1,15 +1,17 @@
-/* counts.c: reports counts of groups and batches that cannot be right. */
+/* counts.c: reports counts of queues, groups and batches that cannot be right. */
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "broker/store/flow/inner.h"
 
 /* A count that stays wrong is not reported again with each commit. */
-static void note(struct store *s, const char *what, const char *of, struct slice name,
-                 struct slice queue)
+__attribute__((format(printf, 2, 3))) static void note(struct store *s, const char *format, ...)
 {
     char text[sizeof s->flow.miscount];
-    snprintf(text, sizeof text, "%s of %s %.*s in queue %.*s", what, of, SLICE_FMT(name),
-             SLICE_FMT(queue));
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
     if (s->flow.miscounted || strcmp(text, s->flow.miscount) == 0)
         return;
     memcpy(s->flow.miscount, text, sizeof text);
@@ -25,11 +27,16 @@ int miscount_report(struct store *s, struct batch *b)
     return b->miscount.len ? 0 : store_nomem(s);
 }
 
+void queue_miscounted(struct store *s, const struct queue *queue, const char *what)
+{
+    note(s, "%s of queue %.*s", what, SLICE_FMT(queue->name));
+}
+
 void group_miscounted(struct store *s, const struct group *g, const char *what)
 {
     struct slice queue, name;
     if (key_group_split(g->key, &queue, &name))
-        note(s, what, "group", name, queue);
+        note(s, "%s of group %.*s in queue %.*s", what, SLICE_FMT(name), SLICE_FMT(queue));
 }
 
 void group_count_down(struct store *s, const struct group *g, uint64_t *count, const char *what)
@@ -42,7 +49,7 @@ void group_count_down(struct store *s, const struct group *g, uint64_t *count, c
 
 void job_batch_miscounted(struct store *s, const struct batch_edit *e, const char *what)
 {
-    note(s, what, "batch", e->name, e->record.queue);
+    note(s, "%s of batch %.*s in queue %.*s", what, SLICE_FMT(e->name), SLICE_FMT(e->record.queue));
 }
 
 void job_batch_count_down(struct store *s, const struct batch_edit *e, uint64_t *count,

@@ -77,6 +77,19 @@ int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTC
 
 /* ---- counts.c ---- */
 
+void queue_miscounted(struct store *s, const struct queue *queue, const char *what);
+/* Lowers a count of the queue or one of its lanes. A wrong one is reported, and stops at 0. */
+static inline void queue_count_down(struct store *s, const struct queue *queue, uint64_t *count,
+                                    uint64_t by, const char *what)
+{
+    if (*count >= by) {
+        *count -= by;
+        return;
+    }
+    *count = 0;
+    queue_miscounted(s, queue, what);
+}
+
 /* Sets b->miscount at the end of a transaction. */
 int miscount_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 

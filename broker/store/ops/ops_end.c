@@ -156,18 +156,18 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = key_free(s, &head, x->row->ran);
     if (!error)
         error = lane_touch(s, x->lane);
-    x->lane->rows -= x->lane->rows > 0;
+    queue_count_down(s, x->lane->queue, &x->lane->rows, 1, "jobs in a lane");
     return error;
 }
 
-static void count_end(struct ending *x)
+static void count_end(struct store *s, struct ending *x)
 {
     struct queue_counters *c = &x->lane->queue->record.counters;
     c->completed += x->row->state == JOB_COMPLETED;
     c->cancelled += x->row->state == JOB_CANCELLED;
     c->expired += x->row->state == JOB_EXPIRED;
     if (!x->has_row)
-        c->ready -= c->ready > 0;
+        queue_count_down(s, x->lane->queue, &c->ready, 1, "ready jobs");
 }
 
 static int tell(struct store *s, struct ending *x)
@@ -210,7 +210,7 @@ static int end_one(struct store *s, struct end_row *r)
         error = queue_touch(s, x.lane->queue);
     if (error)
         return error;
-    count_end(&x);
+    count_end(s, &x);
     if (r->state == JOB_STATE_COUNT)
         return 0;
     if (x.tell)

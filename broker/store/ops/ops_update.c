@@ -72,8 +72,7 @@ static int leave(struct store *s, struct lane *lane, const struct job_head *old,
     struct key k;
     if (had_row)
         return place_leave(s, lane, old);
-    uint64_t *ready = &lane->queue->record.counters.ready;
-    *ready -= *ready > 0;
+    queue_count_down(s, lane->queue, &lane->queue->record.counters.ready, 1, "ready jobs");
     lane->rows++;
     int error = lane_touch(s, lane);
     return error ? error

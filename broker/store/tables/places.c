@@ -1,6 +1,6 @@
 /* places.c: indexes of jobs with a row by id: in the lane, by due time, or parked. Blocked
  * jobs are only counted here; their index is the line of their group. */
-#include "broker/store/inner.h"
+#include "broker/store/flow/flow.h"
 
 static void count_parked(struct store *s, struct queue *queue, uint64_t before)
 {
@@ -17,6 +17,14 @@ static uint64_t *gauge_of(struct queue *queue, const struct job_head *head)
                                      : queue_gauge(queue, head->state);
 }
 
+static const char *gauge_name(const struct job_head *head)
+{
+    return head->flags & JOB_BLOCKED      ? "blocked jobs"
+           : head->state == JOB_SCHEDULED ? "scheduled jobs"
+           : head->state == JOB_PARKED    ? "parked jobs"
+                                          : "ready jobs";
+}
+
 static int leave_parked(struct store *s, struct queue *queue, uint64_t id)
 {
     struct key k;
@@ -28,9 +36,9 @@ static int leave_parked(struct store *s, struct queue *queue, uint64_t id)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     if (!parked_decode(&d, &r))
         return store_damaged(s, TABLE_PARKED, key);
-    uint64_t *bytes = &queue->record.parked_bytes;
-    *bytes -= r.bytes < *bytes ? r.bytes : *bytes;
-    s->parked_bytes -= r.bytes < s->parked_bytes ? r.bytes : s->parked_bytes;
+    uint64_t before = queue->record.parked_bytes;
+    queue_count_down(s, queue, &queue->record.parked_bytes, r.bytes, "parked bytes");
+    s->parked_bytes -= before - queue->record.parked_bytes;
     error = row_drop(s, TABLE_PARKED, key);
     return error ? error : row_drop(s, TABLE_PARKED_AT, key_pair(&k, r.at_ms, id));
 }
@@ -43,10 +51,10 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
         return error;
     uint64_t *gauge = gauge_of(lane->queue, head);
     uint64_t before = lane->queue->record.counters.parked;
-    if (gauge && *gauge)
-        --*gauge;
-    if (job_is_failing(head) && lane->queue->record.counters.failing)
-        lane->queue->record.counters.failing--;
+    if (gauge)
+        queue_count_down(s, lane->queue, gauge, 1, gauge_name(head));
+    if (job_is_failing(head))
+        queue_count_down(s, lane->queue, &lane->queue->record.counters.failing, 1, "failing jobs");
     if (head->flags & JOB_BLOCKED)
         return 0;
     switch (head->state) {

@@ -231,6 +231,37 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
     }
 }
 
+static void assert_miscount(struct fixture *fx, uint64_t *count, const char *report)
+{
+    *count = 0;
+    assert_int_equal(fx_try_commit(fx), 0);
+    assert_true(slice_is(fx->b->miscount, report));
+    assert_int_equal(*count, 0);
+}
+
+static void test_a_wrong_count_of_a_queue_is_reported(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "k");
+    uint64_t id = fx_submit(fx, 1, 4, "a")->submit.first_id;
+    fx_commit(fx);
+    struct lane *lane = lane_row_find(fx->store, 1);
+    struct queue_record *q = &lane->queue->record;
+    for (uint64_t i = 0; i < 3; i++) {
+        struct job_head head = fx_failed_head(fx, id + i * 256, i ? JOB_PARKED : JOB_SCHEDULED);
+        fx_update(fx, &head);
+    }
+    fx_commit(fx);
+    complete(fx, id);
+    assert_miscount(fx, &q->counters.failing, "failing jobs of queue default");
+    complete(fx, id + 256);
+    assert_miscount(fx, &lane->rows, "jobs in a lane of queue default");
+    complete(fx, id + 2 * 256);
+    assert_miscount(fx, &q->counters.parked, "parked jobs of queue default");
+    fx_end(fx, id + 3 * 256, 1, JOB_COMPLETED);
+    assert_miscount(fx, &q->counters.ready, "ready jobs of queue default");
+}
+
 static void test_a_group_that_cannot_be_is_damage(void **state)
 {
     static const struct group_record wrong[] = {
@@ -315,6 +346,7 @@ int main(void)
         ON(memory, test_a_group_stays_until_its_rate_is_paid),
         ON(memory, test_a_turn_of_no_group_is_damage),
         ON(memory, test_a_wrong_count_is_reported_and_stops_nothing),
+        ON(memory, test_a_wrong_count_of_a_queue_is_reported),
         ON(memory, test_a_group_that_cannot_be_is_damage),
         ON(memory, test_a_job_in_line_for_another_lane_is_damage),
         ON(memory, test_groups_are_listed_in_pages_and_shown_with_their_jobs),
