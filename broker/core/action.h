@@ -60,6 +60,7 @@ struct waiting_kind {
 
 struct queue_view {
     struct queue_info info;
+    bool full; /* it has reached its max_waiting */
     uint64_t running;
     uint64_t oldest_ready_ms;   /* 0: none is ready */
     uint64_t oldest_waiting_ms; /* of the jobs that wait only for a worker; 0: none does */

@@ -98,6 +98,7 @@ struct event {
         struct {
             const uint8_t *session;
             uint64_t number, submit_confirmed, done_confirmed;
+            bool knows_queue_full; /* as an outcome of single jobs */
         } client_hello;
         struct { /* route 0: from the store's inbox, without a session */
             uint64_t number, confirmed;

@@ -12,8 +12,8 @@
 #include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
+#include "broker/model/verdict.h"
 #include "proto/model/access.h"
-#include "proto/model/schedule.h"
 
 /* Rows that one operation may examine to find a few; so also the cost of such a read. */
 #define LOOK_MAX 20000
@@ -106,6 +106,12 @@ struct queue_counters {
     uint64_t failing; /* those of the ready, scheduled and blocked jobs that have failed before */
 };
 
+/* What counts against max_waiting. */
+static inline uint64_t queue_waiting(const struct queue_counters *c)
+{
+    return c->ready + c->scheduled + c->blocked;
+}
+
 struct queue_info {
     struct slice name;
     bool paused;
@@ -159,33 +165,6 @@ struct flow_report {
 
 /* Which total goes up with the update. */
 enum update_cause { CAUSE_NONE, CAUSE_FAILED, CAUSE_LOST, CAUSE_COUNT };
-
-/* What was decided for a nominal time of a schedule. */
-struct ledger_row {
-    uint64_t nominal_ms; /* Unix ms; model/schedule.h says what other than whole seconds means */
-    uint64_t judged_ms;
-    uint64_t job;      /* fired: its id */
-    uint64_t first_ms; /* a row for many: the first of them; 0: it is one */
-    uint32_t count;    /* a row for many: how many; 0: it is one */
-    uint8_t verdict;   /* enum fire_verdict, below VERDICT_STORED_COUNT */
-    uint8_t reason;    /* enum fire_reason */
-};
-
-/* A row to be written, and the schedule's state after it. The store is the judge: result is
- * MUSTER_EINUSE when the nominal time has a row that may not be replaced (a chained one counts as
- * judged all the same), and MUSTER_ESTATE, with nothing done, when the chain is broken. */
-struct verdict_op {
-    uint32_t schedule; /* number */
-    bool chained;      /* previous_ms must be the schedule's through_ms, which this row then is */
-    uint64_t previous_ms;
-    uint8_t over; /* bits of enum fire_verdict: rows that may be replaced */
-    struct ledger_row row;
-    uint64_t keep_ms;    /* rows judged before this may go: a few with each operation */
-    uint64_t waiting_ms; /* the nominal time that waits after this; 0: none */
-    uint64_t *runs; /* runs that may be alive after this, in the arena; also the new one's id */
-    uint32_t run_count;
-    void *owner; /* the core's own */
-};
 
 struct broker; /* who calls the core */
 struct action;
@@ -272,6 +251,8 @@ struct op {
             struct slice key_lengths, keys; /* empty: no idempotency keys */
             struct job_keys job_keys;       /* in the same blob as args */
             bool temporary_keys, in_order;  /* as in SUBMIT */
+            bool whole; /* its client cannot be told that only some jobs found the queue full */
+            uint64_t max_waiting; /* the queue's, plus its jobs at workers; 0: no limit */
             struct batch_terms terms;
             uint32_t *stored_flags; /* out, in the arena, with job_keys or after: of each new job */
             bool *debounced; /* out, in the arena, with debounce: which jobs replaced a holder's

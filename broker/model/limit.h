@@ -1,5 +1,6 @@
-/* limit.h: limits of concurrency and rate, and holds: what they are, how a request changes them,
- * and the arithmetic of rates. The core applies them to queues and kinds, the store to groups. */
+/* limit.h: limits of concurrency, rate and waiting jobs, and holds: what they are, how a request
+ * changes them, and the arithmetic of rates. The core applies them to queues and kinds, the store
+ * to groups. */
 #ifndef BROKER_MODEL_LIMIT_H
 #define BROKER_MODEL_LIMIT_H
 
@@ -12,8 +13,9 @@
 struct limit {
     bool capped; /* it has a concurrency, which may be 0 */
     uint32_t concurrency;
-    uint32_t rate_count; /* starts in each period; 0: no rate */
-    uint32_t burst;      /* 0: see limit_burst() */
+    uint32_t rate_count;  /* starts in each period; 0: no rate */
+    uint32_t burst;       /* 0: see limit_burst() */
+    uint32_t max_waiting; /* only for a queue; 0: any number */
     uint64_t rate_period_ms;
 };
 
@@ -39,7 +41,13 @@ struct limit_view {
     uint64_t used;        /* jobs that count against the concurrency */
 };
 
-enum limit_part { LIMIT_CONCURRENCY = 1, LIMIT_RATE = 2, LIMIT_BURST = 4, LIMIT_HOLD = 8 };
+enum limit_part {
+    LIMIT_CONCURRENCY = 1,
+    LIMIT_RATE = 2,
+    LIMIT_BURST = 4,
+    LIMIT_HOLD = 8,
+    LIMIT_MAX_WAITING = 16
+};
 
 /* A LIMIT_SET, or the hold of a handler. */
 struct limit_change {
@@ -49,7 +57,7 @@ struct limit_change {
 
 static inline bool limit_any(const struct limit *l)
 {
-    return l->capped || l->rate_count > 0;
+    return l->capped || l->rate_count > 0 || l->max_waiting > 0;
 }
 
 /* Returns false and changes nothing if a burst would be left without a rate. A job can only
@@ -70,6 +78,8 @@ static inline bool limit_apply(const struct limit_change *change, struct limit *
     }
     if (change->parts & LIMIT_BURST || !rate_count)
         l->burst = to->burst;
+    if (change->parts & LIMIT_MAX_WAITING)
+        l->max_waiting = to->max_waiting;
     const struct hold *hold = &change->to.hold;
     if (change->parts & LIMIT_HOLD && (!hold->by || hold->until_ms > h->until_ms))
         *h = *hold;

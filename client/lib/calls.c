@@ -45,6 +45,7 @@ static uint64_t needs(const struct msg *request)
     case MSG_BATCH_RESULTS:
         return CAN_BATCHES;
     case MSG_LIMIT_SET:
+        return request->limit_set.max_waiting ? CAN_MAX_WAITING : CAN_FLOW;
     case MSG_LIMITS:
     case MSG_GROUPS:
         return CAN_FLOW;

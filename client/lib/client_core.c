@@ -474,6 +474,7 @@ static bool next_hello(struct client_core *c, struct client_action *ret)
         .name = c->who.name,
         .host = c->who.host,
         .pid = c->who.pid,
+        .capabilities = CLIENT_CAN_QUEUE_FULL,
         .submit_confirmed = client_core_confirmed(c),
         .done_confirmed = c->done_seen,
     };

@@ -10,14 +10,18 @@
 #include "proto/model/rate.h"
 
 #define COUNT_MAX    1000000 /* of concurrency and burst, as in messages.def */
+#define WAITING_MAX  1000000000
 #define HOLD_MOST_MS 86400000
 #define RATE_BITS    (MSG_BIT(limit_set, rate_count) | MSG_BIT(limit_set, rate_period_ms))
 
-const char *const limit_setting_names[LIMIT_SETTINGS] = {"concurrency", "rate", "burst", "hold"};
+const char *const limit_setting_names[LIMIT_SETTINGS] = {"concurrency", "rate", "burst",
+                                                         "max_waiting", "hold"};
+static const char *const setting_flags[LIMIT_SETTINGS] = {"--concurrency", "--rate", "--burst",
+                                                          "--max-waiting", "--hold"};
 
-static const uint64_t setting_bits[LIMIT_SETTINGS] = {MSG_BIT(limit_set, concurrency), RATE_BITS,
-                                                      MSG_BIT(limit_set, burst),
-                                                      MSG_BIT(limit_set, hold_ms)};
+static const uint64_t setting_bits[LIMIT_SETTINGS] = {
+    MSG_BIT(limit_set, concurrency), RATE_BITS, MSG_BIT(limit_set, burst),
+    MSG_BIT(limit_set, max_waiting), MSG_BIT(limit_set, hold_ms)};
 
 __attribute__((format(printf, 2, 3))) static int refuse(char *why, const char *format, ...)
 {
@@ -30,13 +34,13 @@ __attribute__((format(printf, 2, 3))) static int refuse(char *why, const char *f
 
 /* ---- settings ---- */
 
-static int read_count(const char *text, unsigned least, uint64_t *ret, char *why)
+static int read_count(const char *text, unsigned least, unsigned most, uint64_t *ret, char *why)
 {
     size_t digits = strspn(text, "0123456789");
     *ret = strtoull(text, NULL, 10);
-    if (digits && !text[digits] && *ret >= least && *ret <= COUNT_MAX)
+    if (digits && !text[digits] && *ret >= least && *ret <= most)
         return 0;
-    return refuse(why, "\"%.40s\" is not a number from %u to %d", text, least, COUNT_MAX);
+    return refuse(why, "\"%.40s\" is not a number from %u to %u", text, least, most);
 }
 
 static int read_value(struct msg_limit_set *to, enum limit_setting setting, const char *text,
@@ -44,11 +48,13 @@ static int read_value(struct msg_limit_set *to, enum limit_setting setting, cons
 {
     switch (setting) {
     case LIMIT_CONCURRENCY:
-        return read_count(text, 0, &to->concurrency, why);
+        return read_count(text, 0, COUNT_MAX, &to->concurrency, why);
     case LIMIT_RATE:
         return rate_read(text, &to->rate_count, &to->rate_period_ms, why);
     case LIMIT_BURST:
-        return read_count(text, 1, &to->burst, why);
+        return read_count(text, 1, COUNT_MAX, &to->burst, why);
+    case LIMIT_MAX_WAITING:
+        return read_count(text, 1, WAITING_MAX, &to->max_waiting, why);
     default:
         return duration_read(text, HOLD_MOST_MS, &to->hold_ms, why);
     }
@@ -58,9 +64,13 @@ int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, con
                        bool flags, char why[LIMIT_WHY_SIZE])
 {
     char mistake[LIMIT_WHY_SIZE];
+    const char *name = (flags ? setting_flags : limit_setting_names)[setting];
     bool none = strcmp(text, "none") == 0;
     if (!none && read_value(to, setting, text, mistake))
-        return refuse(why, "%s%s: %s", flags ? "--" : "", limit_setting_names[setting], mistake);
+        return refuse(why, "%s: %s", name, mistake);
+    if (!none && setting == LIMIT_MAX_WAITING &&
+        (to->kind.len || to->group_key.len || to->each_group))
+        return refuse(why, "%s is for a queue, not for kinds or groups", name);
     if (!none || setting == LIMIT_HOLD) /* a hold of 0 lifts it */
         to->has |= setting_bits[setting];
     else
@@ -118,8 +128,9 @@ int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set
     if (error)
         return error;
     if (!ret->has && !ret->unset)
-        return refuse(why, "nothing to set; specify %sconcurrency, %srate or %shold", dashes,
-                      dashes, dashes);
+        return refuse(why, "nothing to set; specify %sconcurrency, %srate, %s or %shold", dashes,
+                      dashes, (flags ? setting_flags : limit_setting_names)[LIMIT_MAX_WAITING],
+                      dashes);
     if (ret->burst && ret->unset & RATE_BITS)
         return refuse(why, "%sburst needs a rate", dashes);
     if (ret->each_group && ret->hold_ms)
@@ -149,15 +160,12 @@ struct ask ask_groups(const struct msg_groups *filter)
     return (struct ask){.request = {.type = MSG_GROUPS, .groups = *filter}, .whom = ASK_LOWEST};
 }
 
-int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, uint64_t timeout_ms,
+static int set_limit(muster_client_t *client, const struct limit_texts *texts, uint64_t timeout_ms,
                      muster_reply_t **ret_reply)
 {
-    const struct muster_limit l = limit ? *limit : (struct muster_limit){0};
-    const struct limit_texts texts = {
-        l.queue, l.kind, l.group_key, l.each_group, {l.concurrency, l.rate, l.burst, l.hold}};
     struct msg_limit_set set;
     char why[LIMIT_WHY_SIZE];
-    if (!limit_read(&texts, false, &set, why)) {
+    if (!limit_read(texts, false, &set, why)) {
         struct ask a = ask_limit_set(&set);
         return question_ask(client, &a, timeout_ms, ret_reply);
     }
@@ -166,6 +174,26 @@ int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, 
         (void)snprintf((*ret_reply)->text, sizeof(*ret_reply)->text, "%s", why);
     }
     return MUSTER_EINVAL;
+}
+
+int muster_limit_set(muster_client_t *client, const struct muster_limit *limit, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    const struct muster_limit l = limit ? *limit : (struct muster_limit){0};
+    const struct limit_texts texts = {l.queue,
+                                      l.kind,
+                                      l.group_key,
+                                      l.each_group,
+                                      {l.concurrency, l.rate, l.burst, [LIMIT_HOLD] = l.hold}};
+    return set_limit(client, &texts, timeout_ms, ret_reply);
+}
+
+int muster_limit_set_max_waiting(muster_client_t *client, const char *queue,
+                                 const char *max_waiting, uint64_t timeout_ms,
+                                 muster_reply_t **ret_reply)
+{
+    const struct limit_texts texts = {.queue = queue, .settings[LIMIT_MAX_WAITING] = max_waiting};
+    return set_limit(client, &texts, timeout_ms, ret_reply);
 }
 
 int muster_limits(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)

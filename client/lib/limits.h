@@ -7,7 +7,14 @@
 
 #define LIMIT_WHY_SIZE 300
 
-enum limit_setting { LIMIT_CONCURRENCY, LIMIT_RATE, LIMIT_BURST, LIMIT_HOLD, LIMIT_SETTINGS };
+enum limit_setting {
+    LIMIT_CONCURRENCY,
+    LIMIT_RATE,
+    LIMIT_BURST,
+    LIMIT_MAX_WAITING,
+    LIMIT_HOLD,
+    LIMIT_SETTINGS
+};
 
 /* Whose limit it is, and its settings. One that is NULL stays as it is. */
 struct limit_texts {
@@ -16,7 +23,7 @@ struct limit_texts {
     const char *settings[LIMIT_SETTINGS];
 };
 
-/* The keys in files and JSON, which are also the flags. */
+/* The keys in files and JSON. */
 extern const char *const limit_setting_names[LIMIT_SETTINGS];
 
 /* Adds one setting to the message; "none" removes it. Returns 0, or MUSTER_EINVAL with the mistake

@@ -46,7 +46,7 @@ static bool listens(const struct outbox_batch *b)
     return false;
 }
 
-/* Says which batch has refused the job, or which job has its key with other args. */
+/* Says which batch or queue has refused the job, or which job has its key with other args. */
 static void explain(const struct job_options *options, enum submit_outcome outcome,
                     struct muster_ack *ack, char text[BATCH_WHY_SIZE])
 {
@@ -54,6 +54,11 @@ static void explain(const struct job_options *options, enum submit_outcome outco
     int error = batch_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
                               job_option_text(options, JOB_OPTION_after),
                               options->values[JOB_OPTION_expect].number, text);
+    if (outcome == SUBMIT_QUEUE_FULL) {
+        struct slice queue = job_option_text(options, JOB_OPTION_queue);
+        error = MUSTER_EQUEUE_FULL;
+        (void)snprintf(text, BATCH_WHY_SIZE, QUEUE_FULL_TEXT, SLICE_FMT(queue));
+    }
     if (error) {
         *ack = (struct muster_ack){.error = error, .text = text};
     } else if (ack->id) {

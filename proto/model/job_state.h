@@ -28,8 +28,14 @@ enum submit_outcome {
     SUBMIT_BATCH_CYCLE,
     SUBMIT_BATCH_CONFLICT,
     SUBMIT_DENIED,
+    SUBMIT_QUEUE_FULL, /* with the ID 0, too; only for clients with CLIENT_CAN_QUEUE_FULL */
     SUBMIT_OUTCOME_COUNT
 };
+
+/* For printf(), with the queue's name. */
+#define QUEUE_FULL_TEXT                                                                            \
+    "queue %.*s is full: it has reached its max_waiting; submit again when fewer jobs wait, or "   \
+    "raise that limit"
 
 /* SUBMIT.run_if */
 enum run_if { RUN_IF_COMPLETED, RUN_IF_ENDED, RUN_IF_FAILED };

@@ -25,6 +25,7 @@ static const char *const reasons[REASON_COUNT] = {
     [REASON_SUPERSEDED] = "superseded",
     [REASON_BACKFILL] = "backfill",
     [REASON_TRIGGER] = "trigger",
+    [REASON_QUEUE_FULL] = "queue_full",
 };
 
 static const char *name_of(const char *const *names, unsigned count, unsigned value)

@@ -63,6 +63,7 @@ enum fire_reason {
     REASON_SUPERSEDED, /* a newer one was due, too */
     REASON_BACKFILL,
     REASON_TRIGGER,
+    REASON_QUEUE_FULL, /* its queue had reached max_waiting */
     REASON_COUNT
 };
 

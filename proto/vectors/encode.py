@@ -152,7 +152,7 @@ DEFAULTS 47
 LOG 48 1:id:NUM 2:attempt:NUM 3:run:NUM 4:offset:NUM 5:hold_ms:NUM
 HANDOVER 50
 LIMIT_SET 51 1:queue:STR 2:kind:STR 3:group_key:STR 4:each_group:NUM 5:concurrency:NUM
-    6:rate_count:NUM 7:rate_period_ms:NUM 8:burst:NUM 9:hold_ms:NUM 10:unset:NUM
+    6:rate_count:NUM 7:rate_period_ms:NUM 8:burst:NUM 9:hold_ms:NUM 10:unset:NUM 11:max_waiting:NUM
 LIMITS 52
 GROUPS 53 1:queue:STR 2:after:STR 3:limit:NUM 4:group_key:STR 5:limited:NUM
 BATCHES 54 1:name:STR 2:after:STR 3:limit:NUM 4:state:STR 5:totals:NUM

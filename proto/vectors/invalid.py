@@ -376,7 +376,7 @@ def make_rules():
         "submit acknowledged with an unknown outcome",
         "malformed",
         "SUBMIT_ACK",
-        dict(number=1, count=1, first_id=ID, outcomes=[8]),
+        dict(number=1, count=1, first_id=ID, outcomes=[9]),
     )
     bad_message("done of none", "malformed", "DONE", dict(number=1, count=0, ids=[], states=[]))
     bad_message("done with a state too few", "malformed", "DONE", DONE, states=[3])

@@ -292,6 +292,7 @@ def make_client():
     good("handover", "HANDOVER", 56)
     good("a limit", "LIMIT_SET", 57, queue="a", concurrency=2, rate_count=5, rate_period_ms=1000)
     good("a group is held", "LIMIT_SET", 58, queue="sync", group_key="acme", hold_ms=30000)
+    good("a queue is bounded", "LIMIT_SET", 63, queue="mail", max_waiting=100000)
     good("limits", "LIMITS", 59)
     good("the next page of groups", "GROUPS", 60, queue="sync", after="acme", limit=50)
     good("batches by their prefix", "BATCHES", 61, name="order-17/*", state="running", limit=50)

@@ -47,6 +47,8 @@ enum {
 
 /* Bits of HELLO's `capabilities`, sent by workers. */
 enum { WORKER_CAN_LOG = 1, WORKER_CAN_STALL = 2 };
+/* The same for clients. */
+enum { CLIENT_CAN_QUEUE_FULL = 4 };
 
 enum hello_role { ROLE_WORKER = 1, ROLE_CLIENT = 2 };
 

@@ -127,7 +127,8 @@ static void submit_ack(struct buf *out, const struct namer *n, const struct acti
                                                                "=too_few_members",
                                                                "=batch_cycle",
                                                                "=batch_conflict",
-                                                               "=denied"};
+                                                               "=denied",
+                                                               "=queue_full"};
     uint64_t first = a->submit_ack.first_id, count = a->submit_ack.count;
     buf_printf(out, " %llu:", (unsigned long long)a->submit_ack.number);
     if (!a->submit_ack.ids && elided(out, n, a->submit_ack.count, first, first + 256 * (count - 1)))

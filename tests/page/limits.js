@@ -49,6 +49,15 @@ await browse(address, async page => {
     await row("3 at once").waitFor({ state: "detached" });
     await press("Remove limit", row("600/1m"));
     await row("600/1m").waitFor({ state: "detached" });
+    await press("New limit…");
+    await fill("Max waiting", "20");
+    await press("Set limit");
+    await row("at most 20 waiting").waitFor();
+    await page.goBack();
+    await row("queue default refuses new jobs").waitFor();
+    await page.goForward();
+    await press("Remove limit", row("at most 20 waiting"));
+    await row("at most 20 waiting").waitFor({ state: "detached" });
     await press("Lift hold", row("kind none"));
     await row("kind none").waitFor({ state: "detached" });
 

@@ -22,8 +22,9 @@ struct client {
     route_t route;    /* 0: none */
     uint64_t owner;   /* identifies its key; 0: none */
     const struct access *access;
-    bool known;       /* its stored row has been read */
-    uint64_t read_ms; /* Unix time at which it was last read */
+    bool known;            /* its stored row has been read */
+    bool knows_queue_full; /* as in its HELLO */
+    uint64_t read_ms;      /* Unix time at which it was last read */
     uint64_t hello;
     uint64_t hello_request; /* for WELCOME */
     uint64_t heard;         /* monotonic */

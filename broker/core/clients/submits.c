@@ -1,5 +1,6 @@
 /* submits.c: HELLO and SUBMIT of clients. A repeated SUBMIT is answered but never executed: the
  * outcome of each number is kept until the client has confirmed it. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/core/clients/inner.h"
@@ -18,8 +19,8 @@ struct submit_note { /* what the core needs when an OP_SUBMIT is stored */
     uint64_t number;  /* from the inbox: how it is answered */
 };
 
-static void busy(struct core *core, route_t route, uint64_t number, int reason, uint32_t retry_ms,
-                 enum ignore_reason why)
+static struct action *busy(struct core *core, route_t route, uint64_t number, int reason,
+                           uint32_t retry_ms, enum ignore_reason why)
 {
     ignore(core, why, 0, 0);
     struct action *a = core_emit(core, ACT_BUSY, route, 0);
@@ -27,6 +28,7 @@ static void busy(struct core *core, route_t route, uint64_t number, int reason, 
     a->busy.reason = reason;
     a->busy.retry_ms = retry_ms;
     a->busy.text = why == WHY_NOT_STORED ? err_text(reason) : ignore_reason_text(why);
+    return a;
 }
 
 /* Its own batch is durable. Later changes by the client do not delay the answer. */
@@ -162,6 +164,13 @@ static void set_due(const struct core *core, struct op *op, const struct event *
     }
 }
 
+/* In the store, running jobs are ready, but they do not count. */
+static uint64_t max_waiting(const struct queue *q)
+{
+    uint32_t max = q->limiter ? q->limiter->row.limit.max_waiting : 0;
+    return max ? (uint64_t)max + q->out : 0;
+}
+
 static void fill_op(struct core *core, struct op *op, const struct client *c, const struct event *e,
                     const struct lane *lane, struct submit_note *note)
 {
@@ -179,6 +188,7 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.job_keys = e->submit.job_keys;
     op->submit.in_order = e->submit.in_order;
     op->submit.terms = e->submit.terms;
+    op->submit.max_waiting = max_waiting(lane->queue);
     op->access = job_has_batches(note->spec) ? access_for_store(core, e->access) : NULL;
     op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
@@ -187,6 +197,7 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
         memcpy(op->submit.session, c->id, SESSION_ID_BYTES);
         op->submit.number = e->submit.number;
         op->submit.confirmed = c->confirmed;
+        op->submit.whole = !c->knows_queue_full;
     } else {
         op->submit.rows = core_keep(core, e->submit.rows);
         note->number = e->submit.number;
@@ -260,6 +271,7 @@ void submit_own(struct core *core, const struct own_job *job)
     op->submit.arg_lengths = slice_of(length, 4);
     op->submit.args = job->args;
     op->submit.verdict = job->verdict;
+    op->submit.max_waiting = job->replaces ? 0 : max_waiting(job->lane->queue);
     op->owner = note;
     core->uncommitted += submit_bytes(op);
     job->lane->batch = core->batch_last;
@@ -412,6 +424,17 @@ static void answer_inbox(struct core *core, const struct op *op)
     a->submit_ack.ids = op->submit.ids; /* the batch is valid as long as this step's actions */
 }
 
+static void refuse_queue_full(struct core *core, const struct client *c, const struct op *op)
+{
+    struct slice queue = lane_at(core, op->submit.lane)->queue->name;
+    size_t size = sizeof QUEUE_FULL_TEXT + queue.len;
+    char *text = core_memory(core, 0, size);
+    if (!text)
+        return;
+    (void)snprintf(text, size, QUEUE_FULL_TEXT, SLICE_FMT(queue));
+    busy(core, c->route, op->submit.number, op->result, 0, WHY_NOT_STORED)->busy.text = text;
+}
+
 static void answer(struct core *core, const struct op *op)
 {
     struct client *c = client_find(core, op->submit.session);
@@ -424,6 +447,8 @@ static void answer(struct core *core, const struct op *op)
         uint32_t retry_ms = op->result == MUSTER_EINVAL ? 0 : 1000;
         if (c->route && op->result == MUSTER_EBUSY)
             busy(core, c->route, op->submit.number, op->result, EARLY_RETRY_MS, WHY_SUBMIT_EARLY);
+        else if (c->route && op->result == MUSTER_EQUEUE_FULL)
+            refuse_queue_full(core, c, op);
         else if (c->route)
             busy(core, c->route, op->submit.number, op->result, retry_ms, WHY_NOT_STORED);
         return;
@@ -447,7 +472,7 @@ void on_stored_submit(struct core *core, struct op *op)
     core->uncommitted -= submit_bytes(op);
     if (band) {
         band->marked_coming -= note->covered;
-        if (op->result == 0)
+        if (op->result == 0 || op->submit.debounced) /* even a full queue merges jobs */
             place_all(core, band, op);
     }
     if (op->submit.verdict)
@@ -534,6 +559,7 @@ void core_on_client_hello(struct core *core, const struct event *e)
     c->route = e->route;
     c->hello = e->client_hello.number;
     c->hello_request = e->request;
+    c->knows_queue_full = e->client_hello.knows_queue_full;
     c->done_sent = e->client_hello.done_confirmed;
     c->done_full = c->acks_unsent = false;
     c->done_frames = 0;

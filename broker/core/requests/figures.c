@@ -215,6 +215,8 @@ static void fill_queue(struct core *core, struct queue_view *view, const struct 
     view->running = running;
     meter_read(core, q, &view->figures);
     view->info.counters.ready = ready > running ? ready - running : 0;
+    uint32_t max_waiting = q->limiter ? q->limiter->row.limit.max_waiting : 0;
+    view->full = max_waiting && queue_waiting(&view->info.counters) >= max_waiting;
     view->holds = q->holds;
     size_t lanes = 1;
     LIST_FOREACH (it, &q->lanes)

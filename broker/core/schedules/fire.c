@@ -147,6 +147,7 @@ static struct fire_note *fire(struct core *core, struct schedule *s, const struc
     struct own_job job = {.id = core_draw_ids(core, 1),
                           .lane = lane,
                           .priority = (uint8_t)asked.priority,
+                          .replaces = item->replaces,
                           .spec = spec,
                           .args = s->def.args,
                           .blob = s->blob,
@@ -195,7 +196,9 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
         return NULL;        /* before anything is cancelled for it */
     if (!s->looked_has_row) /* otherwise a backfill ran it earlier, and the store will say so */
         runs_cancel(core, s);
-    return fire(core, s, item, ret_refusal);
+    struct fire_item replacing = *item;
+    replacing.replaces = true;
+    return fire(core, s, &replacing, ret_refusal);
 }
 
 static struct fire_note *judge(struct core *core, struct schedule *s, const struct fire_item *item,
@@ -457,6 +460,14 @@ static enum fire_verdict verdict_of(const struct fire_note *note, int result)
     }
 }
 
+static void forget_run(struct core *core, struct schedule *s, const struct fire_note *note)
+{
+    if (note->op.over & 1u << VERDICT_WAITING)
+        run_drop(core, s, note->op.row.job); /* waiting_stored() decides what follows */
+    else
+        run_remove(core, s, note->op.row.job);
+}
+
 /* The store has refused it, so the state in memory has to be undone. */
 static void take_back(struct core *core, struct schedule *s, const struct fire_note *note,
                       int result)
@@ -469,12 +480,8 @@ static void take_back(struct core *core, struct schedule *s, const struct fire_n
     }
     if (row->verdict == VERDICT_WAITING && s->waiting_ms == row->nominal_ms)
         s->waiting_ms = 0;
-    if (row->verdict != VERDICT_FIRED)
-        return;
-    if (note->op.over & 1u << VERDICT_WAITING)
-        run_drop(core, s, row->job); /* it is retried in a second */
-    else
-        run_remove(core, s, row->job);
+    if (row->verdict == VERDICT_FIRED)
+        forget_run(core, s, note);
 }
 
 /* The run that was waiting is being stored, or has to be retried. */
@@ -554,7 +561,22 @@ void on_stored_verdict(struct core *core, struct op *op)
     on_verdict(core, op->verdict.verdict->owner, op->result);
 }
 
+/* The store has recorded the run as missed instead. */
+static void on_missed(struct core *core, struct fire_note *note)
+{
+    struct schedule *s = idmap_get(&core->schedules.by_number, note->op.schedule);
+    if (s) {
+        s->unstored--;
+        forget_run(core, s, note);
+    }
+    ledger_row_miss(&note->op.row);
+    on_verdict(core, note, 0);
+}
+
 void fire_submitted(struct core *core, const struct op *op)
 {
-    on_verdict(core, op->submit.verdict->owner, op->result);
+    if (op->result == MUSTER_EQUEUE_FULL && verdict_may_miss(op->submit.verdict))
+        on_missed(core, op->submit.verdict->owner);
+    else
+        on_verdict(core, op->submit.verdict->owner, op->result);
 }

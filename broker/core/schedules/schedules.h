@@ -20,6 +20,7 @@ struct fire_item {
     uint8_t reason;  /* enum fire_reason of a run */
     uint8_t over;    /* bits of enum fire_verdict: rows that it may replace */
     bool chained;    /* it is the next time; otherwise a backfill or trigger */
+    bool replaces;   /* earlier runs were cancelled for it */
 };
 
 struct schedule {

@@ -9,7 +9,8 @@ static uint8_t parts_of(uint64_t fields)
 {
     return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
            (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
-           (fields & BIT(hold_ms) ? LIMIT_HOLD : 0);
+           (fields & BIT(hold_ms) ? LIMIT_HOLD : 0) |
+           (fields & BIT(max_waiting) ? LIMIT_MAX_WAITING : 0);
 }
 
 static int take_scope(struct request *r, const struct msg_limit_set *m, struct limit_row *to)
@@ -53,6 +54,10 @@ static int check_values(struct request *r, const struct msg_limit_set *m)
                       "concurrency to 0");
     if (m->has & BIT(burst) && !m->burst)
         return refuse(r, MUSTER_EINVAL, "burst: must be at least 1");
+    if (m->has & BIT(max_waiting) && !m->max_waiting)
+        return refuse(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
+    if (m->max_waiting && r->event->limit_set.to.scope != LIMIT_OF_QUEUE)
+        return refuse(r, MUSTER_EINVAL, "max_waiting: is for a queue, not for kinds or groups");
     if (m->each_group && m->hold_ms)
         return refuse(r, MUSTER_EINVAL, "hold: cannot be for each group; hold the queue instead");
     return 0;
@@ -68,7 +73,8 @@ int take_limit_set(struct request *r)
                      .concurrency = (uint32_t)m->concurrency,
                      .rate_count = (uint32_t)m->rate_count,
                      .rate_period_ms = m->rate_period_ms,
-                     .burst = (uint32_t)m->burst},
+                     .burst = (uint32_t)m->burst,
+                     .max_waiting = (uint32_t)m->max_waiting},
         .to.hold.until_ms = m->hold_ms,
     };
     int error = take_scope(r, m, &change->to);

@@ -65,22 +65,37 @@ static void find_warnings(struct findings *f, const struct broker *b,
             intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
+/* The queues that refuse new jobs for one reason. */
+struct refusing {
+    struct slice first;
+    uint32_t count;
+};
+
 /* One warning for all, since its code is a label of a metric. */
+static void add_refusing(struct findings *f, const char *code, struct refusing queues,
+                         const char *why)
+{
+    char others[sizeof " (and 4294967295 more)"] = "";
+    if (queues.count > 1)
+        (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", queues.count - 1);
+    if (queues.count)
+        add(f, code, "queue %.*s%s refuses new jobs: %s", SLICE_FMT(queues.first), others, why);
+}
+
 static void find_full_queues(struct findings *f, const struct queue_view *queues, uint32_t count)
 {
-    struct slice name = SLICE_EMPTY;
-    uint32_t full = 0;
-    char others[sizeof " (and 4294967295 more)"] = "";
-    for (uint32_t i = 0; i < count; i++)
-        if (queues[i].info.parked_full && full++ == 0)
-            name = queues[i].info.name;
-    if (full > 1)
-        (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", full - 1);
-    if (full)
-        add(f, "parked_full",
-            "queue %.*s%s refuses new jobs: its parked jobs have used up their space; retry or "
-            "delete them, or raise parked-bytes",
-            SLICE_FMT(name), others);
+    struct refusing parked = {0}, waiting = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        if (queues[i].info.parked_full && parked.count++ == 0)
+            parked.first = queues[i].info.name;
+        if (queues[i].full && waiting.count++ == 0)
+            waiting.first = queues[i].info.name;
+    }
+    add_refusing(
+        f, "parked_full", parked,
+        "its parked jobs have used up their space; retry or delete them, or raise parked-bytes");
+    add_refusing(f, "queue_full", waiting,
+                 "it has reached its max_waiting; add workers, cancel jobs, or raise that limit");
 }
 
 static void put_findings(struct map_writer *map, const char *key, const struct findings *f)

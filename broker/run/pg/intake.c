@@ -3,9 +3,9 @@
  * were refused.
  *
  * A row that has to follow another one goes with it, or is passed over until that one has left the
- * inbox. Their SUBMITs share a commit, so the store takes or refuses those of one queue alike. All
- * other refusals come at once, and then the SUBMITs that follow are withheld. A row that waits for
- * batches follows all of their earlier members. */
+ * inbox. Their SUBMITs share a commit, so once the store refuses a row of a queue, it refuses the
+ * later ones, too. All other refusals come at once, and then the SUBMITs that follow are withheld.
+ * A row that waits for batches follows all of their earlier members. */
 #include "broker/run/pg/intake.h"
 
 #include <pthread.h>
@@ -246,14 +246,18 @@ static int refuse(struct intake *x, const struct submit *s, uint32_t at, const c
 }
 
 /* Jobs refused for now are tried again when all rows are read again. */
+static void put_off(struct intake *x, uint32_t retry_ms)
+{
+    uint64_t now_ms = clock_ms();
+    x->whole_ms = min_u64(x->whole_ms, now_ms + retry_ms);
+    if (retry_ms >= HELD_MS)
+        x->held_ms = now_ms;
+}
+
 static void hold(struct intake *x, const struct submit *s)
 {
-    uint64_t now_ms = clock_ms(), again_ms = now_ms + s->retry_ms;
-    x->whole_ms = again_ms < x->whole_ms ? again_ms : x->whole_ms;
-    if (s->retry_ms < HELD_MS)
-        return;
-    x->held_ms = now_ms;
-    if (s->error != MUSTER_EPARKED_FULL && s->error != MUSTER_ELANES)
+    put_off(x, s->retry_ms);
+    if (s->retry_ms >= HELD_MS && s->error != MUSTER_EPARKED_FULL && s->error != MUSTER_ELANES)
         memcpy(x->held_why, s->why, sizeof x->held_why);
 }
 
@@ -269,7 +273,9 @@ static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
         error = refuse(x, s, s->first, s->why);
     for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++) {
         char why[BATCH_WHY_SIZE];
-        if (x->outcomes[i] == SUBMIT_CONFLICT)
+        if (x->outcomes[i] == SUBMIT_QUEUE_FULL)
+            put_off(x, HELD_MS);
+        else if (x->outcomes[i] == SUBMIT_CONFLICT)
             error = refuse(x, s, i, "another job of this queue has the same idempotency key");
         else if (batch_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after), s->expect,
                                why))

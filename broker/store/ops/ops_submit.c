@@ -8,6 +8,8 @@ struct columns {
     struct job_keys job_keys;
     struct admission admission; /* by their batches */
     uint64_t fresh;             /* jobs stored so far */
+    uint64_t room;              /* how many the queue's max_waiting allows */
+    uint32_t admitted;          /* jobs before the first one that found the queue full */
 };
 
 static bool column_fits(struct slice lengths, struct slice bytes, uint32_t count)
@@ -196,9 +198,19 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
     return error ? error : place_enter(s, lane, &head, 0);
 }
 
-/* No job is stored if a batch has or refuses it, its idempotency key is in use, or it is merged
- * into the holder of its unique key. That job then gets the idempotency key, so every unique job
- * counts as keyed. */
+/* What becomes of a job unless its idempotency key is in use. A full queue hides a batch conflict,
+ * which follows when it has refused earlier jobs of the same input. */
+static uint8_t admit(const struct columns *col, uint32_t index, bool merges)
+{
+    uint8_t outcome = index < col->admission.known ? SUBMIT_DUPLICATE : col->admission.outcome;
+    bool full = col->fresh == col->room && !merges;
+    return full && (outcome == SUBMIT_NEW || outcome == SUBMIT_BATCH_CONFLICT) ? SUBMIT_QUEUE_FULL
+                                                                               : outcome;
+}
+
+/* No job is stored if a batch has or refuses it, its queue is full, its idempotency key is in use,
+ * or it is merged into the holder of its unique key. That job then gets the idempotency key, so
+ * every unique job counts as keyed. */
 static int submit_one(struct store *s, struct op *op, struct lane *lane, struct columns *col,
                       uint32_t index)
 {
@@ -207,8 +219,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     struct slice key = column_shift(&col->key_lengths, &col->keys);
     uint64_t holder = 0;
     uint8_t outcome = SUBMIT_NEW;
-    uint8_t admitted = index < col->admission.known ? SUBMIT_DUPLICATE : col->admission.outcome;
     int error = spec.unique_key.len ? unique_holder(s, lane->number, &spec, &holder) : 0;
+    uint8_t admitted = admit(col, index, holder != 0);
     uint64_t id = holder ? holder : id_at(op, index);
     if (!error && key.len && admitted != SUBMIT_DUPLICATE) {
         const struct claim c = {.queue = lane->queue_name,
@@ -224,6 +236,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     if (outcome == SUBMIT_NEW && admitted != SUBMIT_NEW) {
         outcome = admitted;
         id = 0;
+        if (outcome == SUBMIT_QUEUE_FULL && index < col->admitted)
+            col->admitted = index;
     }
     if (!error && holder && outcome == SUBMIT_NEW) {
         outcome = SUBMIT_DUPLICATE;
@@ -244,9 +258,10 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     return error ? error : put_one(s, op, lane, id, key.len || spec.unique_key.len, &spec, args);
 }
 
-static bool admits_all(const struct columns *col)
+static bool admits_all(const struct op *op, const struct columns *col)
 {
-    return !col->admission.known && col->admission.outcome == SUBMIT_NEW;
+    return !col->admission.known && col->admission.outcome == SUBMIT_NEW &&
+           op->submit.count <= col->room;
 }
 
 /* If all jobs are new, outcomes and ids stay NULL. */
@@ -254,7 +269,7 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
                        struct columns *col)
 {
     uint32_t count = op->submit.count;
-    if (col->key_lengths.len || col->job_keys.unique_lengths.len || !admits_all(col)) {
+    if (col->key_lengths.len || col->job_keys.unique_lengths.len || !admits_all(op, col)) {
         op->submit.outcomes = batch_alloc(b, count);
         op->submit.ids = batch_alloc(b, count * sizeof(uint64_t));
         if (!op->submit.outcomes || !op->submit.ids)
@@ -302,18 +317,45 @@ static int refusal(const struct store *s, const struct op *op, const struct lane
     return queue_is_full(s, lane->queue) ? MUSTER_EPARKED_FULL : 0;
 }
 
+/* How many more jobs the queue takes. */
+static uint64_t queue_room(const struct op *op, const struct lane *lane)
+{
+    if (!op->submit.max_waiting)
+        return UINT64_MAX;
+    uint64_t waiting = queue_waiting(&lane->queue->record.counters);
+    if (waiting >= op->submit.max_waiting)
+        return 0;
+    return op->submit.whole ? UINT64_MAX : op->submit.max_waiting - waiting;
+}
+
+/* The queue has refused some jobs. Their batch stays open, and its input continues with them. */
+static int end_cut_short(struct store *s, struct op *op, struct lane *lane,
+                         const struct columns *col)
+{
+    struct op part = *op;
+    part.submit.count = col->admitted;
+    part.submit.terms.seal = false;
+    if (op->submit.whole)
+        op->result = MUSTER_EQUEUE_FULL;
+    return job_has_batches(op->submit.spec)
+               ? job_batches_join(s, &part, lane, &col->admission, col->fresh)
+               : 0;
+}
+
 static int carry_out(struct store *s, struct batch *b, struct op *op, struct lane *lane)
 {
     struct columns col = {.arg_lengths = op->submit.arg_lengths,
                           .args = op->submit.args,
                           .key_lengths = op->submit.key_lengths,
                           .keys = op->submit.keys,
-                          .job_keys = op->submit.job_keys};
+                          .job_keys = op->submit.job_keys,
+                          .room = queue_room(op, lane),
+                          .admitted = op->submit.count};
     bool batched = job_has_batches(op->submit.spec);
     int error = batched ? job_batches_admit(s, op, &col.admission) : 0;
     bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
                  !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
-                 !op->submit.spec->after.len && admits_all(&col);
+                 !op->submit.spec->after.len && admits_all(op, &col);
     if (!error)
         error = queue_touch(s, lane->queue);
     if (!error && plain)
@@ -325,6 +367,8 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
         lane->queue->record.counters.ready += col.fresh;
     }
     lane->queue->record.counters.submitted += col.fresh;
+    if (!error && !plain && col.admitted < op->submit.count)
+        return end_cut_short(s, op, lane, &col);
     return error || !batched ? error : job_batches_join(s, op, lane, &col.admission, col.fresh);
 }
 
@@ -360,7 +404,8 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     if (!op->result && client && op->submit.in_order)
         error = check_order(s, op, client);
     if (!error && !op->result && op->submit.verdict)
-        error = verdict_carry_out(s, op->submit.verdict, &op->result);
+        error = queue_room(op, lane) ? verdict_carry_out(s, op->submit.verdict, &op->result)
+                                     : verdict_queue_full(s, op->submit.verdict, &op->result);
     if (error || op->result)
         return error;
     bool grouped = job_keys_any(&op->submit.job_keys);
@@ -369,7 +414,7 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
         error = carry_out(s, b, op, lane);
     if (!error)
         error = take_rows(s, op);
-    if (!error && client)
+    if (!error && client && !op->result)
         error = note_number(s, op, client);
     return error;
 }

@@ -18,7 +18,7 @@ void limit_encode(struct enc *e, const struct limit *l, const struct hold *h)
 void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold)
 {
     uint32_t concurrency = (uint32_t)dec_upto(d, UINT32_MAX);
-    ret->capped = concurrency > 0;
+    *ret = (struct limit){.capped = concurrency > 0};
     ret->concurrency = concurrency - ret->capped;
     ret->rate_count = (uint32_t)dec_upto(d, RATE_COUNT_MAX);
     ret->rate_period_ms = dec_upto(d, RATE_PERIOD_MAX_MS);
@@ -44,6 +44,8 @@ bool limit_row_decode(struct slice key, struct slice value, struct limit_row *re
         return false;
     *ret = (struct limit_row){.scope = key.data[0], .name = slice_of(key.data + 1, key.len - 1)};
     limit_decode(&d, &ret->limit, &ret->hold);
+    if (d.at < d.end)
+        ret->limit.max_waiting = (uint32_t)dec_upto(&d, UINT32_MAX);
     return !d.bad;
 }
 
@@ -67,11 +69,15 @@ int limit_row_put(struct store *s, const struct limit_row *row)
     struct slice key = key_limit(&k, row->scope, row->name);
     if (!limit_any(&row->limit) && !row->hold.until_ms)
         return row_drop(s, TABLE_LIMIT, key);
-    int error = format_need(s, STORE_FORMAT_FLOW); /* older programs would ignore the limit */
+    /* older programs would ignore the limit */
+    int error =
+        format_need(s, row->limit.max_waiting ? STORE_FORMAT_MAX_WAITING : STORE_FORMAT_FLOW);
     if (!error)
-        error = row_begin(s, 6 * (size_t)VAR_BYTES_MAX, &e);
+        error = row_begin(s, 7 * (size_t)VAR_BYTES_MAX, &e);
     if (error)
         return error;
     limit_encode(&e, &row->limit, &row->hold);
+    if (row->limit.max_waiting)
+        enc_var(&e, row->limit.max_waiting);
     return row_put(s, &e, TABLE_LIMIT, key, PUT_SET);
 }

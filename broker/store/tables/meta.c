@@ -63,6 +63,8 @@ int meta_check(struct store *s)
                  (unsigned long long)format, STORE_FORMAT);
         return MUSTER_ENEWER;
     }
+    if (format == STORE_FORMAT_WAL) /* applying the log removes it */
+        return store_damaged(s, TABLE_META, slice_str(META_FORMAT));
     if (format == 0)
         return make(s);
     struct slice key = slice_str(META_ID);

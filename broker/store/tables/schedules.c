@@ -206,9 +206,21 @@ int verdict_carry_out(struct store *s, const struct verdict_op *v, int *ret_resu
         return pass_by(s, v, &state, &found);
     }
     struct ledger_row row = v->row;
-    if (!error && found.verdict == VERDICT_WAITING)
+    if (!error && found.verdict == VERDICT_WAITING && row.verdict == VERDICT_FIRED)
         row.reason = found.reason; /* the waiting row has the reason for this run */
     return put_verdict(s, v, &row, &state);
+}
+
+int verdict_queue_full(struct store *s, const struct verdict_op *fired, int *ret_result)
+{
+    struct verdict_op v = *fired;
+    *ret_result = 0;
+    v.run_count -= v.run_count && v.runs[v.run_count - 1] == v.row.job;
+    ledger_row_miss(&v.row);
+    int error = verdict_may_miss(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
+    if (!*ret_result)
+        *ret_result = MUSTER_EQUEUE_FULL;
+    return error;
 }
 
 /* Ledger rows take space and free none, so they are refused like jobs when there is none. */

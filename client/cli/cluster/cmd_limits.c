@@ -14,7 +14,8 @@
 
 #define ALL_BUT_HOLD                                                                               \
     (MSG_BIT(limit_set, concurrency) | MSG_BIT(limit_set, rate_count) |                            \
-     MSG_BIT(limit_set, rate_period_ms) | MSG_BIT(limit_set, burst))
+     MSG_BIT(limit_set, rate_period_ms) | MSG_BIT(limit_set, burst) |                              \
+     MSG_BIT(limit_set, max_waiting))
 
 #define ROW(name, KIND, argument, help, member)                                                    \
     {                                                                                              \
@@ -41,6 +42,8 @@ static const struct option_row set_rows[] = {
     ROW("rate", TEXT, "N/DURATION", "how many jobs may start: 5/s, 600/1m",
         limit.settings[LIMIT_RATE]),
     ROW("burst", TEXT, "N", "how many starts the rate allows at once", limit.settings[LIMIT_BURST]),
+    ROW("max-waiting", TEXT, "N", "with --queue: refuse new jobs while so many wait",
+        limit.settings[LIMIT_MAX_WAITING]),
     ROW("hold", TEXT, "DURATION", "start nothing for this long; 0s lifts a hold",
         limit.settings[LIMIT_HOLD]),
     ROW("file", TEXT, "FILE", "all limits in a YAML file; - is standard input", file),
@@ -90,7 +93,8 @@ static void add_texts(json_t *rows)
 /* Columns for what few limits have appear only if they are needed. */
 static void print_rows(const struct cli *cli, struct table_column *columns, json_t *rows)
 {
-    static const char *const rare[] = {"burst", "own_limits", "held_ms", "held_by", "owner", NULL};
+    static const char *const rare[] = {"burst",   "max_waiting", "own_limits", "held_ms",
+                                       "held_by", "owner",       NULL};
     if (cli->json) {
         table_print_json(rows);
         return;
@@ -104,11 +108,17 @@ static void print_rows(const struct cli *cli, struct table_column *columns, json
 static void print_limits(const struct cli *cli, json_t *rows)
 {
     struct table_column columns[] = {
-        {"QUEUE", "queue", TABLE_TEXT},     {"KIND", "kind", TABLE_TEXT},
-        {"GROUP", "group_key", TABLE_TEXT}, {"CONCURRENCY", "concurrency", TABLE_NUMBER},
-        {"USED", "used", TABLE_NUMBER},     {"RATE", "rate", TABLE_NUMBER},
-        {"BURST", "burst", TABLE_NUMBER},   {"HOLD", "held_ms", TABLE_MS},
-        {"HELD BY", "held_by", TABLE_TEXT}, {0},
+        {"QUEUE", "queue", TABLE_TEXT},
+        {"KIND", "kind", TABLE_TEXT},
+        {"GROUP", "group_key", TABLE_TEXT},
+        {"CONCURRENCY", "concurrency", TABLE_NUMBER},
+        {"USED", "used", TABLE_NUMBER},
+        {"RATE", "rate", TABLE_NUMBER},
+        {"BURST", "burst", TABLE_NUMBER},
+        {"MAX WAITING", "max_waiting", TABLE_NUMBER},
+        {"HOLD", "held_ms", TABLE_MS},
+        {"HELD BY", "held_by", TABLE_TEXT},
+        {0},
     };
     print_rows(cli, columns, rows);
 }
@@ -136,6 +146,7 @@ static int remove_others(const struct cli *cli, const struct msg *sets, size_t c
                                     .each_group = json_is_true(json_object_get(row, "each_group")),
                                     .unset = ALL_BUT_HOLD};
         bool limited = json_is_number(json_object_get(row, "concurrency")) ||
+                       json_is_number(json_object_get(row, "max_waiting")) ||
                        json_is_string(json_object_get(row, "rate"));
         if (limited && !is_among(&set, sets, count) &&
             !(status = ask_rows(cli, ask_limit_set(&set), removed, NULL)))
@@ -212,7 +223,8 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
     struct limit_texts l = ((const struct limit_values *)values)->limit;
     (void)args;
     (void)count;
-    l.settings[LIMIT_CONCURRENCY] = l.settings[LIMIT_RATE] = l.settings[LIMIT_HOLD] = "none";
+    for (enum limit_setting i = 0; i < LIMIT_SETTINGS; i++)
+        l.settings[i] = "none";
     return change_one(cli, "limit unset", &l);
 }
 
@@ -307,7 +319,7 @@ const struct cli_command cmd_limit_set = {
         "leave out stay as they are, and the value none removes one. A file:\n"
         "\n"
         "  queues:\n"
-        "    mail: {concurrency: 20, rate: 600/1m}\n"
+        "    mail: {concurrency: 20, rate: 600/1m, max_waiting: 100000}\n"
         "    sync: {each_group: {concurrency: 2}}\n"
         "  kinds:\n"
         "    crm.call: {rate: 5/s}",

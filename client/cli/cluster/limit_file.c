@@ -13,7 +13,7 @@ static void take_setting(struct scope_file *f, const struct yaml_pair *pair,
     if (i == LIMIT_HOLD)
         SCOPE_FAULT(f, pair->key,
                     "unknown key \"%.64s\"; a limit has concurrency, rate and burst, and a queue "
-                    "may have a map each_group with these",
+                    "may have max_waiting, and a map each_group with the first three",
                     key);
     else if (pair->value->kind != YAML_TEXT)
         SCOPE_FAULT(f, pair->value, "%s takes one value", key);

@@ -33,9 +33,8 @@ static int take(struct triggering *t, const muster_reply_t *reply)
     if (step == TRIGGER_UNREADABLE)
         return cli_unreadable(t->cli);
     if (step == TRIGGER_FULL)
-        return cli_error(
-            t->cli, MUSTER_EFULL,
-            "%s: the broker has no room for the job; see disk and memory in muster stats", t->name);
+        return cli_error(t->cli, MUSTER_EFULL,
+                         "%s: the broker has no room for the job; muster health says why", t->name);
     return step == TRIGGER_LOOK ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
 }
 

@@ -360,6 +360,11 @@ struct muster_limit {
  * if one does not answer, the others are changed, and the call can be repeated. */
 MUSTER_API int muster_limit_set(muster_client_t *client, const struct muster_limit *limit,
                                 uint64_t timeout_ms, muster_reply_t **ret_reply);
+/* The same for the number of waiting jobs at which a queue refuses new ones with
+ * MUSTER_EQUEUE_FULL: "100000", or "none". Older brokers return MUSTER_EUNKNOWN_TYPE. */
+MUSTER_API int muster_limit_set_max_waiting(muster_client_t *client, const char *queue,
+                                            const char *max_waiting, uint64_t timeout_ms,
+                                            muster_reply_t **ret_reply);
 /* Returns an array with the limits and holds of each broker, except those of single groups. */
 MUSTER_API int muster_limits(muster_client_t *client, uint64_t timeout_ms,
                              muster_reply_t **ret_reply);

@@ -42,7 +42,7 @@ void web_limit_unset(struct request *r)
     struct limit_texts limit = {.queue = http_param(r, "queue"),
                                 .kind = http_param(r, "kind"),
                                 .group_key = http_param(r, "group_key"),
-                                .settings = {"none", "none", "none", "none"}};
+                                .settings = {"none", "none", "none", "none", "none"}};
     if (param_flag(r, "each_group", &limit.each_group))
         change(r, &limit);
 }
@@ -56,6 +56,7 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
     } keys[] = {{"concurrency", &to->settings[LIMIT_CONCURRENCY]},
                 {"rate", &to->settings[LIMIT_RATE]},
                 {"burst", &to->settings[LIMIT_BURST]},
+                {"max_waiting", &to->settings[LIMIT_MAX_WAITING]},
                 {"hold", &to->settings[LIMIT_HOLD]}, /* the settings come first */
                 {"queue", &to->queue},
                 {"kind", &to->kind},
@@ -73,7 +74,7 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
     if (i == count) {
         problem(r, MUSTER_EINVAL,
                 "unknown key \"%.100s\"; there are: queue kind group_key each_group concurrency "
-                "rate burst hold",
+                "rate burst max_waiting hold",
                 name);
         return false;
     }

@@ -45,6 +45,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
     sql_jobs_wait: "Jobs from SQL are waiting",
     sql_jobs_refused: "Jobs from SQL were refused",
     parked_full: "A queue refuses new jobs",
+    queue_full: "A queue is full",
     no_standby: "The standby is gone",
     standby_lags: "The standby lags behind",
     standby_disk_low: "The standby's disk is nearly full",

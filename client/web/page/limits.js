@@ -21,9 +21,10 @@ const nameOf = ({ queue, kind, each_group }) =>
     kind ? `kind ${kind}` : each_group ? "each group" : `queue ${queue}`;
 
 /** "2 at once, 30/1m" @param {Draft} limit */
-const settings = ({ concurrency, rate, burst }) => [
+const settings = ({ concurrency, rate, burst, max_waiting: most }) => [
     typeof concurrency === "number" && `${count(concurrency)} at once`, rate,
-    burst && `burst ${count(burst)}`].filter(Boolean).join(", ");
+    burst && `burst ${count(burst)}`, most && `at most ${count(most)} waiting`]
+    .filter(Boolean).join(", ");
 
 /** @param {{queue: string, group: string}} $ */
 export const GroupLink = ({ queue, group }) =>
@@ -33,7 +34,8 @@ export const GroupLink = ({ queue, group }) =>
 // ---- setting one ----
 
 const FIELDS = /** @type {const} */ ([["concurrency", "Jobs at once", "any number; 0 pauses"],
-    ["rate", "Rate", "none, or 600/1m"], ["burst", "Burst", "starts at once"]]);
+    ["rate", "Rate", "none, or 600/1m"], ["burst", "Burst", "starts at once"],
+    ["max_waiting", "Max waiting", "then new jobs are refused"]]);
 
 /** Sends only what was edited: a group's other settings may be those of each group.
  * @param {{queue: string, old?: Draft, close: () => void}} $ */
@@ -45,11 +47,13 @@ function Form({ queue, old, close }) {
         "This queue": { queue }, "Each group": { queue, each_group: true },
         "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
     const named = { "One group": "Group", "A kind": "Kind" }[scope];
+    const whose = /** @type {Draft} */ (old ? scopeOf(old) : scopes[scope]);
+    const fields = FIELDS.filter(([key]) =>
+        key !== "max_waiting" || Object.keys(whose).join() === "queue");
     const run = async () => {
-        const given = Object.entries(edited).filter(([, text]) => old || text.trim())
-            .map(([key, text]) => [key, text.trim() || null]);
-        await call("PUT", "limits", {},
-            { ...old ? scopeOf(old) : scopes[scope], ...Object.fromEntries(given) });
+        const given = fields.filter(([key]) => old ? key in edited : edited[key]?.trim())
+            .map(([key]) => [key, edited[key].trim() || null]);
+        await call("PUT", "limits", {}, { ...whose, ...Object.fromEntries(given) });
         close();
     };
     return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
@@ -58,7 +62,7 @@ function Form({ queue, old, close }) {
         <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
         ${named && html`<div><${Field} name="name" label=${named} value=${name}
             set=${setName} /></div>`}
-        ${FIELDS.map(([key, label, hint]) => html`<${Field} name=${key} label=${label} hint=${hint}
+        ${fields.map(([key, label, hint]) => html`<${Field} name=${key} label=${label} hint=${hint}
             value=${edited[key] ?? old?.[key] ?? ""}
             set=${(/** @type {string} */ text) => setEdited({ ...edited, [key]: text })} />`)}
         <div><${Act} class="go" run=${run} label="Set limit" />${" "}

@@ -113,6 +113,7 @@ const REASONS = /** @type {Record<string, string>} */ ({
     gap: "The clocks went forward: this time did not exist.",
     window: "No scheduler was running, and it was too late to catch up.",
     superseded: "No scheduler was running. Only the latest of these times ran.",
+    queue_full: "Its queue was full: it had reached its max_waiting.",
     trigger: "manual", backfill: "backfilled", due: "",
 });
 

@@ -129,6 +129,7 @@ interface Limit extends LimitSettings {
     kind: string | null;
     group_key: string | null;
     each_group: boolean;
+    max_waiting?: number | null;
     used: number | null;
 }
 

@@ -4,7 +4,8 @@ from lib.keys import KeyCase
 from lib.main import main
 
 NOTHING = {"queue": None, "kind": None, "group_key": None, "each_group": False, "concurrency": None,
-           "rate": None, "burst": None, "used": 0, "held_until": None, "held_by": None}
+           "rate": None, "burst": None, "used": 0, "held_until": None, "held_by": None,
+           "max_waiting": None}
 RATE = {"rate_count": 600, "rate_period_ms": 60000}
 HOLD_GROUP, HOLD_KIND, HOLD_QUEUE = 1, 2, 3
 
@@ -44,6 +45,9 @@ class Limits(KeyCase):
                 ({"kind": "k", "each_group": 1, "concurrency": 1}, "groups belong to a queue"),
                 ({"queue": "q", "each_group": 1, "group_key": "g", **RATE}, "not both"),
                 ({"queue": "q", "group_key": "", **RATE}, "group_key: must be 1 to 256 bytes"),
+                ({"queue": "q", "max_waiting": 0}, "max_waiting: must be at least 1"),
+                ({"kind": "k", "max_waiting": 5}, "not for kinds or groups"),
+                ({"queue": "q", "group_key": "g", "max_waiting": 5}, "not for kinds or groups"),
                 ({"queue": "q"}, "nothing to set"),
                 ({"queue": "q", "rate_count": 5}, "a count and a period"),
                 ({"queue": "q", "rate_count": 0, "rate_period_ms": 1}, "concurrency to 0"),

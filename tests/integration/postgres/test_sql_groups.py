@@ -60,6 +60,19 @@ class Groups(FromSql):
         self.assertEqual(self.args_by_id(), list(range(1200)))
         self.assertIn("limit is 1024", self.sql("SELECT refused FROM muster.inbox"))
 
+    def test_rows_wait_for_a_full_queue(self):
+        self.cluster.start_broker()
+        self.muster("limit", "set", "--queue=default", "--max-waiting=2")
+        self.sql("".join(ordered(n, more=", batch => 'b'") for n in range(4)) +
+                 "SELECT muster.submit('then', '4', after => '{b}', queue => 'free');"
+                 "SELECT muster.submit('k', '9', queue => 'free')")
+        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "3", "those that fit")
+        self.assertEqual(self.args_by_id(), [0, 1, 9])
+        self.assertTrue(self.json("health")["healthy"])
+        self.muster("limit", "set", "--queue=default", "--max-waiting=4")
+        self.wait_empty(timeout=30)
+        self.assertEqual(self.args_by_id(), [0, 1, 9, 2, 3, 4])
+
     def test_rows_that_were_put_off_are_not_overtaken(self):
         self.cluster.start_broker(parked_bytes=1)
         parked, worker = self.submit("k"), self.cluster.raw_worker(credit=1)

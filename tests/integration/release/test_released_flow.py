@@ -6,7 +6,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIRST, SECOND, Mixed
+from lib.released import FIRST, SECOND, THIRD, Mixed
 
 OPTIONS = (["--group=g"], ["--group=g", "--ordered"], ["--unique=u"],
            ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"],
@@ -137,6 +137,32 @@ class Second(First):
             with self.subTest(words=words):
                 self.cluster.data = self.cluster.folder / f"data-{n}"
                 self.assertRefusedAfter(*words)
+
+
+class Third(Case):
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed(THIRD)
+
+    def test_max_waiting(self):
+        cluster, limit = self.cluster, ("limit", "set", "--queue=default", "--max-waiting=1")
+        cluster.old = ("musterd",)
+        cluster.start_broker()
+        self.assertIn("too old", self.muster(*limit, status=5).err)
+        self.muster("limit", "unset", "--queue=default")
+        job = self.submit("k", "--idempotency-key=a")
+        cluster.broker.stop()
+        cluster.old = ()
+        cluster.start_broker()
+        self.muster(*limit)
+        cluster.old = ("muster", "musterd")
+        self.assertIn("queue default is full", self.muster("submit", "k", status=5).err)
+        self.assertEqual(self.submit("k", "--idempotency-key=a"), job)
+        cluster.broker.stop()
+        old = cluster.start("musterd", cluster.broker_command())
+        self.assertEqual(old.wait(), 3)
+        self.assertIn("format 7", old.log())
 
 
 if __name__ == "__main__":

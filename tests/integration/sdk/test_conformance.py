@@ -255,6 +255,7 @@ class Real(WebCase, Checks):
             self.check_order(own, f"group-{own.program.pid}")
             self.check_batches(own, f"batch-{own.program.pid}")
             self.check_options(own)
+            self.check_full_queue(own, f"full-{own.program.pid}")
             self.check_at_once(own, 500)
             job = self.begun(own, "hold")
             own.ask("cancel", id=job)
@@ -287,10 +288,20 @@ class Real(WebCase, Checks):
                 for our, their in zip(our_times, their_times):
                     self.assertAlmostEqual(our, their, delta=between_submits + 1)
 
+    def check_full_queue(self, client, queue):
+        """A library that retried would outlast the time for an answer."""
+        self.muster("limit", "set", f"--queue={queue}", "--max-waiting=1")
+        job = client.submit("idle", 1, queue=queue)
+        refused, options = {"thrown": {"code": "queue_full", "may_exist": False}}, {"queue": queue}
+        self.assertFits(client.ask("submit", kind="idle", args=1, options=options), refused)
+        self.assertFits(client.ask("submit_many", kind="idle", args=[1, 2], options=options),
+                        [refused] * 2)
+        client.ask("cancel", id=job)
+
     def check_at_once(self, client, count):
         jobs = client.ask("submit_many", kind="meet", args=[{"count": count}] * count)
         self.assertFits(client.ask("wait", id=jobs[0]["id"]), {"state": "completed"})
-        wait_for(lambda: not self.get("/v1/queues")[0]["running"], "all have ended")
+        wait_for(lambda: not any(one["running"] for one in self.get("/v1/queues")), "all ends")
         self.assertFits(self.get(f"/v1/jobs?kind=meet&limit={count}")["jobs"],
                         [{"state": "completed", "failures": 0}] * count)
 

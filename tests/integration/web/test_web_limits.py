@@ -96,6 +96,14 @@ class Calls(TokenCase):
         self.assertEqual(self.get("/v1/limits", **shop), [own])
         self.cluster.open_gate()
 
+    def test_max_waiting(self):
+        self.assertEqual(self.put({"queue": "q", "max_waiting": 1})["max_waiting"], 1)
+        self.job(queue="q")
+        self.refused(self.ask("POST", "/v1/jobs", {"kind": "k", "queue": "q"}), 409, "queue_full",
+                     "queue q is full")
+        self.assertIsNone(self.delete(queue="q")["max_waiting"])
+        self.job(queue="q")
+
     def test_groups(self):
         self.put({"queue": "default", "each_group": True, "concurrency": 0})
         self.put({"queue": "default", "group_key": ODD, "concurrency": 0, "rate": "5/s"})

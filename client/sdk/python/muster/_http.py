@@ -23,7 +23,7 @@ DEFAULT_URL = "http://127.0.0.1:7680"
 MALFORMED = ValueError, LookupError, TypeError, AttributeError  # from reading a foreign answer
 _URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
 _IDLE_MAX = 2  # seconds; after that, a firewall or a lost host may have dropped it silently
-_PERMANENT = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes"}
+_PERMANENT = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes", "queue_full"}
 # muster says this about one request; a SubmitError says it about all tries together.
 _FATE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
 

@@ -36,7 +36,14 @@ export interface Failure {
 }
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
-const PERMANENT_CODES = ["invalid", "too_big", "denied", "key_conflict", "too_many_lanes"];
+const PERMANENT_CODES = [
+  "invalid",
+  "too_big",
+  "denied",
+  "key_conflict",
+  "too_many_lanes",
+  "queue_full",
+];
 // As Node, Bun and Deno say it. Other runtimes leave the doubt.
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error \(Connect\)/;
 // muster says this about one request; a SubmitError says it about all tries together.

@@ -144,6 +144,9 @@ static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state
     assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
     assert_int_equal(muster_limit_set(client, &limit, PATIENCE_MS, &last), MUSTER_EINVAL);
     assert_non_null(strstr(muster_reply_text(last), "rate: \"5\" has no period"));
+    muster_reply_destroy(&last);
+    assert_int_equal(muster_limit_set_max_waiting(client, "q", "5", PATIENCE_MS, &last),
+                     MUSTER_EUNKNOWN_TYPE);
     limit.rate = "5/s";
     for (int i = 0; i < 5; i++) {
         muster_reply_destroy(&last);

@@ -143,7 +143,7 @@ static void obey(struct maker *m)
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
         match(m, pairs[i][0], pairs[i][1]);
     limit_cells(m, "lanes", 0, LANES);
-    limit_cells(m, "outcomes", 0, SUBMIT_OUTCOME_COUNT);
+    limit_cells(m, "outcomes", 0, OUTCOME_COUNT); /* RESULTS has fewer than SUBMIT_ACK */
     limit_cells(m, "schedule_of", 0, LANES + 1);
     limit_cells(m, "asks", 0, FIRE_ASK_COUNT);
     limit_cells(m, "states", JOB_COMPLETED, JOB_STATE_COUNT);

@@ -7,7 +7,7 @@ module Muster
   class HTTP
     # A request has failed. If `unsure`, it may have had its effect all the same.
     class Failure < Error
-      PERMANENT = %w[invalid too_big denied key_conflict too_many_lanes].freeze
+      PERMANENT = %w[invalid too_big denied key_conflict too_many_lanes queue_full].freeze
       # muster says this of one request, and a SubmitError of all tries together.
       FATE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
 
