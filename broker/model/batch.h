@@ -320,6 +320,7 @@ struct op {
             bool end;
         } due;
         struct {
+            struct slice column; /* COL64; OP_DELETE sets the others, and an error if a job stays */
             const uint64_t *ids;
             uint32_t count;
             bool lane_probe;        /* also look for plain waiting jobs in every lane */

@@ -159,6 +159,15 @@ static void add_stopped(struct need *n, const struct op *op, struct store *s)
         add_group_changes(n, 2, GROUP_KEY_MAX);
 }
 
+/* Each job's row in the history is written again, and so may be a result that its batch keeps. */
+static void add_delete(struct need *n, const struct op *op, struct store *s)
+{
+    for (size_t i = 0; i < op->jobs.column.len / sizeof(uint64_t); i++) {
+        n->bytes += history_row_bytes(s, slice_u64_at(op->jobs.column, i));
+        n->places += 2;
+    }
+}
+
 static void add_op(struct need *n, const struct op *op, struct store *s)
 {
     if (op->type == OP_SUBMIT)
@@ -183,6 +192,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
         add_state(n, op);
     else if (op->type == OP_VERDICT)
         add_verdict(n, op->verdict.verdict);
+    else if (op->type == OP_DELETE)
+        add_delete(n, op, s);
     else if (op_writes(op))
         n->places++;
 }

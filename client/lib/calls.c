@@ -56,6 +56,8 @@ static uint64_t needs(const struct msg *request)
     case MSG_DEFAULTS_SET:
     case MSG_DEFAULTS:
         return CAN_DEFAULTS;
+    case MSG_DELETE:
+        return CAN_DELETE;
     case MSG_LOG:
         return CAN_LOG;
     case MSG_HANDOVER:

@@ -137,6 +137,8 @@ static struct slice *ids_of(struct msg *m)
         return &m->wait.ids;
     case MSG_CANCEL:
         return &m->cancel.ids;
+    case MSG_DELETE:
+        return &m->delete.ids;
     default:
         return &m->parked.ids;
     }

@@ -97,6 +97,14 @@ int muster_parked(muster_client_t *client, enum muster_parked_action action, con
     return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
+struct ask ask_delete(const uint64_t *ids, size_t count, const struct access *within)
+{
+    struct ask a = ask_ids(MSG_DELETE, ids, count);
+    if (within)
+        a.request.delete.queues = (struct strs){.items = within->patterns, .count = within->count};
+    return a;
+}
+
 /* What does not exist has ended, too. */
 static bool all_ended(const muster_reply_t *reply)
 {

@@ -157,6 +157,7 @@ LIMITS 52
 GROUPS 53 1:queue:STR 2:after:STR 3:limit:NUM 4:group_key:STR 5:limited:NUM
 BATCHES 54 1:name:STR 2:after:STR 3:limit:NUM 4:state:STR 5:totals:NUM
 BATCH_RESULTS 55 1:name:STR 2:after:NUM 3:limit:NUM
+DELETE 56 1:ids:COL64 2:queues:STRS
 """
 
 

@@ -297,6 +297,7 @@ def make_client():
     good("the next page of groups", "GROUPS", 60, queue="sync", after="acme", limit=50)
     good("batches by their prefix", "BATCHES", 61, name="order-17/*", state="running", limit=50)
     good("the results of a batch", "BATCH_RESULTS", 62, name="import-17", after=ID)
+    good("finished jobs are deleted", "DELETE", 64, ids=[ID], queues=["shop.*"])
     good("queues", "QUEUES", 30)
     good("workers", "WORKERS", 31)
     good("stats", "STATS", 32)

@@ -89,4 +89,12 @@ await browse(address, async page => {
     await press("Run good");
     await heading(/^good is waiting/);
     await page.getByText(`${ODD}, in order`).waitFor();
-}, { expected: /status of 400/ });
+
+    // A finished job can be deleted on its page.
+    await press("Cancel…");
+    await press("Cancel 1 job");
+    await heading("good was cancelled");
+    await press("Delete…");
+    await press("Delete 1 job");
+    await heading(/^No cancelled jobs/);
+}, { expected: /status of 4(00|10)/ });

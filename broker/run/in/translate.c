@@ -9,18 +9,23 @@
 #include "proto/base/text/search.h"
 #include "proto/wire/wire.h"
 
+void about_ids(struct request *r, const char *verb, struct slice ids)
+{
+    char first[JOB_ID_TEXT_BYTES];
+    job_id_format(slice_u64_at(ids, 0), first);
+    if (ids.len == 8)
+        about(r, "%s %s", verb, first);
+    else
+        about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
+}
+
 /* Describes jobs by ID, or by filter. */
 static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
                        struct slice kind, struct slice group, struct slice batch)
 {
-    char first[JOB_ID_TEXT_BYTES] = "";
     r->translator->by_ids = ids.len > 0;
     if (ids.len) {
-        job_id_format(slice_u64_at(ids, 0), first);
-        if (ids.len == 8)
-            about(r, "%s %s", verb, first);
-        else
-            about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
+        about_ids(r, verb, ids);
     } else {
         about(r, "%s all queue=%.*s kind=%.*s%s%.*s%s%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind),
               group.len ? " group=" : "", SLICE_FMT(group), batch.len ? " batch=" : "",

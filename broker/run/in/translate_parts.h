@@ -30,6 +30,8 @@ int check_access(struct request *r, struct slice queue);
 void narrow_access(struct request *r, const struct strs *queues);
 /* Describes an order for the audit log. */
 void about(struct request *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The same for one about jobs by ID, of which there is at least one. */
+void about_ids(struct request *r, const char *verb, struct slice ids);
 
 #define AT_MAX_MS 253402300799999ull /* the last millisecond of the year 9999 */
 
@@ -45,7 +47,7 @@ int take_schedule_options(struct request *r, const struct msg_schedule *m, struc
  * core has accepted the sender, and answers the action's route and request with apply_body() or
  * apply_reply(), at once or later. Until it returns, the message is in b->translator.msg. */
 int answered_by(struct request *r, answer_fn *answer);
-/* The same with a read operation before it. The caller fills it in, with slices of the frame or
+/* The same with an operation before it. The caller fills it in, with slices of the frame or
  * static ones. Then `answer` gets it as a->answer.read, but the message is gone. `read_cost` is the
  * approximate number of rows that the store examines. */
 struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,

@@ -1,4 +1,4 @@
-/* history.c: packs finished jobs into rows, and trims rows.
+/* history.c: packs finished jobs into rows, and edits and trims rows.
  *
  * A row has: u32 number of jobs, u32 bytes of names, u64 base time, u64 newest time; then a u64 id
  * per job, a u32 offset per job, the names, and the jobs. A job has: mask, state and priority,
@@ -20,6 +20,11 @@
 #define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
 #define PLAIN_USUAL 64
 
+struct edit { /* of a row that was written before */
+    uint64_t row, erased;
+    struct history_row before;
+};
+
 void history_init(struct history *h)
 {
     *h = (struct history){.first = 1, .next = 1, .next_committed = 1, .first_new = 1};
@@ -28,7 +33,7 @@ void history_init(struct history *h)
     buf_init(&h->offsets, BUF_MAX);
     buf_init(&h->names, BUF_MAX);
     buf_init(&h->jobs_packed, BUF_MAX);
-    buf_init(&h->grown, BUF_MAX);
+    buf_init(&h->edits, BUF_MAX);
 }
 
 void history_fini(struct history *h)
@@ -38,7 +43,7 @@ void history_fini(struct history *h)
     buf_fini(&h->offsets);
     buf_fini(&h->names);
     buf_fini(&h->jobs_packed);
-    buf_fini(&h->grown);
+    buf_fini(&h->edits);
     free(h->infos);
     free(h->pending);
     history_init(h);
@@ -274,14 +279,43 @@ int history_flush(struct store *s)
     return 0;
 }
 
-static int count_growth(struct store *s, uint64_t row, uint64_t more)
+/* Writes a row again. `erased` is the ID of the job that it no longer has, or 0. */
+static int rewrite(struct store *s, const struct enc *e, uint64_t row, uint64_t erased)
 {
     struct history *h = &s->history;
-    info_of(h, row)->bytes += (uint32_t)more;
-    h->bytes_new += more;
-    buf_u64(&h->grown, row);
-    buf_u64(&h->grown, more);
-    return h->grown.error ? store_nomem(s) : 0;
+    struct history_row *info = info_of(h, row);
+    const struct edit edit = {.row = row, .erased = erased, .before = *info};
+    struct key k;
+    int error = row_put(s, e, TABLE_HISTORY, key_u64(&k, row), PUT_SET);
+    if (error)
+        return error;
+    if (buf_append(&h->edits, &edit, sizeof edit))
+        return store_nomem(s);
+    h->bytes_new = h->bytes_new - info->bytes + s->scratch.len;
+    h->jobs_new -= erased != 0;
+    info->bytes = (uint32_t)s->scratch.len;
+    info->jobs -= erased != 0;
+    return 0;
+}
+
+int history_erase(struct store *s, const struct history_entry *entry)
+{
+    struct history *h = &s->history;
+    struct enc e;
+    uint64_t row;
+    int error = history_encode_without(s, entry, &e, &row);
+    if (!error)
+        error = rewrite(s, &e, row, entry->id);
+    if (error)
+        return error;
+    if (row < h->next_committed) {
+        history_index_move(&h->index, entry->id, (uint32_t)h->first - 1);
+        return 0;
+    }
+    size_t at =
+        history_place(h->pending, h->pending_count--, entry->id); /* finding it sorted them */
+    memmove(h->pending + at, h->pending + at + 1, (h->pending_count - at) * sizeof *h->pending);
+    return 0;
 }
 
 int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log,
@@ -290,7 +324,6 @@ int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log
     struct history_entry entry;
     struct history_last last;
     struct enc e;
-    struct key k;
     int error = log_bytes ? format_need(s, STORE_FORMAT_LONG_WORK) : 0;
     if (!error)
         error = history_flush(s);
@@ -309,10 +342,7 @@ int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log
     enc_raw(&e, last.before);
     attempt_encode(&e, &last.attempt);
     enc_raw(&e, last.after);
-    error = row_put(s, &e, TABLE_HISTORY, key_u64(&k, last.number), PUT_SET);
-    return error ? error
-                 : count_growth(s, last.number,
-                                s->scratch.len - info_of(&s->history, last.number)->bytes);
+    return rewrite(s, &e, last.number, 0);
 }
 
 static int drop_oldest(struct store *s)
@@ -366,7 +396,7 @@ static void forget_packed(struct history *h)
     h->pending_count = 0;
     h->pending_sorted = false;
     begin_row(h);
-    buf_reset(&h->grown);
+    buf_reset(&h->edits);
     memset(h->checked, 0, sizeof(h->checked));
 }
 
@@ -398,9 +428,13 @@ void history_aborted(struct store *s)
     struct history *h = &s->history;
     for (size_t i = 0; i < HISTORY_WORKERS; i++)
         h->workers[i].name.row = 0;
-    for (size_t at = 0; at + 16 <= h->grown.len; at += 16)
-        info_of(h, slice_u64_at(buf_slice(&h->grown), at / 8))->bytes -=
-            (uint32_t)slice_u64_at(buf_slice(&h->grown), at / 8 + 1);
+    for (struct edit edit; h->edits.len;) {
+        h->edits.len -= sizeof edit;
+        memcpy(&edit, h->edits.data + h->edits.len, sizeof edit);
+        *info_of(h, edit.row) = edit.before;
+        if (edit.erased)
+            history_index_move(&h->index, edit.erased, (uint32_t)edit.row);
+    }
     forget_packed(h);
     h->first_new = h->first;
     h->jobs_new = h->jobs;

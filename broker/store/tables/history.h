@@ -67,7 +67,7 @@ struct history {
     /* the row being packed */
     uint64_t base_ms;
     struct buf ids, offsets, names, jobs_packed;
-    struct buf grown; /* u64 row, u64 bytes added to it by this transaction, to undo it */
+    struct buf edits; /* of rows by this transaction, to undo them */
     uint32_t name_count;
     struct history_worker { /* recently used worker names, by hash; others are written again */
         uint64_t hash;
@@ -91,6 +91,11 @@ int history_add(struct store *s, const struct history_job *job) MUSTER_MUSTCHECK
  */
 int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log,
                     uint64_t log_bytes) MUSTER_MUSTCHECK;
+/* Removes a job from its row. An empty row stays until it is trimmed. */
+int history_erase(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
+/* Begins a record with the job's row, whose number is *ret_number, but without that job. */
+int history_encode_without(struct store *s, const struct history_entry *entry, struct enc *ret,
+                           uint64_t *ret_number) MUSTER_MUSTCHECK;
 /* MUSTER_ENOTFOUND: the job shares its row, or only the times of its last attempt are recorded. */
 int history_last(struct store *s, const struct history_entry *entry,
                  struct history_last *ret) MUSTER_MUSTCHECK;

@@ -141,6 +141,19 @@ void history_index_trimmed(struct history_index *x, uint64_t jobs, uint32_t firs
     }
 }
 
+static void move(struct history_entry *entries, size_t count, uint64_t id, uint32_t row)
+{
+    size_t at = history_place(entries, count, id);
+    if (at < count && entries[at].id == id)
+        entries[at].row = row;
+}
+
+void history_index_move(struct history_index *x, uint64_t id, uint32_t row)
+{
+    move(x->entries, x->count, id, row);
+    move(x->young, x->young_count, id, row);
+}
+
 static bool seek(const struct history_entry *entries, size_t count, uint64_t id, uint32_t first,
                  struct history_entry *ret)
 {

@@ -13,7 +13,7 @@
 struct history_entry {
     uint64_t id;
     uint32_t row;   /* lower half of its number */
-    uint32_t place; /* its index in the row */
+    uint32_t place; /* its index in the row, before any job of that row was erased */
 };
 
 struct history_index {
@@ -35,6 +35,8 @@ int history_index_add(struct history_index *x, const struct history_entry *entri
                       uint32_t first) MUSTER_MUSTCHECK;
 /* Call when the rows of `jobs` entries were deleted. */
 void history_index_trimmed(struct history_index *x, uint64_t jobs, uint32_t first);
+/* Changes the row of an entry. With one before `first`, the entry counts as deleted. */
+void history_index_move(struct history_index *x, uint64_t id, uint32_t row);
 /* Finds the entry with the lowest id >= `id` whose row still exists; false if there is none. */
 bool history_index_seek(const struct history_index *x, uint64_t id, uint32_t first,
                         struct history_entry *ret);

@@ -12,6 +12,8 @@ struct packed_row {
 
 struct packed_job { /* as stored in its row */
     uint32_t mask, queue, kind, worker;
+    uint32_t place;
+    struct slice packed;    /* all its bytes in the row */
     struct history_job job; /* without lane, last and worker */
     struct attempt last;
     struct slice last_packed; /* its bytes in the row */
@@ -92,7 +94,9 @@ static bool job_parse(const struct packed_row *row, uint32_t place, struct packe
     size_t end = place + 1 < row->count ? slice_u32_at(row->offsets, place + 1) : row->jobs.len;
     if (offset > end || end > row->jobs.len)
         return false;
-    struct dec d = dec_of(slice_of(row->jobs.data + offset, end - offset));
+    ret->place = place;
+    ret->packed = slice_of(row->jobs.data + offset, end - offset);
+    struct dec d = dec_of(ret->packed);
     j->id = slice_u64_at(row->ids, place);
     ret->mask = (uint32_t)dec_upto(&d, HISTORY_MASK_MAX);
     uint8_t packed = dec_u8(&d);
@@ -121,7 +125,10 @@ static int job_open(struct store *s, const struct history_entry *entry, struct p
     if (error)
         return error;
     struct key k;
-    if (entry->place >= ret_row->count || !job_parse(ret_row, entry->place, ret))
+    uint32_t end = entry->place < ret_row->count ? entry->place + 1 : ret_row->count;
+    while (end && slice_u64_at(ret_row->ids, end - 1) != entry->id)
+        end--;
+    if (!end || !job_parse(ret_row, end - 1, ret))
         return store_damaged(s, TABLE_HISTORY, key_u64(&k, number));
     return 0;
 }
@@ -214,6 +221,36 @@ int history_last(struct store *s, const struct history_entry *entry, struct hist
         .before = slice_of(begin, (size_t)(p.last_packed.data - begin)),
         .after = slice_of(after, (size_t)(end - after)),
     };
+    return 0;
+}
+
+int history_encode_without(struct store *s, const struct history_entry *entry, struct enc *ret,
+                           uint64_t *ret_number)
+{
+    struct packed_row row;
+    struct packed_job p;
+    int error = job_open(s, entry, &row, &p);
+    if (!error)
+        error = row_begin(
+            s, HISTORY_ROW_HEAD + row.ids.len + row.offsets.len + row.names.len + row.jobs.len,
+            ret);
+    if (error)
+        return error;
+    size_t begin = (size_t)(p.packed.data - row.jobs.data), end = begin + p.packed.len;
+    *ret_number = number_of(s, entry);
+    enc_u32(ret, row.count - 1);
+    enc_u32(ret, (uint32_t)row.names.len);
+    enc_u64(ret, row.base_ms);
+    enc_u64(ret, row.newest_ms);
+    for (uint32_t i = 0; i < row.count; i++)
+        if (i != p.place)
+            enc_u64(ret, slice_u64_at(row.ids, i));
+    for (uint32_t i = 0; i < row.count; i++)
+        if (i != p.place)
+            enc_u32(ret, slice_u32_at(row.offsets, i) - (i > p.place ? (uint32_t)p.packed.len : 0));
+    enc_raw(ret, row.names);
+    enc_raw(ret, slice_of(row.jobs.data, begin));
+    enc_raw(ret, slice_of(row.jobs.data + end, row.jobs.len - end));
     return 0;
 }
 

@@ -48,7 +48,8 @@ static const struct order parked_retry_from_start = {
 static const struct order run_now = {MUSTER_PARKED_RUN_DELAYED, "run-now",
                                      "it does not wait for a time (muster show says more)", NULL};
 static const struct order parked_delete = {MUSTER_PARKED_DELETE, "parked delete",
-                                           "nothing to delete", "no parked jobs"};
+                                           "nothing to delete (muster delete is for finished jobs)",
+                                           "no parked jobs"};
 
 /* ---- retry ---- */
 

@@ -107,19 +107,19 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
     http_answer(r, 200, "application/json", &text);
 }
 
-/* The broker ignores DELETE for jobs that are not parked, so this gets the job first, to report its
- * state. */
+/* Parked and finished jobs need different requests, so this gets the job first. */
 static void delete_found(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first(reply);
     uint64_t id;
-    if (!job.len || !field_job_check(job, reply, &error) || field_job_state(job) != JOB_PARKED) {
-        tell_ordered(r, error, reply, 0, "only parked jobs can be deleted");
+    if (!job.len || !field_job_check(job, reply, &error) || field_job_state(job) < JOB_COMPLETED) {
+        tell_ordered(r, error, reply, 0, "only parked and finished jobs can be deleted");
         return;
     }
     if (!param_path_id(r, &id))
         return;
-    struct ask a = ask_parked(MUSTER_PARKED_DELETE, &id, 1);
+    struct ask a = field_job_state(job) == JOB_PARKED ? ask_parked(MUSTER_PARKED_DELETE, &id, 1)
+                                                      : ask_delete(&id, 1, NULL);
     pending_ask(r, &a, deleted);
 }
 

@@ -91,14 +91,14 @@ function title(job) {
 
 /** @param {Job} job @param {string} what */
 const offers = (job, what) =>
-    what === "delete" ? job.state === "parked" && may("operate")
+    what === "delete" ? ended(job) && may("operate")
         : what === "cancel" && !ended(job) && !job.stopping && may("submit");
 
 /** @param {{job: Job, what: string, close: () => void}} $ */
 function Question({ job, what, close }) {
     const run = async () => {
         await post(path("jobs", job.id, what));
-        if (what === "delete") go(link("jobs", { q: "state:parked" }));
+        if (what === "delete") go(link("jobs", { q: `state:${job.state}` }));
     };
     return offers(job, what) && html`<${Confirm} need="submit" run=${run} close=${close}
         label="${what === "delete" ? "Delete" : "Cancel"} 1 job">${warning(what, "1 job")}<//>`;

@@ -106,7 +106,7 @@ export const Confirm = ({ label, run, close, need, children }) => html`
 
 /** What an order does to so many jobs. @param {string} what @param {string} jobs "3 jobs" */
 export const warning = (what, jobs) => what === "delete"
-    ? `This deletes ${jobs} for good, with args and logs.`
+    ? `This deletes ${jobs} for good, with args, results and logs.`
     : `This cancels ${jobs} for good. Running jobs are stopped.`;
 
 /** Where a page has no right to the clipboard, as over plain HTTP, the old way still works.

@@ -65,6 +65,14 @@ class Views(Shared):
 
 
 class Jobs(Views):
+    def test_deleted_jobs_leave(self):
+        self.cluster.start_broker()
+        jobs = [self.submit("k"), self.submit("k")]
+        self.muster("cancel", *jobs)
+        self.assertEqual(list(self.check()), jobs)
+        self.muster("delete", jobs[0])
+        self.assertEqual(list(self.check()), jobs[1:])
+
     def test_they_are_as_muster_has_them(self):
         self.cluster.start_broker()
         self.cluster.start_worker(kinds={"good": "cat", "bad": "echo oh >&2; exit 3",

@@ -145,6 +145,23 @@ class Third(Case):
     def make_cluster(self):
         return Mixed(THIRD)
 
+    def test_deleted_jobs(self):
+        cluster = self.cluster
+        cluster.old = ("musterd",)
+        cluster.start_broker()
+        jobs = [self.submit("k", str(n)) for n in range(4)]
+        self.muster("cancel", jobs[0])
+        self.muster("cancel", *jobs[1:])
+        self.assertIn("too old", self.muster("delete", jobs[0], status=5).err)
+        cluster.broker.stop()
+        cluster.old = ()
+        cluster.start_broker()
+        self.muster("delete", jobs[0], jobs[2])
+        cluster.broker.stop()
+        cluster.old = ("musterd",)
+        cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], [jobs[1], jobs[3]])
+
     def test_max_waiting(self):
         cluster, limit = self.cluster, ("limit", "set", "--queue=default", "--max-waiting=1")
         cluster.old = ("musterd",)

@@ -138,7 +138,10 @@ class Api(WebCase):
         self.assertEqual(self.call("retry_all", 200, query="?kind=bad"), {"retried": 1})
         self.call("job", 200, ID=bad, query="?wait=30s")
         self.assertEqual(self.call("delete", 200, ID=bad), {"id": bad, "deleted": True})
-        self.call("delete", 409, ID=job)
+        self.assertEqual(self.call("delete", 200, ID=later), {"id": later, "deleted": True})
+        self.call("delete", 410, ID=later)
+        self.call("delete_finished", 200, body={"ids": [later]})
+        self.assertEqual(self.call("delete_finished", 200, query="?text=nobody")["deleted"], 0)
         self.assertEqual(self.call("delete_all", 200, query="?all=true"), {"deleted": 0})
         self.assertEqual(self.call("cancel_all", 200, query="?queue=default"),
                          {"cancelled": 0, "running": 0})

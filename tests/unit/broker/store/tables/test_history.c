@@ -347,6 +347,46 @@ static void a_full_disk_does_not_hide_the_format(void **state)
     assert_int_equal(error_of(fx, first + 256), 0);
 }
 
+static struct op *delete_jobs(struct fixture *fx, uint64_t first, uint32_t count, uint64_t step)
+{
+    struct op *op = fx_op(fx, OP_DELETE);
+    uint8_t *column = batch_alloc(fx->b, count * sizeof first);
+    for (uint32_t i = 0; i < count; i++)
+        column_put_u64(column, i, first + i * step * 256);
+    op->jobs.column = slice_of(column, count * sizeof first);
+    return op;
+}
+
+/* Every third one, in the commit that ends them or in a later one, which is repeated once. */
+static void deleted_jobs_leave_their_neighbors(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t first = finish(fx, 150);
+    fx_submit(fx, 1, 150, "a");
+    fx_commit(fx);
+    for (uint64_t i = 150; i < 300; i++)
+        fx_end(fx, first + i * 256, 1, JOB_COMPLETED);
+    const struct op *op = delete_jobs(fx, first, 100, 3);
+    engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    fx_commit(fx);
+    for (uint32_t i = 0; i < 100; i++)
+        assert_int_equal(op->jobs.views[i].error, 0);
+    uint64_t bytes = fx->store->history.bytes;
+    for (int round = 0; round < 2; round++, fx_reopen(fx)) {
+        for (uint64_t i = 0; i < 300; i++)
+            assert_int_equal(error_of(fx, first + i * 256), i % 3 ? 0 : MUSTER_EGONE);
+        assert_int_equal(fx->store->history.jobs, 200);
+        assert_int_equal(fx->store->history.bytes, bytes);
+    }
+    delete_jobs(fx, first, 300, 1);
+    fx_commit(fx);
+    fx_reopen(fx);
+    assert_int_equal(fx->store->history.jobs, 0);
+    assert_int_equal(fx_counters(fx, "default").completed, 300);
+    fx_verify(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -354,6 +394,7 @@ int main(void)
         BOTH(large_results_are_kept),
         BOTH(ends_are_found_in_their_own_batch),
         BOTH(many_are_found_again),
+        BOTH(deleted_jobs_leave_their_neighbors),
         BOTH(trimmed_by_count),
         BOTH(trimming_keeps_up_with_many_rows),
         BOTH(trimmed_by_age_and_bytes),

@@ -1,0 +1,98 @@
+/* ops_delete.c: deletes finished jobs at a person's request. Their idempotency keys and all counts
+ * stay; a result that a batch keeps becomes null. */
+#include <stdlib.h>
+
+#include "broker/store/flow/flow.h"
+#include "proto/base/compare.h"
+
+/* A job whose result may be kept by a batch. */
+struct member {
+    uint64_t id; /* first, for order_u64() */
+    struct job_view *view;
+};
+
+static int clear_result(struct store *s, const struct op *op, struct slice key, struct dec *d,
+                        struct job_view *view)
+{
+    struct kept_result r;
+    struct enc e;
+    if (!result_decode(d, key, &r))
+        return store_damaged(s, TABLE_RESULT, key);
+    if (!r.result.len || !access_covers(op->access, r.queue))
+        return 0;
+    int error = row_begin(s, VAR_BYTES_MAX + r.queue.len, &e);
+    if (error)
+        return error;
+    enc_bytes(&e, r.queue);
+    view->error = 0;
+    return row_put(s, &e, TABLE_RESULT, key, PUT_SET);
+}
+
+/* A result may outlast its job in the history, and then nothing says which batch has it. So this
+ * alternates between seeking the next ID and the next row, in each batch that keeps results. */
+static int clear_results(struct store *s, const struct op *op, struct member *members,
+                         uint32_t count)
+{
+    struct key from, k;
+    struct dec d;
+    uint64_t batch = 0;
+    qsort(members, count, sizeof *members, order_u64);
+    for (uint32_t at = 0;;) {
+        int error = row_first(s, TABLE_RESULT, key_pair(&from, batch, members[at].id), 0, &k, &d);
+        if (error)
+            return error == MUSTER_ENOTFOUND ? 0 : error;
+        if (k.len != from.len || key_u64_at(key_slice(&k), 0) == UINT64_MAX)
+            return store_damaged(s, TABLE_RESULT, key_slice(&k));
+        uint64_t id = key_u64_at(key_slice(&k), sizeof batch);
+        at = key_u64_at(key_slice(&k), 0) == batch ? at : 0;
+        batch = key_u64_at(key_slice(&k), 0);
+        while (at < count && members[at].id < id)
+            at++;
+        if (at < count && members[at].id == id)
+            error = clear_result(s, op, key_slice(&k), &d, members[at++].view);
+        if (error)
+            return error;
+        if (at == count) {
+            batch++;
+            at = 0;
+        }
+    }
+}
+
+static int delete_job(struct store *s, const struct op *op, struct job_view *view)
+{
+    struct history_entry entry;
+    enum job_state state = view->head.state;
+    if (view->error)
+        return 0;
+    if (!access_covers(op->access, view->queue))
+        view->error = MUSTER_EGONE; /* any other answer would reveal the job */
+    else if (state != JOB_COMPLETED && state != JOB_CANCELLED && state != JOB_EXPIRED)
+        view->error = MUSTER_ESTATE;
+    else if (!history_find(s, view->id, &entry))
+        view->error = MUSTER_EGONE; /* it was named twice */
+    return view->error ? 0 : history_erase(s, &entry);
+}
+
+int op_delete(struct store *s, struct batch *b, struct op *op)
+{
+    uint32_t count = (uint32_t)(op->jobs.column.len / sizeof(uint64_t)), member_count = 0;
+    uint64_t *ids = batch_alloc(b, count * sizeof *ids);
+    struct member *members = batch_alloc(b, count * sizeof *members);
+    if (!ids || !members)
+        return store_nomem(s);
+    for (uint32_t i = 0; i < count; i++)
+        ids[i] = slice_u64_at(op->jobs.column, i);
+    op->jobs.ids = ids;
+    op->jobs.count = count;
+    op->jobs.lane_probe = true;
+    int error = op_jobs(s, b, op);
+    for (uint32_t i = 0; i < count && !error; i++) {
+        struct job_view *view = &op->jobs.views[i];
+        bool forgotten = view->error == MUSTER_EGONE;
+        error = delete_job(s, op, view);
+        if (forgotten || (!view->error && view->spec.keep_result))
+            members[member_count++] = (struct member){view->id, view};
+    }
+    return error || !member_count ? error : clear_results(s, op, members, member_count);
+}

@@ -1,0 +1,123 @@
+/* cmd_delete.c: deletes finished jobs, by ID or by search. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/jobs.h"
+#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/unknown_queue.h"
+#include "client/lib/question.h"
+
+struct delete_values {
+    bool all;
+    const char *queue, *kind;
+    struct search_values found;
+};
+
+static const struct option_row delete_rows[] = {
+    {"all", OPTION_FLAG, NULL, "all finished jobs that match the filters",
+     offsetof(struct delete_values, all), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
+     offsetof(struct delete_values, queue), 0, 0},
+    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
+     offsetof(struct delete_values, kind), 0, 0},
+    SEARCH_ROWS(struct delete_values, found),
+    {0},
+};
+
+struct deleting {
+    struct cli *cli;
+    bool named; /* the user gave the IDs, so that a job that stays is an error */
+    uint64_t count;
+    int status; /* for the first such job */
+};
+
+static void report_kept(struct deleting *d, struct slice entry, const muster_reply_t *reply)
+{
+    int error = MUSTER_EPROTO;
+    (void)field_job_check(entry, reply, &error);
+    const char *why = error != MUSTER_ESTATE ? jobs_error_text(error)
+                                             : "it has not finished; see muster cancel, or muster "
+                                               "parked delete";
+    int status = cli_error(d->cli, error, "job %.*s: %s", SLICE_FMT(field_text(entry, "id")), why);
+    d->status = d->status ? d->status : status;
+}
+
+static int delete_some(void *deleting, const uint64_t *ids, size_t count)
+{
+    struct deleting *d = deleting;
+    muster_reply_t *reply;
+    struct slice entry;
+    struct ask a = ask_delete(ids, count, NULL);
+    int error = question_ask(d->cli->client, &a, cli_timeout_ms(d->cli), &reply);
+    struct field_list entries = field_list_of(reply);
+    while (field_list_next(&entries, &entry)) {
+        if (field_bool(entry, "deleted", false))
+            d->count++;
+        else if (d->named)
+            report_kept(d, entry, reply);
+    }
+    int status = error ? cli_reply_error(d->cli, error, reply, "") : 0;
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int find_jobs(const struct cli *cli, const struct delete_values *v, struct buf *ids)
+{
+    struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
+    int status = 0;
+    for (enum job_state state = JOB_COMPLETED; state <= JOB_EXPIRED && !status; state++) {
+        filter.state = job_state_name(state);
+        status = search_find(cli, &v->found, filter, UINT64_MAX, ids);
+    }
+    return status;
+}
+
+static int delete_jobs(struct cli *cli, const struct delete_values *v, struct buf *ids)
+{
+    struct deleting d = {.cli = cli, .named = !v->all};
+    int status = v->all ? find_jobs(cli, v, ids) : 0;
+    status = status ? status : search_take(ids, delete_some, &d);
+    if (!status && v->all)
+        status = search_whole(cli, &v->found);
+    if (cli->json)
+        printf("{\"deleted\":%" PRIu64 "}\n", d.count);
+    else
+        printf("deleted %" PRIu64 " finished job%s\n", d.count, d.count == 1 ? "" : "s");
+    if (!status && !d.count)
+        (void)queue_tell_missing(cli, v->queue);
+    return status ? status : d.status;
+}
+
+static int run_delete(struct cli *cli, const void *values, char **args, int count)
+{
+    const struct delete_values *v = values;
+    uint64_t *named = NULL;
+    struct buf ids;
+    if (v->all == (count > 0))
+        return cli_usage(cli, "delete", "delete needs either ids or --all");
+    if (!v->all && (v->queue || v->kind || search_given(&v->found)))
+        return cli_usage(
+            cli, "delete",
+            "--queue, --kind, --group, --batch, --text, --since and --until need --all");
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = v->all ? 0 : cli_ids(cli, "delete", args, count, &named);
+    if (!status && buf_append(&ids, named, (size_t)count * sizeof *named))
+        status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
+    status = status ? status : search_open(cli, "delete", &v->found);
+    status = status ? status : delete_jobs(cli, v, &ids);
+    buf_fini(&ids);
+    free(named);
+    return status;
+}
+
+const struct cli_command cmd_delete = {
+    .rows = delete_rows,
+    .values_size = sizeof(struct delete_values),
+    .max_args = -1,
+    .run = run_delete,
+    .details =
+        "Deletes completed, cancelled and expired jobs with their args, attempts and results.\n"
+        "A result that a batch keeps becomes null. Idempotency keys and the counts of batches\n"
+        "stay. For parked jobs, see muster parked delete.",
+};
