@@ -84,4 +84,6 @@ void core_on_boot(struct core *core, const struct event *event)
     core->unblock.unsettled = boot->stopping;
     core->grace_until = core_serving_ms(core) + core->options.restart_grace_ms;
     due_tick(core); /* requests the first page of scheduled jobs */
+    core->overdue_ms = boot->lane_count ? 0 : UINT64_MAX;
+    overdue_tick(core);
 }

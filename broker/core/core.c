@@ -253,6 +253,7 @@ void core_on_tick(struct core *core, const struct event *event)
     limiters_tick(core);
     run_clock_tick(core);
     due_tick(core);
+    overdue_tick(core);
     waiters_tick(core);
     schedules_tick(core);
     clients_tick(core);
@@ -290,6 +291,7 @@ uint64_t core_next_deadline(const struct core *core)
     if (!core->booted)
         return UINT64_MAX;
     uint64_t next = sooner(sessions_deadline(core), due_deadline(core));
+    next = sooner(next, overdue_deadline(core));
     next = sooner(next, core->waiters_due);
     next = sooner(next, schedules_deadline(core));
     next = sooner(next, figures_deadline(core));

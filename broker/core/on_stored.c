@@ -80,6 +80,7 @@ void core_on_stored(struct core *core, const struct event *event)
     struct batch *b = event->stored.batch;
     take_batch(core, b);
     core->batch_stored = b->number;
+    core->overdue_ms = b->overdue_ms;
     count_commit(core, b);
     uint32_t at = 0; /* figures of queues come last, and are sent after all events */
     for (; at < b->op_count && b->ops[at].type != OP_QUEUES && !core->failed; at++)

@@ -99,6 +99,8 @@ struct core {
     struct heap due, due_at;           /* by due_ms; due_at: JOB_AT */
     uint64_t due_edge_ms, due_edge_id; /* scheduled rows up to this one are in memory */
     bool due_complete, due_loading;
+    uint64_t overdue_ms; /* as in the last stored batch */
+    bool overdue_loading;
 
     /* queues */
     struct strmap queues;        /* name -> queue */

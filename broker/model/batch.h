@@ -320,6 +320,11 @@ struct op {
             bool end;
         } due;
         struct {
+            uint32_t most;
+            struct record *records; /* out: heads and specs, no args; they may be running */
+            uint32_t count;
+        } overdue;
+        struct {
             struct slice column; /* COL64; OP_DELETE sets the others, and an error if a job stays */
             const uint64_t *ids;
             uint32_t count;
@@ -478,6 +483,7 @@ struct batch {
     int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
     uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */
     uint64_t evicted;        /* finished jobs deleted early to make room for it */
+    uint64_t overdue_ms;     /* Unix ms: when OP_OVERDUE has work; UINT64_MAX: never */
     struct slice miscount;   /* in the arena: a count that the transaction found wrong, or empty */
     const struct flow_report *flow; /* in the arena of a transaction's last batch; NULL: no news */
 };

@@ -95,6 +95,14 @@ static inline uint32_t job_given_back(const struct job_head *head)
     return (head->flags & JOB_GIVEN_BACK) / GIVEN_BACK_ONCE;
 }
 
+/* When its total_timeout expires, by the clock for delays; UINT64_MAX: it has none, or has not
+ * started. */
+static inline uint64_t total_ends_ms(const struct job_head *head, const struct job_spec *spec)
+{
+    return head->begun_ms && spec->total_timeout_ms ? head->begun_ms + spec->total_timeout_ms
+                                                    : UINT64_MAX;
+}
+
 /* The expiry of a job into which a debounced submit is merged. */
 static inline uint64_t job_later_expiry(const struct job_spec *job, const struct job_spec *submit)
 {

@@ -56,6 +56,14 @@ struct flow {
     char miscount[512];         /* this one; kept until another is found */
 };
 
+/* Where jobs with an expiry or total_timeout are: see ops_overdue.c. */
+struct deadlines {
+    struct span *spans;
+    size_t count, cap;
+    uint64_t due_ms; /* the earliest time of any span */
+    bool unknown;    /* all jobs have to be read */
+};
+
 struct store {
     struct engine *engine;
     struct store_options options;
@@ -77,6 +85,7 @@ struct store {
     bool parked_share;     /* their limit is a share of the filesystem, and follows its size */
     uint32_t queues_with_parked;
     struct history history;
+    struct deadlines deadlines;
 
     /* for the current transaction */
     uint64_t now_ms;
@@ -308,6 +317,15 @@ int ledger_sweep(struct store *s) MUSTER_MUSTCHECK;
 /* Notes the time of the transaction. */
 void retain_time(struct store *s, uint64_t now_ms);
 int retain(struct store *s) MUSTER_MUSTCHECK;
+
+/* ---- ops_overdue.c: jobs with an expiry or total_timeout ---- */
+
+/* For an OP_SUBMIT whose jobs expire, and for a job whose row by id is replaced. */
+int deadlines_add_submit(struct store *s, const struct op *op) MUSTER_MUSTCHECK;
+int deadlines_add(struct store *s, const struct job_head *head,
+                  const struct job_spec *spec) MUSTER_MUSTCHECK;
+/* Frees what is known of them, so that OP_OVERDUE reads all jobs again. */
+void deadlines_forget(struct store *s);
 
 /* ---- operations: return 0 or a fatal error; a refused submit sets op->result ---- */
 

@@ -48,6 +48,7 @@ static int tx_abort(struct store *s)
     if (error)
         return store_failed(s, error);
     error = state_load(s);
+    deadlines_forget(s);
     engine_abort(s->engine);
     return error;
 }
@@ -190,6 +191,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
         b->disk_used = g->room.used;
         b->disk_free = g->room.free;
         b->refuse = s->refuse;
+        b->overdue_ms = s->deadlines.due_ms;
         b->trimmed_parked = i == 0 ? s->trimmed_parked : 0;
         b->evicted = i == 0 ? s->evicted : 0;
     }
@@ -283,6 +285,7 @@ static int load(struct store *s, void *arg)
     if (!error)
         error = history_load(s);
     if (!error) {
+        deadlines_forget(s);
         s->id_high_new = s->id_high;
         s->schedule_high_new = s->schedule_high;
         retain_time(s, s->options.now_ms);
@@ -358,6 +361,7 @@ struct engine *store_detach(struct store **store)
     clients_forget(s);
     flow_forget(s);
     state_clear(s);
+    deadlines_forget(s);
     history_fini(&s->history);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);

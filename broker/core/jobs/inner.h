@@ -158,6 +158,10 @@ void due_tick(struct core *core);
 uint64_t due_deadline(const struct core *core);
 bool due_less(const struct heap_node *a, const struct heap_node *b);
 
+/* ---- overdue.c ---- */
+void overdue_tick(struct core *core);
+uint64_t overdue_deadline(const struct core *core);
+
 /* ---- runclock.c: ends runs that exceed their limits ---- */
 void run_clock_add(struct core *core, struct job *job);
 /* How long the run may take if it starts now. */

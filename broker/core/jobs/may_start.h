@@ -57,14 +57,6 @@ static inline bool session_hungers(const struct session *s)
  * again. */
 bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch);
 
-/* When its total_timeout expires, by the clock for delays; UINT64_MAX: it has none, or has not
- * started. */
-static inline uint64_t total_ends_ms(const struct job_head *head, const struct job_spec *spec)
-{
-    return head->begun_ms && spec->total_timeout_ms ? head->begun_ms + spec->total_timeout_ms
-                                                    : UINT64_MAX;
-}
-
 /* Whether it has expired or is unwanted; then change_overdue() ends it instead. */
 bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec);
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec);

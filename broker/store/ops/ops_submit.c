@@ -412,6 +412,8 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     error = format_need(s, grouped ? STORE_FORMAT_FLOW : spec_format(op->submit.spec));
     if (!error)
         error = carry_out(s, b, op, lane);
+    if (!error && op->submit.spec->expires_ms)
+        error = deadlines_add_submit(s, op);
     if (!error)
         error = take_rows(s, op);
     if (!error && client && !op->result)

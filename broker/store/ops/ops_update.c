@@ -160,6 +160,8 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         error = job_put(s, &head, &present.spec, present.args);
     if (!error)
         error = place_enter(s, lane, &head, bytes + s->scratch.len);
+    if (!error && (present.spec.expires_ms || head.begun_ms))
+        error = deadlines_add(s, &head, &present.spec);
     if (error)
         return error;
     count_cause(lane->queue, op, &present.head, &head);

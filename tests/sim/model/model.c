@@ -109,6 +109,7 @@ void model_crashed(struct model *m)
     for (struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
         j->sealed_end = j->ended;
         j->sealed_run = j->run;
+        j->overdue_ms = 0;
     }
     known_limits_crash(&m->limits, m->now_ms);
     model_batches_crashed(m);

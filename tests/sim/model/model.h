@@ -54,6 +54,8 @@ struct known_job {
         changed_ms;      /* when the batches were opened that made it ready, and changed it */
     uint64_t timeout_ms; /* when the granted run's time is up */
     bool total_timeout;  /* then its time is also up if the wall clock is set forward */
+    uint64_t total_timeout_ms, begun_ms;
+    uint64_t overdue_ms; /* since when it has been seen to wait beyond its time; 0: it has not */
     struct {             /* that a run has asked for */
         uint32_t run;
         uint8_t scope;

@@ -132,6 +132,7 @@ void model_flow_add(struct model *m, struct known_job *j, const struct op *op, u
     j->skip_parked = spec->skip_parked;
     j->created_ms = op->submit.created_ms;
     j->expires_ms = spec->expires_ms;
+    j->total_timeout_ms = spec->total_timeout_ms;
     if (j->unique != NO_NAME)
         take_key(m, j);
     j->state = JOB_SCHEDULED;
@@ -211,6 +212,8 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
     }
     j->changed_ms = m->batch_opened_ms;
     j->attempts = h->attempts;
+    j->begun_ms = h->begun_ms;
+    j->overdue_ms = 0;
     if (op->update.never_expires)
         j->expires_ms = 0;
     j->seq = h->seq;

@@ -4,6 +4,8 @@
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 
+#define OVERDUE_MOST_MS 2000
+
 /* ---- leases ---- */
 
 struct visitor {
@@ -229,6 +231,25 @@ static void judge_waiting(const struct model *m, const struct known_job *j,
     }
 }
 
+/* Wherever a job waits, it ends soon after it expires, and is parked soon after its total_timeout.
+ */
+static void judge_expiry(const struct model *m, struct known_job *j)
+{
+    const struct job *job = job_find(m->core, j->id);
+    bool waits = j->state != JOB_PARKED && !(job && (job->session || job->place == PLACE_DOUBT));
+    bool expired = j->expires_ms && j->expires_ms <= m->wall_ms;
+    bool timed_out = j->begun_ms && j->begun_ms + j->total_timeout_ms <= m->wall_ms;
+    if (!waits || !(expired || timed_out) || m->clock_set)
+        j->overdue_ms = 0;
+    else if (!j->overdue_ms)
+        j->overdue_ms = m->now_ms;
+    else if (m->now_ms > j->overdue_ms + OVERDUE_MOST_MS)
+        model_broken("job %s is still %s, %llu ms after its %s", j->args,
+                     j->blocked || j->in_line ? "blocked" : job_state_name(j->state),
+                     (unsigned long long)(m->now_ms - j->overdue_ms),
+                     expired ? "expiry" : "total_timeout");
+}
+
 void model_idle(struct model *m)
 {
     const struct core *core = m->core;
@@ -238,6 +259,9 @@ void model_idle(struct model *m)
     if (core_wants_turn(core) || m->now_ms >= core_next_deadline(core))
         return;
     model_batches_idle(m);
+    LIST_FOREACH (it, &m->alive) {
+        judge_expiry(m, CONTAINER_OF(it, struct known_job, link));
+    }
     find_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
         return;
