@@ -81,6 +81,7 @@ void core_on_boot(struct core *core, const struct event *event)
     schedules_boot(core, boot);
     boot_doubt(core, boot);
     unblock_report(core, &boot->flow);
+    unblock_outdate(core);
     core->unblock.unsettled = boot->stopping;
     core->grace_until = core_serving_ms(core) + core->options.restart_grace_ms;
     due_tick(core); /* requests the first page of scheduled jobs */

@@ -103,6 +103,13 @@ static inline uint64_t total_ends_ms(const struct job_head *head, const struct j
                                                     : UINT64_MAX;
 }
 
+/* It was to start and has not, so its total_timeout begins with another run. */
+static inline void job_undo_total(struct job_head *head)
+{
+    if (head->flags & JOB_STARTS_TOTAL)
+        head->begun_ms = 0;
+}
+
 /* The expiry of a job into which a debounced submit is merged. */
 static inline uint64_t job_later_expiry(const struct job_spec *job, const struct job_spec *submit)
 {

@@ -96,13 +96,6 @@ static void new_run(struct job *job)
         ~(uint32_t)(JOB_SPENT | JOB_LOSS_PARKED | JOB_LOSS_COUNTED | JOB_STARTS_TOTAL);
 }
 
-/* It was handed out but not started, so its total_timeout begins with another run. */
-static void not_started(struct job *job)
-{
-    if (job->head.flags & JOB_STARTS_TOTAL)
-        job->head.begun_ms = 0;
-}
-
 void change_not_lost(struct job *job)
 {
     if (job->head.flags & JOB_LOSS_COUNTED)
@@ -187,7 +180,7 @@ void change_release(struct core *core, struct job *job, const struct run_end *en
         return;
     const struct attempt *a = end ? attempt_of(core, job, ATTEMPT_RELEASED, end) : NULL;
     if (!end)
-        not_started(job);
+        job_undo_total(&job->head);
     new_run(job);
     bool had_run = leave(core, job);
     struct op *op = update(core, job, job->head.seq, had_run);
@@ -200,7 +193,7 @@ void change_release(struct core *core, struct job *job, const struct run_end *en
 void change_give_back(struct core *core, struct job *job, const struct run_end *end)
 {
     job->head.flags += GIVEN_BACK_ONCE;
-    not_started(job);
+    job_undo_total(&job->head);
     change_release(core, job, end);
 }
 
@@ -260,7 +253,7 @@ void change_lapse(struct core *core, struct job *job, bool counted)
     if (!job_move(core, job, JOB_EV_LAPSE))
         return;
     if (never)
-        not_started(job);
+        job_undo_total(&job->head);
     struct run_end end = uncounted(job);
     struct attempt *a = never ? NULL : attempt_of(core, job, ATTEMPT_LOST, counted ? NULL : &end);
     struct slice worker = worker_of(core, job, NULL);
@@ -378,8 +371,8 @@ void change_regrant(struct core *core, struct job *job)
     }
     mark_raise(core, band, job->head.seq);
     struct op *op = update(core, job, job->head.seq, false);
-    op->update.starts = job_start_counts(&job->head, job->spec);
-    op->update.want = op->update.starts && job->spec->unique_key.len; /* they may be newer */
+    op->update.starts = job->head.flags & JOB_GROUPED;
+    op->update.want = job_begins_flow(job) && job->spec->unique_key.len; /* they may be newer */
     job_note_start(&job->head, job->spec);
 }
 
@@ -534,7 +527,7 @@ void on_stored_update(struct core *core, struct op *op)
     if (r && op->update.starts)
         job_set_args(job, op->memory, r->args, r->checkpoint);
     if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
-        (void)leave(core, job); /* the store has postponed this start */
+        (void)leave(core, job); /* the store has postponed or blocked this start */
     job->changes--;
     lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
     if (job->changes == 0 && job->place == PLACE_NONE) {

@@ -194,7 +194,8 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         change_overdue(core, job);
     } else if (job->head.flags & JOB_CHARGED) {
         change_requeue(core, job);
-    } else if (job->head.flags & JOB_SPENT || job_begins(job)) {
+    } else if (job->head.flags & JOB_SPENT || job_begins(job) ||
+               unblock_is_stale(&core->unblock, job)) {
         bool keeps_slot =
             job_begins_flow(job); /* prefetched jobs would arrive first, and take it */
         change_regrant(core, job);

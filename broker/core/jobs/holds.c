@@ -7,6 +7,7 @@ struct op *group_change(struct core *core, struct limit_change change)
     change.to.group = core_keep(core, change.to.group);
     struct op *op = core_op(core, OP_GROUP_LIMIT);
     op->group_limit.change = change;
+    unblock_outdate(core);
     return op;
 }
 

@@ -138,7 +138,8 @@ void change_overdue(struct core *core, struct job *job);
 void change_adopt(struct core *core, struct job *job); /* no longer spent: a session lists it */
 /* A worker has or had its last run, which therefore does not count as a loss. */
 void change_not_lost(struct job *job);
-/* Commits a start: a new run number for a spent job, and whatever job_begins() stands for. */
+/* Commits a start: a new run number for a spent job, and whatever job_begins() stands for. If the
+ * job has a group, the store may refuse it. */
 void change_regrant(struct core *core, struct job *job);
 /* It has come back after using a start of its group's rate, and has to wait for another one. */
 void change_requeue(struct core *core, struct job *job);

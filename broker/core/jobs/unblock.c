@@ -30,6 +30,17 @@ void unblock_after(struct core *core, const struct job *job)
     unblock_touch(core, band);
 }
 
+void unblock_outdate(struct core *core)
+{
+    core->unblock.stale_seq = (core->id_counter + 1) * ID_STEP;
+}
+
+void on_stored_limit(struct core *core, struct op *op)
+{
+    if (op->limit.row.scope == LIMIT_OF_EACH_GROUP)
+        unblock_outdate(core);
+}
+
 static bool agenda_is_due(const struct core *core)
 {
     return core->unblock.agenda_ms <= core_smooth_ms(core);

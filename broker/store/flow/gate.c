@@ -93,27 +93,40 @@ static void disown(struct group *g, uint64_t id)
         g->record.state.owner = 0;
 }
 
+static void block(struct job_head *head)
+{
+    head->state = JOB_SCHEDULED;
+    head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
+}
+
 /* Only the first job of an idle group goes straight through. The others wait for OP_UNBLOCK, which
  * knows whose turn it is. */
 static void pass(const struct store *s, struct group *g, struct job_head *head, bool ordered)
 {
     const struct group_state *state = &g->record.state;
     if (!state->active && !state->blocked &&
-        group_verdict(s, g, head->id, ordered).obstacle == GROUP_FREE) {
+        group_verdict(s, g, head->id, ordered).obstacle == GROUP_FREE)
         gate_admit(g, head, ordered);
-    } else {
-        head->state = JOB_SCHEDULED;
-        head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
-    }
+    else
+        block(head);
 }
 
-/* The rate counts from the start, because a job can be ready for any length of time. */
-static void charge(const struct store *s, struct group *g, const struct job_head *head)
+/* A job can be ready for any length of time. So the rate counts from its start, and if the limits
+ * no longer allow that, it goes back to the line. One without a reserved start may be prefetched. */
+static void start(const struct store *s, struct group *g, struct job_head *head,
+                  const struct job_spec *spec)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
-    if (head->flags & JOB_RESERVED && limit.rate_count)
+    if (group_verdict(s, g, head->id, spec->ordered).obstacle != GROUP_FREE ||
+        (limit.rate_count && !(head->flags & JOB_RESERVED))) {
+        block(head);
+        job_undo_total(head);
+        return;
+    }
+    if (limit.rate_count)
         state->paid_ns = rate_charge(&limit, state->paid_ns, s->smooth_ms);
+    job_note_start(head, spec);
 }
 
 /* For a job that is due and in no line. */
@@ -176,8 +189,7 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
     } else if (old->head.state != JOB_READY || op->update.requeue) {
         pass(s, g, head, ordered);
     } else if (op->update.starts) {
-        charge(s, g, head);
-        job_note_start(head, &old->spec);
+        start(s, g, head, &old->spec);
     }
     if (head->state == JOB_PARKED && old->spec.skip_parked)
         disown(g, head->id);

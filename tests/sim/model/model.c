@@ -339,6 +339,8 @@ void model_granted(struct model *m, const struct core *core, const struct job *j
     if (j->state != JOB_READY || j->flags & JOB_SPENT)
         model_broken("job %s is handed out in state %s%s", j->args, job_state_name(j->state),
                      j->flags & JOB_SPENT ? " and spent" : "");
+    if (j->unique != NO_NAME && !j->start_stored)
+        model_broken("unique job %s is handed out, and its start is not stored", j->args);
     if (j->seq > m->marks[j->lane][j->priority])
         model_broken("job %s is handed out beyond the durable mark", j->args);
     if ((g.nominal_ms != 0) != (j->schedule != 0) || g.nominal_ms != j->nominal_ms ||

@@ -50,8 +50,7 @@ struct known_job {
     bool lease_over;   /* of the granted run */
     uint32_t attempts;
     uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
-    uint64_t ready_ms,
-        changed_ms;      /* when the batches were opened that made it ready, and changed it */
+    uint64_t changed_ms; /* when the batch was opened that changed it */
     uint64_t timeout_ms; /* when the granted run's time is up */
     bool total_timeout;  /* then its time is also up if the wall clock is set forward */
     uint64_t total_timeout_ms, begun_ms;

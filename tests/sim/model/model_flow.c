@@ -70,13 +70,12 @@ static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t 
         judge_order(m, j);
     if (j->state != JOB_READY && !j->blocked && (admitted || flags & JOB_BLOCKED))
         judge_debounce(m, j, "is due");
-    if (admitted) {
-        j->ready_ms = m->batch_opened_ms;
+    if (admitted)
         j->owns = j->ordered;
-    }
     if (state == JOB_PARKED)
         j->owns &= !j->skip_parked;
-    if (state == JOB_SCHEDULED && j->unique != NO_NAME && !j->start_stored)
+    if (state == JOB_SCHEDULED && !(flags & JOB_BLOCKED) && j->unique != NO_NAME &&
+        !j->start_stored)
         j->owns = false; /* it is postponed */
     j->state = state;
     if (j->unique != NO_NAME && state != JOB_PARKED &&
@@ -183,15 +182,6 @@ static void judge_still(const struct known_job *j, const struct job_head *h)
         model_broken("blocked job %s gains a run or an attempt", j->args);
 }
 
-/* Jobs that were ready before the rate was lowered still start, and the next ones make up for it.
- */
-static void charge_group(struct model *m, const struct known_job *j)
-{
-    struct known_scope *group = model_group(m, j);
-    bool in_debt = j->ready_ms <= group->rate_since_ms && group->rate_free_ms > m->now_ms;
-    known_scope_charge(group, in_debt ? group->rate_free_ms : m->now_ms);
-}
-
 void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
 {
     const struct job_head *h = op->update.stored.id ? &op->update.stored : &op->update.head;
@@ -204,7 +194,7 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
         known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
         if (j->group != NO_NAME)
-            charge_group(m, j);
+            known_scope_charge(model_group(m, j), m->now_ms);
     }
     if (op->update.starts && h->state == JOB_READY) {
         judge_debounce(m, j, "starts");

@@ -55,8 +55,7 @@ void known_scope_hold(struct known_scope *s, const struct asked_change *hold, ui
 /* A start may have been charged to its rate. */
 void known_scope_charge(struct known_scope *s, uint64_t now_ms);
 
-/* Limits apply to a job as they are when it passes them: for groups when it becomes ready,
- * otherwise when it is handed out. */
+/* Limits apply to a job as they are when it is handed out. */
 struct start {
     const char *job;
     uint64_t passed_ms, charged_ms; /* the earliest times for passing, and for charging the rate */

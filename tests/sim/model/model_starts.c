@@ -110,7 +110,6 @@ static void judge_start(struct model *m, const struct job *job)
     start.running = b.of_kind + 1;
     known_scope_judge(&m->limits.kinds[j->kind], &start);
     start.running = b.in_group + 1;
-    start.passed_ms = j->ready_ms;
     start.charged_ms = decided_ms;
     if (j->group != NO_NAME)
         known_scope_judge(model_group(m, j), &start);
