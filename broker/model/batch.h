@@ -161,6 +161,7 @@ struct flow_report {
         bool waiting; /* groups wait for nothing but room in this band */
     } * bands;        /* those for which that may have changed */
     uint32_t band_count;
+    bool wants_runs; /* ready jobs that cannot start may be using up the limits of their groups */
 };
 
 /* Which total goes up with the update. */
@@ -211,6 +212,9 @@ struct op {
             const struct hungry_band *bands; /* in the arena */
             uint32_t band_count;
             bool settle; /* no unreported run from before the broker's start can be going on */
+            /* with `settle`, in the arena: group_hash() of each job that a worker has; or NULL */
+            uint64_t *runs;
+            uint32_t run_count;
             struct record *records; /* out: jobs that are unwanted, or ready with rising seq */
             uint32_t count;
             uint32_t with_args; /* out: so many of the first ones have their args */

@@ -4,11 +4,13 @@
 
 #include "broker/model/job.h"
 #include "broker/model/limit.h"
+#include "proto/base/map.h"
 
 /* Times are by the clock for delays. */
 struct group_state {
     uint64_t active;   /* jobs that are stored as ready, or are stopping */
     uint64_t reserved; /* those of them with JOB_RESERVED */
+    uint64_t idle;     /* those of them that no worker has, as far as is known; not stored */
     uint64_t blocked;  /* jobs in its line */
     uint64_t owner;    /* ID of the ordered job, maybe stopping, that all others wait for; or 0 */
     uint64_t paid_ns;  /* the state of its rate: see limit.h */
@@ -45,12 +47,19 @@ static inline struct group_verdict group_judge(const struct group_state *g, cons
 {
     if (g->owner && g->owner != id)
         return (struct group_verdict){GROUP_OWNED, UINT64_MAX};
-    if ((ordered && g->active > 0) || (l->capped && g->active >= l->concurrency))
+    if ((ordered && g->active > 0) || (l->capped && g->active >= l->concurrency + g->idle))
         return (struct group_verdict){GROUP_FULL, UINT64_MAX};
-    uint64_t rate_ms = l->rate_count ? rate_next_ms(l, g->paid_ns, g->reserved) : 0;
+    uint64_t reserved = g->reserved > g->idle ? g->reserved - g->idle : 0;
+    uint64_t rate_ms = l->rate_count ? rate_next_ms(l, g->paid_ns, reserved) : 0;
     if (g->hold.until_ms > now_ms && g->hold.until_ms >= rate_ms)
         return (struct group_verdict){GROUP_HELD, g->hold.until_ms};
     return (struct group_verdict){rate_ms > now_ms ? GROUP_RATE : GROUP_FREE, rate_ms};
+}
+
+/* Stands for a group in the list of what runs. */
+static inline uint64_t group_hash(struct slice queue, struct slice name)
+{
+    return hash_bytes(queue) * 31 + hash_bytes(name);
 }
 
 /* What people see of a group. Times are Unix ms. */

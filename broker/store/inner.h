@@ -8,6 +8,8 @@
 #include "broker/store/tables/history.h"
 #include "broker/store/tables/page.h"
 #include "broker/store/tables/record.h"
+#include "proto/base/heap.h"
+#include "proto/base/list.h"
 #include "proto/base/map.h"
 
 #define STORE_WHY_BYTES 256
@@ -43,6 +45,18 @@ struct client {
 struct pointers { /* a growing array */
     void **items;
     size_t count, cap;
+};
+
+/* Groups with jobs of several kinds: see flow/mixed.c. */
+struct mixed_groups {
+    struct strmap by_key; /* -> struct mixed_group */
+    struct idmap heaps;   /* lane << 8 | priority -> struct heap of sublines */
+    struct list opening;  /* whose limits allow a job since this transaction */
+    struct list counting; /* whose idle jobs have to be counted */
+    bool surveying;       /* not all are known yet; this is where the search continues: */
+    struct key survey_group;
+    uint64_t survey_id;
+    uint8_t survey_priority;
 };
 
 /* What the current transaction has done to groups and batches. */
@@ -86,6 +100,7 @@ struct store {
     uint32_t queues_with_parked;
     struct history history;
     struct deadlines deadlines;
+    struct mixed_groups mixed;
 
     /* for the current transaction */
     uint64_t now_ms;

@@ -49,6 +49,7 @@ static int tx_abort(struct store *s)
         return store_failed(s, error);
     error = state_load(s);
     deadlines_forget(s);
+    mixed_forget(s);
     engine_abort(s->engine);
     return error;
 }
@@ -286,6 +287,7 @@ static int load(struct store *s, void *arg)
         error = history_load(s);
     if (!error) {
         deadlines_forget(s);
+        mixed_forget(s);
         s->id_high_new = s->id_high;
         s->schedule_high_new = s->schedule_high;
         retain_time(s, s->options.now_ms);
@@ -362,6 +364,7 @@ struct engine *store_detach(struct store **store)
     flow_forget(s);
     state_clear(s);
     deadlines_forget(s);
+    mixed_forget(s);
     history_fini(&s->history);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);

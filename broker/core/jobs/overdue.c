@@ -1,5 +1,5 @@
-/* overdue.c: ends waiting jobs whose time is up, wherever they wait. Each commit says when the store
- * may have some. */
+/* overdue.c: ends waiting jobs whose time is up, wherever they wait. Each commit says when the
+ * store may have some. */
 #include "broker/core/jobs/inner.h"
 
 #define OVERDUE_SLICE 1024 /* jobs in one commit */

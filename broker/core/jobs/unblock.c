@@ -9,6 +9,7 @@
 #define AGENDA_FEW      64           /* from the agenda, unless it is behind */
 #define UNCOMMITTED_FEW (256u << 10) /* bytes of submits: 4,096 jobs at most */
 #define BANDS_MAX       256          /* in one commit */
+#define RUNS_MS         100          /* between two lists of the jobs that run */
 
 void unblock_touch(struct core *core, struct band *band)
 {
@@ -49,6 +50,7 @@ static bool agenda_is_due(const struct core *core)
 void unblock_report(struct core *core, const struct flow_report *report)
 {
     core->unblock.agenda_ms = report->agenda_ms;
+    core->unblock.wants_runs = report->wants_runs;
     for (uint32_t i = 0; i < report->band_count; i++) {
         struct lane *lane = lane_at(core, report->bands[i].lane);
         struct band *band = lane ? band_get(core, lane, report->bands[i].priority) : NULL;
@@ -65,20 +67,30 @@ static bool may_settle(const struct core *core)
     return core->unblock.unsettled && core_knows_runs(core);
 }
 
+/* When the store is to be told which jobs run; UINT64_MAX: not before something else happens. */
+static uint64_t runs_due_ms(const struct core *core)
+{
+    const struct unblock *u = &core->unblock;
+    return u->wants_runs && !u->listing && core_knows_runs(core) ? u->runs_ms + RUNS_MS
+                                                                 : UINT64_MAX;
+}
+
 bool unblock_wanted(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return core->in_flight_count < IN_FLIGHT_MAX &&
            (u->changes || u->members || !list_empty(&u->bands) || may_settle(core) ||
-            (!u->asking && agenda_is_due(core)));
+            runs_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
 }
 
 uint64_t unblock_deadline(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
-    if (u->agenda_ms == UINT64_MAX || u->asking || core->in_flight_count == IN_FLIGHT_MAX)
+    if (core->in_flight_count == IN_FLIGHT_MAX)
         return UINT64_MAX;
-    return core->now_ms + core_ms_until(core, u->agenda_ms);
+    if (u->agenda_ms == UINT64_MAX || u->asking)
+        return runs_due_ms(core);
+    return min_u64(runs_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
 }
 
 static uint64_t free_credit(const struct core *core, const struct lane *lane)
@@ -126,6 +138,26 @@ static struct band *band_of(const struct core *core, const struct hungry_band *h
     return lane_at(core, hungry->lane)->bands[hungry->priority];
 }
 
+/* The store may admit other jobs in place of those that are only ready, so these become stale. */
+static void list_runs(struct core *core, struct op *op)
+{
+    uint64_t *runs = core_memory(core, core->batch_last, (core->out + 1) * sizeof *runs);
+    if (!runs)
+        return;
+    LIST_FOREACH (at, &core->sessions) {
+        LIST_FOREACH (it, &CONTAINER_OF(at, const struct session, link)->jobs) {
+            const struct job *job = CONTAINER_OF(it, const struct job, link);
+            if (job->spec->group_key.len)
+                runs[op->unblock.run_count++] =
+                    group_hash(lane_at(core, job->head.lane)->queue->name, job->spec->group_key);
+        }
+    }
+    op->unblock.runs = runs;
+    core->unblock.stale_seq = op->unblock.first_seq;
+    core->unblock.runs_ms = core->now_ms;
+    core->unblock.listing = true;
+}
+
 void unblock_ask(struct core *core)
 {
     struct unblock *u = &core->unblock;
@@ -133,7 +165,7 @@ void unblock_ask(struct core *core)
     uint32_t count;
     if (!unblock_wanted(core))
         return;
-    bool settle = may_settle(core);
+    bool lists = runs_due_ms(core) <= core->now_ms, settle = lists || may_settle(core);
     uint32_t most = find_hungry(core, bands, &count) + u->changes;
     if (settle || u->members || (agenda_is_due(core) && (most > 0 || !u->asking)))
         most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;
@@ -152,6 +184,8 @@ void unblock_ask(struct core *core)
     op->unblock.bands = kept;
     op->unblock.band_count = kept ? count : 0;
     op->unblock.settle = settle;
+    if (lists)
+        list_runs(core, op);
     u->changes = 0;
     u->members = false;
     u->asking++;
@@ -161,6 +195,7 @@ void unblock_ask(struct core *core)
 void on_stored_unblock(struct core *core, struct op *op)
 {
     core->unblock.asking--;
+    core->unblock.listing = core->unblock.listing && !op->unblock.runs;
     core->unblock.behind = op->unblock.more || op->unblock.unsettled;
     core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {

@@ -9,9 +9,12 @@ struct unblock {
     struct list bands;  /* that may be hungry */
     uint64_t agenda_ms; /* as last reported */
     uint64_t stale_seq; /* jobs of groups below it have to pass the gate again when they start */
+    uint64_t runs_ms;   /* when the store was last told which jobs run */
     uint32_t changes;   /* of jobs with a group, in the open batch */
     uint32_t asking;    /* OP_UNBLOCKs on their way */
     bool members;       /* the open batch changes some of a batch of jobs */
+    bool wants_runs;    /* as last reported */
+    bool listing;       /* they are on their way */
     bool behind;        /* the last one left work on the agenda */
     bool unsettled;     /* the store may count cancelled runs from before the start */
 };

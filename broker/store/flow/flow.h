@@ -4,6 +4,7 @@
  * The store decides which jobs of a group become ready. It cannot tell ready jobs from running
  * ones, and need not: if two are ready, at most two run, whatever was prefetched, lost or in doubt.
  * The others are blocked: they wait in the group's line, and take no memory in the core.
+ * mixed.c has the exception for groups with jobs of several kinds.
  *
  * A job that waits for batches is blocked in the same way, and joins its group only when they let
  * it go. Their counts change in the transaction that changes the member's row, and so cannot drift.
@@ -46,6 +47,11 @@ int group_read(struct store *s, struct slice key, struct group_record *ret) MUST
 /* The limit in force for a group of this queue. */
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
                    struct limit *ret) MUSTER_MUSTCHECK;
+
+/* ---- mixed.c ---- */
+
+/* Frees what is known of groups with several kinds, so that their lines are read again. */
+void mixed_forget(struct store *s);
 
 /* ---- job_batch_submit.c: the steps of an OP_SUBMIT whose jobs have batches ---- */
 

@@ -41,6 +41,7 @@ void group_encode(struct enc *e, const struct group_record *r)
 #undef FIELD
     enc_raw(e, slice_of(r->filed, r->filed_len));
     limit_encode(e, &r->state.own, &r->state.hold);
+    enc_var(e, r->lane);
 }
 
 /* The core is told the band of this key. */
@@ -60,6 +61,9 @@ bool group_decode(struct dec *d, struct group_record *ret)
     if (filed.len)
         memcpy(ret->filed, filed.data, filed.len);
     limit_decode(d, &ret->state.own, &ret->state.hold);
+    /* Older brokers ignore the lane, and drop it whenever they change the group. */
+    ret->lane = d->at < d->end ? (uint32_t)dec_upto(d, UINT32_MAX) : 0;
+    ret->state.idle = 0;
     return !d->bad && is_filing(filed);
 }
 

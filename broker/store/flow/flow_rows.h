@@ -25,6 +25,7 @@ struct group_record {
     struct group_state state;
     uint64_t line;    /* the number of its line: the ID of the job that began it; 0: it is empty */
     uint64_t free_ms; /* since when no limit keeps its first job back; 0: one does */
+    uint32_t lane;    /* of all its active and blocked jobs; 0: they have several, or may have */
     /* the key of its row in TURN, on the agenda without the group's key; length 0: no row */
     uint8_t filed[KEY_TURN_BYTES], filed_len;
 };
@@ -63,11 +64,17 @@ static inline struct slice key_group(struct key *k, struct slice queue, struct s
     return key_slice(k);
 }
 
-/* LINE. Ordered jobs stand in the order of their IDs, whatever their priority. */
+/* Ordered jobs stand in the order of their IDs, whatever their priority. */
+static inline uint8_t line_priority(const struct line_record *job)
+{
+    return job->ordered ? 0 : job->priority;
+}
+
+/* LINE */
 static inline struct slice key_line(struct key *k, uint64_t line, const struct line_record *job)
 {
     key_u64(k, line);
-    key_add_u8(k, job->ordered ? 0 : job->priority);
+    key_add_u8(k, line_priority(job));
     key_add_u64(k, job->id);
     return key_slice(k);
 }
@@ -132,7 +139,7 @@ bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *re
 struct slice key_filed(struct key *k, const struct group_record *r, struct slice group);
 
 /* Decoders return false for damaged records; slices borrow from the record. */
-#define GROUP_BOUND 160
+#define GROUP_BOUND 168
 void group_encode(struct enc *e, const struct group_record *r);
 bool group_decode(struct dec *d, struct group_record *ret);
 #define LINE_BOUND 24

@@ -36,14 +36,16 @@ static int enter(struct store *s, struct group *g, const struct job_head *head, 
     struct key k;
     struct enc e;
     struct group_record *r = &g->record;
+    struct line_record job = in_line(head, ordered);
+    bool blocked = head->flags & JOB_BLOCKED;
+    int error = blocked || head->state == JOB_READY ? mixed_enter(s, g, &job, blocked) : 0;
     r->state.active += head->state == JOB_READY;
     r->state.reserved += (head->flags & JOB_RESERVED) != 0;
-    if (!(head->flags & JOB_BLOCKED))
-        return 0;
+    if (error || !blocked)
+        return error;
     if (r->state.blocked++ == 0)
         r->line = head->id;
-    struct line_record job = in_line(head, ordered);
-    int error = row_begin(s, LINE_BOUND, &e);
+    error = row_begin(s, LINE_BOUND, &e);
     if (error)
         return error;
     line_encode(&e, &job);
@@ -112,7 +114,8 @@ static void pass(const struct store *s, struct group *g, struct job_head *head, 
 }
 
 /* A job can be ready for any length of time. So the rate counts from its start, and if the limits
- * no longer allow that, it goes back to the line. One without a reserved start may be prefetched. */
+ * no longer allow that, it goes back to the line. One without a reserved start may be prefetched.
+ */
 static void start(const struct store *s, struct group *g, struct job_head *head,
                   const struct job_spec *spec)
 {
@@ -182,6 +185,7 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
         error = leave(s, g, &old->head, ordered);
     if (error)
         return error;
+    mixed_leave(s, g, &old->head, op->update.ran);
     if (head->state != JOB_READY) {
         head->flags &= ~(uint32_t)PLACE_FLAGS;
         if (is_postponed(head, &old->spec))
@@ -246,6 +250,7 @@ static int end_in_group(struct store *s, const struct lane *lane, const struct r
         error = leave(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
+    mixed_leave(s, g, &job->head, end && end->ran);
     stopping->group = g->key;
     if (may_go_on(end))
         g->record.state.active++;

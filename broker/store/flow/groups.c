@@ -11,7 +11,12 @@ int group_read(struct store *s, struct slice key, struct group_record *ret)
 {
     struct dec d;
     int error = row_get(s, TABLE_GROUP, key, &d);
-    return error || group_decode(&d, ret) ? error : store_damaged(s, TABLE_GROUP, key);
+    if (error)
+        return error;
+    if (!group_decode(&d, ret))
+        return store_damaged(s, TABLE_GROUP, key);
+    ret->state.idle = mixed_idle(s, key);
+    return 0;
 }
 
 int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,

@@ -11,6 +11,7 @@ struct group {
     struct group_record record;
     struct limit each_group; /* of its queue */
     bool stored;             /* it has a row */
+    bool counted;            /* nothing but the number of its idle jobs has changed */
 };
 
 /* Finds or creates a group, to be written by flow_flush(). The pointer is valid until that is
@@ -40,6 +41,16 @@ int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec 
 /* Ends up to `most` cancelled runs that no worker has reported since the broker started. */
 int gate_settle(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
+static inline uint64_t band_number(uint32_t lane, uint8_t priority)
+{
+    return (uint64_t)lane << 8 | priority;
+}
+
+/* The first job in the group's line from the place of `from` on. MUSTER_ENOTFOUND: none. */
+int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
+              struct line_record *ret) MUSTER_MUSTCHECK;
+/* Makes sure that the commit reports on this band; 0: only on the agenda. */
+int turns_note(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
 /* Reads the first group that waits for the band. MUSTER_ENOTFOUND: none. */
 int turn_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
                struct turn_record *ret) MUSTER_MUSTCHECK;
@@ -51,6 +62,32 @@ int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
                  struct dec *ret) MUSTER_MUSTCHECK;
 /* Puts those groups of a queue on the agenda whose keys follow `after`. */
 int agenda_put_sweep(struct store *s, struct slice queue, struct slice after) MUSTER_MUSTCHECK;
+
+/* ---- mixed.c ---- */
+
+struct subline;
+/* Call before a job is counted as ready or blocked. */
+int mixed_enter(struct store *s, struct group *g, const struct line_record *job,
+                bool blocked) MUSTER_MUSTCHECK;
+/* A blocked job has become ready. */
+void mixed_admit(const struct store *s, const struct group *g);
+/* Call when a job changes or ends. `ran`: a worker had it. */
+void mixed_leave(const struct store *s, struct group *g, const struct job_head *old, bool ran);
+uint64_t mixed_idle(const struct store *s, struct slice key);
+/* For group_file(). `obstacle` keeps its jobs without an order back. */
+int mixed_file(struct store *s, const struct group *g,
+               enum group_obstacle obstacle) MUSTER_MUSTCHECK;
+/* At the end of a transaction, lets the sublines of free groups wait for their bands. */
+int mixed_open(struct store *s) MUSTER_MUSTCHECK;
+/* Parts of OP_UNBLOCK, between two calls of flow_flush(). */
+int mixed_count(struct store *s, struct op *op) MUSTER_MUSTCHECK;
+int mixed_survey(struct store *s) MUSTER_MUSTCHECK;
+/* The first subline that waits for the band, and the key that it would have in TURN; or NULL. */
+struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
+                              struct key *ret_key, struct slice *ret_group);
+/* Finds its first job. MUSTER_ENOTFOUND: it has none and is freed, or no looks are left. */
+int subline_seek(struct store *s, const struct group *g, struct subline *sub, uint32_t *looks_left,
+                 struct line_record *ret) MUSTER_MUSTCHECK;
 
 /* ---- job_batches.c ---- */
 

@@ -1,5 +1,7 @@
 /* ops_unblock.c: makes blocked jobs ready: those whose batches have news, those whose time on the
  * agenda has come, and then those whose turn it is in the bands that have room. */
+#include <stdlib.h>
+
 #include "broker/store/flow/inner.h"
 #include "proto/base/compare.h"
 
@@ -13,6 +15,7 @@ struct unblocking {
     struct op *op;
     struct page *page;
     uint32_t steps_left; /* each step looks at one job, and may take it */
+    uint32_t looks_left; /* at rows of lines, to find those of sublines */
 };
 
 /* Copies the job into the answer, before a write invalidates its slices. */
@@ -134,6 +137,7 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
         return error;
     struct job_head blocked = job.head;
     gate_admit(g, &job.head, first->ordered);
+    mixed_admit(s, g);
     job.head.seq = next_seq(u);
     job.head.due_ms = waits_since(g, first);
     error = answer_with(u, &job);
@@ -178,6 +182,23 @@ static int serve(struct unblocking *u, const struct key *row, struct slice key, 
     return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
 }
 
+/* The same for a subline. It ends with a seek, because its place depends on its next job. */
+static int serve_subline(struct unblocking *u, struct subline *sub, struct slice key,
+                         uint32_t share)
+{
+    struct group *g;
+    struct line_record next;
+    int error = group_edit(u->s, key, &g);
+    while (!error && (error = subline_seek(u->s, g, sub, &u->looks_left, &next)) == 0) {
+        if (share-- == 0 || u->steps_left == 0 ||
+            group_verdict(u->s, g, next.id, false).obstacle != GROUP_FREE)
+            break;
+        u->steps_left--;
+        error = take(u, g, &next);
+    }
+    return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
+}
+
 static int work_off_agenda(struct unblocking *u)
 {
     struct key k;
@@ -198,12 +219,37 @@ static int work_off_agenda(struct unblocking *u)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
+/* Whose turn it is in a band. */
+struct next_turn {
+    struct key key;
+    struct slice group;
+    struct subline *sub; /* NULL: it is a row of TURN */
+};
+
+/* MUSTER_ENOTFOUND: nobody waits for the band. */
+static int find_turn(const struct unblocking *u, const struct hungry_band *band,
+                     struct next_turn *ret)
+{
+    struct key k;
+    struct turn_record turn = {0};
+    ret->sub = NULL;
+    int error = turn_first(u->s, band->lane, band->priority, &k, &turn);
+    if (error && error != MUSTER_ENOTFOUND)
+        return error;
+    if (u->looks_left > 0)
+        ret->sub = subline_first(u->s, band->lane, band->priority, &ret->key, &ret->group);
+    if (ret->sub && (error || memcmp(ret->key.bytes, k.bytes, KEY_TURN_BYTES) < 0))
+        return 0;
+    if (!error)
+        *ret = (struct next_turn){.key = k, .group = turn.group};
+    return error;
+}
+
 /* The first `early` jobs of the answer came from the agenda, and count for their bands. */
 static int feed_band(struct unblocking *u, const struct hungry_band *band, uint32_t early)
 {
     const struct op *op = u->op;
-    struct key k;
-    struct turn_record turn;
+    struct next_turn turn;
     uint32_t got = 0;
     int error = 0;
     for (uint32_t i = 0; i < early; i++)
@@ -211,13 +257,52 @@ static int feed_band(struct unblocking *u, const struct hungry_band *band, uint3
                op->unblock.records[i].head.lane == band->lane &&
                op->unblock.records[i].head.priority == band->priority;
     while (!error && got < band->want && u->steps_left > 0) {
-        uint32_t before = op->unblock.count;
-        error = turn_first(u->s, band->lane, band->priority, &k, &turn);
+        uint32_t before = op->unblock.count, share = 1 + (band->want - got) / SHARES;
+        error = find_turn(u, band, &turn);
         if (!error)
-            error = serve(u, &k, turn.group, 1 + (band->want - got) / SHARES);
+            error = turn.sub ? serve_subline(u, turn.sub, turn.group, share)
+                             : serve(u, &turn.key, turn.group, share);
         got += op->unblock.count - before;
     }
-    return error == MUSTER_ENOTFOUND ? 0 : error;
+    /* The core may think of sublines that an aborted transaction has taken with it. */
+    return error == MUSTER_ENOTFOUND ? turns_note(u->s, band_number(band->lane, band->priority))
+                                     : error;
+}
+
+struct ranked_band {
+    const struct hungry_band *band;
+    uint64_t first_id; /* of the job whose turn it is */
+};
+
+static int by_urgency(const void *a, const void *b)
+{
+    const struct ranked_band *x = a, *y = b;
+    int order = x->band->priority - y->band->priority;
+    order = order ? order : order_u64(&x->first_id, &y->first_id);
+    return order ? order : (x->band > y->band) - (x->band < y->band);
+}
+
+/* A group that waits for several bands may have room for only one job: its most urgent one. */
+static int feed_bands(struct unblocking *u)
+{
+    const struct op *op = u->op;
+    uint32_t count = op->unblock.band_count, early = op->unblock.count;
+    bool compete = count > 1 && u->s->mixed.by_key.count > 0;
+    struct ranked_band *all = page_alloc(u->page, (count + 1) * sizeof *all);
+    struct next_turn turn;
+    int error = all ? 0 : store_nomem(u->s);
+    for (uint32_t i = 0; i < count && !error; i++) {
+        all[i] = (struct ranked_band){&op->unblock.bands[i], 0};
+        error = compete ? find_turn(u, all[i].band, &turn) : MUSTER_ENOTFOUND;
+        if (!error)
+            all[i].first_id = key_u64_at(key_slice(&turn.key), KEY_TURN_BYTES - sizeof(uint64_t));
+        error = error == MUSTER_ENOTFOUND ? 0 : error;
+    }
+    if (!error && compete)
+        qsort(all, count, sizeof *all, by_urgency);
+    for (uint32_t i = 0; i < count && !error; i++)
+        error = feed_band(u, all[i].band, early);
+    return error;
 }
 
 /* Files the next groups of a queue again, after its limit for each group has changed. */
@@ -253,6 +338,12 @@ static int unblock(struct unblocking *u)
         op->unblock.settle ? gate_settle(u->s, op->unblock.most, &op->unblock.unsettled) : 0;
     if (!error)
         error = flow_flush(u->s);
+    if (!error && op->unblock.runs && !op->unblock.unsettled)
+        error = mixed_count(u->s, op);
+    if (!error && u->s->mixed.surveying)
+        error = mixed_survey(u->s);
+    if (!error)
+        error = flow_flush(u->s);
     if (!error)
         error = sweep_lines(u);
     if (!error)
@@ -261,15 +352,13 @@ static int unblock(struct unblocking *u)
         error = flow_flush(u->s);
     if (!error)
         error = work_off_agenda(u);
-    uint32_t early = op->unblock.count;
-    for (uint32_t i = 0; i < op->unblock.band_count && !error; i++)
-        error = feed_band(u, &op->unblock.bands[i], early);
-    return error;
+    return error ? error : feed_bands(u);
 }
 
 int op_unblock(struct store *s, struct batch *b, struct op *op)
 {
     struct unblocking u = {.s = s, .op = op, .page = page_new(), .steps_left = op->unblock.most};
+    u.looks_left = LOOK_MAX;
     op->unblock.count = op->unblock.with_args = 0;
     op->unblock.more = op->unblock.unsettled = false;
     op->unblock.records = batch_alloc(b, op->unblock.most * sizeof(struct record));

@@ -5,28 +5,39 @@
 #define BAND_KEY_BYTES 5
 #define LEVELS_SEEN    16 /* different numbers of active jobs that turns_since() looks at */
 
-int line_first(struct store *s, const struct group_record *group, struct line_record *ret)
+int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
+              struct line_record *ret)
 {
-    struct key from, k;
+    struct key start, k;
     struct dec d;
-    uint64_t owner = group->state.owner;
     if (!group->state.blocked)
         return MUSTER_ENOTFOUND;
-    key_line(&from, group->line, &(struct line_record){.id = owner, .ordered = true});
-    int error = row_first(s, TABLE_LINE, key_slice(&from), owner ? from.len : 8, &k, &d);
-    if (error)
-        return error;
-    return line_decode(&d, key_slice(&k), ret) ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
+    int error = row_first(s, TABLE_LINE, key_line(&start, group->line, from), 8, &k, &d);
+    if (error || (k.len == KEY_LINE_BYTES && k.bytes[8] == LINE_OF_BATCH))
+        return error ? error : MUSTER_ENOTFOUND; /* a batch may have the same number */
+    bool good = line_decode(&d, key_slice(&k), ret) && k.bytes[8] == line_priority(ret);
+    return good ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
+}
+
+int line_first(struct store *s, const struct group_record *group, struct line_record *ret)
+{
+    uint64_t owner = group->state.owner;
+    int error = line_from(s, group, &(struct line_record){.id = owner, .ordered = true}, ret);
+    return !error && owner && ret->id != owner ? MUSTER_ENOTFOUND : error;
 }
 
 /* ---- filing ---- */
 
-/* Remembers the band of a row that comes or goes; for the agenda, band 0. */
+int turns_note(struct store *s, uint64_t band)
+{
+    return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
+}
+
+/* For a row that comes or goes. */
 static int note_band(struct store *s, struct slice key)
 {
     uint32_t lane = key_u32_at(key, 0);
-    uint64_t band = lane ? (uint64_t)lane << 8 | key.data[4] : 0;
-    return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
+    return turns_note(s, lane ? band_number(lane, key.data[4]) : 0);
 }
 
 int turn_put(struct store *s, struct slice key, const struct turn_record *record)
@@ -88,9 +99,14 @@ int group_file(struct store *s, struct group *g)
         group_miscounted(s, g, "blocked jobs");
     if (r->state.reserved > r->state.active)
         group_miscounted(s, g, "reserved starts");
+    if (error == MUSTER_ENOTFOUND)
+        return (error = mixed_file(s, g, GROUP_OWNED)) ? error : file_without_line(s, g);
     if (error)
-        return error == MUSTER_ENOTFOUND ? file_without_line(s, g) : error;
+        return error;
     struct group_verdict v = group_verdict(s, g, first.id, first.ordered);
+    error = mixed_file(s, g, first.ordered ? GROUP_OWNED : v.obstacle);
+    if (error)
+        return error;
     if (v.obstacle != GROUP_FREE) {
         r->free_ms = 0;
         bool timed = v.until_ms != UINT64_MAX;
@@ -169,6 +185,9 @@ static int report(struct store *s, struct flow_report *ret)
     struct turn_record turn;
     int error = agenda_first(s, 0, &k, &d);
     ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
+    if (s->mixed.surveying)
+        ret->agenda_ms = 0;
+    ret->wants_runs = !list_empty(&s->mixed.counting);
     size_t at = 0;
     uint64_t noted;
     while ((!error || error == MUSTER_ENOTFOUND) && idmap_next(&s->flow.bands, &at, &noted)) {
@@ -176,7 +195,7 @@ static int report(struct store *s, struct flow_report *ret)
         if (!band.lane)
             continue;
         error = turn_first(s, band.lane, band.priority, &k, &turn);
-        band.waiting = error == 0;
+        band.waiting = !error || subline_first(s, band.lane, band.priority, &k, &turn.group);
         ret->bands[ret->band_count++] = band;
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
@@ -185,8 +204,12 @@ static int report(struct store *s, struct flow_report *ret)
 int turns_report(struct store *s, struct batch *b)
 {
     b->flow = NULL;
-    if (!s->flow.bands.count)
-        return 0;
+    int error = s->mixed.surveying ? turns_note(s, 0) : 0;
+    if (error || !s->flow.bands.count)
+        return error;
+    error = mixed_open(s);
+    if (error)
+        return error;
     struct flow_report *r = batch_alloc(b, sizeof(*r));
     if (r)
         r->bands = batch_alloc(b, s->flow.bands.count * sizeof(*r->bands));
@@ -219,6 +242,7 @@ int turns_boot(struct store *s, struct page *page, struct boot *boot)
 {
     struct key k;
     struct dec d;
+    mixed_forget(s); /* the new core learns of their bands as they are found again */
     int error = row_first(s, TABLE_STOPPING, SLICE_EMPTY, 0, &k, &d);
     boot->stopping = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)

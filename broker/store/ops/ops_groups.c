@@ -17,12 +17,16 @@ static int fill_view(struct store *s, struct slice queue, const struct group_sta
     return group_limit_of(s, queue, g, &ret->limit);
 }
 
-static int find_first(struct store *s, const struct group_record *g, struct group_view *view)
+/* Without an order, a job does not wait for those of other kinds. */
+static int find_first(struct store *s, const struct group_record *g, const struct job_view *job,
+                      struct group_view *view)
 {
     struct line_record first;
     struct record owner;
     int error = line_first(s, g, &first);
     if (!error) {
+        if (!first.ordered && !job->spec.ordered && first.lane != job->head.lane)
+            first = (struct line_record){.id = job->id, .lane = job->head.lane};
         view->first = (struct job_head){.id = first.id, .lane = first.lane};
         view->verdict = group_judge(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
         view->verdict.until_ms = wall_time(s, view->verdict.until_ms);
@@ -50,7 +54,7 @@ int view_add_group(struct store *s, struct page *page, struct job_view *job)
     if (!error)
         error = fill_view(s, job->queue, &g.state, view);
     if (!error)
-        error = find_first(s, &g, view);
+        error = find_first(s, &g, job, view);
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_GROUP, key) : error;
 }
 

@@ -91,8 +91,8 @@ static size_t spans_up_to(const struct deadlines *d, struct position p)
 static bool can_cover(const struct span *old, const struct span *new)
 {
     return !is_before(old->last, new->first) ||
-           (old->grows && old->last.band == new->first.band && old->due_ms <= new->due_ms &&
-            job_id_time(new->first.id - old->last.id) <= GAP_MS);
+           (old->grows && old->last.band == new->first.band &&
+            old->due_ms <= new->due_ms &&job_id_time(new->first.id - old->last.id) <= GAP_MS);
 }
 
 /* Several IDs must be new, so that no span begins among them. */

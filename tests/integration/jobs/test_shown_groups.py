@@ -84,10 +84,14 @@ class Shown(Asking, Case):
         self.limit(queue="q", group_key="a", hold_ms=HOUR)
         self.assertWaits(last, "hold", f"^group a is held until {TIME}; .*--group GROUP --hold 0s")
 
-        # A kind that nobody handles holds up its group.
+        # A kind that nobody handles holds up only itself.
         self.worker("kinds", 4, kinds=["k"])
-        _, [stuck], [behind] = (self.put("kinds", "a", kind=kind) for kind in ("k", "x", "k"))
+        _, [stuck], [behind] = (self.put("kinds", "a", kind=kind) for kind in ("k", "x", "x"))
         self.assertWaits(behind, "group", "is of kind x: no worker", stuck)
+        self.limit(kind="held", hold_ms=HOUR)
+        self.worker("kinds", 1, kinds=["held"])
+        *_, held = self.put("kinds", "a", "a", "a", kind="held")
+        self.assertWaits(held, "hold", "^kind held is held until")
         _, [ordered] = self.put("kinds", "b"), self.put("kinds", "b", ordered=1)
         self.assertWaits(ordered, "group", "^group b has 1 job .* ordered, so it runs alone$")
 

@@ -50,9 +50,9 @@ struct known_job {
     bool lease_over;   /* of the granted run */
     uint32_t attempts;
     uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
-    uint64_t changed_ms; /* when the batch was opened that changed it */
-    uint64_t timeout_ms; /* when the granted run's time is up */
-    bool total_timeout;  /* then its time is also up if the wall clock is set forward */
+    uint64_t changed_ms;                            /* when the batch was opened that changed it */
+    uint64_t timeout_ms;                            /* when the granted run's time is up */
+    bool total_timeout; /* then its time is also up if the wall clock is set forward */
     uint64_t total_timeout_ms, begun_ms;
     uint64_t overdue_ms; /* since when it has been seen to wait beyond its time; 0: it has not */
     struct {             /* that a run has asked for */
@@ -128,6 +128,7 @@ struct model {
     struct known_job
         *holders[NAMES][NAMES][NAMES]; /* the job that has a unique key of a queue and kind */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
+    uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
     uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];

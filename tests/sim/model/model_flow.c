@@ -78,6 +78,8 @@ static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t 
         !j->start_stored)
         j->owns = false; /* it is postponed */
     j->state = state;
+    if (j->group != NO_NAME)
+        m->group_changed_ms[j->queue][j->group] = m->now_ms;
     if (j->unique != NO_NAME && state != JOB_PARKED &&
         !holds_key(m, m->holders[j->queue][j->kind][j->unique]))
         m->holders[j->queue][j->kind][j->unique] = j;

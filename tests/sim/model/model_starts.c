@@ -4,7 +4,8 @@
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 
-#define OVERDUE_MOST_MS 2000
+#define OVERDUE_MOST_MS   2000
+#define UNSTARTED_MOST_MS 500
 
 /* ---- leases ---- */
 
@@ -190,25 +191,29 @@ static void apply_limits(const struct model *m, struct openings *o)
     }
 }
 
-struct line { /* of a group */
-    const struct known_job *blocked;
-    bool ordered;   /* one of the blocked jobs is */
-    bool no_slot;   /* for one of them */
-    bool unstarted; /* a ready job has not started, and may have reserved a start */
+struct line {                        /* of a group */
+    const struct known_job *blocked; /* one for which a slot is free */
+    bool ordered;                    /* one of the blocked jobs is */
+    bool no_slot;                    /* for one of them */
+    uint64_t unstarted;              /* ready jobs that no worker has */
 };
 
+/* Without an order, only the group's limits hold a job back. Jobs that are ready and cannot start
+ * count against those only for a moment. */
 static void judge_line(const struct model *m, const struct line *line)
 {
     const struct known_job *j = line->blocked;
     const struct known_scope *group = &m->limits.groups[j->queue][j->group];
     const struct group_state *stored = &m->groups[j->queue][j->group];
-    uint64_t active = stored->active;
     bool owned = stored->owner && !model_job(m, stored->owner)->blocked;
-    if (line->no_slot || owned || (line->ordered && active > 0) ||
-        (line->unstarted && group->limit.rate_count) || !scope_open(m, group, active))
+    bool settled = m->now_ms > m->group_changed_ms[j->queue][j->group] + UNSTARTED_MOST_MS &&
+                   core_knows_runs(m->core);
+    uint64_t running = stored->active - line->unstarted;
+    if (owned || (line->ordered && (line->no_slot || stored->active > 0)) ||
+        (line->unstarted && limit_any(&group->limit) && !settled) || !scope_open(m, group, running))
         return;
-    model_broken("a slot is free, and job %s of %s is blocked, with %llu active", j->args,
-                 group->name, (unsigned long long)active);
+    model_broken("a slot is free, and job %s of %s is blocked, with %llu running", j->args,
+                 group->name, (unsigned long long)running);
 }
 
 static void judge_waiting(const struct model *m, const struct known_job *j,
@@ -222,9 +227,9 @@ static void judge_waiting(const struct model *m, const struct known_job *j,
     if (j->unique == UNIQUE_DEBOUNCED && j->state == JOB_SCHEDULED && !j->blocked && j->run == 1 &&
         !m->clock_set && m->wall_ms > j->created_ms + DEBOUNCE_MAX_MS)
         model_broken("job %s is postponed beyond its debounce_max", j->args);
-    line->unstarted |= waits;
+    line->unstarted += waits;
     if (j->blocked) {
-        line->blocked = j;
+        line->blocked = open ? j : line->blocked;
         line->ordered |= j->ordered;
         line->no_slot |= !open;
     }

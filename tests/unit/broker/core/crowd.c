@@ -26,6 +26,8 @@ static bool on_jobs(void *ctx, const struct action *a)
 static void on_action(void *ctx, const struct action *a)
 {
     struct crowd *c = ctx;
+    if (a->type == ACT_SUBMIT_ACK)
+        c->first_id = a->submit_ack.first_id;
     if (a->type == ACT_BUSY) {
         c->busy++;
         c->busy_reason = a->busy.reason;
@@ -122,7 +124,7 @@ void crowd_credit(struct crowd *c, uint32_t credit)
 static void hello(struct crowd *c, uint32_t slots, uint32_t from, uint32_t part, uint32_t parts)
 {
     static struct held_text held[HELLO_HELD_MAX];
-    struct slice queue = slice_str("q"), kind = slice_str("*");
+    struct slice queue = slice_str("q"), kind = slice_str(c->kind ? c->kind : "*");
     struct hello_text text = {.session = crowd_worker,
                               .number = c->hello,
                               .results_next = c->results + 1,

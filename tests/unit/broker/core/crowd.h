@@ -10,7 +10,9 @@
 struct crowd {
     struct harness h;
     uint64_t submitted; /* SUBMITs so far */
+    uint64_t first_id;  /* of the last one that was acknowledged */
     bool notify;        /* the client asks to be told the ends */
+    const char *kind;   /* the only one that the worker's next HELLO names; NULL: all */
     uint64_t hello, results;
     uint64_t held[CROWD_HELD_MOST]; /* out at the worker */
     uint32_t runs[CROWD_HELD_MOST];
@@ -34,7 +36,7 @@ void crowd_greet(struct crowd *c);
  */
 void crowd_submit(struct crowd *c, const char *kind, uint32_t count, uint32_t bytes,
                   uint64_t delay_ms);
-/* The worker says HELLO, for queue q and every kind, and has this credit. */
+/* The worker says HELLO, for queue q, and has this credit. */
 void crowd_hello(struct crowd *c, uint32_t slots, uint32_t credit);
 /* On a new connection, listing all that it holds, in parts. */
 void crowd_return(struct crowd *c, uint32_t slots, uint32_t credit);

@@ -1,0 +1,389 @@
+/* mixed.c: groups with jobs of several kinds, so that a kind that cannot start stops no other.
+ *
+ * In TURN, a group waits only for the band of its first job. Here it also waits for the others: a
+ * *subline* says where in its line the jobs of one band are. And its ready jobs that no worker has
+ * are *idle*: the core says which run, the others stop counting against its limits, and the store
+ * has to confirm their starts.
+ *
+ * All of this is in memory only. After a start, the lines of such groups are read in slices. */
+#include <stdlib.h>
+
+#include "broker/store/flow/inner.h"
+#include "proto/base/compare.h"
+
+#define SLICE 4096 /* rows that one operation surveys, and groups whose idle jobs it counts */
+
+struct mixed_group {
+    struct slice key; /* owned */
+    struct list sublines;
+    uint64_t active;     /* as last filed */
+    uint64_t idle;       /* as in its state */
+    uint64_t idle_below; /* the idle jobs have lower sequence numbers */
+    uint64_t fresh;      /* ready jobs with higher ones: they have had no time to start */
+    uint8_t counts_due;
+    struct list opening, counting; /* in the lists of struct mixed_groups */
+};
+
+struct subline {
+    struct list link;      /* in its group */
+    struct heap_node node; /* in its band's heap, while the group's limits allow a job */
+    struct mixed_group *group;
+    struct line_record first; /* its band; no job of it is before this ID, */
+    uint64_t last_id;         /* or after this one */
+};
+
+static struct mixed_group *find(const struct store *s, struct slice key)
+{
+    return strmap_get(&s->mixed.by_key, key);
+}
+
+static struct heap *heap_of(const struct store *s, uint32_t lane, uint8_t priority)
+{
+    return idmap_get(&s->mixed.heaps, band_number(lane, priority));
+}
+
+/* The order of TURN. */
+static bool goes_before(const struct heap_node *a, const struct heap_node *b)
+{
+    const struct subline *x = CONTAINER_OF(a, const struct subline, node);
+    const struct subline *y = CONTAINER_OF(b, const struct subline, node);
+    return x->group->active != y->group->active ? x->group->active < y->group->active
+                                                : x->first.id < y->first.id;
+}
+
+/* ---- sublines ---- */
+
+static int enqueue(struct store *s, struct subline *sub)
+{
+    uint64_t band = band_number(sub->first.lane, sub->first.priority);
+    struct heap *heap = idmap_get(&s->mixed.heaps, band);
+    if (!heap) {
+        heap = malloc(sizeof *heap);
+        if (!heap || idmap_put(&s->mixed.heaps, band, heap) != 0) {
+            free(heap);
+            return store_nomem(s);
+        }
+        heap_init(heap, goes_before);
+    }
+    return heap_push(heap, &sub->node) != 0 ? store_nomem(s) : turns_note(s, band);
+}
+
+static int dequeue(struct store *s, struct subline *sub)
+{
+    if (!heap_has(&sub->node))
+        return 0;
+    heap_remove(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
+    return turns_note(s, band_number(sub->first.lane, sub->first.priority));
+}
+
+static void reorder(const struct store *s, struct subline *sub)
+{
+    if (heap_has(&sub->node))
+        heap_update(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
+}
+
+static int subline_drop(struct store *s, struct subline *sub)
+{
+    int error = dequeue(s, sub);
+    list_remove(&sub->link);
+    free(sub);
+    return error;
+}
+
+static struct mixed_group *find_or_add(struct store *s, struct slice key)
+{
+    struct mixed_group *m = find(s, key);
+    if (m || !(m = calloc(1, sizeof *m + key.len)))
+        return m;
+    m->key = slice_of(memcpy(m + 1, key.data, key.len), key.len);
+    list_init(&m->sublines);
+    list_init(&m->opening);
+    list_init(&m->counting);
+    if (strmap_put(&s->mixed.by_key, m->key, m) == 0)
+        return m;
+    free(m);
+    return NULL;
+}
+
+/* Makes the subline of the band of `first` reach from that job to `last_id`. */
+static int cover(struct store *s, const struct group *g, const struct line_record *first,
+                 uint64_t last_id)
+{
+    struct mixed_group *m = find_or_add(s, g->key);
+    if (!m)
+        return store_nomem(s);
+    LIST_FOREACH (it, &m->sublines) {
+        struct subline *sub = CONTAINER_OF(it, struct subline, link);
+        if (sub->first.lane != first->lane || sub->first.priority != first->priority)
+            continue;
+        sub->first.id = min_u64(sub->first.id, first->id);
+        sub->last_id = last_id > sub->last_id ? last_id : sub->last_id;
+        reorder(s, sub);
+        return 0;
+    }
+    struct subline *sub = malloc(sizeof *sub);
+    if (!sub)
+        return store_nomem(s);
+    *sub = (struct subline){.group = m, .first = *first, .last_id = last_id};
+    list_push_back(&m->sublines, &sub->link);
+    return 0;
+}
+
+/* The jobs in the line are all of one lane, so the first of each priority stands for the others. */
+static int cover_line(struct store *s, const struct group *g)
+{
+    int error = 0;
+    for (struct line_record at = {0}; g->record.state.blocked && !error; at.priority++) {
+        error = line_from(s, &g->record, &(struct line_record){.priority = at.priority}, &at);
+        if (!error && at.ordered)
+            at.priority = 0;
+        else if (!error)
+            error = cover(s, g, &at, s->id_high_new);
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+int mixed_enter(struct store *s, struct group *g, const struct line_record *job, bool blocked)
+{
+    struct group_record *r = &g->record;
+    int error = 0;
+    if (!r->state.active && !r->state.blocked) {
+        r->lane = job->lane;
+    } else if (r->lane && r->lane != job->lane) {
+        r->lane = 0;
+        error = cover_line(s, g);
+    }
+    return error || r->lane || !blocked || job->ordered ? error : cover(s, g, job, job->id);
+}
+
+/* ---- filing ---- */
+
+static void free_group(struct mixed_group *m)
+{
+    LIST_FOREACH_SAFE (it, &m->sublines) {
+        free(CONTAINER_OF(it, struct subline, link));
+    }
+    list_remove(&m->opening);
+    list_remove(&m->counting);
+    free(m);
+}
+
+/* Two counts: the first leaves out fresh jobs, and starts that the store has just refused. */
+static void plan_count(struct store *s, const struct group *g, struct mixed_group *m, bool wanted)
+{
+    if (!wanted)
+        m->counts_due = 0;
+    else if (!g->counted)
+        m->counts_due = 2;
+    if (!m->counts_due)
+        list_remove(&m->counting);
+    else if (list_empty(&m->counting))
+        list_push_back(&s->mixed.counting, &m->counting);
+}
+
+/* Its sublines join their heaps only at the end of the transaction. Then the core asks for all of
+ * their bands at once, and the band that has freed a slot of the group does not always get it. */
+int mixed_file(struct store *s, const struct group *g, enum group_obstacle obstacle)
+{
+    const struct group_state *state = &g->record.state;
+    struct mixed_group *m = find(s, g->key);
+    if (!m)
+        return 0;
+    int error = turns_note(s, 0);
+    LIST_FOREACH_SAFE (it, &m->sublines) {
+        struct subline *sub = CONTAINER_OF(it, struct subline, link);
+        if (!error && (!state->blocked || obstacle != GROUP_FREE))
+            error = state->blocked ? dequeue(s, sub) : subline_drop(s, sub);
+    }
+    m->active = state->active - state->idle;
+    m->idle = state->idle;
+    LIST_FOREACH (it, &m->sublines) {
+        reorder(s, CONTAINER_OF(it, struct subline, link));
+    }
+    list_remove(&m->opening);
+    if (obstacle == GROUP_FREE)
+        list_push_back(&s->mixed.opening, &m->opening);
+    plan_count(s, g, m,
+               obstacle == GROUP_FULL ? state->active : obstacle == GROUP_RATE && state->reserved);
+    if (list_empty(&m->sublines) && !m->idle)
+        free_group(strmap_remove(&s->mixed.by_key, m->key));
+    return error;
+}
+
+int mixed_open(struct store *s)
+{
+    int error = 0;
+    LIST_FOREACH_SAFE (at, &s->mixed.opening) {
+        list_remove(at);
+        LIST_FOREACH (it, &CONTAINER_OF(at, struct mixed_group, opening)->sublines) {
+            struct subline *sub = CONTAINER_OF(it, struct subline, link);
+            error = error || heap_has(&sub->node) ? error : enqueue(s, sub);
+        }
+    }
+    return error;
+}
+
+/* ---- taking turns ---- */
+
+struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
+                              struct key *ret_key, struct slice *ret_group)
+{
+    const struct heap *heap = heap_of(s, lane, priority);
+    if (!heap || !heap_top(heap))
+        return NULL;
+    struct subline *sub = CONTAINER_OF(heap_top(heap), struct subline, node);
+    key_turn(ret_key, &sub->first, sub->group->active);
+    *ret_group = sub->group->key;
+    return sub;
+}
+
+int subline_seek(struct store *s, const struct group *g, struct subline *sub, uint32_t *looks_left,
+                 struct line_record *ret)
+{
+    int error = 0;
+    for (; *looks_left > 0; sub->first.id = ret->id + 1) {
+        --*looks_left;
+        error = line_from(s, &g->record, &sub->first, ret);
+        if (!error && (line_priority(ret) != sub->first.priority || ret->id > sub->last_id))
+            error = MUSTER_ENOTFOUND;
+        if (error == MUSTER_ENOTFOUND)
+            return (error = subline_drop(s, sub)) ? error : MUSTER_ENOTFOUND;
+        if (error)
+            return error;
+        if (ret->lane == sub->first.lane && !ret->ordered) {
+            sub->first.id = ret->id;
+            reorder(s, sub);
+            return 0;
+        }
+    }
+    reorder(s, sub);
+    return MUSTER_ENOTFOUND;
+}
+
+/* ---- idle jobs ---- */
+
+uint64_t mixed_idle(const struct store *s, struct slice key)
+{
+    const struct mixed_group *m = find(s, key);
+    return m ? m->idle : 0;
+}
+
+void mixed_admit(const struct store *s, const struct group *g)
+{
+    struct mixed_group *m = find(s, g->key);
+    if (m)
+        m->fresh++;
+}
+
+/* Too few idle jobs are safe, and the next count corrects that. */
+void mixed_leave(const struct store *s, struct group *g, const struct job_head *old, bool ran)
+{
+    struct mixed_group *m = old->state == JOB_READY ? find(s, g->key) : NULL;
+    if (m && old->seq >= m->idle_below)
+        m->fresh -= m->fresh > 0;
+    else if (m && !ran)
+        g->record.state.idle -= g->record.state.idle > 0;
+}
+
+static uint64_t runs_of(const struct op *op, struct slice key)
+{
+    struct slice queue, name;
+    const uint64_t *runs = op->unblock.runs, *end = runs + op->unblock.run_count;
+    uint64_t hash = key_group_split(key, &queue, &name) ? group_hash(queue, name) : 0;
+    const uint64_t *first = bsearch(&hash, runs, op->unblock.run_count, sizeof hash, order_u64);
+    const uint64_t *last = first;
+    while (first && first > runs && first[-1] == hash)
+        first--;
+    while (last && last < end && *last == hash)
+        last++;
+    return first ? (uint64_t)(last - first) : 0;
+}
+
+int mixed_count(struct store *s, struct op *op)
+{
+    struct list *due = &s->mixed.counting;
+    int error = turns_note(s, 0);
+    qsort(op->unblock.runs, op->unblock.run_count, sizeof *op->unblock.runs, order_u64);
+    for (uint32_t n = 0; n < SLICE / 2 && !error && !list_empty(due); n++) {
+        struct mixed_group *m = CONTAINER_OF(due->next, struct mixed_group, counting);
+        struct group *g;
+        error = group_edit(s, m->key, &g);
+        if (error)
+            break;
+        struct group_state *state = &g->record.state;
+        uint64_t runs = runs_of(op, m->key);
+        state->idle = state->active - min_u64(runs > m->fresh ? runs : m->fresh, state->active);
+        m->fresh = 0;
+        g->counted = true;
+        m->idle_below = op->unblock.first_seq;
+        m->counts_due--;
+        list_remove(&m->counting);
+    }
+    return error;
+}
+
+/* ---- after a start ---- */
+
+static int survey_line(struct store *s, const struct group_record *r, uint32_t *rows_left)
+{
+    struct mixed_groups *all = &s->mixed;
+    struct line_record job;
+    struct group *g;
+    int error = 0;
+    for (; *rows_left > 0 && !error; --*rows_left) {
+        const struct line_record from = {.id = all->survey_id, .priority = all->survey_priority};
+        error = line_from(s, r, &from, &job);
+        if (error)
+            break;
+        all->survey_id = job.id + 1;
+        all->survey_priority = line_priority(&job);
+        if (!job.ordered && !(error = group_edit(s, key_slice(&all->survey_group), &g)))
+            error = cover(s, g, &job, job.id);
+    }
+    return error;
+}
+
+int mixed_survey(struct store *s)
+{
+    struct mixed_groups *all = &s->mixed;
+    struct key k;
+    struct dec d;
+    struct group_record r;
+    int error = turns_note(s, 0);
+    for (uint32_t rows_left = SLICE; rows_left-- > 0 && !error;) {
+        error = row_first(s, TABLE_GROUP, key_slice(&all->survey_group), 0, &k, &d);
+        all->surveying = error != MUSTER_ENOTFOUND;
+        if (error)
+            break;
+        if (!group_decode(&d, &r))
+            return store_damaged(s, TABLE_GROUP, key_slice(&k));
+        if (!slice_eq(key_slice(&k), key_slice(&all->survey_group)))
+            all->survey_id = all->survey_priority = 0;
+        all->survey_group = k;
+        error = r.lane || !r.state.blocked ? MUSTER_ENOTFOUND : survey_line(s, &r, &rows_left);
+        if (error != MUSTER_ENOTFOUND)
+            break;
+        key_after(&all->survey_group, key_slice(&k));
+        error = 0;
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+void mixed_forget(struct store *s)
+{
+    struct mixed_groups *all = &s->mixed;
+    size_t at = 0;
+    for (struct heap *heap; (heap = idmap_next(&all->heaps, &at, NULL)); free(heap))
+        heap_fini(heap);
+    at = 0;
+    for (struct mixed_group *m; (m = strmap_next(&all->by_key, &at));)
+        free_group(m);
+    idmap_fini(&all->heaps);
+    strmap_fini(&all->by_key);
+    *all = (struct mixed_groups){0};
+    list_init(&all->opening);
+    list_init(&all->counting);
+    at = 0;
+    for (const struct queue *q; (q = strmap_next(&s->queues, &at));)
+        all->surveying |= q->record.counters.blocked > 0;
+}

@@ -1,0 +1,101 @@
+/* A group's new limit applies to its jobs that are ready already. */
+#include "tests/unit/broker/core/jobs/group_rig.h"
+
+/* Six jobs of the group are ready, and none is handed out. */
+static void make_ready(void)
+{
+    crowd_hello(&crowd, 6, 6);
+    submit((struct jobs){.group = "g", .count = 6});
+    crowd_credit(&crowd, 0);
+    while (crowd.held_count > 0)
+        report(OUTCOME_RELEASED, 0, 0);
+}
+
+static void lower_and_raise_concurrency(const char *group)
+{
+    make_ready();
+    set_limit(group, at_most(2));
+    crowd_hello(&crowd, 6, 6);
+    pass(1000);
+    assert_int_equal(crowd.held_count, 2);
+    set_limit(group, at_most(5));
+    assert_int_equal(crowd.held_count, 5);
+}
+
+static void test_its_own_concurrency(void **state)
+{
+    (void)state;
+    lower_and_raise_concurrency("g");
+}
+
+static void test_the_concurrency_of_each_group(void **state)
+{
+    (void)state;
+    lower_and_raise_concurrency(NULL);
+}
+
+static void test_a_concurrency_from_before_a_restart(void **state)
+{
+    (void)state;
+    submit((struct jobs){.group = "g"});
+    set_limit(NULL, at_most(0));
+    crash();
+    crowd_hello(&crowd, 1, 1);
+    pass(1000);
+    assert_int_equal(crowd.held_count, 0);
+    set_limit(NULL, at_most(1));
+    assert_int_equal(crowd.held_count, 1);
+}
+
+static void test_a_new_rate(void **state)
+{
+    (void)state;
+    make_ready();
+    set_limit(NULL, per_second(1));
+    crowd_credit(&crowd, 6);
+    for (uint32_t started = 1; started <= 6; started++, pass(1000))
+        assert_int_equal(crowd.held_count, started);
+}
+
+static void test_a_hold_that_stops_no_other_group(void **state)
+{
+    (void)state;
+    make_ready();
+    uint64_t other = submit((struct jobs){.group = "other"});
+    restrict_to(LIMIT_OF_GROUP, "g", (struct limit){0}, 5000);
+    crowd_credit(&crowd, 7);
+    pass(4999);
+    assert_int_equal(crowd.held_count, 1);
+    assert_int_equal(last_held(), other);
+    pass(1);
+    assert_int_equal(crowd.held_count, 7);
+}
+
+static void test_a_refused_start_keeps_the_order_and_begins_no_total_timeout(void **state)
+{
+    (void)state;
+    uint64_t first =
+        submit((struct jobs){.group = "g", .count = 2, .ordered = true, .total_timeout_ms = 1000});
+    set_limit("g", at_most(0));
+    crowd_hello(&crowd, 2, 2);
+    pass(5000);
+    assert_int_equal(crowd.held_count, 0);
+    set_limit("g", at_most(2));
+    assert_int_equal(crowd.held_count, 1);
+    assert_int_equal(last_held(), first);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_its_own_concurrency),
+        TEST(test_the_concurrency_of_each_group),
+        TEST(test_a_concurrency_from_before_a_restart),
+        TEST(test_a_new_rate),
+        TEST(test_a_hold_that_stops_no_other_group),
+        TEST(test_a_refused_start_keeps_the_order_and_begins_no_total_timeout),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
