@@ -13,6 +13,7 @@
 static void init_containers(struct core *core)
 {
     list_init(&core->pool.free);
+    list_init(&core->apart);
     list_init(&core->doubt);
     list_init(&core->touched);
     list_init(&core->unblock.bands);

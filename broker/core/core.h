@@ -143,6 +143,7 @@ enum waits_reason {
     WAITS_BEHIND,
     WAITS_RESTART,
     WAITS_CANNOT_START,
+    WAITS_APART,
     /* these have a sentence for each job, with figures */
     WAITS_LIMIT,
     WAITS_RATE,

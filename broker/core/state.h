@@ -88,6 +88,9 @@ struct core {
     uint64_t window_bytes; /* of waiting jobs */
     uint32_t bands_active; /* bands with jobs in memory */
     uint32_t bands_ready;  /* bands whose first job may be handed out if a worker is free */
+    struct list apart;     /* suspects that no session admits */
+    uint64_t apart_serial; /* rises with each that is added */
+    struct job *refused;   /* during a dispatch: a suspect that a session did not admit */
     struct list doubt;
     uint64_t doubt_count;
     uint64_t grace_until; /* serving clock; 0: over */

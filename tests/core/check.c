@@ -71,6 +71,7 @@ static bool state_fits(const struct job *job)
     switch (job->place) {
     case PLACE_WAITING:
     case PLACE_RETURNED:
+    case PLACE_APART:
     case PLACE_DOUBT:
         return job->head.state == JOB_READY;
     case PLACE_OUT:
@@ -102,6 +103,8 @@ static bool job_check(const struct core *core, const struct job *job, struct tot
     MUST(!job->unsent || changes > 0, "job %llu: unsent, and nothing is on its way", id);
     MUST(heap_has(&job->node) == (job->place == PLACE_RETURNED || job->place == PLACE_DUE),
          "job %llu: place %u and the heap disagree", id, job->place);
+    MUST(job->place != PLACE_APART || job_is_suspect(job), "job %llu is apart for nothing", id);
+    MUST(out || !job->suspect, "job %llu counts as a suspect at no session", id);
     MUST(!waits || job->blob, "job %llu waits without its args", id);
     MUST(!out || job->unsent || !job->blob, "job %llu is out and keeps its args", id);
     t->out += out;
@@ -174,6 +177,8 @@ static bool band_check(const struct core *core, const struct band *band, struct 
          n, p);
     MUST(heap_has(&band->node) == eligible, "lane %u priority %u: eligible %d, but in the heap %d",
          n, p, eligible, heap_has(&band->node));
+    MUST(band->ready == (eligible && band_ready(band)), "lane %u priority %u: ready is wrong", n,
+         p);
     MUST(lane_open(band->lane) || resident == 0, "lane %u is closed and has %u in its window", n,
          resident);
     t->bands_active += resident > 0;
@@ -218,8 +223,13 @@ static bool lanes_check(const struct core *core, struct totals *t, char *why)
 static bool session_check(const struct core *core, const struct session *s, char *why)
 {
     uint32_t out = list_length(&s->jobs);
-    bool hungry =
-        s->welcomed && s->state == SESSION_ALIVE && !s->full && !s->drained && s->out < s->credit;
+    uint32_t suspects = 0;
+    LIST_FOREACH (it, &s->jobs)
+        suspects += CONTAINER_OF(it, const struct job, link)->suspect;
+    bool hungry = s->welcomed && s->state == SESSION_ALIVE && !s->full && !s->drained &&
+                  s->out < s->credit && !session_is_reserved(s);
+    MUST(suspects == s->suspects, "session %.*s: %u suspects, not %u", SLICE_FMT(s->name), suspects,
+         s->suspects);
     MUST(out == s->out, "session %.*s: %u out, not %u", SLICE_FMT(s->name), out, s->out);
     MUST(in_list(&s->hungry) == hungry, "session %.*s: hungry %d, but in the list %d",
          SLICE_FMT(s->name), hungry, in_list(&s->hungry));

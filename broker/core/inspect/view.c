@@ -15,6 +15,7 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_BEHIND] = "behind",
         [WAITS_RESTART] = "restart",
         [WAITS_CANNOT_START] = "cannot_start",
+        [WAITS_APART] = "apart",
         [WAITS_LIMIT] = "limit",
         [WAITS_RATE] = "rate",
         [WAITS_HOLD] = "hold",
@@ -40,6 +41,8 @@ const char *waits_text(enum waits_reason reason)
         [WAITS_RESTART] = "the broker restarted, and a worker may still be running it",
         [WAITS_CANNOT_START] =
             "every worker that handles this kind failed to start it: muster workers says why",
+        [WAITS_APART] = "its workers are busy with jobs that have lost a worker repeatedly, which "
+                        "run apart to find the cause",
         [WAITS_BATCH] = "it waits for its batches",
     };
     return reason < WAITS_COUNT && texts[reason] ? texts[reason] : "";
@@ -57,7 +60,8 @@ static enum waits_reason waits_of(const struct core *core, const struct job_view
     if (job && job->place == PLACE_DOUBT)
         return WAITS_RESTART;
     const struct lane *lane = lane_at(core, view->head.lane);
-    return lane ? lane_waits(core, lane) : WAITS_NONE;
+    enum waits_reason reason = lane ? lane_waits(core, lane) : WAITS_NONE;
+    return reason == WAITS_BEHIND && job && job->place == PLACE_APART ? WAITS_APART : reason;
 }
 
 void view_overlay(struct core *core, struct job_view *view)

@@ -237,15 +237,15 @@ static bool never_ran(const struct core *core, const struct job *job)
     return job->unsent || (job->place == PLACE_DOUBT && !core->may_have_run);
 }
 
-void change_lapse(struct core *core, struct job *job, bool counted)
+void change_lapse(struct core *core, struct job *job, enum loss loss)
 {
     bool never = never_ran(core, job);
-    counted = counted && !job->prefetched && !job->unsent;
+    bool counted = loss != LOSS_UNCOUNTED && !job->prefetched && !job->unsent;
     if (counted) {
         forgive(job);
         job->head.losses++;
         job->head.flags |= JOB_LOSS_COUNTED;
-        if (job->head.losses >= MAX_LOSSES) {
+        if (job->head.losses >= MAX_LOSSES && loss == LOSS_ALONE) {
             park_lost(core, job);
             return;
         }

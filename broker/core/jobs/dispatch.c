@@ -22,6 +22,8 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     lane->queue->out++;
     limiters_count(core, lane, LIMITED_TAKES_SLOT);
     run_clock_add(core, job);
+    if (job_is_suspect(job))
+        suspects_add(core, job);
 }
 
 void grant(struct core *core, struct job *job, struct session *s)
@@ -49,6 +51,8 @@ void ungrant(struct core *core, struct job *job)
     const struct lane *lane = lane_at(core, job->head.lane);
     list_remove(&job->link);
     list_remove(&job->clock);
+    if (job->suspect)
+        suspects_remove(job);
     job->session->out--;
     core->out--;
     if (job->session->drained && job->session->out == 0 && job->session->route)
@@ -64,7 +68,7 @@ void ungrant(struct core *core, struct job *job)
 }
 
 /* The same by the session's kinds, if too many bands of other kinds come first. */
-static struct band *pick_by_kind(const struct core *core, const struct queue *q, struct session *s,
+static struct band *pick_by_kind(struct core *core, const struct queue *q, struct session *s,
                                  bool prefetch)
 {
     struct band *best = NULL;
@@ -107,7 +111,7 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
  * a rate, or a unique one, would never find a free slot. */
 static bool goes_now(const struct band *band, bool prefetch)
 {
-    if (!band_ready(band))
+    if (!band->ready)
         return false;
     return !prefetch || !(lane_has_rate(band->lane) || job_begins_flow(band_head(band)));
 }
@@ -225,11 +229,12 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
 static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
 {
     bool any = false;
+    core->refused = NULL;
     LIST_FOREACH_SAFE (it, &core->hungry) {
         struct session *s = CONTAINER_OF(it, struct session, hungry);
         if (core->bands_ready == 0)
             return any;
-        if (prefetch && s->start_batch > core->batch_stored)
+        if (prefetch && (s->start_batch > core->batch_stored || suspects_await(core, s)))
             continue;
         uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;
         for (uint32_t i = 0; i < chunk && s->out < most && core->out < core->options.out_max; i++) {
@@ -243,12 +248,25 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
     return any;
 }
 
+/* If a suspect is refused in a round that gives nothing, no session can take it now. */
+static void fill_slots(struct core *core)
+{
+    if (!list_empty(&core->apart))
+        suspects_recall(core);
+    for (;;) {
+        if (give_round(core, false, 1))
+            continue;
+        if (!core->refused)
+            return;
+        suspects_set_aside(core, core->refused);
+    }
+}
+
 void dispatch(struct core *core)
 {
     if (!core->dispatch_wanted)
         return;
-    while (give_round(core, false, 1))
-        ;
+    fill_slots(core);
     while (give_round(core, true, 64))
         ;
     while (!list_empty(&core->granting)) {

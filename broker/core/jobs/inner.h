@@ -127,7 +127,9 @@ void change_snooze(struct core *core, struct job *job, const struct run_end *end
 void change_release(struct core *core, struct job *job, const struct run_end *end);
 /* Its host could not start it: releases it, and counts that. */
 void change_give_back(struct core *core, struct job *job, const struct run_end *end);
-void change_lapse(struct core *core, struct job *job, bool counted);
+/* Only a job that was lost alone is known to be the cause, and can be parked for it. */
+enum loss { LOSS_UNCOUNTED, LOSS_SHARED, LOSS_ALONE };
+void change_lapse(struct core *core, struct job *job, enum loss loss);
 void change_due(struct core *core, struct job *job);
 /* A person wants it to run: a parked job starts afresh, one that waits for its next attempt keeps
  * its failures, and neither expires any more. `from_start`: deletes its checkpoint. */

@@ -151,6 +151,9 @@ void job_unplace(struct core *core, struct job *job)
     case PLACE_RETURNED:
         leave_band(core, job);
         break;
+    case PLACE_APART:
+        list_remove(&job->link);
+        break;
     case PLACE_OUT:
     case PLACE_STOPPING:
         ungrant(core, job);

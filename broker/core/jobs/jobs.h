@@ -17,6 +17,7 @@ enum place {
     PLACE_NONE,     /* only being looked at, or a change is being stored */
     PLACE_WAITING,  /* in its band, in order of arrival */
     PLACE_RETURNED, /* in its band's heap, because it came back out of order */
+    PLACE_APART,    /* a suspect that waits outside of its band: suspects.h */
     PLACE_OUT,      /* granted to a session */
     PLACE_DOUBT,    /* may have been handed out before the broker started */
     PLACE_DUE,      /* scheduled, and due soon */
@@ -26,7 +27,7 @@ enum place {
 
 struct job {
     struct job_head head;
-    struct list link;      /* in its band, its session's jobs, or the jobs in doubt */
+    struct list link;      /* in its band, its session's jobs, or those apart or in doubt */
     struct list clock;     /* in the wheel of run timeouts */
     struct heap_node node; /* in its band's `returned`, or in the due jobs */
     struct job_spec *spec; /* a reference */
@@ -37,6 +38,7 @@ struct job {
     uint64_t batch;            /* the last batch that changed it */
     uint64_t granted_ms;       /* serving clock */
     uint32_t limit_ms;         /* time limit of its run, from then on */
+    bool suspect;              /* included in its session's `suspects` */
     uint64_t started_wall_ms;
     uint64_t listed;  /* number of the last HELLO that listed it */
     uint32_t changes; /* number of operations on it that are being stored */

@@ -9,7 +9,7 @@ static bool may_prefetch(const struct job *job)
     return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins_total(job);
 }
 
-bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch)
+bool may_start(struct core *core, struct session *s, const struct band *band, bool prefetch)
 {
     if (s->handled != band->lane->serial) {
         if (!session_handles(s, band->lane))
@@ -18,6 +18,10 @@ bool may_start(const struct core *core, struct session *s, const struct band *ba
     }
     if (s->faults.count > 0 && !start_failures_allows(core, s, band, prefetch))
         return false;
+    if (s->suspects > 0 && band_head(band) && !suspects_admit(s, band_head(band))) {
+        core->refused = band_head(band);
+        return false;
+    }
     return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
 }
 
@@ -82,5 +86,5 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
         if (session_handles(s, lane) && !start_failures_shuns(s, lane->kind))
             return WAITS_BEHIND;
     }
-    return WAITS_NO_CREDIT;
+    return suspects_occupy(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
 }

@@ -6,7 +6,7 @@
 #define BROKER_CORE_JOBS_MAY_START_H
 
 #include "broker/core/jobs/limiter.h"
-#include "broker/core/jobs/sessions.h"
+#include "broker/core/jobs/suspects.h"
 
 /* The lane: jobs of a closed one are neither handed out nor kept in memory. After a change, call
  * lane_changed(). */
@@ -49,13 +49,14 @@ static inline bool session_serves(const struct session *s)
 
 static inline bool session_hungers(const struct session *s)
 {
-    return session_takes(s) && s->state == SESSION_ALIVE && s->out < s->credit;
+    return session_takes(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
+           !session_is_reserved(s);
 }
 
-/* The next job in the band, at this session: its kind, what the host fails to start, and what may
- * wait there. This is checked before each job is handed out; set core->dispatch_wanted to check
- * again. */
-bool may_start(const struct core *core, struct session *s, const struct band *band, bool prefetch);
+/* The next job in the band, at this session: its kind, what the host fails to start, its suspects,
+ * and what may wait there. This is checked before each job is handed out; set core->dispatch_wanted
+ * to check again. */
+bool may_start(struct core *core, struct session *s, const struct band *band, bool prefetch);
 
 /* Whether it has expired or is unwanted; then change_overdue() ends it instead. */
 bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec);

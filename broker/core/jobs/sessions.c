@@ -72,7 +72,7 @@ void session_labels_free(struct core *core, struct session *s)
     s->kinds = s->queue_names = NULL;
     s->queues = NULL;
     s->kind_count = s->queue_count = 0;
-    s->handled = 0;
+    s->handled = s->apart_seen = 0;
     s->name = s->host = SLICE_EMPTY;
     strmap_fini(&s->kind_set);
     strmap_init(&s->kind_set);
@@ -250,6 +250,8 @@ void session_set_lapsed(struct core *core, struct session *s)
 static void session_lapse(struct core *core, struct session *s)
 {
     bool idle = list_empty(&s->jobs);
+    enum loss loss =
+        s->out == 1 || (session_is_reserved(s) && s->suspects == 1) ? LOSS_ALONE : LOSS_SHARED;
     core->stats.lapses++;
     session_drop_held(core, s);
     s->hello_pending = 0;
@@ -261,7 +263,7 @@ static void session_lapse(struct core *core, struct session *s)
         if (job->place == PLACE_STOPPING)
             job_stopped(core, job, NULL);
         else
-            change_lapse(core, job, true);
+            change_lapse(core, job, loss);
     }
     s->lost_ms = core->wall_ms;
     session_write(core, s, true);

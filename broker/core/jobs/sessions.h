@@ -72,11 +72,14 @@ struct session {
     struct slice *queue_names, *kinds; /* own memory */
     uint32_t kind_count;
     struct strmap kind_set;
-    uint64_t handled;     /* serial of the last lane that it was found to handle; 0: none */
-    struct strmap faults; /* kind -> struct start_failure: kinds that its host fails to start;
-                             start_failures.c */
-    struct list jobs;     /* at the worker, or stopping */
-    struct job **grants;  /* collected for the next JOBS, in memory of this step */
+    uint64_t handled;      /* serial of the last lane that it was found to handle; 0: none */
+    struct strmap faults;  /* kind -> struct start_failure: kinds that its host fails to start;
+                              start_failures.c */
+    struct list jobs;      /* at the worker, or stopping */
+    uint32_t suspects;     /* how many of them are suspects */
+    uint32_t suspects_max; /* the lowest share of any since it had none; suspects.c */
+    uint64_t apart_seen;   /* core->apart_serial when it could take none of core->apart */
+    struct job **grants;   /* collected for the next JOBS, in memory of this step */
     uint32_t grant_count;
     size_t grant_bytes;
     struct held held;       /* while the parts of a HELLO arrive */

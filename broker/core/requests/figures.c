@@ -93,9 +93,14 @@ void on_stored_oldest(struct core *core, struct op *op)
     }
 }
 
-static uint64_t oldest_of_lane(const struct lane *lane)
+static uint64_t oldest_of_lane(const struct core *core, const struct lane *lane)
 {
     uint64_t oldest = UINT64_MAX;
+    LIST_FOREACH (it, &core->apart) {
+        const struct job_head *head = &CONTAINER_OF(it, const struct job, link)->head;
+        if (head->lane == lane->number && head->due_ms < oldest)
+            oldest = head->due_ms;
+    }
     for (uint8_t p = 0; p < PRIORITY_COUNT; p++) {
         const struct band *band = lane->bands[p];
         const struct job *head = band ? band_head(band) : NULL;
@@ -123,7 +128,7 @@ static void fill_ages(struct core *core, const struct queue *q, struct queue_vie
     bool held = q->paused || binds(core, q->limiter);
     LIST_FOREACH (it, &q->lanes) {
         const struct lane *lane = CONTAINER_OF(it, const struct lane, link);
-        uint64_t since = view->info.counters.ready ? oldest_of_lane(lane) : UINT64_MAX;
+        uint64_t since = view->info.counters.ready ? oldest_of_lane(core, lane) : UINT64_MAX;
         ready = since < ready ? since : ready;
         if (lane->turn_ms && lane->turn_ms < since && turns_of(lane))
             since = lane->turn_ms;

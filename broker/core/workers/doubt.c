@@ -47,7 +47,7 @@ void doubt_tick(struct core *core)
     if (core->grace_until)
         return;
     for (uint32_t i = 0; i < DOUBT_SLICE && !list_empty(&core->doubt); i++)
-        change_lapse(core, CONTAINER_OF(core->doubt.next, struct job, link), false);
+        change_lapse(core, CONTAINER_OF(core->doubt.next, struct job, link), LOSS_UNCOUNTED);
     if (list_empty(&core->doubt))
         doubt_over(core);
 }

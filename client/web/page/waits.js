@@ -13,7 +13,7 @@ const REASONS = ["scheduled", "retry", "paused", "no_worker", "drained", "cannot
 const HELD = /** @type {Record<string, string>} */ ({
     limit: "a limit is reached", rate: "a rate limit applies", hold: "a hold is in place",
     turn: "its group is waiting for its turn", group: "another job of its group goes first",
-    batch: "an earlier batch has to end first" });
+    batch: "an earlier batch has to end first", apart: "jobs that lost a worker are kept apart" });
 
 /** The word for a job's state, and its shape. @param {Job} job */
 export const stateOf = job => job.blocked ? "blocked"

@@ -85,6 +85,26 @@ class Killed(Case):
         self.json("parked", "retry", job)
         self.assertEqual(self.json("wait", job)[0]["worker"], "w4")
 
+    def test_poison_among_healthy_jobs(self):
+        """They are kept apart after two losses, also across a restart, and only it is parked."""
+        kinds = {**GATE, "poison": 'exec sh "$HANDLERS/gate.sh" never'}
+        healthy = [self.submit("gate"), self.submit("gate", "--group=g", "--ordered")]
+        poison = self.submit("poison")
+        for n in (1, 2):
+            worker = self.cluster.start_worker(kinds=kinds, name=f"w{n}")
+            self.wait_handled("start", count=3 * n)
+            worker.kill()
+        wait_for(lambda: self.show(poison)["losses"] == 2, "the second loss")
+        self.cluster.restart_broker()
+        worker = self.cluster.start_worker(kinds=kinds, name="w3")
+        wait_for(lambda: (self.show(poison)["waits"] or {}).get("reason") == "apart", "it waits")
+        self.json("submit", "work", "--wait")  # later jobs pass it
+        self.cluster.open_gate()
+        self.json("wait", *healthy)
+        self.wait_handled("start", poison, count=3)
+        worker.kill()
+        self.assertEqual(self.wait_state(poison, "parked")["error"]["code"], "lost")
+
     def test_late_result_of_a_stopped_worker(self):
         """Stopped longer than its lease, its job runs elsewhere: what it says later is stale."""
         slow = self.cluster.start_worker(kinds=GATE, name="slow")

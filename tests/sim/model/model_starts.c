@@ -147,6 +147,7 @@ void model_offered(struct model *m, const struct action *a)
 /* Whether a job would start at once, if its group let it. */
 struct openings {
     bool lanes[NAMES][NAMES], any;
+    bool unsuspected[NAMES][NAMES]; /* one of the free slots is at a worker without suspects */
 };
 
 static void find_free_slots(const struct model *m, struct openings *o)
@@ -157,9 +158,11 @@ static void find_free_slots(const struct model *m, struct openings *o)
         if (!k->runs || !s || !session_hungers(s) || s->out >= s->slots || s->faults.count > 0)
             continue;
         o->any = true;
-        for (int lane = 0; lane < NAMES * NAMES; lane++)
-            o->lanes[lane / NAMES][lane % NAMES] |=
-                k->queues[lane / NAMES] && k->kinds[lane % NAMES];
+        for (int lane = 0; lane < NAMES * NAMES; lane++) {
+            bool handles = k->queues[lane / NAMES] && k->kinds[lane % NAMES];
+            o->lanes[lane / NAMES][lane % NAMES] |= handles;
+            o->unsuspected[lane / NAMES][lane % NAMES] |= handles && s->suspects == 0;
+        }
     }
 }
 
@@ -221,7 +224,8 @@ static void judge_waiting(const struct model *m, const struct known_job *j,
 {
     const struct job *job = job_find(m->core, j->id);
     bool open = o->lanes[j->queue][j->kind];
-    bool waits = j->state == JOB_READY && !(job && job->session);
+    bool apart = job && job->place == PLACE_APART && !o->unsuspected[j->queue][j->kind];
+    bool waits = j->state == JOB_READY && !(job && job->session) && !apart;
     if (waits && open && !(job && job->place == PLACE_DOUBT))
         model_broken("a slot is free, and job %s is ready", j->args);
     if (j->unique == UNIQUE_DEBOUNCED && j->state == JOB_SCHEDULED && !j->blocked && j->run == 1 &&
