@@ -59,7 +59,7 @@ static int trim_job(struct store *s, uint64_t at_ms, uint64_t id)
         error = lane_touch(s, lane);
     if (error)
         return error;
-    lane->rows -= lane->rows > 0;
+    queue_count_down(s, lane->queue, &lane->rows, 1, "jobs in a lane");
     lane->queue->record.counters.trimmed++;
     s->trimmed_parked++;
     return 0;
