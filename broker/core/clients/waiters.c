@@ -59,7 +59,7 @@ static void look_at(const struct core *core, struct waiter *w, uint64_t at, uint
         w->deadline = core->now_ms + left;
 }
 
-/* Jobs expire only when somebody looks at them, so the waiter does that at the right time. */
+/* The store may take seconds to find an overdue job, so the waiter looks at the right time. */
 static void look_when_overdue(const struct core *core, struct waiter *w,
                               const struct job_view *view)
 {

@@ -1,8 +1,10 @@
 /* due.c: scheduled jobs. The next ones are in memory, sorted by due time; the others wait in the
- * store. */
+ * store. Also ends waiting jobs whose time is up. */
 #include "broker/core/jobs/inner.h"
 
-#define DUE_SLICE 2000 /* jobs that become ready in one step */
+#define DUE_SLICE     2000 /* jobs that become ready in one step */
+#define OVERDUE_SLICE 1024 /* jobs that end in one commit */
+#define CLOCK_MS      1000 /* the wall clock may be changed, so check it again after this time */
 
 bool due_less(const struct heap_node *a, const struct heap_node *b)
 {
@@ -182,8 +184,46 @@ uint64_t due_deadline(const struct core *core)
 {
     uint64_t delay = wait_of(top_of(&core->due), core_smooth_ms(core));
     uint64_t at = wait_of(top_of(&core->due_at), core->wall_ms);
-    if (at != UINT64_MAX && at > 1000)
-        at = 1000; /* the wall clock may be changed, so check again in a second */
+    if (at != UINT64_MAX && at > CLOCK_MS)
+        at = CLOCK_MS;
     uint64_t wait = delay < at ? delay : at;
     return wait == UINT64_MAX ? UINT64_MAX : core->now_ms + wait;
+}
+
+/* ---- overdue jobs, wherever they wait. Each commit says when the store may have some. ---- */
+
+void overdue_tick(struct core *core)
+{
+    if (core->overdue_loading || core->overdue_ms > core->wall_ms)
+        return;
+    core_op(core, OP_OVERDUE)->overdue.most = OVERDUE_SLICE;
+    core->overdue_loading = true;
+}
+
+uint64_t overdue_deadline(const struct core *core)
+{
+    if (core->overdue_loading || core->overdue_ms == UINT64_MAX)
+        return UINT64_MAX;
+    uint64_t wait_ms = core->overdue_ms > core->wall_ms ? core->overdue_ms - core->wall_ms : 0;
+    return core->now_ms + (wait_ms < CLOCK_MS ? wait_ms : CLOCK_MS);
+}
+
+/* A job in memory is newer than its row. One in doubt may be running. */
+static bool should_end(const struct core *core, const struct job *job)
+{
+    bool waits = job->head.state == JOB_READY || job->head.state == JOB_SCHEDULED;
+    return waits && job->place != PLACE_DOUBT && is_overdue(core, &job->head, job->spec);
+}
+
+void on_stored_overdue(struct core *core, struct op *op)
+{
+    core->overdue_loading = false;
+    for (uint32_t i = 0; i < op->overdue.count && !core->failed; i++) {
+        const struct record *r = &op->overdue.records[i];
+        struct job *job = job_find(core, r->head.id);
+        if (!job && is_overdue(core, &r->head, &r->spec))
+            job = job_load(core, &r->head, &r->spec);
+        if (job && should_end(core, job))
+            change_overdue(core, job);
+    }
 }

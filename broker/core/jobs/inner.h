@@ -161,7 +161,7 @@ void due_tick(struct core *core);
 uint64_t due_deadline(const struct core *core);
 bool due_less(const struct heap_node *a, const struct heap_node *b);
 
-/* ---- overdue.c ---- */
+/* ---- due.c: overdue jobs ---- */
 void overdue_tick(struct core *core);
 uint64_t overdue_deadline(const struct core *core);
 

@@ -259,9 +259,9 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
     a->reply.after = r->after;
 }
 
-/* Whether it is waiting and should have expired. Jobs expire only when somebody looks at them, and
- * this is the first time. A job in doubt may be running. One in memory is newer than its view: it
- * may just have been retried. */
+/* Whether it is waiting and should have expired. The store may not have found it yet, and no
+ * answer may show it as waiting. A job in doubt may be running. One in memory is newer than its
+ * view: it may just have been retried. */
 static bool should_expire(const struct core *core, const struct job_view *view)
 {
     const struct job *job = job_find(core, view->id);
