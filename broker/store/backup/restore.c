@@ -1,9 +1,4 @@
-/* restore.c: restores a backup to a data directory.
- *
- * The original broker kept running after the backup. Whatever numbers it may have used since must
- * not be reused with another meaning: epochs, ids, sequence numbers, and the numbers of ends that
- * client sessions are told about. The time that has passed limits how far it can have come: a start
- * takes more than a millisecond, and fewer than 2^14 id counters are used per millisecond. */
+/* restore.c: restores a backup to a data directory. */
 #include "broker/store/backup/restore.h"
 
 #include <errno.h>
@@ -12,16 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/store/backup/raise.h"
 #include "broker/store/engine/files.h"
-#include "broker/store/inner.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
-#include "broker/store/tables/meta.h"
 #include "broker/store/wal/wal.h"
-
-#define EPOCH_GAP    (1ull << 20)
-#define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
-#define COUNTER_BITS 14        /* bits of the id counter below its milliseconds */
 
 struct restoring {
     struct restore *r;
@@ -30,88 +20,21 @@ struct restoring {
     size_t why_size;
 };
 
-static uint64_t passed_ms(const struct restore *r)
-{
-    uint64_t taken_ms = r->found.manifest.taken_ms;
-    return r->now_ms > taken_ms ? r->now_ms - taken_ms : 0;
-}
-
-static uint64_t raised_id(const struct restore *r)
-{
-    uint64_t high = r->found.verify.id_high, counter = high >> SHARD_BITS;
-    uint64_t clock = r->found.manifest.taken_ms << COUNTER_BITS;
-    uint64_t since = (passed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
-    counter = (counter > clock ? counter : clock) + since;
-    return counter << SHARD_BITS | (high & ((1u << SHARD_BITS) - 1));
-}
-
 /* ---- raising ---- */
-
-/* Ends are numbered consecutively in each client session, and only the session knows its current
- * number. A very high number makes op_client() ask for it. */
-static int loosen_client(struct store *s, const struct cursor *c, struct key *session)
-{
-    struct dec d;
-    struct enc e;
-    struct client_record r;
-    session->len = 0;
-    key_add_bytes(session, c->key);
-    if (!frame_open(TABLE_CLIENT, c->key, c->value, &d) || !client_decode(&d, &r))
-        return store_damaged(s, TABLE_CLIENT, c->key);
-    if (r.done_last >= DONE_LOOSE)
-        return 0;
-    r.done_last += DONE_LOOSE;
-    int error = row_begin(s, CLIENT_BOUND, &e);
-    if (error)
-        return error;
-    client_encode(&e, &r);
-    return row_put(s, &e, TABLE_CLIENT, key_slice(session), PUT_SET);
-}
-
-static int loosen_clients(struct store *s)
-{
-    struct cursor c;
-    struct key at = {0};
-    int error = cursor_open(&c, s->engine, TABLE_CLIENT);
-    if (!error)
-        error = cursor_seek(&c, SLICE_EMPTY);
-    while (!error) {
-        error = loosen_client(s, &c, &at);
-        key_add_u8(&at, 0); /* the next possible key */
-        if (!error)
-            error = cursor_seek(&c, key_slice(&at));
-    }
-    cursor_close(&c);
-    return error == MUSTER_ENOTFOUND ? 0 : error;
-}
-
-/* Jobs that were in doubt in the backup may have run since, at workers that it does not know. */
-static int add_unknown_worker(struct store *s)
-{
-    static const uint8_t zeros[SESSION_ID_BYTES];
-    const struct boot_worker row = {.lapsed = true};
-    struct enc e;
-    struct key k;
-    int error = row_begin(s, worker_bound(row.name), &e);
-    if (error)
-        return error;
-    worker_encode(&e, &row);
-    return row_put(s, &e, TABLE_WORKER, key_session(&k, zeros), PUT_SET);
-}
 
 static int raise_all(struct restoring *x)
 {
     struct store *s = &x->s;
+    const struct inspection *found = &x->r->found;
+    const struct raise raise = {.epoch = found->verify.epoch,
+                                .id_high = found->verify.id_high,
+                                .taken_ms = found->manifest.taken_ms,
+                                .now_ms = x->r->now_ms};
+    x->r->epoch = raised_epoch(&raise);
     int error = engine_begin(s->engine);
     if (error)
         return error;
-    error = meta_put_number(s, META_EPOCH, x->r->epoch);
-    if (!error)
-        error = meta_put_number(s, META_ID_HIGH, raised_id(x->r));
-    if (!error)
-        error = loosen_clients(s);
-    if (!error)
-        error = add_unknown_worker(s);
+    error = raise_numbers(s, &raise);
     if (!error)
         return engine_commit(s->engine);
     engine_abort(s->engine);
@@ -121,7 +44,6 @@ static int raise_all(struct restoring *x)
 static int raise_in(struct restoring *x, const char *path)
 {
     struct store *s = &x->s;
-    x->r->epoch = x->r->found.verify.epoch + passed_ms(x->r) + EPOCH_GAP;
     int error = engine_lmdb_file(&s->engine, path, FILE_WRITE, x->why, x->why_size);
     if (error)
         return error;

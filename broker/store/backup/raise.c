@@ -1,0 +1,89 @@
+/* raise.c: the time that has passed limits how far the original broker can have come: a start takes
+ * more than a millisecond, and fewer than 2^14 id counters are used per millisecond. */
+#include "broker/store/backup/raise.h"
+
+#include "broker/store/tables/meta.h"
+
+#define EPOCH_GAP    (1ull << 20)
+#define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
+#define COUNTER_BITS 14        /* bits of the id counter below its milliseconds */
+
+static uint64_t passed_ms(const struct raise *r)
+{
+    return r->now_ms > r->taken_ms ? r->now_ms - r->taken_ms : 0;
+}
+
+uint64_t raised_epoch(const struct raise *r)
+{
+    return r->epoch + passed_ms(r) + EPOCH_GAP;
+}
+
+static uint64_t raised_id(const struct raise *r)
+{
+    uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
+    uint64_t since = (passed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
+    counter = (counter > clock ? counter : clock) + since;
+    return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
+}
+
+/* Ends are numbered consecutively in each client session, and only the session knows its current
+ * number. A very high number makes op_client() ask for it. */
+static int loosen_client(struct store *s, const struct cursor *c, struct key *session)
+{
+    struct dec d;
+    struct enc e;
+    struct client_record r;
+    session->len = 0;
+    key_add_bytes(session, c->key);
+    if (!frame_open(TABLE_CLIENT, c->key, c->value, &d) || !client_decode(&d, &r))
+        return store_damaged(s, TABLE_CLIENT, c->key);
+    if (r.done_last >= DONE_LOOSE)
+        return 0;
+    r.done_last += DONE_LOOSE;
+    int error = row_begin(s, CLIENT_BOUND, &e);
+    if (error)
+        return error;
+    client_encode(&e, &r);
+    return row_put(s, &e, TABLE_CLIENT, key_slice(session), PUT_SET);
+}
+
+static int loosen_clients(struct store *s)
+{
+    struct cursor c;
+    struct key at = {0};
+    int error = cursor_open(&c, s->engine, TABLE_CLIENT);
+    if (!error)
+        error = cursor_seek(&c, SLICE_EMPTY);
+    while (!error) {
+        error = loosen_client(s, &c, &at);
+        key_add_u8(&at, 0); /* the next possible key */
+        if (!error)
+            error = cursor_seek(&c, key_slice(&at));
+    }
+    cursor_close(&c);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* Jobs that were in doubt in the copy may have run since, at workers that it does not know. */
+static int add_unknown_worker(struct store *s)
+{
+    static const uint8_t zeros[SESSION_ID_BYTES];
+    const struct boot_worker row = {.lapsed = true};
+    struct enc e;
+    struct key k;
+    int error = row_begin(s, worker_bound(row.name), &e);
+    if (error)
+        return error;
+    worker_encode(&e, &row);
+    return row_put(s, &e, TABLE_WORKER, key_session(&k, zeros), PUT_SET);
+}
+
+int raise_numbers(struct store *s, const struct raise *r)
+{
+    int error = meta_put_number(s, META_EPOCH, raised_epoch(r));
+    if (!error)
+        error = meta_put_number(s, META_ID_HIGH, raised_id(r));
+    if (!error)
+        error = loosen_clients(s);
+    return error ? error : add_unknown_worker(s);
+}
