@@ -74,6 +74,8 @@ int main(int argc, char **argv)
         status = offline_verify(config.data);
     else if (verdict == OPTIONS_COMPACT)
         status = offline_compact(config.data);
+    else if (verdict == OPTIONS_SALVAGE)
+        status = offline_salvage(&config);
     else if (verdict == OPTIONS_RESTORE)
         status = offline_restore(&config);
     else if (verdict == OPTIONS_MIGRATE)

@@ -23,6 +23,14 @@ static int read_one(struct boot_schedule *schedule, struct schedule_def *def, ch
     return error ? MUSTER_EDAMAGED : 0;
 }
 
+bool boot_schedule_valid(struct slice name, struct slice definition)
+{
+    struct boot_schedule schedule = {.name = name, .definition = definition};
+    struct schedule_def def;
+    char why[WHY_BYTES];
+    return read_one(&schedule, &def, why, sizeof why) == 0;
+}
+
 int boot_schedules_read(struct boot *boot, struct schedule_def **ret_defs, char *why,
                         size_t why_size)
 {

@@ -10,5 +10,7 @@
  * names the schedule. The broker must not start then, because runs would be lost silently. */
 int boot_schedules_read(struct boot *boot, struct schedule_def **ret_defs, char *why,
                         size_t why_size) MUSTER_MUSTCHECK;
+/* Whether boot_schedules_read() would accept this schedule. */
+bool boot_schedule_valid(struct slice name, struct slice definition);
 
 #endif

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "broker/run/log.h"
+#include "broker/store/salvage/salvage.h"
 #include "proto/base/os/clock.h"
 
 #define STOP_MS 2000 /* time for pending work when the broker is stopped */
@@ -16,11 +17,18 @@ void broker_read_clocks(struct broker *b)
     b->wall_ms = clock_wall_ms();
 }
 
+void broker_advise(const struct config *c, int error, char *why, size_t why_size)
+{
+    if (!c->store)
+        salvage_advise(error, c->data, why, why_size);
+}
+
 void broker_check_store(struct broker *b)
 {
-    char why[512];
+    char why[1024];
     int error = store_thread_error(b->store, why, sizeof why);
     if (error) {
+        broker_advise(b->config, error, why, sizeof why);
         log_write(LEVEL_ERROR, "the store failed; nothing is acknowledged any more",
                   LOG_FIELDS(log_text("code", err_code(error)), log_text("reason", why)));
         b->exit_code = EXIT_STORE;

@@ -103,5 +103,8 @@ void broker_stop(struct broker *b, int status);
 void broker_read_signals(struct broker *b);
 /* If the store has failed, logs why, and ends the broker after this turn. */
 void broker_check_store(struct broker *b);
+/* Appends to the reason for an error of the store what to do about damage. A damaged copy of
+ * PostgreSQL's data needs nothing. */
+void broker_advise(const struct config *c, int error, char *why, size_t why_size);
 
 #endif

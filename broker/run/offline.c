@@ -1,23 +1,26 @@
-/* offline.c: musterd --verify, --compact, --restore and --migrate. */
+/* offline.c: musterd --verify, --compact, --salvage, --restore and --migrate. */
 #include "broker/run/offline.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "broker/run/boot_schedules.h"
 #include "broker/run/broker.h"
 #include "broker/store/backup/compact.h"
 #include "broker/store/backup/restore.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/pg.h"
+#include "broker/store/salvage/salvage.h"
 #include "broker/store/store.h"
 #include "broker/store/wal/wal_file.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 
-#define REASON_BYTES  512
+#define REASON_BYTES  1024
 #define PROBLEMS_TOLD 20
+#define NOTES_SHOWN   10 /* of each sort; the report has all */
 #define REDRAW_MS     100
 #define CLEAR_LINE    "\r\033[K"
 
@@ -25,6 +28,7 @@
 struct screen {
     bool terminal, drawn;
     uint64_t begun_ms, drawn_ms, told;
+    uint64_t notes[NOTE_COUNT];
 };
 
 static void screen_begin(struct screen *s)
@@ -59,6 +63,14 @@ static void on_problem(void *user, const char *text)
         return;
     screen_clear(s);
     printf("problem: %s\n", text);
+}
+
+static struct verify verify_on(struct screen *s)
+{
+    return (struct verify){.on_problem = on_problem,
+                           .on_progress = on_progress,
+                           .schedule_valid = boot_schedule_valid,
+                           .user = s};
 }
 
 static void on_warning(void *user, const char *text)
@@ -138,8 +150,7 @@ static void print_summary(const struct inspection *x, const char *data, const st
 int offline_verify(const char *data)
 {
     struct screen s;
-    struct inspection x = {
-        .verify = {.on_problem = on_problem, .on_progress = on_progress, .user = &s}};
+    struct inspection x = {.verify = verify_on(&s)};
     char why[REASON_BYTES] = "";
     screen_begin(&s);
     int error = inspect(&x, data, why, sizeof why);
@@ -150,7 +161,11 @@ int offline_verify(const char *data)
     if (s.told > PROBLEMS_TOLD)
         printf("... and %" PRIu64 " more\n", s.told - PROBLEMS_TOLD);
     print_summary(&x, data, &s);
-    return x.verify.problems ? EXIT_DATA : EXIT_STOPPED;
+    if (!x.verify.problems)
+        return EXIT_STOPPED;
+    snprintf(why, sizeof why, "it is damaged");
+    salvage_advise(MUSTER_EDAMAGED, data, why, sizeof why);
+    return fail(&s, MUSTER_EDAMAGED, why);
 }
 
 /* Rounded up. */
@@ -163,18 +178,70 @@ int offline_compact(const char *data)
 {
     struct screen s;
     char why[REASON_BYTES] = "";
-    struct compact c = {.data = data};
-    c.found.verify.on_progress = on_progress;
-    c.found.verify.on_problem = on_problem;
-    c.found.verify.user = &s;
+    struct compact c = {.data = data, .found.verify = verify_on(&s)};
     screen_begin(&s);
     int error = compact_run(&c, why, sizeof why);
     warn_of_log(&s, &c.found);
+    salvage_advise(error, data, why, sizeof why);
     if (error)
         return fail(&s, error, why);
     screen_clear(&s);
     printf("%s: the data file had %" PRIu64 " MiB, and has %" PRIu64 " MiB\n", data, mib(c.before),
            mib(c.after));
+    return EXIT_STOPPED;
+}
+
+static void on_note(void *user, enum note note, const char *line)
+{
+    struct screen *s = user;
+    screen_clear(s);
+    if (s->notes[note]++ < (note == NOTE_LOSS ? UINT64_MAX : NOTES_SHOWN))
+        printf("%s\n", line);
+}
+
+static void print_salvaged(const struct salvage *x, const struct screen *s)
+{
+    uint64_t hidden = 0, all = 0;
+    for (enum note note = 0; note < NOTE_COUNT; note++) {
+        all += s->notes[note];
+        if (note != NOTE_LOSS && s->notes[note] > NOTES_SHOWN)
+            hidden += s->notes[note] - NOTES_SHOWN;
+    }
+    if (hidden)
+        printf("... and %" PRIu64 " more lines in the report\n", hidden);
+    if (all == s->notes[NOTE_DAMAGE])
+        printf("nothing is lost\n");
+    printf("saved: ");
+    print_jobs(&x->saved.verify);
+    printf(
+        "\n\nJobs that had finished may run again. Start the broker when you are ready for that.\n"
+        "The damaged files and the " SALVAGE_REPORT " are in %s.\n",
+        x->aside);
+}
+
+int offline_salvage(const struct config *c)
+{
+    struct screen s;
+    char why[REASON_BYTES] = "";
+    struct salvage x = {.data = c->data,
+                        .now_ms = clock_wall_ms(),
+                        .shard = (uint8_t)c->shard,
+                        .on_note = on_note,
+                        .user = &s,
+                        .damaged.verify = verify_on(&s)};
+    x.damaged.verify.on_problem = NULL;
+    screen_begin(&s);
+    int error = salvage_run(&x, why, sizeof why);
+    warn_of_log(&s, &x.damaged);
+    if (error)
+        return fail(&s, error, why);
+    screen_clear(&s);
+    if (x.damaged.verify.problems)
+        print_salvaged(&x, &s);
+    else
+        printf("%s is not damaged, and stays as it is\n", c->data);
+    if (!x.damaged.verify.problems && x.aside[0])
+        printf("it was salvaged before: see %s/" SALVAGE_REPORT "\n", x.aside);
     return EXIT_STOPPED;
 }
 
@@ -269,14 +336,14 @@ int offline_restore(const struct config *c)
     char why[REASON_BYTES] = "";
     struct restore r = {
         .backup = c->restore, .data = c->data, .now_ms = clock_wall_ms(), .source_lock = -1};
-    r.found.verify.on_progress = on_progress;
-    r.found.verify.on_problem = on_problem;
-    r.found.verify.user = &s;
+    r.found.verify = verify_on(&s);
     screen_begin(&s);
     int error = c->store                      ? restore_to_database(&r, c, why)
                 : config_restores_database(c) ? restore_from_database(&r, c, why)
                                               : restore_run(&r, why, sizeof why);
     warn_of_log(&s, &r.found);
+    if (!config_restores_database(c))
+        salvage_advise(error, c->restore, why, sizeof why);
     screen_clear(&s);
     if (!error)
         print_restored(&r, c);

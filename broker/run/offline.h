@@ -9,6 +9,7 @@ struct config;
  * nothing to check, or the target is in use; EXIT_DATA: damaged, in use or newer. */
 int offline_verify(const char *data);
 int offline_compact(const char *data);
+int offline_salvage(const struct config *c);
 /* Into the data directory, or into the database of `store`. */
 int offline_restore(const struct config *config);
 

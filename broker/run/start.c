@@ -29,7 +29,7 @@
 #include "proto/base/os/notify.h"
 #include "proto/conn/transport.h"
 
-#define REASON_BYTES 512
+#define REASON_BYTES 1024
 #define LINGER_MS    1000
 #define UNSENT_MAX   (256u << 20) /* large frames that are being sent, per socket */
 
@@ -164,6 +164,7 @@ static int open_store(struct parts *p, const struct config *c)
         return status;
     if (!error && !c->store)
         error = store_boot(p->store, &p->boot, why, sizeof why);
+    broker_advise(c, error, why, sizeof why);
     if (error)
         return fail(status_of(error),
                     c->store ? "cannot open the store" : "cannot open the data directory", why);
@@ -256,6 +257,7 @@ static int first_step(struct parts *p)
         boot_free(&p->boot);
     }
     free(defs);
+    broker_advise(p->broker.config, error, why, sizeof why);
     return error ? fail(error == MUSTER_EDAMAGED ? EXIT_DATA : EXIT_STORE, "cannot start", why)
                  : EXIT_NOT_YET;
 }
@@ -340,6 +342,14 @@ static void distrust_copy(const struct config *c)
               LOG_FIELDS(log_text("data", c->data)));
 }
 
+static int fail_while_stopping(const struct config *c, int error)
+{
+    char why[REASON_BYTES];
+    snprintf(why, sizeof why, "%s", err_text(error));
+    broker_advise(c, error, why, sizeof why);
+    return fail(EXIT_STORE, "the store failed while stopping", why);
+}
+
 /* The store is closed first: what it still commits is not acknowledged, but not lost either. Blobs
  * are returned to the routers before these are closed. */
 static int close_all(struct parts *p, int status)
@@ -355,7 +365,7 @@ static int close_all(struct parts *p, int status)
     if ((error == MUSTER_EDAMAGED || b->damaged) && b->config->store)
         distrust_copy(b->config);
     if (error && orderly)
-        status = fail(EXIT_STORE, "the store failed while stopping", err_text(error));
+        status = fail_while_stopping(b->config, error);
     if (b->core)
         core_destroy(&b->core);
     router_close(&b->sides[SIDE_CLIENT], linger_ms);

@@ -167,6 +167,10 @@ int row_first(struct store *s, enum table table, struct slice from, size_t same,
 int row_del(struct store *s, enum table table, struct slice key) MUSTER_MUSTCHECK;
 /* Like row_del(), but also returns 0 if there was no such row. */
 int row_drop(struct store *s, enum table table, struct slice key) MUSTER_MUSTCHECK;
+/* Decodes a JOB record found by a cursor. This and ready_decode() are the one rule for what a valid
+ * job is: the broker, --verify and --salvage all use them. */
+int job_row_decode(struct store *s, struct slice key, struct slice value,
+                   struct record *ret) MUSTER_MUSTCHECK;
 /* Reads a job's row by id. Returns 0, MUSTER_ENOTFOUND, or a fatal error. *ret borrows as in
  * row_get(). */
 int job_get(struct store *s, uint64_t id, struct record *ret) MUSTER_MUSTCHECK;

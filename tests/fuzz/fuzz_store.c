@@ -4,10 +4,14 @@
  * e  edits to the rows of a small store, whose checksums are then made right
  * w  a write set from the log in PostgreSQL, which is applied to that store
  *
- * A changed store is verified, opened, booted, read and written. Each step may call it damaged. */
+ * A changed store is verified, opened, booted, read and written. These steps may call it damaged
+ * only if --verify does. What --salvage makes of it passes them all. */
+#include <stdio.h>
+
+#include "broker/run/boot_schedules.h"
 #include "broker/store/backup/verify.h"
 #include "broker/store/engine/write_set.h"
-#include "broker/store/flow/flow_rows.h"
+#include "broker/store/salvage/rebuild.h"
 #include "proto/base/compare.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/small_store.h"
@@ -136,6 +140,37 @@ static void edit(struct engine *engine, struct slice *input)
     buf_fini(&value);
 }
 
+static void ignore_note(void *user, enum note note, const char *line)
+{
+    (void)user, (void)note, (void)line;
+}
+
+/* `rows` is in a transaction. */
+static void check_salvage(struct engine *rows, const struct store_options *options)
+{
+    char why[STORE_WHY_BYTES] = "";
+    struct engine *engine;
+    struct store *to;
+    struct remains remains = {.rows = rows};
+    struct verify verify = {.schedule_valid = boot_schedule_valid};
+    const struct salvage settings = {
+        .now_ms = options->now_ms, .on_note = ignore_note, .damaged.verify = verify};
+    CHECK(engine_mem(&engine, 0) == 0);
+    CHECK(store_open_engine(&to, engine, options, why, sizeof why) == 0);
+    int error = rebuild_store(&remains, to, &settings, why, sizeof why);
+    verify.engine = store_detach(&to);
+    if (error == MUSTER_ENEWER) {
+        engine_destroy(engine);
+        return;
+    }
+    CHECK(!error && engine_begin(engine) == 0 && verify_records(&verify) == 0);
+    if (verify.problems)
+        fprintf(stderr, "after salvage: %s\n", verify.first);
+    CHECK(!verify.problems);
+    engine_abort(engine);
+    CHECK(store_exercise(engine, options));
+}
+
 static void check_store(struct slice input, bool edits)
 {
     static struct fixture *small;
@@ -145,7 +180,7 @@ static void check_store(struct slice input, bool edits)
         CHECK(engine_begin(small->engine) == 0);
         dump(small->engine, &rows);
     }
-    struct verify verify = {0};
+    struct verify verify = {.schedule_valid = boot_schedule_valid};
     CHECK(engine_mem(&verify.engine, 0) == 0 && engine_begin(verify.engine) == 0);
     CHECK(write_set_apply(buf_slice(&rows), verify.engine) == 0);
     bool changed = input.len > 0;
@@ -155,9 +190,11 @@ static void check_store(struct slice input, bool edits)
     CHECK(!error || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER);
     error = verify_records(&verify);
     CHECK(!error || error == MUSTER_EDAMAGED);
+    check_salvage(verify.engine, &small->options);
     CHECK(engine_commit(verify.engine) == 0);
     bool worked = store_exercise(verify.engine, &small->options);
-    CHECK(changed || (worked && !verify.problems));
+    CHECK(worked || verify.problems || verify.format > STORE_FORMAT);
+    CHECK(changed || !verify.problems);
 }
 
 void fuzz(struct slice input)

@@ -15,9 +15,9 @@ proto/model < broker/model < broker/core/jobs < broker/core/inspect
 broker/core/inspect < broker/core/workers < broker/core/clients
 broker/core/clients < broker/core/schedules < broker/core/requests < broker/core
 broker/model, proto/base/os < broker/store/engine < broker/store/lmdb < broker/store
-broker/store < broker/store/backup < broker/store/pg
+broker/store < broker/store/backup < broker/store/salvage, broker/store/pg
 proto/settings < broker/net
-broker/core, broker/store/pg, broker/net < broker/run < broker
+broker/core, broker/store/salvage, broker/store/pg, broker/net < broker/run < broker
 proto/settings, client/include < worker/lib/handler < worker/lib/session < worker/lib
 worker/lib < worker/process < worker/exec, worker/serve < worker/app < worker
 proto/settings, client/include < client/lib < client/input, client/cron, client/feed

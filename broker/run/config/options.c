@@ -22,6 +22,7 @@ enum {
     CODE_CHECK = 'k',
     CODE_VERIFY = 'v',
     CODE_COMPACT = 'm',
+    CODE_SALVAGE = 's',
     CODE_RESTORE = 'r',
     CODE_MIGRATE = 'g',
     CODE_PROBE = 'p',
@@ -47,6 +48,7 @@ static void fill_table(struct option *table)
         {"check-config", required_argument, NULL, CODE_CHECK},
         {"verify", no_argument, NULL, CODE_VERIFY},
         {"compact", no_argument, NULL, CODE_COMPACT},
+        {"salvage", no_argument, NULL, CODE_SALVAGE},
         {"restore", required_argument, NULL, CODE_RESTORE},
         {"migrate", no_argument, NULL, CODE_MIGRATE},
         {"probe", no_argument, NULL, CODE_PROBE},
@@ -99,7 +101,7 @@ static int refuse_flag_as_value(int code, const char *flag)
 
 static int read_flags(struct flags *flags, int argc, char **argv)
 {
-    struct option table[SETTINGS_MAX + 10];
+    struct option table[SETTINGS_MAX + 11];
     fill_table(table);
     opterr = 0;
     optind = 1;
@@ -142,6 +144,7 @@ static void print_help(void)
         "  --check-config FILE    check the file and exit\n"
         "  --verify               check every record of the data directory or a backup, and exit\n"
         "  --compact              shrink the data file to what it contains, and exit\n"
+        "  --salvage              save what can be read of a damaged data directory, and exit\n"
         "  --restore SOURCE       copy a backup to the empty data directory or database;\n"
         "                         or move a stopped broker's jobs: from its data directory to the\n"
         "                         database, or from postgresql://... back; and exit\n"
@@ -219,9 +222,10 @@ static int check_keys(const struct config *c)
 static int check_task(const struct config *c, const struct flags *flags)
 {
     const char *const *given = flags->values;
-    int offline = !!given[CODE_VERIFY] + !!given[CODE_COMPACT];
+    int offline = !!given[CODE_VERIFY] + !!given[CODE_COMPACT] + !!given[CODE_SALVAGE];
     if (offline + !!given[CODE_MIGRATE] + !!given[CODE_PROBE] + !!given[CODE_RESTORE] > 1)
-        return complain("use only one of --verify, --compact, --restore, --migrate and --probe");
+        return complain(
+            "use only one of --verify, --compact, --salvage, --restore, --migrate and --probe");
     if (given[CODE_MIGRATE] && !c->store)
         return complain("--migrate prepares a database: say which with --store");
     if (config_restores_database(c) && pg_has_password(c->restore))
@@ -229,6 +233,9 @@ static int check_task(const struct config *c, const struct flags *flags)
     if (config_restores_database(c) && c->store)
         return complain("--restore moves the jobs of a database to the data directory: remove "
                         "`store` from the settings");
+    if (given[CODE_SALVAGE] && c->store)
+        return complain("--salvage is not needed with `store`: the jobs are in PostgreSQL, and a "
+                        "broker fetches a damaged local copy again when it starts");
     if (offline && c->store)
         return complain(
             "--verify and --compact are for a data directory, and `store` says that the "
@@ -272,6 +279,8 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
         return OPTIONS_MIGRATE;
     if (given[CODE_VERIFY] || given[CODE_COMPACT])
         return given[CODE_VERIFY] ? OPTIONS_VERIFY : OPTIONS_COMPACT;
+    if (given[CODE_SALVAGE])
+        return OPTIONS_SALVAGE;
     if (given[CODE_RESTORE])
         return OPTIONS_RESTORE;
     /* A standby uses them only when it takes over: too late to find that they are wrong. */

@@ -8,6 +8,7 @@ enum options_verdict {
     OPTIONS_RUN,     /* start with the settings */
     OPTIONS_VERIFY,  /* check c->data */
     OPTIONS_COMPACT, /* compact the data file in c->data */
+    OPTIONS_SALVAGE, /* save what can be read of c->data */
     OPTIONS_RESTORE, /* restore c->restore into c->data */
     OPTIONS_MIGRATE, /* prepare the database of c->store */
     OPTIONS_PROBE,   /* check whether the broker of c->data is alive */

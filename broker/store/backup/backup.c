@@ -155,7 +155,7 @@ static int copy_record(struct copying *c, const struct cursor *at)
     if (!frame_open(at->table, at->key, at->value, &d)) {
         c->b->fatal = true;
         snprintf(c->why, c->why_size,
-                 "a record of table %s is damaged: stop the broker and run musterd --verify",
+                 "a record of table %s is damaged: stop the broker and run musterd --salvage",
                  table_name(at->table));
         return MUSTER_EDAMAGED;
     }

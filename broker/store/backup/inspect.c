@@ -4,6 +4,7 @@
  * references. */
 #include "broker/store/backup/inspect.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -52,6 +53,8 @@ static int find_file(struct inspection *x, const char *directory, char path[FILE
     x->is_backup = !error;
     if (error == MUSTER_ENOTFOUND)
         error = file_find(directory, DATA_FILE, why, why_size);
+    if (error == MUSTER_ENOTFOUND)
+        error = file_find(directory, WAL_FILE, why, why_size);
     if (error == MUSTER_ENOTFOUND)
         return explain_absence(directory, why, why_size);
     if (error == MUSTER_EDENIED && access(directory, X_OK) != 0)
@@ -156,7 +159,9 @@ static int verify_guarded(struct inspection *x, const char *directory, const cha
         found(v, why);
         return 0;
     }
-    int error = begin(x, directory, path, why, why_size);
+    int error = lmdb_check(path, UINT64_MAX, why, why_size);
+    if (!error)
+        error = begin(x, directory, path, why, why_size);
     if (!error)
         error = verify(v, why, why_size);
     engine_destroy(v->engine);
@@ -176,19 +181,14 @@ static int check_file(struct inspection *x, const char *directory, const char *p
     int error = x->is_backup ? check_sum(x, directory, path, why, why_size) : 0;
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (stat(path, &st) != 0)
+    bool exists = stat(path, &st) == 0;
+    if (!exists && errno != ENOENT)
         return file_failed(why, why_size, "open", path);
-    if (st.st_size == 0) {
-        snprintf(why, why_size, "%.180s is empty", path);
-        found(v, why);
-        return 0;
-    }
-    error = lmdb_check(path, UINT64_MAX, why, why_size);
-    if (error == MUSTER_EDAMAGED) {
-        found(v, why);
-        return 0;
-    }
-    return error ? error : verify_guarded(x, directory, path, why, why_size);
+    if (exists && st.st_size > 0)
+        return verify_guarded(x, directory, path, why, why_size);
+    snprintf(why, why_size, "%.180s is %s", path, exists ? "empty" : "missing");
+    found(v, why);
+    return 0;
 }
 
 /* Compares the record count with that in the backup's manifest. */

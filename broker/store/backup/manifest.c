@@ -83,6 +83,6 @@ int manifest_read(struct manifest *ret, const char *directory, char *why, size_t
     }
     if (parse(text, ret) && manifest_format(ret, again) == len && memcmp(text, again, len) == 0)
         return 0;
-    snprintf(why, why_size, "%.180s is damaged: use another backup", path);
+    snprintf(why, why_size, "%.180s is damaged", path);
     return MUSTER_EDAMAGED;
 }

@@ -77,7 +77,8 @@ static int check_queue(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct queue_record r;
-    if (!frame_open(TABLE_QUEUE, key, value, &d) || !queue_decode(&d, &r))
+    if (key.len > NAME_MAX_BYTES || !frame_open(TABLE_QUEUE, key, value, &d) ||
+        !queue_decode(&d, &r))
         return verify_damaged(v, TABLE_QUEUE, key);
     struct queue_tally *queue = queue_tally(v, key);
     if (!queue)
@@ -125,6 +126,8 @@ static void compare_counters(struct verify *v)
                            "jobs have priorities that it does not name");
     }
     verify_batch_counts(v);
+    if (v->format && !v->has_store_id)
+        verify_problem(v, TABLE_META, slice_str(META_ID), "it is not there");
     if (v->id_seen > v->id_high)
         verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "there are higher ids");
     if (v->schedule_seen > v->schedule_high)
@@ -140,16 +143,20 @@ static int check_meta(struct verify *v, struct slice key, struct slice value)
         return verify_damaged(v, TABLE_META, key);
     if (slice_is(key, META_ID)) {
         struct slice id = dec_raw(&d, sizeof(v->store_id));
+        v->has_store_id = id.len > 0;
         if (id.len)
             memcpy(v->store_id, id.data, id.len);
     } else {
         uint64_t number = dec_u64(&d);
+        d.bad |= slice_is(key, META_SCHEDULE_HIGH) && number > UINT32_MAX;
         if (slice_is(key, META_EPOCH))
             v->epoch = number;
         else if (slice_is(key, META_ID_HIGH))
             v->id_high = number;
+        else if (slice_is(key, META_FORMAT))
+            v->format = number;
         else if (slice_is(key, META_SCHEDULE_HIGH))
-            v->schedule_high = number <= UINT32_MAX ? (uint32_t)number : 0;
+            v->schedule_high = (uint32_t)number;
     }
     return d.bad ? verify_damaged(v, TABLE_META, key) : 0;
 }
@@ -315,6 +322,11 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_RESULT] = verify_result,
 };
 
+int verify_row(struct verify *v, enum table table, struct slice key, struct slice value)
+{
+    return checks[table](v, key, value);
+}
+
 static int check_table(struct verify *v, enum table table)
 {
     struct cursor c;
@@ -322,7 +334,7 @@ static int check_table(struct verify *v, enum table table)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = checks[table](v, c.key, c.value);
+        error = verify_row(v, table, c.key, c.value);
         if (error)
             break;
         v->rows[table]++;
@@ -334,7 +346,19 @@ static int check_table(struct verify *v, enum table table)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static void forget_tallies(struct verify *v)
+int verify_begin(struct verify *v)
+{
+    idmap_init(&v->lanes);
+    strmap_init(&v->queues);
+    strmap_init(&v->schedules);
+    v->reader = calloc(1, sizeof *v->reader);
+    if (!v->reader)
+        return MUSTER_ENOMEM;
+    v->reader->engine = v->engine;
+    return 0;
+}
+
+void verify_end(struct verify *v)
 {
     size_t at = 0;
     for (void *lane; (lane = idmap_next(&v->lanes, &at, NULL)) != NULL;)
@@ -348,21 +372,17 @@ static void forget_tallies(struct verify *v)
     idmap_fini(&v->lanes);
     strmap_fini(&v->queues);
     strmap_fini(&v->schedules);
+    free(v->reader);
+    v->reader = NULL;
 }
 
 int verify_records(struct verify *v)
 {
-    int error = 0;
-    struct store reader = {.engine = v->engine};
-    v->reader = &reader;
-    idmap_init(&v->lanes);
-    strmap_init(&v->queues);
-    strmap_init(&v->schedules);
+    int error = verify_begin(v);
     for (int t = 0; t < TABLE_COUNT && !error; t++)
         error = check_table(v, (enum table)t);
     if (!error)
         compare_counters(v);
-    forget_tallies(v);
-    v->reader = NULL;
+    verify_end(v);
     return error;
 }

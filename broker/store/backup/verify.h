@@ -13,6 +13,8 @@ struct verify {
     struct engine *engine;
     void (*on_problem)(void *user, const char *text);
     void (*on_progress)(void *user, uint64_t records); /* called from time to time */
+    /* Only the broker's loop can read the definition of a schedule. */
+    bool (*schedule_valid)(struct slice name, struct slice definition);
     void *user;
 
     /* results */
@@ -20,14 +22,17 @@ struct verify {
     char first[VERIFY_TEXT_BYTES]; /* the first of them */
     uint64_t rows[TABLE_COUNT], records;
     uint64_t ready, scheduled, parked, finished; /* jobs; `scheduled` includes blocked ones */
-    uint64_t epoch, id_high;
+    uint64_t epoch, id_high, format;
+    uint64_t id_seen; /* the highest id or sequence number in any row */
+    uint32_t schedule_high, schedule_seen;
     uint8_t store_id[16];
+    bool has_store_id;
 
     /* internal; verify_records() starts and ends with them empty */
-    struct store *reader; /* has only the engine, for the functions that read rows */
-    struct idmap lanes;   /* number -> struct lane_tally */
-    struct strmap queues; /* name -> struct queue_tally */
-    uint64_t id_seen;     /* the highest id or sequence number */
+    struct store *reader;  /* has only the engine, for the functions that read rows */
+    struct idmap lanes;    /* number -> struct lane_tally */
+    struct strmap queues;  /* name -> struct queue_tally */
+    uint64_t history_last; /* the number of the row before */
     struct {
         uint8_t session[SESSION_ID_BYTES];
         bool known, exists;
@@ -37,7 +42,6 @@ struct verify {
         uint64_t pending, parked, stopping, waiters, results; /* balances: see verify_flow.c */
         uint64_t in_state[BATCH_STATE_COUNT], unfinished;     /* and so are these */
     } batches;
-    uint32_t schedule_high, schedule_seen;
     struct strmap schedules; /* all names so far, with their struct schedule_tally */
     struct {
         uint32_t number;
@@ -48,6 +52,13 @@ struct verify {
 /* Returns 0 even if there are problems. Errors: MUSTER_EDAMAGED (the engine cannot continue),
  * MUSTER_EIO, MUSTER_ENOMEM. Call within a transaction. */
 int verify_records(struct verify *v) MUSTER_MUSTCHECK;
+
+/* To check single rows instead: verify_row() calls in between, which return as verify_records()
+ * does. References are looked up in v->engine, which need not have the row itself. */
+int verify_begin(struct verify *v) MUSTER_MUSTCHECK;
+int verify_row(struct verify *v, enum table table, struct slice key,
+               struct slice value) MUSTER_MUSTCHECK;
+void verify_end(struct verify *v);
 
 /* Counts and reports a problem: the table, the key in hex, and what is wrong. */
 void verify_problem(struct verify *v, enum table table, struct slice key, const char *format, ...)
@@ -110,8 +121,8 @@ int verify_result(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
 int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
                         struct queue_tally *q);
-int verify_job_in_batches(struct verify *v, enum table table, struct slice key,
-                          const struct record *job, struct queue_tally *q);
+int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,
+                          struct queue_tally *q);
 int verify_waiter_in_line(struct verify *v, struct slice key);
 int verify_batch_on_agenda(struct verify *v, struct slice key);
 int verify_unique_key(struct verify *v, struct slice key, uint64_t id);

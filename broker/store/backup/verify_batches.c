@@ -31,8 +31,8 @@ static int check_blocked(struct verify *v, struct slice key, const struct record
                          "it is blocked, and its batches do not keep it back");
 }
 
-int verify_job_in_batches(struct verify *v, enum table table, struct slice key,
-                          const struct record *job, struct queue_tally *q)
+int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,
+                          struct queue_tally *q)
 {
     const struct job_head *head = &job->head;
     if (job->spec.batch.len)
@@ -40,8 +40,6 @@ int verify_job_in_batches(struct verify *v, enum table table, struct slice key,
             verify_weight(job->spec.batch);
     for (struct slice names = job->spec.after; names.len;)
         v->batches.waiters += verify_weight(batch_names_shift(&names));
-    if (head->flags & JOB_AWAITS && (head->state == JOB_READY || !job->spec.after.len))
-        verify_problem(v, table, key, "its flags do not fit its batches and state");
     if (!q || !job_waits_for_batches(head))
         return 0;
     q->in_lines++;

@@ -39,11 +39,7 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
     struct group_record g;
     uint32_t flags = job->head.flags;
     bool ready = job->head.state == JOB_READY;
-    uint32_t needed = job->spec.group_key.len ? JOB_GROUPED : 0;
-    uint32_t allowed = !needed && !(flags & JOB_AWAITS) ? 0 : ready ? JOB_RESERVED : JOB_BLOCKED;
-    if ((flags & (JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED) & ~allowed) != needed)
-        verify_problem(v, TABLE_JOB, key, "its flags do not fit its group and state");
-    if (!needed || flags & JOB_AWAITS)
+    if (!(flags & JOB_GROUPED) || flags & JOB_AWAITS)
         return 0;
     uint64_t one = verify_weight(group_of(v, job, &k));
     q->balance.active += ready ? one : 0;
@@ -137,6 +133,13 @@ int verify_line(struct verify *v, struct slice key, struct slice value)
     return verify_demand(v, TABLE_LINE, key, error, good, "no such job is blocked in this line");
 }
 
+/* The row stands for the groups of its queue that follow `position`. */
+static int verify_sweep(struct verify *v, struct slice key, struct slice position)
+{
+    struct slice all = agenda_group(key);
+    return key_starts(position, all.data, all.len) ? 0 : verify_damaged(v, TABLE_TURN, key);
+}
+
 int verify_turn(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
@@ -151,7 +154,7 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
     else if (!good || !turn_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
     else if (key_u32_at(key, 0) == 0)
-        return 0; /* it stands for all groups of its queue */
+        return verify_sweep(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
     good = !error && slice_eq(key_filed(&k, &g, r.group), key);
     return verify_demand(v, TABLE_TURN, key, error, good, "no group has this turn");

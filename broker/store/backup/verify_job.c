@@ -1,8 +1,7 @@
 /* verify_job.c: checks the rows of jobs. Each reference is followed once, from the smaller table.
  * Plain jobs in a lane only refer to that lane. */
 #include "broker/store/backup/verify.h"
-#include "broker/store/tables/history.h"
-#include "broker/store/tables/keys.h"
+#include "broker/store/inner.h"
 
 void verify_saw_id(struct verify *v, uint64_t id)
 {
@@ -21,12 +20,9 @@ int verify_look_up(struct verify *v, enum table table, struct slice key, struct 
 
 static int look_up_job(struct verify *v, uint64_t id, struct record *ret, bool *ret_good)
 {
-    struct key k;
-    struct dec d;
-    int error = verify_look_up(v, TABLE_JOB, key_u64(&k, id), &d, ret_good);
-    if (*ret_good)
-        *ret_good = job_decode(&d, ret);
-    return error;
+    int error = job_get(v->reader, id, ret);
+    *ret_good = !error;
+    return error == MUSTER_ENOTFOUND || error == MUSTER_EDAMAGED ? 0 : error;
 }
 
 static struct lane_tally *lane_of(struct verify *v, enum table table, struct slice key,
@@ -54,34 +50,27 @@ static int check_reference(struct verify *v, struct slice key, uint64_t id)
     return 0;
 }
 
+static int check_whole_job(struct verify *v, struct slice key, const struct record *job)
+{
+    verify_saw_id(v, job->head.id);
+    if (job->head.flags & JOB_SCHEDULE)
+        verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
+    if (job->spec.group_key.len)
+        verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
+    return verify_job_in_batches(v, key, job, NULL);
+}
+
 int verify_ready(struct verify *v, struct slice key, struct slice value)
 {
-    struct dec d;
     struct record r;
-    int error = 0;
+    bool ref;
     if (key.len != KEY_READY_BYTES || key.data[4] >= PRIORITY_COUNT) {
         verify_problem(v, TABLE_READY, key, "its key is none of this table");
         return 0;
     }
-    bool good = frame_open(TABLE_READY, key, value, &d);
-    if (good && row_kind(value) == ROW_REF) {
-        dec_u8(&d);
-        uint64_t id = dec_u64(&d);
-        good = !d.bad;
-        error = good ? check_reference(v, key, id) : 0;
-    } else if (good) {
-        good = job_decode(&d, &r) && r.head.lane == key_u32_at(key, 0) &&
-               r.head.priority == key.data[4] && r.head.seq == key_u64_at(key, 5) &&
-               r.head.state == JOB_READY;
-        verify_saw_id(v, good ? r.head.id : 0);
-        if (good && r.head.flags & JOB_SCHEDULE)
-            verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
-        if (good && r.spec.group_key.len)
-            verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
-        error = good ? verify_job_in_batches(v, TABLE_READY, key, &r, NULL) : 0;
-    }
-    if (!good)
+    if (ready_decode(v->reader, key, value, &r, &ref) != 0)
         return verify_damaged(v, TABLE_READY, key);
+    int error = ref ? check_reference(v, key, r.head.id) : check_whole_job(v, key, &r);
     v->ready++;
     verify_saw_id(v, key_u64_at(key, 5));
     struct lane_tally *lane = lane_of(v, TABLE_READY, key, key_u32_at(key, 0));
@@ -121,17 +110,10 @@ static int check_place(struct verify *v, struct slice key, const struct job_head
 
 int verify_job(struct verify *v, struct slice key, struct slice value)
 {
-    struct dec d;
     struct record r;
     const struct job_head *h = &r.head;
-    if (key.len != 8 || !frame_open(TABLE_JOB, key, value, &d) || !job_decode(&d, &r) ||
-        h->id != key_u64_at(key, 0))
+    if (job_row_decode(v->reader, key, value, &r) != 0)
         return verify_damaged(v, TABLE_JOB, key);
-    if (h->state != JOB_READY && h->state != JOB_SCHEDULED && h->state != JOB_PARKED) {
-        verify_problem(v, TABLE_JOB, key, "a job that is %s cannot be here",
-                       job_state_name((enum job_state)h->state));
-        return 0;
-    }
     verify_saw_id(v, h->id);
     verify_saw_id(v, h->seq);
     struct lane_tally *lane = lane_of(v, TABLE_JOB, key, h->lane);
@@ -147,7 +129,7 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     v->parked += h->state == JOB_PARKED;
     int error = check_place(v, key, h);
     if (!error)
-        error = verify_job_in_batches(v, TABLE_JOB, key, &r, lane->queue);
+        error = verify_job_in_batches(v, key, &r, lane->queue);
     return error ? error : verify_job_in_group(v, key, &r, lane->queue);
 }
 
@@ -225,6 +207,9 @@ int verify_history(struct verify *v, struct slice key, struct slice value)
     struct slice ids, job;
     if (key.len != 8 || !frame_open(TABLE_HISTORY, key, value, &d) || !history_row_good(d, &ids))
         return verify_damaged(v, TABLE_HISTORY, key);
+    if (!history_row_follows(v->history_last, key_u64_at(key, 0)))
+        verify_problem(v, TABLE_HISTORY, key, "its number does not follow that of the row before");
+    v->history_last = key_u64_at(key, 0);
     for (uint32_t i = 0; i < ids.len / 8; i++) {
         uint64_t id = slice_u64_at(ids, i);
         int error = engine_get(v->engine, TABLE_JOB, key_u64(&k, id), &job);

@@ -50,6 +50,8 @@ int verify_schedule(struct verify *v, struct slice key, struct slice value)
         return error;
     if (!has_state)
         verify_problem(v, TABLE_SCHEDULE, key, "its state is not there");
+    if (v->schedule_valid && !v->schedule_valid(r.name, r.definition))
+        verify_problem(v, TABLE_SCHEDULE, key, "its definition cannot be read");
     return note_name(v, key, number, r.name);
 }
 

@@ -81,6 +81,17 @@ int job_batch_result(struct store *s, const struct job_batch *batch, uint64_t af
 /* Reads two rows, however many batches there are. Never MUSTER_ENOTFOUND. */
 int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTCHECK;
 
+/* ---- rejoin.c: for --salvage, which builds groups and batches again, in an empty store ---- */
+
+/* Keeps a group's own limit, hold, rate and owner. Its counts start at 0. */
+int group_rejoin(struct store *s, struct slice key, const struct group_state *old) MUSTER_MUSTCHECK;
+/* Writes a batch whose counts are right. It must come before its members and waiters. */
+int job_batch_rejoin(struct store *s, struct slice name,
+                     const struct job_batch *batch) MUSTER_MUSTCHECK;
+/* Like gate_submit(), for a job that has passed the gate before. It keeps its place if it can. */
+int gate_rejoin(struct store *s, const struct lane *lane, struct job_head *head,
+                const struct job_spec *spec) MUSTER_MUSTCHECK;
+
 /* ---- counts.c ---- */
 
 void queue_miscounted(struct store *s, const struct queue *queue, const char *what);

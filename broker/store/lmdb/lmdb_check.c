@@ -1,5 +1,5 @@
-/* lmdb_check.c: the page checker. Supports the layout of LMDB 0.9 (data version 1) on 64-bit
- * machines. Other versions are left to LMDB, which rejects those that it does not know. */
+/* lmdb_check.c: the page checker. Versions other than that of lmdb_layout.h are left to LMDB, which
+ * rejects those that it does not know. */
 #include "broker/store/lmdb/lmdb_check.h"
 
 #include <errno.h>
@@ -11,33 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/base/slice.h"
-
-#define MAGIC       0xBEEFC0DEu
-#define VERSION     1u
-#define PAGE_HEAD   16u /* u64 number, u16, u16 flags, then u16 lower and u16 upper, or u32 pages */
-#define NODE_HEAD   8u /* u16 low, u16 high (of a size or page number), u16 flags, u16 key length */
-#define DB_BYTES    48u
-#define DEPTH_MAX   32u
-#define PAGE_MAX    65536u
-#define PAGE_BRANCH 1u
-#define PAGE_LEAF   2u
-#define PAGE_LARGE  4u
-#define PAGE_META   8u
-#define NODE_LARGE  1u
-#define NODE_DB     2u
-#define NO_ROOT     UINT64_MAX
-
-struct db { /* the root of one tree */
-    uint16_t flags, depth;
-    uint64_t branches, leaves, large, entries, root;
-};
-
-struct meta {
-    uint64_t txn, last_page;
-    uint32_t page_bytes;
-    uint8_t free_db[DB_BYTES], main_db[DB_BYTES];
-};
+#include "broker/store/lmdb/lmdb_layout.h"
 
 struct checking {
     const uint8_t *map;
@@ -54,13 +28,6 @@ struct walk { /* of one tree */
     enum tree tree;
     uint64_t branches, leaves, large, entries;
 };
-
-static uint64_t number_at(const uint8_t *p, unsigned bytes)
-{
-    uint64_t value = 0;
-    memcpy(&value, p, bytes); /* the file uses the native byte order, which is little-endian */
-    return value;
-}
 
 static bool bad(struct checking *c, uint64_t page, const char *fault)
 {
@@ -88,17 +55,6 @@ static const uint8_t *page_at(const struct checking *c, uint64_t page)
     return c->map + page * c->page_bytes;
 }
 
-static struct db db_at(const uint8_t *p)
-{
-    return (struct db){.flags = (uint16_t)number_at(p + 4, 2),
-                       .depth = (uint16_t)number_at(p + 6, 2),
-                       .branches = number_at(p + 8, 8),
-                       .leaves = number_at(p + 16, 8),
-                       .large = number_at(p + 24, 8),
-                       .entries = number_at(p + 32, 8),
-                       .root = number_at(p + 40, 8)};
-}
-
 static int key_order(enum tree tree, struct slice a, struct slice b)
 {
     if (tree == TREE_FREE) {
@@ -110,19 +66,18 @@ static int key_order(enum tree tree, struct slice a, struct slice b)
     return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
-static bool check_tree(struct checking *c, const uint8_t *db, enum tree tree);
+static bool check_tree(struct checking *c, struct db db, enum tree tree);
 
 /* Checks a value that has its own pages. *ret is its length. */
 static bool check_large(struct checking *c, struct walk *w, uint64_t page, uint64_t size,
                         struct slice *ret)
 {
-    uint64_t count = (PAGE_HEAD - 1 + size) / c->page_bytes + 1;
+    uint64_t count = large_pages(size, c->page_bytes);
     for (uint64_t i = 0; i < count; i++)
         if (!claim(c, page + i))
             return false;
     const uint8_t *p = page_at(c, page);
-    if (number_at(p, 8) != page || number_at(p + 10, 2) != PAGE_LARGE ||
-        number_at(p + 12, 4) != count)
+    if (!page_is(p, page, PAGE_LARGE) || number_at(p + 12, 4) != count)
         return bad(c, page, "the head of a large value is wrong");
     w->large += count;
     *ret = slice_of(p + PAGE_HEAD, (size_t)size);
@@ -164,7 +119,7 @@ static bool check_leaf_node(struct checking *c, struct walk *w, uint64_t page, c
     w->entries++;
     if (w->tree == TREE_FREE)
         return check_free_list(c, page, value);
-    return w->tree == TREE_MAIN ? check_tree(c, value.data, TREE_TABLE) : true;
+    return w->tree == TREE_MAIN ? check_tree(c, db_at(value.data), TREE_TABLE) : true;
 }
 
 static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsigned depth,
@@ -242,7 +197,7 @@ static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsign
     const uint8_t *p = page_at(c, page);
     uint32_t lower = (uint32_t)number_at(p + 12, 2), upper = (uint32_t)number_at(p + 14, 2);
     bool branch = depth > 1;
-    if (number_at(p, 8) != page || number_at(p + 10, 2) != (branch ? PAGE_BRANCH : PAGE_LEAF))
+    if (!page_is(p, page, branch ? PAGE_BRANCH : PAGE_LEAF))
         return bad(c, page, "it is not the page that it should be");
     if (lower <= PAGE_HEAD || lower & 1 || lower > upper || upper > c->page_bytes)
         return bad(c, page, "its bounds are wrong");
@@ -253,9 +208,8 @@ static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsign
     return check_nodes(c, w, page, depth, low, high, (lower - PAGE_HEAD) / 2);
 }
 
-static bool check_tree(struct checking *c, const uint8_t *at, enum tree tree)
+static bool check_tree(struct checking *c, struct db db, enum tree tree)
 {
-    struct db db = db_at(at);
     struct walk w = {.tree = tree};
     if (db.root == NO_ROOT)
         return (db.depth == 0 && db.entries == 0) || bad(c, 0, "an empty tree has rows");
@@ -268,40 +222,25 @@ static bool check_tree(struct checking *c, const uint8_t *at, enum tree tree)
     return adds_up || bad(c, db.root, "the size of a tree is wrong");
 }
 
-static bool read_meta(struct checking *c, const uint8_t *page, uint64_t index, struct meta *ret)
+static bool read_meta(struct checking *c, uint64_t index, struct meta *ret)
 {
-    const uint8_t *m = page + PAGE_HEAD;
-    if (number_at(page, 8) != index || number_at(page + 10, 2) != PAGE_META ||
-        number_at(m, 4) != MAGIC)
-        return bad(c, index, "it is no meta page");
-    memcpy(ret->free_db, m + 24, DB_BYTES);
-    memcpy(ret->main_db, m + 24 + DB_BYTES, DB_BYTES);
-    ret->page_bytes = (uint32_t)number_at(m + 24, 4);
-    ret->last_page = number_at(m + 24 + 2 * DB_BYTES, 8);
-    ret->txn = number_at(m + 32 + 2 * DB_BYTES, 8);
-    /* Transactions alternate between the two meta pages. */
-    return ret->txn == 0 || ret->txn % 2 == index || bad(c, index, "its transaction is wrong");
+    if (c->size < index * c->page_bytes + PAGE_MIN)
+        return bad(c, index, "the file is cut");
+    const char *fault = meta_parse(page_at(c, index), index, ret);
+    return !fault || bad(c, index, fault);
 }
 
-static bool page_size_good(uint32_t bytes)
-{
-    return bytes >= 512 && bytes <= PAGE_MAX && (bytes & (bytes - 1)) == 0;
-}
-
-/* Chooses the newer of the two meta pages, which must be one transaction apart. */
+/* Chooses the newer of the two meta pages. */
 static bool choose_meta(struct checking *c, struct meta *ret)
 {
     struct meta first, second;
-    if (c->size < 2 * 512 || !read_meta(c, c->map, 0, &first))
-        return bad(c, 0, "the file is cut");
-    if (!page_size_good(first.page_bytes) || c->size < 2ull * first.page_bytes)
-        return bad(c, 0, "the page size is wrong");
+    if (!read_meta(c, 0, &first))
+        return false;
     c->page_bytes = first.page_bytes;
-    if (!read_meta(c, c->map + first.page_bytes, 1, &second))
+    if (!read_meta(c, 1, &second))
         return false;
     *ret = first.txn > second.txn ? first : second;
-    uint64_t apart = first.txn > second.txn ? first.txn - second.txn : second.txn - first.txn;
-    if (second.page_bytes != first.page_bytes || apart > 1 || (apart == 0 && first.txn != 0))
+    if (!metas_fit(&first, &second))
         return bad(c, 1, "the two meta pages do not fit");
     if (ret->last_page >= c->size / c->page_bytes)
         return bad(c, 1, "the file is cut");
@@ -309,11 +248,21 @@ static bool choose_meta(struct checking *c, struct meta *ret)
     return true;
 }
 
+/* In a file that is only damaged, the second meta page has our version. */
+static bool is_of_newer_version(const struct checking *c)
+{
+    struct meta meta;
+    for (uint64_t at = PAGE_MIN; at <= PAGE_MAX && at + PAGE_MIN <= c->size; at *= 2)
+        if (!meta_parse(c->map + at, 1, &meta))
+            return false;
+    return c->size >= PAGE_MIN && number_at(c->map + PAGE_HEAD, 4) == MAGIC &&
+           number_at(c->map + PAGE_HEAD + 4, 4) > VERSION;
+}
+
 static int check(struct checking *c, uint64_t max_bytes)
 {
     struct meta meta;
-    if (c->size >= PAGE_HEAD + 8 && number_at(c->map + PAGE_HEAD, 4) == MAGIC &&
-        number_at(c->map + PAGE_HEAD + 4, 4) > VERSION)
+    if (is_of_newer_version(c))
         return 0; /* leave this error to LMDB */
     if (!choose_meta(c, &meta))
         return MUSTER_EDAMAGED;
@@ -345,9 +294,8 @@ int lmdb_check(const char *path, uint64_t max_bytes, char *why, size_t why_size)
             munmap(map, (size_t)st.st_size);
     }
     if (error == MUSTER_EDAMAGED)
-        snprintf(why, why_size,
-                 "page %llu of %s is damaged (%s): restore the directory from a copy",
-                 (unsigned long long)c.bad_page, path, c.fault);
+        snprintf(why, why_size, "page %llu of %s is damaged (%s)", (unsigned long long)c.bad_page,
+                 path, c.fault);
     else if (error)
         snprintf(why, why_size, "cannot read %s: %s", path, strerror(errno));
     if (fd >= 0)

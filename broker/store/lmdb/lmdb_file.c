@@ -168,7 +168,7 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
         {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
                      "back with --restore postgresql://USER@HOST/DATABASE"},
         {WAL_FILE, "has " WAL_FILE ", but the " DATA_FILE " that needs it is missing or empty: put "
-                   "that back, or delete " WAL_FILE " to start without any jobs"},
+                   "that back, or save what the log has with musterd --salvage"},
     };
     int error = folder_find_data(directory, why, why_size);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && error == MUSTER_ENOTFOUND; i++) {

@@ -15,9 +15,8 @@
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_check.h"
 #include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/lmdb/lmdb_layout.h"
 
-#define SHARED_TREE "small" /* for tables with a small letter as prefix */
-#define FLOW_TREE   "flow"  /* for those with a capital */
 /* An unused prefix, for tables that are missing in a copy made by an older version. */
 #define NO_TABLE '-'
 /* Address space, of which a process has 128 TiB. Independent of the disk size, which may grow. */
@@ -328,24 +327,15 @@ static void assert_failed(MDB_env *env, const char *text)
 
 static int open_tables(struct lmdb_engine *l)
 {
-    static const struct {
-        const char *name;
-        char prefix;
-    } tables[TABLE_COUNT] = {
-#define TABLE(symbol, name, prefix, about) [TABLE_##symbol] = {name, prefix},
-#include "broker/store/engine/tables.def"
-    };
     MDB_stat stat;
     int error = lmdb_failed(&l->base, mdb_env_stat(l->env, &stat), "opening data.mdb");
     l->page_bytes = error ? 0 : stat.ms_psize;
     if (!error)
         error = lmdb_begin(&l->base);
-    for (int t = 0; t < TABLE_COUNT && !error; t++) {
-        char prefix = tables[t].prefix;
-        const char *tree = !prefix ? tables[t].name : prefix >= 'a' ? SHARED_TREE : FLOW_TREE;
+    for (enum table t = 0; t < TABLE_COUNT && !error; t++) {
         unsigned make = l->txn_flags & MDB_RDONLY ? 0 : MDB_CREATE;
-        l->places[t].prefix = prefix;
-        int rc = mdb_dbi_open(l->txn, tree, make, &l->places[t].dbi);
+        l->places[t].prefix = table_prefix(t);
+        int rc = mdb_dbi_open(l->txn, table_tree(t), make, &l->places[t].dbi);
         if (rc == MDB_NOTFOUND && t > TABLE_HISTORY && !make) {
             l->places[t].dbi = l->places[TABLE_META].dbi;
             l->places[t].prefix = NO_TABLE;

@@ -123,6 +123,8 @@ bool history_before(struct store *s, uint64_t before, struct history_entry *ret)
 /* Whether all jobs of a row, whose checksum was verified, can be decoded. *ret_ids gets its column
  * of ids, 8 bytes each. */
 bool history_row_good(struct dec content, struct slice *ret_ids);
+/* Whether a row may have this number if the one before it has `last`; 0: it is the first. */
+bool history_row_follows(uint64_t last, uint64_t number);
 /* Fills a view with strings in `page`. */
 int history_view(struct store *s, const struct history_entry *entry, struct page *page,
                  struct job_view *ret) MUSTER_MUSTCHECK;

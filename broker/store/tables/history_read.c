@@ -374,6 +374,11 @@ static void take_ids(const struct packed_row *row, uint64_t number, struct histo
 
 #define GAP_MAX 1024 /* missing rows between two; each takes memory */
 
+bool history_row_follows(uint64_t last, uint64_t number)
+{
+    return number > last && number <= (last ? last + 1 + GAP_MAX : INT64_MAX);
+}
+
 static int load_row(struct store *s, const struct cursor *c, struct history_entry **entries,
                     size_t *count)
 {
@@ -381,7 +386,7 @@ static int load_row(struct store *s, const struct cursor *c, struct history_entr
     struct packed_row row;
     struct dec d;
     uint64_t number = c->key.len == 8 ? key_u64_at(c->key, 0) : 0;
-    bool follows = number >= h->next && number <= (h->bytes ? h->next + GAP_MAX : INT64_MAX);
+    bool follows = history_row_follows(h->next - 1, number);
     bool good = follows && frame_open(TABLE_HISTORY, c->key, c->value, &d) && row_parse(&d, &row);
     if (!good)
         return store_damaged(s, TABLE_HISTORY, c->key);

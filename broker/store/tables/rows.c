@@ -4,6 +4,9 @@
 #include "broker/model/bug.h"
 #include "broker/store/inner.h"
 #include "proto/base/text/text.h"
+#include "proto/model/batch_names.h"
+
+#define GATE_FLAGS (JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_AWAITS)
 
 /* Keeps the first reason, since later errors are its consequences. */
 static void reason(struct store *s, const char *text)
@@ -16,9 +19,7 @@ int store_damaged(struct store *s, enum table table, struct slice key)
 {
     char text[STORE_WHY_BYTES], hex[65];
     hex_format(slice_of(key.data, key.len < 32 ? key.len : 32), hex);
-    snprintf(text, sizeof(text),
-             "table %s, key %s: the record is damaged; restore the directory from a copy",
-             table_name(table), hex);
+    snprintf(text, sizeof(text), "table %s, key %s: the record is damaged", table_name(table), hex);
     reason(s, text);
     return MUSTER_EDAMAGED;
 }
@@ -116,25 +117,53 @@ int row_drop(struct store *s, enum table table, struct slice key)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* Only a group clears its flags, so without one, the core would requeue the job for ever. */
+/* The gate relies on these flags, and builds keys of these names. Only a group clears its flags, so
+ * without one, the core would requeue the job for ever. */
+static bool fits_gate(const struct job_head *head, const struct job_spec *spec)
+{
+    bool ready = head->state == JOB_READY;
+    uint32_t needed = spec->group_key.len ? JOB_GROUPED : 0, allowed = needed;
+    if (needed)
+        allowed |= JOB_CHARGED | (ready ? JOB_RESERVED : 0);
+    if (spec->after.len && !ready)
+        allowed |= JOB_AWAITS;
+    if ((needed || head->flags & JOB_AWAITS) && head->state == JOB_SCHEDULED)
+        allowed |= JOB_BLOCKED;
+    char why[BATCH_WHY_SIZE];
+    return (head->flags & needed) == needed && !(head->flags & GATE_FLAGS & ~allowed) &&
+           spec->group_key.len <= KEY_MAX_BYTES && spec->unique_key.len <= KEY_MAX_BYTES &&
+           spec->batch.len <= NAME_MAX_BYTES &&
+           (!spec->after.len || batch_names_check(spec->after, why) == 0);
+}
+
 static bool job_read(struct dec *d, struct record *ret)
 {
+    const struct job_spec *spec = &ret->spec;
     if (!job_decode(d, ret))
         return false;
-    uint32_t flags = ret->head.flags;
-    return flags & JOB_GROUPED ? ret->spec.group_key.len > 0
-                               : !(flags & (JOB_RESERVED | JOB_CHARGED));
+    bool gated =
+        (ret->head.flags & GATE_FLAGS) | spec->group_key.len | spec->batch.len | spec->after.len;
+    return !gated || fits_gate(&ret->head, spec);
+}
+
+int job_row_decode(struct store *s, struct slice key, struct slice value, struct record *ret)
+{
+    struct dec d;
+    const struct job_head *h = &ret->head;
+    bool good = key.len == 8 && frame_open(TABLE_JOB, key, value, &d) && job_read(&d, ret) &&
+                h->id == key_u64_at(key, 0) &&
+                (h->state == JOB_READY || h->state == JOB_SCHEDULED || h->state == JOB_PARKED);
+    return good ? 0 : store_damaged(s, TABLE_JOB, key);
 }
 
 int job_get(struct store *s, uint64_t id, struct record *ret)
 {
     struct key k;
-    struct dec d;
-    struct slice key = key_u64(&k, id);
-    int error = row_get(s, TABLE_JOB, key, &d);
+    struct slice key = key_u64(&k, id), value;
+    int error = engine_get(s->engine, TABLE_JOB, key, &value);
     if (error)
-        return error;
-    return job_read(&d, ret) && ret->head.id == id ? 0 : store_damaged(s, TABLE_JOB, key);
+        return error == MUSTER_ENOTFOUND ? error : store_failed(s, error);
+    return job_row_decode(s, key, value, ret);
 }
 
 int job_hold(struct store *s, struct record *r)

@@ -31,7 +31,7 @@ int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo)
     return error;
 }
 
-static bool mark_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain)
+bool wal_mark_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain)
 {
     struct dec d;
     if (!frame_open(TABLE_META, slice_str(META_FORMAT), value, &d) ||
@@ -48,7 +48,7 @@ struct slice wal_unmarked(enum table table, struct slice key, struct slice value
     struct wal_round round;
     struct slice plain;
     bool is_format = table == TABLE_META && slice_is(key, META_FORMAT);
-    return is_format && mark_decode(value, &round, &plain) ? plain : value;
+    return is_format && wal_mark_decode(value, &round, &plain) ? plain : value;
 }
 
 /* A log is only created when the data file has a store. */
@@ -57,9 +57,7 @@ static int refuse_stray_log(const char *directory, char *why, size_t why_size)
     int error = file_find(directory, WAL_FILE, why, why_size);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    snprintf(why, why_size,
-             "%.100s has " WAL_FILE ", but its " DATA_FILE " has no store: put the right one "
-             "back, or restore a backup",
+    snprintf(why, why_size, "%.150s has " WAL_FILE ", but its " DATA_FILE " has no store",
              directory);
     return MUSTER_EDAMAGED;
 }
@@ -78,7 +76,7 @@ int wal_missing(struct engine *e, const char *directory, struct buf *ret, bool *
         snprintf(why, why_size, "%s", e->error);
         return error;
     }
-    if (!mark_decode(value, &round, &plain))
+    if (!wal_mark_decode(value, &round, &plain))
         return 0;
     (void)write_set_put(ret, TABLE_META, key, plain);
     return wal_file_read(directory, round, ret, ret_torn, why, why_size);

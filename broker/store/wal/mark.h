@@ -9,6 +9,8 @@
 
 /* Marks the data in the engine's transaction. Appends the change that undoes this to `ret_undo`. */
 int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo) MUSTER_MUSTCHECK;
+/* Whether this value of the format's row is a mark; *ret_plain is the value that it replaced. */
+bool wal_mark_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain);
 /* Returns the value that any row has without the mark. */
 struct slice wal_unmarked(enum table table, struct slice key, struct slice value);
 /* Sets `ret` to the write set that completes the data in the engine's transaction and removes its

@@ -238,10 +238,8 @@ static const char *collect(const uint8_t *log, struct wal_round round, struct bu
 
 static int refuse(const char *directory, const char *problem, char *why, size_t why_size)
 {
-    snprintf(why, why_size,
-             "%.70s/" WAL_FILE " %s, so the last commits cannot be read: use a copy of the whole "
-             "directory, or restore a backup",
-             directory, problem);
+    snprintf(why, why_size, "%.130s/" WAL_FILE " %s, so the last commits cannot be read", directory,
+             problem);
     return MUSTER_EDAMAGED;
 }
 
@@ -277,4 +275,78 @@ int wal_file_read(const char *directory, struct wal_round round, struct buf *ret
         return error;
     snprintf(why, why_size, "out of memory");
     return MUSTER_ENOMEM;
+}
+
+/* ---- what is left of a damaged log ---- */
+
+/* Skips blocks that the disk cannot read, and returns false if there is no log. */
+static bool load_blocks(const char *directory, uint8_t *log)
+{
+    char path[FILE_PATH_BYTES], why[64];
+    int error = file_path(path, directory, WAL_FILE, why, sizeof why);
+    int fd = error ? -1 : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return false;
+    for (size_t at = 0; at < WAL_BYTES; at += WAL_BLOCK_BYTES)
+        (void)!pread(fd, log + at, WAL_BLOCK_BYTES, (off_t)at);
+    close(fd);
+    return true;
+}
+
+/* Finds the next intact record from *at on. File 0 stands for any. */
+static bool find_record(const uint8_t *log, uint64_t file, size_t *at, struct head *ret)
+{
+    for (; *at < WAL_BYTES; *at += WAL_BLOCK_BYTES) {
+        *ret = head_at(log, *at);
+        if ((!file || ret->round.file == file) && is_intact(log, *at, ret->round))
+            return true;
+    }
+    return false;
+}
+
+/* The lowest round from `from` on that has a record; number 0: none. */
+static struct wal_round next_round(const uint8_t *log, struct wal_round from)
+{
+    struct wal_round next = {from.file, 0};
+    struct head h;
+    for (size_t at = 0; find_record(log, from.file, &at, &h); at += record_bytes(h.len))
+        if (h.round.number >= from.number && (!next.number || h.round.number < next.number))
+            next = h.round;
+    return next;
+}
+
+/* The first record of the file is of the round that was written last, or the empty one. */
+static struct wal_round last_round(const uint8_t *log)
+{
+    struct head h;
+    size_t at = WAL_BLOCK_BYTES;
+    return find_record(log, 0, &at, &h) ? h.round : (struct wal_round){0};
+}
+
+int wal_file_salvage(const char *directory, const struct wal_round *marked, struct buf *ret,
+                     size_t *ret_gapless)
+{
+    struct head h;
+    uint8_t *log = calloc(1, WAL_BYTES);
+    if (!log)
+        return MUSTER_ENOMEM;
+    struct wal_round round = {0};
+    size_t gapless_end = WAL_BLOCK_BYTES;
+    *ret_gapless = ret->len;
+    if (load_blocks(directory, log))
+        round = marked ? next_round(log, *marked) : last_round(log);
+    for (; round.number;
+         round = next_round(log, (struct wal_round){round.file, round.number + 1})) {
+        for (size_t at = 0; find_record(log, round.file, &at, &h); at += record_bytes(h.len)) {
+            if (h.round.number != round.number)
+                continue;
+            (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
+            if (marked && round.number == marked->number && at == gapless_end) {
+                gapless_end += record_bytes(h.len);
+                *ret_gapless = ret->len;
+            }
+        }
+    }
+    free(log);
+    return ret->error ? MUSTER_ENOMEM : 0;
 }

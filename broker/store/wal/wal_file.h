@@ -42,5 +42,10 @@ int wal_file_append(struct wal_file *f, struct slice changes) MUSTER_MUSTCHECK;
  * that of `round`), MUSTER_EDENIED, MUSTER_EIO, MUSTER_ENOMEM. */
 int wal_file_read(const char *directory, struct wal_round round, struct buf *ret, bool *ret_torn,
                   char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* For a log that wal_file_read() refuses: appends the changes of every intact record from the
+ * `marked` round on, in the order of writing; if that is NULL, those of the last round. No commit
+ * is missing before byte *ret_gapless of `ret`. Errors: MUSTER_ENOMEM. */
+int wal_file_salvage(const char *directory, const struct wal_round *marked, struct buf *ret,
+                     size_t *ret_gapless) MUSTER_MUSTCHECK;
 
 #endif

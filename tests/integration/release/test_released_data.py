@@ -2,6 +2,7 @@
 data in the formats 5 and 6, backups, and the state of muster alerts."""
 from typing import Any
 
+from lib import lmdb_file
 from lib.alerts import Alerts, park
 from lib.cluster import Case
 from lib.main import main
@@ -118,6 +119,16 @@ class Upgrade(Stored):
         self.crash()
         self.assertIn("no problems", self.musterd_of(self.reader, "--verify"))
         self.musterd_of(self.reader, "--compact")
+        self.assert_opens(self.reader)
+
+    def test_salvage_without_the_root_of_all_trees(self) -> None:
+        self.fill(self.writer)
+        self.assertEqual(self.cluster.broker.stop(), 0)
+        path = self.cluster.data / "data.mdb"
+        with open(path, "r+b") as file:
+            file.seek(lmdb_file.newer_meta(file.read(2 * lmdb_file.PAGE)).root * lmdb_file.PAGE)
+            file.write(bytes(lmdb_file.PAGE))
+        self.assertIn("saved: ", self.musterd_of(NEW, "--salvage"))
         self.assert_opens(self.reader)
 
     def test_backup(self) -> None:

@@ -189,8 +189,8 @@ static void jobs_that_are_wrong(void **state)
     struct key k;
     fill(fx);
     uint64_t blocked = ids.shared + 256;
-    JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "its flags do not fit");
-    JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "its flags do not fit");
+    JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "the record is damaged");
+    JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "the record is damaged");
     JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "miscounts");
     JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked is 5, but there are 4");
     JOB_WITH(blocked, r.head.priority++, "no such job is blocked in this line");

@@ -185,9 +185,9 @@ static const struct wrong_field {
     int64_t value;
     const char *fault;
 } wrong_fields[] = {
-    {META_0, 16, 4, ADD, 1, "no meta page"},
-    {META_1, 0, 8, SET, 0, "no meta page"},
-    {META_1, 10, 2, SET, 2, "no meta page"},
+    {META_0, 16, 4, ADD, 1, "not a meta page"},
+    {META_1, 0, 8, SET, 0, "not a meta page"},
+    {META_1, 10, 2, SET, 2, "not a meta page"},
     {META_0, 40, 4, SET, 256, "page size is wrong"},
     {META_0, 40, 4, SET, 1 << 17, "page size is wrong"},
     {META_0, 40, 4, ADD, -1, "page size is wrong"},

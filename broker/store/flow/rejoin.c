@@ -1,0 +1,72 @@
+/* rejoin.c: puts groups, batches and their jobs back into a store that is being rebuilt. The rows
+ * may be from different commits, so the gate's rules are applied to them again. */
+#include "broker/store/flow/inner.h"
+
+#define PLACE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
+
+int group_rejoin(struct store *s, struct slice key, const struct group_state *old)
+{
+    struct group *g;
+    int error = group_edit(s, key, &g);
+    if (!error)
+        g->record.state = (struct group_state){
+            .owner = old->owner, .paid_ns = old->paid_ns, .hold = old->hold, .own = old->own};
+    return error;
+}
+
+/* A batch ends at the time of the commit that writes it, and alerts go by that time. */
+int job_batch_rejoin(struct store *s, struct slice name, const struct job_batch *batch)
+{
+    struct batch_edit *e;
+    uint64_t now_ms = s->now_ms;
+    int error = job_batch_edit(s, name, batch, &e);
+    if (error)
+        return error;
+    e->record.agenda_ms = e->record.sweep_from = 0;
+    s->now_ms = batch->ended_ms ? batch->ended_ms : now_ms;
+    error = job_batches_flush(s);
+    s->now_ms = now_ms;
+    return error;
+}
+
+/* Its worker may still have the last run, so the next one needs another number. */
+static void block(struct job_head *head)
+{
+    head->run++;
+    head->state = JOB_SCHEDULED;
+    head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
+}
+
+static bool holds_its_group(const struct job_head *head, const struct job_spec *spec)
+{
+    bool skipped = head->state == JOB_PARKED && spec->skip_parked;
+    return spec->ordered && !skipped && (head->state == JOB_READY || job_has_failed(head));
+}
+
+static int rejoin_group(struct store *s, const struct lane *lane, struct job_head *head,
+                        const struct job_spec *spec)
+{
+    static const struct job_head outside = {.state = JOB_PARKED};
+    struct key k;
+    struct group *g;
+    int error = group_edit(s, key_group(&k, lane->queue_name, spec->group_key), &g);
+    if (error)
+        return error;
+    enum group_obstacle obstacle = group_verdict(s, g, head->id, spec->ordered).obstacle;
+    if (head->state == JOB_READY && (obstacle == GROUP_OWNED || obstacle == GROUP_FULL))
+        block(head);
+    if (!g->record.state.owner && holds_its_group(head, spec))
+        g->record.state.owner = head->id;
+    return gate_move(s, g, &outside, head, spec->ordered);
+}
+
+int gate_rejoin(struct store *s, const struct lane *lane, struct job_head *head,
+                const struct job_spec *spec)
+{
+    if (job_waits_for_batches(head)) {
+        head->state = JOB_READY;
+        return gate_submit(s, lane, head, spec);
+    }
+    bool in_group = spec->group_key.len && !(head->flags & JOB_AWAITS);
+    return in_group ? rejoin_group(s, lane, head, spec) : 0;
+}

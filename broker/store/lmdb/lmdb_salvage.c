@@ -1,0 +1,473 @@
+/* lmdb_salvage.c: walks the trees as far as they lead, and then looks at the remaining pages.
+ * Pages are read with pread(), since a bad sector in a memory map would raise SIGBUS. */
+#include "broker/store/lmdb/lmdb_salvage.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/store/engine/files.h"
+#include "broker/store/lmdb/lmdb_layout.h"
+#include "broker/store/tables/codec.h"
+#include "proto/base/compare.h"
+
+#define VALUE_BYTES_MAX (1u << 30)
+#define ALL_TABLES      ((1ull << TABLE_COUNT) - 1)
+
+enum page_use { PAGE_UNKNOWN, PAGE_FREE, PAGE_READ };
+
+struct node {
+    struct slice key, value; /* the value is empty if it is out of reach */
+    uint64_t large;          /* the first page of a value that has its own; or 0 */
+    uint32_t size;           /* bytes in its page; 0: it does not fit there */
+};
+
+/* One pass over the leaves of a tree, or over pages outside of all trees. */
+struct walk {
+    bool (*on_node)(struct lmdb_salvage *, struct walk *, const struct node *); /* true: valid */
+    uint64_t tables; /* bits of those that its rows may belong to */
+    uint64_t nodes;  /* valid ones */
+    bool in_tree, damaged, gap_open;
+    struct gap gap; /* `low` is the last valid key */
+};
+
+struct lmdb_salvage {
+    int fd, error;
+    uint32_t page_bytes;
+    uint64_t pages;    /* whole ones in the file */
+    struct meta meta;  /* page_bytes is 0 if there is none */
+    uint8_t *uses;     /* an enum page_use for each page */
+    uint8_t *stack;    /* room for one page at each depth */
+    struct buf value;  /* the last one that had its own pages */
+    bool free_known;   /* no tree has led to a page that is listed as free */
+    bool meta_damaged; /* so the one in use may be the older one */
+    bool out_of_order; /* a tree has pages from different commits */
+    row_reader *on_row, *on_damaged;
+    void *user;
+    struct {
+        bool has_root;
+        struct db root; /* of its tree */
+        uint64_t found; /* current rows */
+        struct buf gaps;
+    } tables[TABLE_COUNT];
+};
+
+static bool has_table(uint64_t tables, int table)
+{
+    return tables >> table & 1;
+}
+
+/* The bits of the tables in this tree. */
+static uint64_t tables_of(struct slice tree)
+{
+    uint64_t tables = 0;
+    for (int t = 0; t < TABLE_COUNT; t++)
+        tables |= (uint64_t)slice_is(tree, table_tree((enum table)t)) << t;
+    return tables;
+}
+
+/* ---- gaps ---- */
+
+static void pad_key(uint8_t ret[GAP_KEY_BYTES], struct slice key)
+{
+    memset(ret, 0, GAP_KEY_BYTES);
+    if (key.len)
+        memcpy(ret, key.data, min_u64(key.len, GAP_KEY_BYTES));
+}
+
+static struct gap whole_gap(void)
+{
+    struct gap gap = {0};
+    memset(gap.high, 0xff, sizeof gap.high);
+    return gap;
+}
+
+static void add_gap(struct lmdb_salvage *x, uint64_t tables, struct gap gap)
+{
+    for (int t = 0; t < TABLE_COUNT; t++) {
+        struct buf *gaps = &x->tables[t].gaps;
+        uint8_t prefix = (uint8_t)table_prefix((enum table)t);
+        bool outside = prefix && (gaps->len || prefix < gap.low[0] || prefix > gap.high[0]);
+        struct gap own = prefix ? whole_gap() : gap;
+        if (has_table(tables, t) && !outside && buf_append(gaps, &own, sizeof own))
+            x->error = MUSTER_ENOMEM;
+    }
+}
+
+static void open_gap(struct walk *w)
+{
+    w->damaged = w->gap_open = w->in_tree;
+}
+
+/* A key that is out of order is on a page that a later commit has overwritten. */
+static void pass_key(struct lmdb_salvage *x, struct walk *w, struct slice key)
+{
+    pad_key(w->gap.high, key);
+    if (memcmp(w->gap.high, w->gap.low, GAP_KEY_BYTES) < 0)
+        x->out_of_order = true;
+    else if (w->gap_open)
+        add_gap(x, w->tables, w->gap);
+    w->gap_open = false;
+    pad_key(w->gap.low, key);
+}
+
+const struct gap *lmdb_salvage_gaps(const struct lmdb_salvage *file, enum table table,
+                                    size_t *ret_count)
+{
+    *ret_count = file->tables[table].gaps.len / sizeof(struct gap);
+    return (const struct gap *)file->tables[table].gaps.data;
+}
+
+static int compare_with_gap(const void *key, const void *element)
+{
+    const struct gap *gap = element;
+    return memcmp(key, gap->low, GAP_KEY_BYTES) < 0 ? -1
+                                                    : memcmp(key, gap->high, GAP_KEY_BYTES) > 0;
+}
+
+bool lmdb_salvage_is_in_gap(const struct lmdb_salvage *file, enum table table, struct slice key)
+{
+    size_t count;
+    uint8_t padded[GAP_KEY_BYTES];
+    const struct gap *gaps = lmdb_salvage_gaps(file, table, &count);
+    pad_key(padded, key);
+    return count && bsearch(padded, gaps, count, sizeof *gaps, compare_with_gap);
+}
+
+/* ---- pages ---- */
+
+static bool read_bytes(const struct lmdb_salvage *x, uint8_t *to, size_t bytes, uint64_t offset)
+{
+    return pread(x->fd, to, bytes, (off_t)offset) == (ssize_t)bytes;
+}
+
+static bool read_page(const struct lmdb_salvage *x, uint64_t number, uint8_t *to)
+{
+    return read_bytes(x, to, x->page_bytes, number * x->page_bytes);
+}
+
+static struct slice read_large(struct lmdb_salvage *x, uint64_t page, uint64_t size)
+{
+    if (page >= x->pages || large_pages(size, x->page_bytes) > x->pages - page ||
+        size > VALUE_BYTES_MAX)
+        return SLICE_EMPTY;
+    uint8_t *to = buf_reserve(&x->value, size);
+    if (!to)
+        x->error = MUSTER_ENOMEM;
+    bool read = to && read_bytes(x, to, size, page * x->page_bytes + PAGE_HEAD);
+    return read ? slice_of(to, size) : SLICE_EMPTY;
+}
+
+/* How many entries the page's head announces, as far as they fit. */
+static uint32_t entry_count(const struct lmdb_salvage *x, const uint8_t *page)
+{
+    uint32_t lower = (uint32_t)min_u64(number_at(page + 12, 2), x->page_bytes);
+    return lower > PAGE_HEAD ? (lower - PAGE_HEAD) / 2 : 0;
+}
+
+static uint32_t entry_offset(const uint8_t *page, uint32_t index)
+{
+    return (uint32_t)number_at(page + PAGE_HEAD + 2 * index, 2);
+}
+
+static struct node leaf_node(struct lmdb_salvage *x, const uint8_t *page, uint32_t offset)
+{
+    if (offset < PAGE_HEAD || offset + NODE_HEAD > x->page_bytes)
+        return (struct node){0};
+    const uint8_t *at = page + offset;
+    uint64_t bytes = number_at(at, 4), key_len = number_at(at + 6, 2);
+    bool large = number_at(at + 4, 2) & NODE_LARGE;
+    uint64_t size = NODE_HEAD + key_len + (large ? 8 : bytes);
+    if (size > x->page_bytes - offset)
+        return (struct node){0};
+    struct node n = {.key = slice_of(at + NODE_HEAD, key_len), .size = (uint32_t)(size + 1) & ~1u};
+    n.large = large ? number_at(n.key.data + key_len, 8) : 0;
+    n.value = large ? read_large(x, n.large, bytes) : slice_of(n.key.data + key_len, bytes);
+    return n;
+}
+
+static bool visit_node(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+{
+    if (!n->size || x->error || !w->on_node(x, w, n))
+        return false;
+    /* A value may look like a page, so its pages must not be scanned. */
+    if (n->large && w->in_tree)
+        memset(x->uses + n->large, PAGE_READ, large_pages(n->value.len, x->page_bytes));
+    return true;
+}
+
+/* The nodes lie one after the other at the end of the page, and its entries point to them in the
+ * order of their keys. If the two disagree, either may still lead to intact rows. */
+static void read_leaf(struct lmdb_salvage *x, struct walk *w, const uint8_t *page)
+{
+    uint32_t upper = (uint32_t)number_at(page + 14, 2), used = 0, count = entry_count(x, page);
+    bool ordered = w->in_tree && w->tables;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t offset = entry_offset(page, i);
+        struct node n = leaf_node(x, page, offset);
+        uint64_t before = w->nodes;
+        used += n.size;
+        if (!visit_node(x, w, &n))
+            open_gap(w);
+        else if (ordered && w->nodes > before)
+            pass_key(x, w, n.key);
+    }
+    if (count && upper + used == x->page_bytes)
+        return;
+    open_gap(w);
+    for (struct node n; w->tables && (n = leaf_node(x, page, upper)).size; upper += n.size)
+        (void)visit_node(x, w, &n);
+}
+
+static void walk_page(struct lmdb_salvage *x, struct walk *w, uint64_t number, unsigned depth)
+{
+    uint8_t *page = x->stack + (size_t)depth * x->page_bytes;
+    if (number < 2 || number >= x->pages || x->uses[number] != PAGE_UNKNOWN || depth == DEPTH_MAX ||
+        !read_page(x, number, page)) {
+        x->free_known &= number >= x->pages || x->uses[number] != PAGE_FREE;
+        open_gap(w);
+    } else if (page_is(page, number, PAGE_BRANCH)) {
+        x->uses[number] = PAGE_READ;
+        for (uint32_t i = 0; i < entry_count(x, page) && !x->error; i++) {
+            uint32_t offset = entry_offset(page, i);
+            bool fits = offset + NODE_HEAD <= x->page_bytes;
+            walk_page(x, w, fits ? number_at(page + offset, 6) : 0, depth + 1);
+        }
+    } else {
+        uint64_t before = w->nodes;
+        read_leaf(x, w, page);
+        if (w->nodes > before) /* otherwise a wrong reference may have led to another tree's page */
+            x->uses[number] = PAGE_READ;
+    }
+}
+
+static void walk_tree(struct lmdb_salvage *x, struct walk *w, struct db db)
+{
+    w->in_tree = true;
+    if (db.root != NO_ROOT)
+        walk_page(x, w, db.root, 0);
+    w->damaged |= w->nodes != db.entries;
+}
+
+/* Reads the leaves up to page `end` that are not free, or that have not been read at all. */
+static void scan(struct lmdb_salvage *x, struct walk *w, uint64_t end, bool free_too)
+{
+    for (uint64_t number = 2; number < end && !x->error; number++) {
+        bool wanted = x->uses[number] == PAGE_UNKNOWN || (free_too && x->uses[number] == PAGE_FREE);
+        if (!wanted || !read_page(x, number, x->stack) || !page_is(x->stack, number, PAGE_LEAF))
+            continue;
+        x->uses[number] = PAGE_READ;
+        read_leaf(x, w, x->stack);
+    }
+}
+
+/* ---- nodes ---- */
+
+/* The value is a count, and that many pages in descending order. */
+static bool on_free_list(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+{
+    uint64_t count = n->value.len >= 8 ? slice_u64_at(n->value, 0) : UINT64_MAX;
+    if (n->key.len != 8 || count >= n->value.len / 8)
+        return false;
+    uint64_t before = x->meta.last_page + 1;
+    for (uint32_t i = 1; i <= count; before = slice_u64_at(n->value, i++))
+        if (slice_u64_at(n->value, i) >= before)
+            return false;
+    for (uint32_t i = 1; i <= count; i++)
+        if (slice_u64_at(n->value, i) < x->pages)
+            x->uses[slice_u64_at(n->value, i)] = PAGE_FREE;
+    w->nodes++;
+    return true;
+}
+
+static bool on_root(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+{
+    uint64_t tables = n->value.len == DB_BYTES ? tables_of(n->key) : 0;
+    for (int t = 0; t < TABLE_COUNT; t++) {
+        if (has_table(tables, t)) {
+            x->tables[t].has_root = true;
+            x->tables[t].root = db_at(n->value.data);
+        }
+    }
+    w->nodes += tables != 0;
+    return tables != 0;
+}
+
+/* Sets *ret to the node's key in the table; false if it cannot be one. */
+static bool key_in_table(enum table table, struct slice key, struct slice *ret)
+{
+    uint8_t prefix = (uint8_t)table_prefix(table);
+    *ret = key;
+    if (prefix && key.len)
+        slice_skip(ret, 1);
+    return ret->len && key.len <= KEY_BYTES_MAX && (!prefix || key.data[0] == prefix);
+}
+
+static bool on_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+{
+    struct dec d;
+    struct slice key;
+    for (enum table t = 0; t < TABLE_COUNT; t++) {
+        if (!has_table(w->tables, (int)t) || !key_in_table(t, n->key, &key))
+            continue;
+        if (!frame_open(t, key, n->value, &d)) {
+            x->error = w->in_tree ? x->on_damaged(x->user, t, key, n->value) : 0;
+            continue;
+        }
+        int error = x->on_row(x->user, t, key, n->value);
+        x->error = error == MUSTER_EINVAL ? 0 : error;
+        x->tables[t].found += !error;
+        w->nodes += !error;
+        return true;
+    }
+    return false;
+}
+
+/* ---- trees ---- */
+
+static void read_tree(struct lmdb_salvage *x, uint64_t tables, struct db root)
+{
+    struct walk w = {.on_node = on_row, .tables = tables};
+    walk_tree(x, &w, root);
+    memset(w.gap.high, 0xff, GAP_KEY_BYTES);
+    if (w.gap_open)
+        add_gap(x, tables, w.gap);
+}
+
+/* A root knows how many rows its tree has. If all were found, the gaps have been filled. If some
+ * are missing and the gaps do not say where, they may be anywhere. */
+static void settle_gaps(struct lmdb_salvage *x, uint64_t tables, const struct db *root)
+{
+    uint64_t found = 0;
+    bool has_gaps = false;
+    for (int t = 0; t < TABLE_COUNT; t++) {
+        found += has_table(tables, t) ? x->tables[t].found : 0;
+        has_gaps |= has_table(tables, t) && x->tables[t].gaps.len;
+    }
+    bool complete = root && found == root->entries && !(has_gaps && x->out_of_order);
+    if (!complete && has_gaps && !x->out_of_order)
+        return;
+    for (int t = 0; t < TABLE_COUNT; t++)
+        if (has_table(tables, t))
+            buf_reset(&x->tables[t].gaps);
+    if (!complete)
+        add_gap(x, tables, whole_gap());
+}
+
+/* The bits of the tables in this table's tree if it is the first of them, and otherwise 0. */
+static uint64_t tree_led_by(int table)
+{
+    uint64_t tables = tables_of(slice_str(table_tree((enum table)table)));
+    return tables & ((1ull << table) - 1) ? 0 : tables;
+}
+
+int lmdb_salvage_current(struct lmdb_salvage *x, row_reader *on_current, row_reader *on_damaged,
+                         void *user)
+{
+    struct walk free_lists = {.on_node = on_free_list}, roots = {.on_node = on_root};
+    struct walk rest = {.on_node = on_row, .tables = ALL_TABLES};
+    bool has_meta = x->meta.page_bytes;
+    x->on_row = on_current;
+    x->on_damaged = on_damaged;
+    x->user = user;
+    x->free_known = has_meta;
+    if (has_meta) {
+        walk_tree(x, &free_lists, x->meta.free_db);
+        walk_tree(x, &roots, x->meta.main_db);
+    }
+    for (int t = 0; t < TABLE_COUNT; t++)
+        if (tree_led_by(t) && x->tables[t].has_root)
+            read_tree(x, tree_led_by(t), x->tables[t].root);
+    if (x->free_known && !free_lists.damaged)
+        scan(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
+    for (int t = 0; t < TABLE_COUNT; t++) {
+        bool known = x->tables[t].has_root || (has_meta && !roots.damaged); /* or it has no tree */
+        if (tree_led_by(t))
+            settle_gaps(x, tree_led_by(t), known ? &x->tables[t].root : NULL);
+    }
+    return x->error;
+}
+
+int lmdb_salvage_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray, void *user)
+{
+    struct walk w = {.on_node = on_row, .tables = tables};
+    x->on_row = on_stray;
+    x->user = user;
+    scan(x, &w, x->pages, true);
+    return x->error;
+}
+
+bool lmdb_salvage_is_outdated(const struct lmdb_salvage *file)
+{
+    return file->meta_damaged || file->out_of_order;
+}
+
+/* ---- the file ---- */
+
+static bool read_meta(const struct lmdb_salvage *x, uint64_t index, uint32_t page_bytes,
+                      struct meta *ret)
+{
+    uint8_t page[PAGE_MIN];
+    return read_bytes(x, page, sizeof page, index * page_bytes) && !meta_parse(page, index, ret) &&
+           (index == 0 || ret->page_bytes == page_bytes);
+}
+
+static void choose_meta(struct lmdb_salvage *x)
+{
+    struct meta first = {0}, second = {0};
+    bool has_first = read_meta(x, 0, 0, &first), has_second = false;
+    for (uint32_t bytes = PAGE_MIN; bytes <= PAGE_MAX && !has_second; bytes *= 2)
+        has_second = read_meta(x, 1, bytes, &second);
+    if (has_first || has_second)
+        x->meta = has_first && (!has_second || first.txn > second.txn) ? first : second;
+    x->meta_damaged = !has_first || !has_second || !metas_fit(&first, &second);
+    x->page_bytes = has_second  ? second.page_bytes
+                    : has_first ? first.page_bytes
+                                : (uint32_t)sysconf(_SC_PAGESIZE);
+}
+
+int lmdb_salvage_open(struct lmdb_salvage **ret, const char *path, char *why, size_t why_size)
+{
+    struct stat st = {0};
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 && errno != ENOENT)
+        return file_failed(why, why_size, "open", path);
+    struct lmdb_salvage *x = calloc(1, sizeof *x);
+    if (x) {
+        x->fd = fd;
+        choose_meta(x);
+        x->pages = fd >= 0 && fstat(fd, &st) == 0 ? (uint64_t)st.st_size / x->page_bytes : 0;
+        x->uses = calloc(x->pages + 1, 1);
+        x->stack = malloc((size_t)DEPTH_MAX * x->page_bytes);
+        buf_init(&x->value, VALUE_BYTES_MAX);
+        for (int t = 0; t < TABLE_COUNT; t++)
+            buf_init(&x->tables[t].gaps, SIZE_MAX);
+    } else if (fd >= 0) {
+        close(fd);
+    }
+    *ret = x;
+    if (x && x->uses && x->stack)
+        return 0;
+    lmdb_salvage_close(ret);
+    snprintf(why, why_size, "out of memory");
+    return MUSTER_ENOMEM;
+}
+
+void lmdb_salvage_close(struct lmdb_salvage **file)
+{
+    struct lmdb_salvage *x = *file;
+    if (!x)
+        return;
+    if (x->fd >= 0)
+        close(x->fd);
+    for (int t = 0; t < TABLE_COUNT; t++)
+        buf_fini(&x->tables[t].gaps);
+    buf_fini(&x->value);
+    free(x->stack);
+    free(x->uses);
+    free(x);
+    *file = NULL;
+}

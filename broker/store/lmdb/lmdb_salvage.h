@@ -1,0 +1,49 @@
+/* lmdb_salvage.h: reads the rows of a damaged data file, without LMDB and without writing to it.
+ *
+ * A row's checksum covers its table and key, so an intact row can be recognized on any page. What
+ * it does not show is the row's age: LMDB leaves outdated copies of rows on free pages. A row is
+ * *current* if a tree leads to its page, or if the lists of free pages are whole and lack that
+ * page. All other rows are *strays*. */
+#ifndef BROKER_STORE_LMDB_LMDB_SALVAGE_H
+#define BROKER_STORE_LMDB_LMDB_SALVAGE_H
+
+#include "broker/store/engine/engine.h"
+
+struct lmdb_salvage;
+
+/* Gets a row, whose slices are valid during the call. Returns 0, MUSTER_EINVAL if it has that row
+ * already, or an error that ends the reading. */
+typedef int row_reader(void *user, enum table table, struct slice key, struct slice value);
+
+/* Takes a missing file for an empty one. Errors: MUSTER_EDENIED, MUSTER_EIO, MUSTER_ENOMEM. */
+int lmdb_salvage_open(struct lmdb_salvage **ret, const char *path, char *why,
+                      size_t why_size) MUSTER_MUSTCHECK;
+void lmdb_salvage_close(struct lmdb_salvage **file);
+
+/* Reads the current rows, once. `on_damaged` gets those whose checksum is wrong, if their table is
+ * known. These functions return 0, MUSTER_ENOMEM, or an error of a reader. */
+int lmdb_salvage_current(struct lmdb_salvage *file, row_reader *on_row, row_reader *on_damaged,
+                         void *user) MUSTER_MUSTCHECK;
+/* Afterwards: reads the intact strays of the tables whose bits are set. */
+int lmdb_salvage_strays(struct lmdb_salvage *file, uint64_t tables, row_reader *on_row,
+                        void *user) MUSTER_MUSTCHECK;
+
+/* ---- after lmdb_salvage_current() ---- */
+
+/* Whether the current rows may be those of an earlier commit, or of several. */
+bool lmdb_salvage_is_outdated(const struct lmdb_salvage *file);
+
+#define GAP_KEY_BYTES 16
+
+/* Rows between two keys could not be read. The keys are cut, or padded with zeros. A table that
+ * shares its tree has one gap at most, for all of its keys. */
+struct gap {
+    uint8_t low[GAP_KEY_BYTES], high[GAP_KEY_BYTES];
+};
+
+/* Returns the table's gaps in the order of their keys; they belong to `file`. */
+const struct gap *lmdb_salvage_gaps(const struct lmdb_salvage *file, enum table table,
+                                    size_t *ret_count);
+bool lmdb_salvage_is_in_gap(const struct lmdb_salvage *file, enum table table, struct slice key);
+
+#endif

@@ -1,0 +1,303 @@
+/* rebuild.c: the order of the tables, and those that are copied row by row. */
+#include "broker/store/salvage/rebuild.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/backup/raise.h"
+#include "broker/store/tables/meta.h"
+
+#define COMMIT_BYTES (4ull << 20)
+#define NOTE_BYTES   768
+#define HOUR_MS      3600000u
+
+void rebuild_note(struct rebuild *r, enum note note, const char *format, ...)
+{
+    char line[NOTE_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    r->settings->on_note(r->settings->user, note, line);
+}
+
+uint64_t rebuild_new_id(struct rebuild *r)
+{
+    return r->id_high += ID_STEP;
+}
+
+/* ---- rows ---- */
+
+static int commit(struct rebuild *r)
+{
+    struct store *s = r->to;
+    r->pending = 0;
+    int error = flow_flush(s);
+    if (!error)
+        error = state_flush(s);
+    if (!error)
+        error = engine_commit(s->engine);
+    flow_forget(s);
+    return error ? error : engine_begin(s->engine);
+}
+
+int rebuild_each(struct rebuild *r, enum table table, row_visitor *visit)
+{
+    struct cursor c;
+    int error = 0, moved = cursor_open(&c, r->from->engine, table);
+    if (!moved)
+        moved = cursor_seek(&c, SLICE_EMPTY);
+    while (!moved && !error) {
+        error = visit(r, table, c.key, c.value);
+        r->pending += c.key.len + c.value.len;
+        if (!error && r->pending >= COMMIT_BYTES)
+            error = commit(r);
+        moved = cursor_next(&c);
+    }
+    cursor_close(&c);
+    return error || moved == MUSTER_ENOTFOUND ? error : moved;
+}
+
+/* MUSTER_ENOTFOUND: --verify would object to this row in the new store. */
+static int check_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    r->filter.problems = 0;
+    r->filter.client.known = false;
+    int error = verify_row(&r->filter, table, key, value);
+    r->dropped[table] |= r->filter.problems > 0;
+    return !error && r->filter.problems ? MUSTER_ENOTFOUND : error;
+}
+
+int rebuild_copy(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    int error = check_row(r, table, key, value);
+    if (!error)
+        error = engine_put(r->to->engine, table, key, value, PUT_SET);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+/* ---- tables that need more than a copy ---- */
+
+static int copy_history(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct key k;
+    struct enc e;
+    struct dec d;
+    struct slice ids;
+    if (!frame_open(table, key, value, &d) || !history_row_good(d, &ids)) {
+        r->dropped[table] = true;
+        return 0;
+    }
+    int error = 0;
+    for (size_t i = 0; i < ids.len / 8 && !error; i++)
+        error = idmap_put(&r->finished, slice_u64_at(ids, i), r);
+    if (!error)
+        error = row_begin(r->to, value.len, &e);
+    if (error)
+        return error;
+    enc_raw(&e, dec_rest(&d));
+    return row_put(r->to, &e, table, key_u64(&k, ++r->history_last), PUT_NEW);
+}
+
+static int copy_client(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct key k;
+    struct dec d;
+    struct client_record client;
+    int error = 0;
+    if (key.len == SESSION_ID_BYTES && frame_open(table, key, value, &d) &&
+        client_decode(&d, &client))
+        error =
+            row_put_empty(r->to, TABLE_CLIENT_USE, key_use(&k, client.used_ms / HOUR_MS, key.data));
+    return error ? error : rebuild_copy(r, table, key, value);
+}
+
+/* Unique keys are rebuilt with their jobs. The key of a lost job is freed, so that it can be
+ * submitted again. */
+static int copy_key(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct key_record holder;
+    bool is_lost = frame_open(table, key, value, &d) && key_decode(&d, &holder) &&
+                   idmap_get(&r->lost, holder.id);
+    return is_lost || key.data[0] == UNIQUE_KEY_MARK ? 0 : rebuild_copy(r, table, key, value);
+}
+
+static int copy_mark(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    bool has_lane = key.len > 4 && lane_row_find(r->to, key_u32_at(key, 0));
+    return has_lane ? rebuild_copy(r, table, key, value) : 0;
+}
+
+/* A scheduler does not apply a file that the broker says it has. */
+static int copy_source(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    bool complete = !r->dropped[TABLE_SCHEDULE] && !remains_have_gaps(r->remains, TABLE_SCHEDULE);
+    bool wanted = complete && key_starts(key, META_SOURCE, strlen(META_SOURCE));
+    return wanted ? rebuild_copy(r, table, key, value) : 0;
+}
+
+static int put_schedule_state(struct store *s, struct slice key, const struct schedule_state *state)
+{
+    struct enc e;
+    int error = row_begin(s, schedule_state_bound(state), &e);
+    if (error)
+        return error;
+    schedule_state_encode(&e, state);
+    return row_put(s, &e, TABLE_SCHEDULE_STATE, key, PUT_SET);
+}
+
+/* A schedule without its state may have been paused, and nothing says which runs it owes. */
+static int copy_schedule(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct schedule_record schedule;
+    struct schedule_state state;
+    if (key.len != 4 || !frame_open(table, key, value, &d) || !schedule_decode(&d, &schedule))
+        return rebuild_copy(r, table, key, value);
+    bool has_state = schedule_state_get(r->from, key_u32_at(key, 0), &state) == 0;
+    if (!has_state)
+        state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
+    int error = put_schedule_state(r->to, key, &state);
+    if (!error)
+        error = check_row(r, table, key, value);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? row_drop(r->to, TABLE_SCHEDULE_STATE, key) : error;
+    if (!has_state)
+        rebuild_note(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
+                     SLICE_FMT(schedule.name));
+    return engine_put(r->to->engine, table, key, value, PUT_SET);
+}
+
+/* A schedule's state repeats its last row, and the two may be from different commits. The rows of
+ * dropped schedules are not needed. */
+static int copy_ledger(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct schedule_state state;
+    if (key.len != KEY_LEDGER_BYTES || schedule_state_get(r->to, key_u32_at(key, 0), &state) != 0)
+        return 0;
+    if (state.last.judged_ms && state.last.nominal_ms == key_u64_at(key, 4))
+        return ledger_put(r->to, key_u32_at(key, 0), &state.last);
+    return rebuild_copy(r, table, key, value);
+}
+
+/* ---- all tables ---- */
+
+static int copy_settings(struct rebuild *r)
+{
+    int error = rebuild_each(r, TABLE_HISTORY, copy_history);
+    if (!error)
+        error = rebuild_each(r, TABLE_DEFAULTS, rebuild_copy);
+    return error ? error : rebuild_each(r, TABLE_LIMIT, rebuild_copy);
+}
+
+/* Each table comes after those that it refers to. */
+static int copy_rest(struct rebuild *r)
+{
+    static const struct {
+        enum table table;
+        row_visitor *visit;
+    } steps[] = {
+        {TABLE_KEY, copy_key},           {TABLE_MARK, copy_mark},
+        {TABLE_WORKER, rebuild_copy},    {TABLE_CLIENT, copy_client},
+        {TABLE_SUBMITTED, rebuild_copy}, {TABLE_DONE, rebuild_copy},
+        {TABLE_SCHEDULE, copy_schedule}, {TABLE_LEDGER, copy_ledger},
+        {TABLE_META, copy_source},
+    };
+    int error = 0;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
+        error = rebuild_each(r, steps[i].table, steps[i].visit);
+    return error;
+}
+
+static int put_store_id(struct store *s, struct slice id)
+{
+    struct enc e;
+    int error = row_begin(s, id.len, &e);
+    if (error)
+        return error;
+    enc_raw(&e, id);
+    return row_put(s, &e, TABLE_META, slice_str(META_ID), PUT_SET);
+}
+
+/* Without the time of the last commit, the clock alone limits the numbers that were used. A lost
+ * epoch is below it too, since a start takes more than a millisecond. */
+static int put_meta(struct rebuild *r, const struct verify *old)
+{
+    struct store *s = r->to;
+    const struct raise raise = {.epoch = old->epoch ? old->epoch : s->now_ms,
+                                .id_high = r->id_high,
+                                .taken_ms = s->now_ms,
+                                .now_ms = s->now_ms};
+    uint32_t schedules =
+        old->schedule_high > old->schedule_seen ? old->schedule_high : old->schedule_seen;
+    int error = format_need(s, old->format ? old->format : STORE_FORMAT);
+    if (!error && old->has_store_id)
+        error = put_store_id(s, slice_of(old->store_id, sizeof old->store_id));
+    if (!error)
+        error = meta_put_number(s, META_SCHEDULE_HIGH, schedules);
+    return error ? error : raise_numbers(s, &raise);
+}
+
+static int fill(struct rebuild *r)
+{
+    static int (*const steps[])(struct rebuild *) = {
+        copy_settings, rebuild_lanes, rebuild_batches, rebuild_jobs, losses_find_jobs, copy_rest};
+    struct verify old = {.engine = r->from->engine}; /* for the numbers that it collects */
+    int error = verify_records(&old);
+    if (!error && old.format > STORE_FORMAT)
+        return MUSTER_ENEWER;
+    r->id_high = old.id_high > old.id_seen ? old.id_high : old.id_seen;
+    if (!r->id_high)
+        r->id_high = r->settings->shard;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
+        error = steps[i](r);
+    if (!error)
+        error = put_meta(r, &old);
+    if (!error)
+        error = commit(r);
+    if (!error)
+        losses_report(r);
+    return error;
+}
+
+static void free_values(struct strmap *map)
+{
+    size_t at = 0;
+    for (void *value; (value = strmap_next(map, &at)) != NULL;)
+        free(value);
+    strmap_fini(map);
+}
+
+int rebuild_store(struct remains *remains, struct store *to, const struct salvage *x, char *why,
+                  size_t why_size)
+{
+    struct store from = {.engine = remains->rows};
+    struct rebuild r = {.settings = x, .remains = remains, .from = &from, .to = to};
+    r.filter.engine = to->engine;
+    r.filter.schedule_valid = x->damaged.verify.schedule_valid;
+    to->now_ms = to->smooth_ms = x->now_ms;
+    int error = verify_begin(&r.filter);
+    if (!error)
+        error = engine_begin(to->engine);
+    if (!error) {
+        error = fill(&r);
+        engine_abort(to->engine);
+    }
+    bool of_engine = error == MUSTER_ENOSPACE || error == MUSTER_EIO;
+    if (error)
+        snprintf(why, why_size, "%s",
+                 to->why[0]  ? to->why
+                 : of_engine ? to->engine->error
+                             : err_text(error));
+    verify_end(&r.filter);
+    idmap_fini(&r.finished);
+    idmap_fini(&r.lost);
+    idmap_fini(&r.lanes);
+    idmap_fini(&r.batch_numbers);
+    free_values(&r.lane_names);
+    free_values(&r.balances);
+    free_values(&r.batches);
+    return error;
+}

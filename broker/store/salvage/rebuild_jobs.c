@@ -1,0 +1,208 @@
+/* rebuild_jobs.c: stores each live job in the state in which it was found, and parks those that
+ * must not run unless a person says so. */
+#include <stdio.h>
+
+#include "broker/store/flow/inner.h"
+#include "broker/store/salvage/rebuild.h"
+#include "proto/base/text/text.h"
+
+#define PARK_CODE    "salvaged"
+#define REASON_BYTES 320
+
+/* A job that has a row by ID never loses it, so one in READY beside that is outdated. */
+int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, struct slice value,
+                     struct found_job *ret)
+{
+    struct record *job = &ret->record, later;
+    bool is_ref = false;
+    int error = table == TABLE_JOB ? job_row_decode(r->from, key, value, job)
+                                   : ready_decode(r->from, key, value, job, &is_ref);
+    if (error || (!is_ref && (!job->head.id || job->head.lane - 1 >= LANE_NUMBER_MAX))) {
+        r->dropped[table] = true;
+        return MUSTER_ENOTFOUND;
+    }
+    if (is_ref || idmap_get(&r->finished, job->head.id))
+        return MUSTER_ENOTFOUND;
+    if (table == TABLE_READY && job_get(r->from, job->head.id, &later) == 0)
+        return MUSTER_ENOTFOUND;
+    ret->origin = remains_origin(r->remains, table, job->head.id);
+    ret->has_row = table == TABLE_JOB || job->spec.group_key.len || job->head.flags & JOB_SCHEDULE;
+    return 0;
+}
+
+/* ---- groups ---- */
+
+static bool can_own(struct rebuild *r, uint64_t id, struct slice group)
+{
+    struct key k;
+    struct record job;
+    if (job_get(r->from, id, &job) != 0 || idmap_get(&r->finished, id))
+        return false;
+    const struct lane *lane = idmap_get(&r->lanes, job.head.lane);
+    return lane && job.spec.ordered && !(job.head.flags & JOB_AWAITS) &&
+           slice_eq(key_group(&k, lane->queue_name, job.spec.group_key), group);
+}
+
+static int copy_group(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct group_record group;
+    struct slice queue, name;
+    if (!key_group_split(key, &queue, &name) || !name.len || !frame_open(table, key, value, &d) ||
+        !group_decode(&d, &group)) {
+        r->dropped[table] = true;
+        return 0;
+    }
+    if (!can_own(r, group.state.owner, key))
+        group.state.owner = 0;
+    return group_rejoin(r->to, key, &group.state);
+}
+
+/* ---- parking ---- */
+
+static int park(struct rebuild *r, struct found_job *job, const char *reason)
+{
+    char id[JOB_ID_TEXT_BYTES];
+    struct job_head *head = &job->record.head;
+    struct slice batch = job->record.spec.batch;
+    const struct attempt attempt = {.number = ++head->attempts,
+                                    .run = head->run++,
+                                    .outcome = ATTEMPT_FAILED,
+                                    .exit_status = -1,
+                                    .ended_ms = r->to->now_ms,
+                                    .code = slice_str(PARK_CODE),
+                                    .message = slice_str(reason)};
+    job->has_row = true;
+    head->state = JOB_PARKED;
+    head->due_ms = r->to->now_ms;
+    head->delay_ms = 0;
+    head->flags &= ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT);
+    job_id_format(head->id, id);
+    rebuild_note(r, NOTE_KEPT, "parked: job %s: %s", id, reason);
+    int error = attempt_put(r->to, head->id, &attempt);
+    return error || !batch.len
+               ? error
+               : job_batch_count(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
+}
+
+/* A job whose time has not come cannot have run, and would lose that time by being parked. */
+static int keep_unsure_job(struct rebuild *r, struct found_job *job)
+{
+    char id[JOB_ID_TEXT_BYTES];
+    const struct job_head *head = &job->record.head;
+    bool early = head->state == JOB_SCHEDULED && head->due_ms > r->to->now_ms && !head->attempts;
+    if (!early && head->state != JOB_PARKED)
+        return park(r, job, "only an older copy was left, so it may have ended since");
+    job_id_format(head->id, id);
+    rebuild_note(r, NOTE_KEPT,
+                 "still %s: job %s: only an older copy was left, so it may have been %s",
+                 job_state_name((enum job_state)head->state), id, early ? "cancelled" : "deleted");
+    return 0;
+}
+
+/* The broker would cancel it for good. Parked, it can be retried, and then runs all the same. */
+static int park_waiter(struct rebuild *r, struct found_job *job, struct slice batch)
+{
+    char reason[REASON_BYTES];
+    snprintf(reason, sizeof reason, "it waited for batch %.*s; a retry runs it without that",
+             SLICE_FMT(batch));
+    job->record.head.flags &= ~(uint32_t)JOB_AWAITS;
+    return park(r, job, reason);
+}
+
+static int hold_back(struct rebuild *r, struct found_job *job)
+{
+    const struct record *record = &job->record;
+    bool needs_all = (record->head.flags & (JOB_AWAITS | JOB_UNWANTED)) == JOB_AWAITS &&
+                     record->head.state != JOB_PARKED && record->spec.run_if == RUN_IF_COMPLETED;
+    struct slice batch = needs_all ? rebuild_spoiled_batch(r, record->spec.after) : SLICE_EMPTY;
+    if (job->origin == ORIGIN_UNSURE)
+        return keep_unsure_job(r, job);
+    return batch.len ? park_waiter(r, job, batch) : 0;
+}
+
+/* ---- jobs ---- */
+
+/* Alerts and the limits of age go by the time at which a job was parked. */
+static int enter_place(struct rebuild *r, struct lane *lane, const struct job_head *head,
+                       bool was_parked)
+{
+    struct key k;
+    struct dec d;
+    struct store *s = r->to;
+    struct parked_record now = {.at_ms = s->now_ms, .bytes = s->scratch.len}, then;
+    bool known = was_parked && row_get(r->from, TABLE_PARKED, key_u64(&k, head->id), &d) == 0 &&
+                 parked_decode(&d, &then);
+    s->now_ms = known ? then.at_ms : now.at_ms;
+    int error = place_enter(s, lane, head, known ? then.bytes : now.bytes);
+    s->now_ms = now.at_ms;
+    return error;
+}
+
+static int put_with_row(struct rebuild *r, struct lane *lane, struct record *job, bool was_parked)
+{
+    struct job_head *head = &job->head;
+    head->flags |= JOB_HAS_ROW;
+    lane->rows++;
+    int error = lane_touch(r->to, lane);
+    if (!error && job->spec.unique_key.len && head->state != JOB_PARKED)
+        error = unique_claim(r->to, head->lane, job->spec.unique_key, head->id);
+    if (!error)
+        error = job_put(r->to, head, &job->spec, job->args);
+    return error ? error : enter_place(r, lane, head, was_parked);
+}
+
+static int put_in_lane(struct store *s, struct lane *lane, const struct record *job)
+{
+    lane->queue->record.counters.ready++;
+    int error = queue_touch(s, lane->queue);
+    if (!error)
+        error = lane_use_priority(s, lane, job->head.priority);
+    return error ? error : ready_put_inline(s, &job->head, &job->spec, job->args);
+}
+
+static int copy_job(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct found_job job;
+    struct job_head *head = &job.record.head;
+    struct lane *lane;
+    int error = rebuild_find_job(r, table, key, value, &job);
+    if (!error)
+        error = rebuild_lane_of(r, head->lane, &lane);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    struct queue_balance *balance = rebuild_balance_of(r, lane);
+    ++*(job.origin == ORIGIN_CURRENT ? &balance->current : &balance->strays);
+    idmap_remove(&r->remains->unreadable, head->id);
+    head->lane = lane->number;
+    bool was_parked = head->state == JOB_PARKED;
+    error = hold_back(r, &job);
+    if (!error)
+        error = gate_rejoin(r->to, lane, head, &job.record.spec);
+    if (error)
+        return error;
+    return job.has_row ? put_with_row(r, lane, &job.record, was_parked)
+                       : put_in_lane(r->to, lane, &job.record);
+}
+
+/* The job's row may be older than its attempts, and park() may have used the number. */
+static int copy_attempt(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct record job;
+    bool wanted = key.len == 16 && job_get(r->to, key_u64_at(key, 0), &job) == 0 &&
+                  job_get(r->from, job.head.id, &job) == 0 &&
+                  key_u64_at(key, 8) <= job.head.attempts;
+    return wanted ? rebuild_copy(r, table, key, value) : 0;
+}
+
+int rebuild_jobs(struct rebuild *r)
+{
+    int error = rebuild_each(r, TABLE_GROUP, copy_group);
+    if (!error)
+        error = rebuild_each(r, TABLE_JOB, copy_job);
+    if (!error)
+        error = rebuild_each(r, TABLE_READY, copy_job);
+    if (!error)
+        error = rebuild_each(r, TABLE_ATTEMPT, copy_attempt);
+    return error ? error : rebuild_each(r, TABLE_CHECKPOINT, rebuild_copy);
+}

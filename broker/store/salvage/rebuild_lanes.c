@@ -1,0 +1,154 @@
+/* rebuild_lanes.c: queues and lanes. A job only has the number of its lane, so its queue and kind
+ * are lost with the lane's row, unless an older copy of that is left. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/salvage/rebuild.h"
+
+#define UNKNOWN_QUEUE "salvaged"
+
+struct named_lane {
+    struct lane *lane;
+    struct key name;
+};
+
+struct queue_balance *rebuild_balance_of(struct rebuild *r, const struct lane *lane)
+{
+    return strmap_get(&r->balances, lane->queue_name);
+}
+
+/* ---- queues ---- */
+
+/* `stored` is NULL if its row is lost. */
+static int add_queue(struct rebuild *r, struct slice name, const struct queue_record *stored)
+{
+    struct queue *queue;
+    int error = queue_need(r->to, name, &queue);
+    if (error)
+        return error;
+    struct queue_balance *balance = calloc(1, sizeof *balance);
+    if (!balance || strmap_put(&r->balances, queue->name, balance) != 0) {
+        free(balance);
+        return MUSTER_ENOMEM;
+    }
+    struct queue_counters *c = &queue->record.counters;
+    if (stored)
+        *c = stored->counters;
+    balance->known = stored != NULL;
+    balance->stored = c->ready + c->scheduled + c->blocked + c->parked;
+    c->ready = c->scheduled = c->blocked = c->parked = c->failing = 0;
+    queue->record.paused = !stored || stored->paused;
+    return queue_touch(r->to, queue);
+}
+
+static int copy_queue(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct queue_record stored = {0};
+    bool good =
+        key.len <= NAME_MAX_BYTES && frame_open(table, key, value, &d) && queue_decode(&d, &stored);
+    r->dropped[table] |= !good;
+    return good ? add_queue(r, key, &stored) : 0;
+}
+
+static int need_queue(struct rebuild *r, struct slice name)
+{
+    if (strmap_get(&r->balances, name))
+        return 0;
+    if (!slice_is(name, UNKNOWN_QUEUE))
+        rebuild_note(r, NOTE_PAUSED,
+                     "paused: queue %.*s, since it is unknown whether it was paused before",
+                     SLICE_FMT(name));
+    return add_queue(r, name, NULL);
+}
+
+/* ---- lanes ---- */
+
+/* Rows from different commits may give two numbers to one queue and kind. */
+static int add_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
+{
+    struct key k;
+    struct slice name = key_group(&k, record->queue, record->kind);
+    struct named_lane *named = strmap_get(&r->lane_names, name);
+    if (named)
+        return idmap_put(&r->lanes, number, named->lane);
+    struct lane_record empty = *record;
+    empty.rows = 0;
+    int error = need_queue(r, record->queue);
+    if (!error)
+        error = lane_create(r->to, number, &empty);
+    if (error)
+        return error;
+    named = malloc(sizeof *named);
+    if (named)
+        *named = (struct named_lane){.lane = lane_row_find(r->to, number), .name = k};
+    if (!named || strmap_put(&r->lane_names, key_slice(&named->name), named) != 0) {
+        free(named);
+        return MUSTER_ENOMEM;
+    }
+    error = idmap_put(&r->lanes, number, named->lane);
+    return error ? error : lane_touch(r->to, named->lane);
+}
+
+static int add_doubtful_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
+{
+    int error = add_lane(r, number, record);
+    if (error)
+        return error;
+    struct lane *lane = idmap_get(&r->lanes, number);
+    lane->queue->record.paused = true;
+    return queue_touch(r->to, lane->queue);
+}
+
+static int add_guessed_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
+{
+    rebuild_note(r, NOTE_PAUSED,
+                 "paused: queue %.*s; check that the args of its jobs of kind %.*s fit that kind",
+                 SLICE_FMT(record->queue), SLICE_FMT(record->kind));
+    return add_doubtful_lane(r, number, record);
+}
+
+static int add_unknown_lane(struct rebuild *r, uint32_t number)
+{
+    char kind[32];
+    snprintf(kind, sizeof kind, "unknown-%u", (unsigned)number);
+    const struct lane_record record = {.queue = slice_str(UNKNOWN_QUEUE), .kind = slice_str(kind)};
+    rebuild_note(r, NOTE_PAUSED,
+                 "paused: queue " UNKNOWN_QUEUE "; its jobs of kind %s have lost their real queue "
+                 "and kind, so read their args and submit them again",
+                 kind);
+    return add_doubtful_lane(r, number, &record);
+}
+
+/* If the number meant something else in the data file, jobs from before that may be back. */
+static int copy_lane(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct lane_record lane;
+    uint32_t number = key.len == 4 ? key_u32_at(key, 0) : 0;
+    if (!number || number > LANE_NUMBER_MAX || !frame_open(table, key, value, &d) ||
+        !lane_decode(&d, &lane))
+        return 0;
+    const struct lane_copy *copy = idmap_get(&r->remains->lanes, number);
+    bool renamed = copy && !(slice_eq(copy->record.queue, lane.queue) &&
+                             slice_eq(copy->record.kind, lane.kind));
+    return renamed && r->remains->commits_lost ? add_guessed_lane(r, number, &lane)
+                                               : add_lane(r, number, &lane);
+}
+
+int rebuild_lanes(struct rebuild *r)
+{
+    int error = rebuild_each(r, TABLE_QUEUE, copy_queue);
+    return error ? error : rebuild_each(r, TABLE_LANE, copy_lane);
+}
+
+int rebuild_lane_of(struct rebuild *r, uint32_t number, struct lane **ret)
+{
+    const struct lane_copy *copy = idmap_get(&r->remains->lanes, number);
+    int error = 0;
+    if (!idmap_get(&r->lanes, number))
+        error = copy && !copy->disputed ? add_guessed_lane(r, number, &copy->record)
+                                        : add_unknown_lane(r, number);
+    *ret = idmap_get(&r->lanes, number);
+    return error;
+}

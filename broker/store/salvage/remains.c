@@ -1,0 +1,246 @@
+/* remains.c: gathers rows in the order of their age, so that later ones replace earlier ones: those
+ * of the data file, strays where these are missing, and then the changes in the log. */
+#include "broker/store/salvage/remains.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/store/engine/files.h"
+#include "broker/store/engine/write_set.h"
+#include "broker/store/tables/meta.h"
+#include "broker/store/wal/mark.h"
+
+#define COMMIT_BYTES (4ull << 20)
+
+/* Finished jobs show which stray jobs must not come back. Settings, keys and counts are better
+ * missing, which is reported, than outdated. */
+#define STRAY_TABLES                                                                               \
+    (1ull << TABLE_LANE | 1ull << TABLE_READY | 1ull << TABLE_JOB | 1ull << TABLE_HISTORY)
+
+struct gathering {
+    struct remains *r;
+    uint64_t id_high, history_last; /* of the current rows; UINT64_MAX: strays are never newer */
+};
+
+enum origin remains_origin(const struct remains *r, enum table table, uint64_t id)
+{
+    return (enum origin)value_number(idmap_get(&r->origins[table == TABLE_JOB], id));
+}
+
+bool remains_have_gaps(const struct remains *r, enum table table)
+{
+    size_t count = 0;
+    if (r->file)
+        (void)lmdb_salvage_gaps(r->file, table, &count);
+    return count > 0;
+}
+
+/* ---- rows of the data file ---- */
+
+static int add_row(struct remains *r, enum table table, struct slice key, struct slice value)
+{
+    int error = engine_put(r->rows, table, key, value, PUT_NEW);
+    r->pending += key.len + value.len;
+    if (error || r->pending < COMMIT_BYTES)
+        return error;
+    r->pending = 0;
+    error = engine_commit(r->rows);
+    return error ? error : engine_begin(r->rows);
+}
+
+static int note_lane(struct remains *r, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct lane_record lane;
+    if (key.len != 4 || !frame_open(TABLE_LANE, key, value, &d) || !lane_decode(&d, &lane))
+        return 0;
+    struct lane_copy *copy = idmap_get(&r->lanes, key_u32_at(key, 0));
+    if (copy) {
+        copy->disputed |=
+            !slice_eq(copy->record.queue, lane.queue) || !slice_eq(copy->record.kind, lane.kind);
+        return 0;
+    }
+    copy = calloc(1, sizeof *copy + lane.queue.len + lane.kind.len);
+    if (!copy || idmap_put(&r->lanes, key_u32_at(key, 0), copy) != 0) {
+        free(copy);
+        return MUSTER_ENOMEM;
+    }
+    struct enc names = {(uint8_t *)(copy + 1)};
+    copy->record.queue = slice_of(names.at, lane.queue.len);
+    enc_raw(&names, lane.queue);
+    copy->record.kind = slice_of(names.at, lane.kind.len);
+    enc_raw(&names, lane.kind);
+    return 0;
+}
+
+static int on_current(void *user, enum table table, struct slice key, struct slice value)
+{
+    struct gathering *g = user;
+    int error = table == TABLE_LANE ? note_lane(g->r, key, value) : 0;
+    return error ? error : add_row(g->r, table, key, value);
+}
+
+static bool decode_unchecked(struct slice value, struct record *ret)
+{
+    if (value.len < FRAME_OVERHEAD)
+        return false;
+    slice_skip(&value, FRAME_OVERHEAD);
+    struct dec d = dec_of(value);
+    return job_decode(&d, ret);
+}
+
+/* Nothing else refers to a job that is only in READY. Its ID and lane are in both the key and the
+ * value, and count if these agree. */
+static int on_damaged(void *user, enum table table, struct slice key, struct slice value)
+{
+    struct gathering *g = user;
+    struct record job;
+    bool known = table == TABLE_READY && key.len == KEY_READY_BYTES &&
+                 decode_unchecked(value, &job) && job.head.id == key_u64_at(key, 5) &&
+                 job.head.lane && job.head.lane == key_u32_at(key, 0);
+    return known ? idmap_put(&g->r->unreadable, job.head.id, number_value(job.head.lane)) : 0;
+}
+
+/* A debounce replaces the args of a unique job, so an outdated copy may have the wrong ones. */
+static int add_stray_job(struct gathering *g, enum table table, struct slice key,
+                         struct slice value)
+{
+    struct remains *r = g->r;
+    struct record job;
+    if (!decode_unchecked(value, &job))
+        return 0;
+    bool newer = job.head.id > g->id_high;
+    if (!newer && (job.spec.unique_key.len || !lmdb_salvage_is_in_gap(r->file, table, key)))
+        return 0;
+    int error = add_row(r, table, key, value);
+    return error ? error
+                 : idmap_put(&r->origins[table == TABLE_JOB], job.head.id,
+                             number_value(newer ? ORIGIN_NEWER : ORIGIN_UNSURE));
+}
+
+static int on_stray(void *user, enum table table, struct slice key, struct slice value)
+{
+    struct gathering *g = user;
+    if (table == TABLE_LANE)
+        return note_lane(g->r, key, value);
+    if (table != TABLE_HISTORY)
+        return add_stray_job(g, table, key, value);
+    bool newer = key.len == 8 && key_u64_at(key, 0) > g->history_last;
+    bool wanted = newer || lmdb_salvage_is_in_gap(g->r->file, table, key);
+    return wanted ? add_row(g->r, table, key, value) : 0;
+}
+
+/* 0 if it cannot be read. */
+static uint64_t id_high_of(struct engine *rows)
+{
+    struct dec d;
+    struct slice key = slice_str(META_ID_HIGH), value;
+    bool good =
+        engine_get(rows, TABLE_META, key, &value) == 0 && frame_open(TABLE_META, key, value, &d);
+    return good ? dec_u64(&d) : 0;
+}
+
+static uint64_t history_last_of(struct engine *rows)
+{
+    struct key k;
+    struct cursor c;
+    bool found = cursor_open(&c, rows, TABLE_HISTORY) == 0 &&
+                 cursor_before(&c, key_u64(&k, UINT64_MAX)) == 0 && c.key.len == 8;
+    uint64_t last = found ? key_u64_at(c.key, 0) : 0;
+    cursor_close(&c);
+    return last;
+}
+
+/* If no commit is lost, newer strays are from one that was never finished or acknowledged. */
+static int gather_strays(struct gathering *g)
+{
+    struct remains *r = g->r;
+    bool knows_high = id_high_of(r->rows) || !remains_have_gaps(r, TABLE_META);
+    g->id_high = r->commits_lost && knows_high ? id_high_of(r->rows) : UINT64_MAX;
+    g->history_last = r->commits_lost ? history_last_of(r->rows) : UINT64_MAX;
+    return lmdb_salvage_strays(r->file, STRAY_TABLES, on_stray, g);
+}
+
+/* ---- the log ---- */
+
+struct log {
+    struct buf changes;
+    size_t gapless; /* no commit is missing before this byte */
+};
+
+/* Without its mark, the data file may need a log that is gone, or lack one that is there. */
+static int read_log(struct remains *r, const char *directory, struct log *ret)
+{
+    char why[256];
+    bool torn;
+    struct wal_round round;
+    struct slice key = slice_str(META_FORMAT), value, plain;
+    bool has_format = engine_get(r->rows, TABLE_META, key, &value) == 0;
+    bool marked = has_format && wal_mark_decode(value, &round, &plain);
+    r->commits_lost = !has_format || lmdb_salvage_is_outdated(r->file);
+    if (!marked)
+        return r->commits_lost ? wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless)
+                               : 0;
+    int error = wal_missing(r->rows, directory, &ret->changes, &torn, why, sizeof why);
+    ret->gapless = ret->changes.len;
+    if (!error || error == MUSTER_ENOMEM)
+        return error;
+    r->commits_lost = true;
+    buf_reset(&ret->changes);
+    (void)write_set_put(&ret->changes, TABLE_META, key, plain);
+    return wal_file_salvage(directory, &round, &ret->changes, &ret->gapless);
+}
+
+static int apply_log(struct remains *r, const struct log *log)
+{
+    struct slice rest = buf_slice(&log->changes);
+    int error = write_set_apply(slice_of(rest.data, log->gapless), r->rows);
+    r->sure_id = id_high_of(r->rows);
+    if (error || rest.len == log->gapless)
+        return error;
+    slice_skip(&rest, log->gapless);
+    return write_set_apply(rest, r->rows);
+}
+
+static int gather(struct remains *r, const char *directory)
+{
+    struct gathering g = {.r = r};
+    struct log log = {0};
+    buf_init(&log.changes, WAL_BYTES);
+    int error = lmdb_salvage_current(r->file, on_current, on_damaged, &g);
+    if (!error)
+        error = read_log(r, directory, &log);
+    if (!error)
+        error = gather_strays(&g);
+    if (!error)
+        error = apply_log(r, &log);
+    buf_fini(&log.changes);
+    return error;
+}
+
+int remains_gather(struct remains *r, const char *directory, char *why, size_t why_size)
+{
+    char path[FILE_PATH_BYTES];
+    int error = file_path(path, directory, DATA_FILE, why, why_size);
+    if (!error)
+        error = lmdb_salvage_open(&r->file, path, why, why_size);
+    if (error)
+        return error;
+    error = gather(r, directory);
+    bool of_engine = error == MUSTER_ENOSPACE || error == MUSTER_EIO;
+    if (error)
+        snprintf(why, why_size, "%s", of_engine ? r->rows->error : err_text(error));
+    return error;
+}
+
+void remains_fini(struct remains *r)
+{
+    size_t at = 0;
+    for (void *copy; (copy = idmap_next(&r->lanes, &at, NULL)) != NULL;)
+        free(copy);
+    idmap_fini(&r->lanes);
+    idmap_fini(&r->origins[0]);
+    idmap_fini(&r->origins[1]);
+    idmap_fini(&r->unreadable);
+    lmdb_salvage_close(&r->file);
+}

@@ -1,0 +1,56 @@
+/* remains.h: the intact rows of a damaged data directory, gathered in an engine. They need not be
+ * consistent with each other. */
+#ifndef BROKER_STORE_SALVAGE_REMAINS_H
+#define BROKER_STORE_SALVAGE_REMAINS_H
+
+#include "broker/store/lmdb/lmdb_salvage.h"
+#include "broker/store/tables/record.h"
+#include "proto/base/map.h"
+
+/* Where the row of a job was found. */
+enum origin {
+    ORIGIN_CURRENT,
+    ORIGIN_NEWER,  /* a stray of a job that is younger than all current ones: its commit is lost */
+    ORIGIN_UNSURE, /* any other stray: the job may have changed or ended since */
+};
+
+/* What the rows of a lane say, whether they are current or strays. */
+struct lane_copy {
+    struct lane_record record; /* owns its slices */
+    bool disputed;             /* they disagree, since a lane's number can be reused */
+};
+
+struct remains {
+    struct engine *rows;       /* in a transaction */
+    struct lmdb_salvage *file; /* knows the gaps; NULL: there are none */
+    bool commits_lost;         /* the last ones are or may be */
+    uint64_t sure_id;          /* then: no commit is missing up to this ID; 0: unknown */
+    struct idmap origins[2];   /* of stray jobs in READY and in JOB: ID -> enum origin */
+    struct idmap lanes;        /* number -> struct lane_copy */
+    struct idmap unreadable;   /* ID -> lane, of damaged rows in READY that still show both */
+    uint64_t pending;          /* bytes in the transaction */
+};
+
+/* Reads the directory's data file and log into r->rows, which is empty and in a transaction. The
+ * rest of `r` starts as 0; call remains_fini() even after an error. */
+int remains_gather(struct remains *r, const char *directory, char *why,
+                   size_t why_size) MUSTER_MUSTCHECK;
+/* Leaves r->rows alone. */
+void remains_fini(struct remains *r);
+
+/* `table` is READY or JOB. */
+enum origin remains_origin(const struct remains *r, enum table table, uint64_t id);
+bool remains_have_gaps(const struct remains *r, enum table table);
+
+/* For maps whose values are numbers other than 0. */
+static inline void *number_value(uint32_t number)
+{
+    return (void *)(uintptr_t)number;
+}
+
+static inline uint32_t value_number(const void *value)
+{
+    return (uint32_t)(uintptr_t)value;
+}
+
+#endif

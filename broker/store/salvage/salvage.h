@@ -1,0 +1,46 @@
+/* salvage.h: makes a new store of everything that can still be read in a damaged data directory
+ * (decision 21). */
+#ifndef BROKER_STORE_SALVAGE_SALVAGE_H
+#define BROKER_STORE_SALVAGE_SALVAGE_H
+
+#include "broker/store/backup/inspect.h"
+#include "broker/store/engine/files.h"
+
+#define SALVAGE_REPORT "REPORT"
+
+/* What a line of the report is about. There may be very many of each sort. */
+enum note {
+    NOTE_DAMAGE,   /* the first problem that --verify finds */
+    NOTE_LOSS,     /* something is or may be lost */
+    NOTE_LOST_JOB, /* a job whose ID is known */
+    NOTE_RANGE,    /* where other lost jobs were */
+    NOTE_BATCH,    /* a batch cannot complete */
+    NOTE_KEPT,     /* a job is saved, but needs a look */
+    NOTE_PAUSED,   /* so does a queue or schedule */
+    NOTE_COUNT
+};
+
+typedef void note_reader(void *user, enum note note, const char *line);
+
+struct salvage {
+    const char *data;
+    uint64_t now_ms; /* Unix ms */
+    uint8_t shard;   /* for new IDs, if no old one can be read */
+    note_reader *on_note;
+    void *user;
+
+    struct inspection damaged; /* in: the functions of its `verify`; out: what was wrong */
+    struct inspection saved;   /* out: the new store */
+    /* out: the folder with the damaged files and the report. If there was no damage, that of an
+     * earlier run, or empty. */
+    char aside[FILE_PATH_BYTES];
+};
+
+/* Changes nothing if x->damaged has no problems. Otherwise the old files stay in place until the
+ * new store is complete and checked, so after an error or a crash, it can run again. Errors:
+ * MUSTER_EINVAL (a backup), MUSTER_ENOSPACE, and those of inspect(). */
+int salvage_run(struct salvage *x, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* If `error` is MUSTER_EDAMAGED, appends to `why` how to save the directory's jobs. */
+void salvage_advise(int error, const char *data, char *why, size_t why_size);
+
+#endif

@@ -1,0 +1,132 @@
+"""A data directory with jobs in every state, groups, batches and schedules, and what a broker
+shows of one."""
+import dataclasses
+import json
+import pathlib
+import shutil
+
+from lib import wire
+from lib.cluster import Cluster
+
+LIVE = ("ready", "running", "scheduled", "parked")
+
+
+@dataclasses.dataclass
+class Contents:
+    jobs: dict[str, dict]
+    batches: dict[str, dict]
+    schedules: set[str]
+    limits: list[dict]
+
+    def live(self) -> set[str]:
+        return {id for id, job in self.jobs.items() if job["state"] in LIVE}
+
+
+def read_contents(cluster: Cluster) -> Contents:
+    client, jobs, after = cluster.client(), {}, 0
+    while after is not None:
+        page, reply = client.ask("LIST", after=after, limit=1000, timeout=60)
+        jobs.update((job["id"], job) for job in page)
+        after = reply.after if reply.more else None
+    batches = {batch["name"]: batch for batch in client.ask("BATCHES", limit=1000)[0]}
+    schedules = {schedule["name"] for schedule in client.ask("SCHEDULES")[0]["schedules"]}
+    limits = [{key: limit.get(key) for key in ("queue", "kind", "concurrency")}
+              for limit in client.ask("LIMITS")[0]]
+    cluster.peers.pop().close()
+    return Contents(jobs, batches, schedules, limits)
+
+
+class Builder:
+    """Submits `size` jobs in all, each with args of its own."""
+
+    def __init__(self, cluster: Cluster, size: int) -> None:
+        self.cluster, self.unit, self.number = cluster, size // 100, 0
+
+    def muster(self, *words: str, stdin: str | None = None) -> str:
+        answer = self.cluster.muster(*words, stdin=stdin)
+        assert answer.status == 0, answer
+        return answer.out
+
+    def submit(self, count: int, kind: str, *flags: str, options=lambda number: {}) -> list[str]:
+        lines = []
+        for self.number in range(self.number + 1, self.number + 1 + count):
+            padding = 6000 if self.number % 500 == 0 else self.number % 90
+            args = {"number": self.number, "text": "x" * padding}
+            lines.append(json.dumps({"args": args, **options(self.number)}) + "\n")
+        return self.muster("submit", kind, "--file", "-", "--ids", *flags,
+                           stdin="".join(lines)).split()
+
+    def run(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
+        """With no outcome, the jobs keep running."""
+        worker = self.cluster.raw_worker(queues=[queue], kinds=[kind], slots=count, credit=count)
+        runs = list(worker.jobs(count, timeout=60).items())
+        worker.credit(0)
+        for number, start in enumerate(range(0, count if outcome is not None else 0, 200), 1):
+            worker.results(number, dict(runs[start:start + 200]), outcome)
+            worker.expect("RESULTS_ACK", timeout=60)
+
+    def add_settings(self) -> None:
+        self.muster("limit", "set", "--queue", "sync", "--each-group", "--concurrency", "2")
+        self.muster("limit", "set", "--kind", "crm.call", "--concurrency", "3")
+        self.muster("defaults", "set", "--kind", "crm.call", "--max-attempts", "7")
+        for name in ("nightly", "hourly", "weekly"):
+            self.muster("schedule", "put", name, "--cron", "0 3 * * *", "--kind", "report")
+            self.muster("schedule", "trigger", name)
+
+    def add_plain_jobs(self) -> None:
+        unit = self.unit
+        self.submit(45 * unit, "mail.send", "--queue", "mail", "--backoff", "fixed:10h")
+        self.run("mail", "mail.send", 15 * unit, wire.COMPLETED)
+        self.run("mail", "mail.send", 4 * unit, wire.PARKED)
+        self.run("mail", "mail.send", 4 * unit, wire.FAILED)
+        self.submit(10 * unit, "remind", "--delay", "30d")
+        self.submit(5 * unit, "crm.call", options=lambda n: {"idempotency_key": f"call-{n}"})
+        self.submit(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
+        self.muster("cancel", *self.submit(unit, "regret"))
+        self.submit(unit, "late", "--expires-in", "1ms")
+
+    def add_groups(self) -> None:
+        self.submit(14 * self.unit, "sync.pull", "--queue", "sync",
+                    options=lambda n: {"group_key": f"tenant-{n % 40}"})
+        self.submit(5 * self.unit, "ledger.post", "--queue", "sync", "--ordered",
+                    options=lambda n: {"group_key": f"account-{n % 20}"})
+        self.run("sync", "ledger.post", 5, wire.PARKED)
+
+    def add_batches(self) -> None:
+        for number in range(8):
+            name = f"import-{number}"
+            self.submit(2 * self.unit - 1, "row", "--queue", "import", "--batch", name,
+                        "--keep-result")
+            self.submit(1, "summary", "--after", name)
+        self.run("import", "row", 3 * self.unit, wire.COMPLETED)
+
+    def add_last_jobs(self) -> None:
+        """A job that is too large for the log empties it. The others are only there, and each of
+        the ten submits is a record."""
+        client = self.cluster.client()
+        client.submit("large", ["x" * 70000])
+        for record in range(10):
+            client.submit("mail.send", [{"record": record, "job": job} for job in range(20)],
+                          queue="mail")
+        self.run("import", "row", 5, wire.COMPLETED)
+        self.run("sync", "sync.pull", 10, None)
+        self.run("mail", "mail.send", 10, None)
+
+
+def build(size: int, folder: pathlib.Path) -> Contents:
+    """Leaves the data directory of a broker that was killed in `folder`."""
+    cluster = Cluster()
+    try:
+        cluster.start_broker(lease="10m", retain_args="16KiB", disk_reserve="1MiB")
+        builder = Builder(cluster, size)
+        for step in (builder.add_settings, builder.add_plain_jobs, builder.add_groups,
+                     builder.add_batches, builder.add_last_jobs):
+            step()
+        contents = read_contents(cluster)
+        cluster.broker.kill()
+        shutil.copytree(cluster.data, folder)
+        return contents
+    finally:
+        wrong = cluster.close()
+        cluster.remove()
+        assert not wrong, wrong

@@ -1,0 +1,17 @@
+"""What tests need to know to damage a data file at a certain place."""
+import os
+import struct
+from typing import NamedTuple
+
+PAGE = os.sysconf("SC_PAGESIZE")
+
+
+class Meta(NamedTuple):
+    root: int  # the page that leads to all trees
+    last_page: int
+    transaction: int
+
+
+def newer_meta(content: bytes) -> Meta:
+    both = (Meta(*struct.unpack_from("3Q", content, page * PAGE + 128)) for page in (0, 1))
+    return max(both, key=lambda meta: meta.transaction)
