@@ -201,12 +201,13 @@ static int salvage_locked(struct salvaging *s)
 
 void salvage_advise(int error, const char *data, char *why, size_t why_size)
 {
+    if (error != MUSTER_EDAMAGED)
+        return;
     size_t len = strlen(why);
     const char *quote = data[strcspn(data, " \t\"$&;()<>|*?")] ? "'" : "";
-    if (error == MUSTER_EDAMAGED)
-        snprintf(why + len, why_size - len,
-                 ". To save what can still be read, run: musterd --salvage --data %s%s%s", quote,
-                 data, quote);
+    snprintf(why + len, why_size - len,
+             ". To save what can still be read, run: musterd --salvage --data %s%s%s", quote, data,
+             quote);
 }
 
 int salvage_run(struct salvage *x, char *why, size_t why_size)
