@@ -208,13 +208,7 @@ uint64_t overdue_deadline(const struct core *core)
     return core->now_ms + (wait_ms < CLOCK_MS ? wait_ms : CLOCK_MS);
 }
 
-/* A job in memory is newer than its row. One in doubt may be running. */
-static bool should_end(const struct core *core, const struct job *job)
-{
-    bool waits = job->head.state == JOB_READY || job->head.state == JOB_SCHEDULED;
-    return waits && job->place != PLACE_DOUBT && is_overdue(core, &job->head, job->spec);
-}
-
+/* A job in memory is newer than its row. */
 void on_stored_overdue(struct core *core, struct op *op)
 {
     core->overdue_loading = false;
@@ -223,7 +217,7 @@ void on_stored_overdue(struct core *core, struct op *op)
         struct job *job = job_find(core, r->head.id);
         if (!job && is_overdue(core, &r->head, &r->spec))
             job = job_load(core, &r->head, &r->spec);
-        if (job && should_end(core, job))
+        if (job && waits_overdue(core, job))
             change_overdue(core, job);
     }
 }

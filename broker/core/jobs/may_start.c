@@ -73,6 +73,12 @@ bool is_overdue(const struct core *core, const struct job_head *head, const stru
            core_smooth_ms(core) >= total_ends_ms(head, spec);
 }
 
+bool waits_overdue(const struct core *core, const struct job *job)
+{
+    bool waits = job->head.state == JOB_READY || job->head.state == JOB_SCHEDULED;
+    return waits && job->place != PLACE_DOUBT && is_overdue(core, &job->head, job->spec);
+}
+
 enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
 {
     if (lane->queue->paused)

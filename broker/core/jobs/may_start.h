@@ -61,6 +61,8 @@ bool may_start(struct core *core, struct session *s, const struct band *band, bo
 /* Whether it has expired or is unwanted; then change_overdue() ends it instead. */
 bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec);
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec);
+/* Whether it can be ended for that now: it waits, and is not in doubt, where it may be running. */
+bool waits_overdue(const struct core *core, const struct job *job);
 
 /* For people: what holds back the ready jobs of the lane. */
 enum waits_reason lane_waits(const struct core *core, const struct lane *lane);

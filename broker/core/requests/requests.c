@@ -259,17 +259,17 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
     a->reply.after = r->after;
 }
 
-/* Whether it is waiting and should have expired. The store may not have found it yet, and no
- * answer may show it as waiting. A job in doubt may be running. One in memory is newer than its
- * view: it may just have been retried. */
+/* No answer may show an overdue job as waiting, even if the store has not found it yet. A job in
+ * memory is newer than its view: it may just have been retried. */
 static bool should_expire(const struct core *core, const struct job_view *view)
 {
     const struct job *job = job_find(core, view->id);
-    const struct job_head *head = job ? &job->head : &view->head;
-    const struct job_spec *spec = job ? job->spec : &view->spec;
-    bool waits = head->state == JOB_READY || head->state == JOB_SCHEDULED;
-    return view->error == 0 && waits && !(job && job->place == PLACE_DOUBT) &&
-           is_overdue(core, head, spec);
+    if (view->error)
+        return false;
+    if (job)
+        return waits_overdue(core, job);
+    bool waits = view->head.state == JOB_READY || view->head.state == JOB_SCHEDULED;
+    return waits && is_overdue(core, &view->head, &view->spec);
 }
 
 /* Expires those jobs. Returns true if there were any. */

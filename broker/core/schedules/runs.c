@@ -141,12 +141,6 @@ void on_stored_ledger(struct core *core, struct op *op)
     s->looked_has_row = op->ledger.count > 0 && !(s->held.over >> op->ledger.rows[0].verdict & 1);
 }
 
-static bool should_expire(const struct core *core, const struct job *job)
-{
-    bool waits = job->head.state == JOB_READY || job->head.state == JOB_SCHEDULED;
-    return waits && job->place != PLACE_DOUBT && is_overdue(core, &job->head, job->spec);
-}
-
 bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *item)
 {
     bool any = false;
@@ -156,7 +150,7 @@ bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *
         return true;
     for (uint32_t i = 0; i < s->run_count; i++) {
         struct job *job = job_find(core, s->runs[i]);
-        if (!job || !should_expire(core, job))
+        if (!job || !waits_overdue(core, job))
             continue;
         change_overdue(core, job);
         any = true;
