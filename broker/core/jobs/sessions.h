@@ -76,7 +76,7 @@ struct session {
     struct strmap faults;  /* kind -> struct start_failure: kinds that its host fails to start;
                               start_failures.c */
     struct list jobs;      /* at the worker, or stopping */
-    uint32_t suspects;     /* how many of them are suspects */
+    uint32_t suspects;     /* how many of its jobs are suspects */
     uint32_t suspects_max; /* the lowest share of any since it had none; suspects.c */
     uint64_t apart_seen;   /* core->apart_serial when it could take none of core->apart */
     struct job **grants;   /* collected for the next JOBS, in memory of this step */

@@ -19,7 +19,7 @@ static inline bool session_is_reserved(const struct session *s)
 
 /* Whether the session's suspects let this job run beside them. */
 bool suspects_admit(const struct session *s, const struct job *job);
-/* A suspect is granted to its session; the next function undoes that. */
+/* Call when a suspect is granted to its session, and when it leaves that. */
 void suspects_add(struct core *core, struct job *job);
 void suspects_remove(struct job *job);
 
@@ -27,7 +27,7 @@ void suspects_remove(struct job *job);
 void suspects_set_aside(struct core *core, struct job *job);
 /* Puts those back that a session would admit to a free slot. */
 void suspects_recall(struct core *core);
-/* Whether one of them waits for a free slot of this session. */
+/* Whether the session would admit one that is set aside. Then it must not prefetch. */
 bool suspects_await(const struct core *core, struct session *s);
 /* Whether all servers of the lane are reserved. */
 bool suspects_occupy(const struct core *core, const struct lane *lane);

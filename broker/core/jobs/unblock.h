@@ -13,8 +13,8 @@ struct unblock {
     uint32_t changes;   /* of jobs with a group, in the open batch */
     uint32_t asking;    /* OP_UNBLOCKs on their way */
     bool members;       /* the open batch changes some of a batch of jobs */
-    bool wants_runs;    /* as last reported */
-    bool listing;       /* they are on their way */
+    bool wants_runs;    /* the store has asked which jobs run */
+    bool listing;       /* such a list is on its way to the store */
     bool behind;        /* the last one left work on the agenda */
     bool unsettled;     /* the store may count cancelled runs from before the start */
 };

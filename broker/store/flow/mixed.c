@@ -11,16 +11,16 @@
 #include "broker/store/flow/inner.h"
 #include "proto/base/compare.h"
 
-#define SLICE 4096 /* rows that one operation surveys, and groups whose idle jobs it counts */
+#define SLICE 4096 /* rows that one operation surveys; it counts half as many groups */
 
 struct mixed_group {
     struct slice key; /* owned */
     struct list sublines;
-    uint64_t active;     /* as last filed */
-    uint64_t idle;       /* as in its state */
-    uint64_t idle_below; /* the idle jobs have lower sequence numbers */
-    uint64_t fresh;      /* ready jobs with higher ones: they have had no time to start */
-    uint8_t counts_due;
+    uint64_t active;               /* as last filed */
+    uint64_t idle;                 /* as in its state */
+    uint64_t idle_below;           /* the idle jobs have lower sequence numbers */
+    uint64_t fresh;                /* ready jobs with higher ones: they have had no time to start */
+    uint8_t counts_due;            /* how often its idle jobs are still to be counted */
     struct list opening, counting; /* in the lists of struct mixed_groups */
 };
 
@@ -28,8 +28,8 @@ struct subline {
     struct list link;      /* in its group */
     struct heap_node node; /* in its band's heap, while the group's limits allow a job */
     struct mixed_group *group;
-    struct line_record first; /* its band; no job of it is before this ID, */
-    uint64_t last_id;         /* or after this one */
+    struct line_record first; /* its band, and the lowest ID that its jobs can have */
+    uint64_t last_id;         /* the highest */
 };
 
 static struct mixed_group *find(const struct store *s, struct slice key)
@@ -192,8 +192,10 @@ int mixed_file(struct store *s, const struct group *g, enum group_obstacle obsta
     int error = turns_note(s, 0);
     LIST_FOREACH_SAFE (it, &m->sublines) {
         struct subline *sub = CONTAINER_OF(it, struct subline, link);
-        if (!error && (!state->blocked || obstacle != GROUP_FREE))
-            error = state->blocked ? dequeue(s, sub) : subline_drop(s, sub);
+        if (!error && !state->blocked)
+            error = subline_drop(s, sub);
+        else if (!error && obstacle != GROUP_FREE)
+            error = dequeue(s, sub);
     }
     m->active = state->active - state->idle;
     m->idle = state->idle;
@@ -203,8 +205,9 @@ int mixed_file(struct store *s, const struct group *g, enum group_obstacle obsta
     list_remove(&m->opening);
     if (obstacle == GROUP_FREE)
         list_push_back(&s->mixed.opening, &m->opening);
-    plan_count(s, g, m,
-               obstacle == GROUP_FULL ? state->active : obstacle == GROUP_RATE && state->reserved);
+    bool ready_jobs_hinder =
+        (obstacle == GROUP_FULL && state->active) || (obstacle == GROUP_RATE && state->reserved);
+    plan_count(s, g, m, ready_jobs_hinder);
     if (list_empty(&m->sublines) && !m->idle)
         free_group(strmap_remove(&s->mixed.by_key, m->key));
     return error;
@@ -217,7 +220,8 @@ int mixed_open(struct store *s)
         list_remove(at);
         LIST_FOREACH (it, &CONTAINER_OF(at, struct mixed_group, opening)->sublines) {
             struct subline *sub = CONTAINER_OF(it, struct subline, link);
-            error = error || heap_has(&sub->node) ? error : enqueue(s, sub);
+            if (!error && !heap_has(&sub->node))
+                error = enqueue(s, sub);
         }
     }
     return error;
@@ -285,18 +289,21 @@ void mixed_leave(const struct store *s, struct group *g, const struct job_head *
         g->record.state.idle -= g->record.state.idle > 0;
 }
 
+/* How many jobs of the group run. The hashes in `op` must be sorted. */
 static uint64_t runs_of(const struct op *op, struct slice key)
 {
     struct slice queue, name;
     const uint64_t *runs = op->unblock.runs, *end = runs + op->unblock.run_count;
     uint64_t hash = key_group_split(key, &queue, &name) ? group_hash(queue, name) : 0;
     const uint64_t *first = bsearch(&hash, runs, op->unblock.run_count, sizeof hash, order_u64);
+    if (!first)
+        return 0;
     const uint64_t *last = first;
-    while (first && first > runs && first[-1] == hash)
+    while (first > runs && first[-1] == hash)
         first--;
-    while (last && last < end && *last == hash)
+    while (last < end && *last == hash)
         last++;
-    return first ? (uint64_t)(last - first) : 0;
+    return (uint64_t)(last - first);
 }
 
 int mixed_count(struct store *s, struct op *op)

@@ -37,9 +37,9 @@ static bool is_before(struct position a, struct position b)
 static uint64_t deadline_of(const struct store *s, const struct job_head *head,
                             const struct job_spec *spec)
 {
-    uint64_t ms = total_ends_ms(head, spec);
     if (head->state != JOB_READY && head->state != JOB_SCHEDULED)
         return UINT64_MAX;
+    uint64_t ms = total_ends_ms(head, spec); /* by the clock for delays */
     if (ms != UINT64_MAX)
         ms = s->now_ms + (ms > s->smooth_ms ? ms - s->smooth_ms : 0);
     return spec->expires_ms ? min_u64(ms, spec->expires_ms) : ms;
@@ -88,26 +88,29 @@ static size_t spans_up_to(const struct deadlines *d, struct position p)
 }
 
 /* An earlier deadline gets a span of its own, so that it need not wait until many rows are read. */
-static bool can_cover(const struct span *old, const struct span *new)
+static bool can_cover(const struct span *old, const struct span *added)
 {
-    return !is_before(old->last, new->first) ||
-           (old->grows && old->last.band == new->first.band &&
-            old->due_ms <= new->due_ms &&job_id_time(new->first.id - old->last.id) <= GAP_MS);
+    if (!is_before(old->last, added->first))
+        return true;
+    bool is_near = old->last.band == added->first.band &&
+                   job_id_time(added->first.id - old->last.id) <= GAP_MS;
+    return old->grows && is_near && added->due_ms >= old->due_ms;
 }
 
-/* Several IDs must be new, so that no span begins among them. */
+/* Has these rows read by `ms`. If there are several, they must be new, so that no span begins among
+ * them. */
 static int watch(struct store *s, uint64_t band, uint64_t first_id, uint64_t last_id, uint64_t ms)
 {
     struct deadlines *d = &s->deadlines;
-    struct span new = {{band, first_id}, {band, last_id}, read_time(s, ms), true};
-    size_t at = spans_up_to(d, new.first);
-    d->due_ms = min_u64(d->due_ms, new.due_ms);
-    if (at == 0 || !can_cover(&d->spans[at - 1], &new))
-        return span_insert(s, at, new);
+    struct span added = {{band, first_id}, {band, last_id}, read_time(s, ms), true};
+    size_t at = spans_up_to(d, added.first);
+    d->due_ms = min_u64(d->due_ms, added.due_ms);
+    if (at == 0 || !can_cover(&d->spans[at - 1], &added))
+        return span_insert(s, at, added);
     struct span *old = &d->spans[at - 1];
-    old->due_ms = min_u64(old->due_ms, new.due_ms);
-    if (is_before(old->last, new.last))
-        old->last = new.last;
+    old->due_ms = min_u64(old->due_ms, added.due_ms);
+    if (is_before(old->last, added.last))
+        old->last = added.last;
     return 0;
 }
 
@@ -160,8 +163,8 @@ static bool decode_row(const struct cursor *c, struct record *ret)
            job_decode(&d, ret);
 }
 
-/* An overdue job stays in its span, because it may be running. It is read less and less often: if
- * it comes back, that is a write. */
+/* An overdue job stays in its span, because it may be running. It is read less and less often,
+ * since deadlines_add() is called if it comes back from its worker. */
 static void examine(struct search *x, const struct cursor *c, struct position at,
                     struct span *piece)
 {
@@ -187,7 +190,7 @@ static bool is_full(const struct search *x)
     return x->op->overdue.count == x->op->overdue.most;
 }
 
-/* Moves the first rows of `span` to `piece`. MUSTER_ENOTFOUND: they were all that it had. */
+/* Moves the first rows of `span` to `piece`. MUSTER_ENOTFOUND: `span` has none left. */
 static int read_piece(struct search *x, struct cursor *c, struct span *span, struct span *piece)
 {
     struct key k;
