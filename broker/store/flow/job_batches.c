@@ -212,7 +212,7 @@ int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member
     b->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
     if (!job_batch_adds_up(b))
         job_batch_miscounted(s, e, "members");
-    if (!b->failed_job && (b->parked || b->lost)) {
+    if (!b->failed_job && to != MEMBER_PENDING && to != MEMBER_COMPLETED) {
         b->failed_job = id;
         b->failed_ms = s->now_ms;
     }
