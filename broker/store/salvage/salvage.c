@@ -199,15 +199,22 @@ static int salvage_locked(struct salvaging *s)
     return error;
 }
 
+static const char *quote_for(const char *word)
+{
+    return word[strcspn(word, " \t\"$&;()<>|*?")] ? "'" : "";
+}
+
+/* The musterd of a library's package is not on the PATH, so it is named as it was started. */
 void salvage_advise(int error, const char *data, char *why, size_t why_size)
 {
     if (error != MUSTER_EDAMAGED)
         return;
     size_t len = strlen(why);
-    const char *quote = data[strcspn(data, " \t\"$&;()<>|*?")] ? "'" : "";
+    const char *program = program_invocation_name;
     snprintf(why + len, why_size - len,
-             ". To save what can still be read, run: musterd --salvage --data %s%s%s", quote, data,
-             quote);
+             ". To save what can still be read, run: %s%s%s --salvage --data %s%s%s",
+             quote_for(program), program, quote_for(program), quote_for(data), data,
+             quote_for(data));
 }
 
 int salvage_run(struct salvage *x, char *why, size_t why_size)

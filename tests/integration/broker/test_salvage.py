@@ -243,7 +243,8 @@ class Rows(Salvaging):
             worker.results(number, worker.jobs(1, timeout=60))
             worker.expect("RESULTS_ACK", timeout=60)
         self.wait_state(callbacks["import-6"], "ready")
-        self.assertEqual(self.json("batch", "show", "import-5")["state"], "failed")
+        batch = self.json("batch", "show", "import-5")
+        self.assertEqual((batch["state"], batch["failed_job"]), ("failed", None))
         self.assertEqual(self.show(callbacks["import-5"])["error"]["code"], "salvaged")
         self.muster("retry", callbacks["import-5"])
         self.assertEqual(self.show(callbacks["import-5"])["state"], "ready")
@@ -316,7 +317,7 @@ class Use(Salvaging):
     def test_every_refusal_names_it(self):
         data, ready = FILES["data.mdb"], jobs_with(kind="mail.send", state="running")[0]
         root = newer_meta(FILES["data.mdb"]).root * PAGE
-        advice = "musterd --salvage"
+        advice = "--salvage"
         for changed in ({"wal": None}, {"wal": flipped(FILES["data.wal"], BLOCK + 30)},
                         {"mdb": b""}, {"mdb": None}, {"mdb": data[:len(data) // 2]},
                         {"mdb": zeroed(data, root, PAGE)}, {"mdb": spoil_args(ready)}):
@@ -329,7 +330,7 @@ class Use(Salvaging):
         self.put_files(mdb=spoil_args(jobs_with(kind="mail.send", state="parked")[0], victim))
         broker = self.cluster.start("musterd", self.cluster.broker_command())
         self.assertEqual(broker.wait(), 1)
-        self.paste(re.search(r"run: (musterd [^\"]+)", broker.log())[1])
+        self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
         self.cluster.start_broker()
         self.muster("show", victim["id"], status=3)
 
