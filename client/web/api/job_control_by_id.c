@@ -1,12 +1,11 @@
-/* job_control_by_id.c: orders for a list of jobs, which for finished ones may also come from a
- * search, and exporting jobs as lines that can be submitted again. */
+/* job_control_by_id.c: orders for a list of jobs, and exporting these jobs as lines that can be
+ * submitted again. */
 #include "client/web/api/job_control_by_id.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/api/jobs.h"
 #include "client/web/http/params.h"
 #include "client/web/request/audit.h"
 #include "client/web/request/pending.h"
@@ -27,10 +26,6 @@ struct chosen {
     uint32_t count, refused_count;
     struct buf refused; /* msgpack maps */
     uint64_t ids[IDS_PER_REQUEST];
-    /* for a search */
-    struct muster_filter filter; /* borrows from the request, and so does */
-    struct client_search search;
-    enum job_state state; /* that is being searched */
 };
 
 static void chosen_free(struct request *r)
@@ -39,20 +34,6 @@ static void chosen_free(struct request *r)
     buf_fini(&c->refused);
     free(c);
     r->state = NULL;
-}
-
-/* Sets r->state. Returns NULL after answering. */
-static struct chosen *chosen_new(struct request *r)
-{
-    struct chosen *c = calloc(1, sizeof *c);
-    if (!c) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
-        return NULL;
-    }
-    r->state = c;
-    r->on_end = chosen_free;
-    buf_init(&c->refused, TEXT_MAX);
-    return c;
 }
 
 /* ---- the body ---- */
@@ -105,9 +86,14 @@ static bool read_body(struct request *r)
 {
     char why[256] = "";
     struct buf body;
-    struct chosen *c = chosen_new(r);
-    if (!c)
+    struct chosen *c = calloc(1, sizeof *c);
+    if (!c) {
+        problem(r, MUSTER_ENOMEM, "%s", "");
         return false;
+    }
+    r->state = c;
+    r->on_end = chosen_free;
+    buf_init(&c->refused, TEXT_MAX);
     buf_init(&body, r->body.len * 2 + 64);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &body, why, sizeof why);
     if (error)
@@ -274,104 +260,33 @@ bool job_control_by_id(struct request *r, enum muster_parked_action action)
 
 /* ---- finished jobs ---- */
 
-static void search_on(struct request *r);
-
-/* Jobs that a search has found may be gone by now, which is no refusal. */
 static void finished_deleted(struct request *r, int error, muster_reply_t *reply)
 {
     struct chosen *c = r->state;
     struct field_list jobs = field_list_of(reply);
     struct slice job;
-    if (error && (!jobs.count || !r->body.len)) {
+    if (error && !jobs.count) {
         pending_problem(r, error, reply, "");
         return;
     }
     while (field_list_next(&jobs, &job)) {
         if (field_bool(job, "deleted", false))
             c->done++;
-        else if (r->body.len && !field_job_check(job, reply, &error))
+        else if (!field_job_check(job, reply, &error))
             refuse(c, field_id(job), error,
                    error == MUSTER_ESTATE ? "it has not finished" : problem_text(error));
     }
-    if (r->body.len)
-        tell(r);
-    else
-        search_on(r);
-}
-
-static void delete_chosen(struct request *r)
-{
-    const struct chosen *c = r->state;
-    struct ask a =
-        ask_delete(c->ids, c->count, grant_is_whole(&r->grant) ? NULL : &r->grant.token->queues);
-    pending_ask(r, &a, finished_deleted);
-}
-
-static void finished_found(struct request *r, int error, muster_reply_t *reply)
-{
-    struct chosen *c = r->state;
-    struct field_list jobs = field_list_of(reply);
-    struct slice job;
-    if (error) {
-        pending_problem(r, error, reply, "");
-        return;
-    }
-    for (c->count = 0; c->count < IDS_PER_REQUEST && field_list_next(&jobs, &job);)
-        c->ids[c->count++] = field_id(job);
-    if (!muster_reply_more(reply, &c->filter.after)) {
-        c->filter.after = 0;
-        c->state++;
-    }
-    if (c->count)
-        delete_chosen(r);
-    else
-        search_on(r);
-}
-
-static void search_on(struct request *r)
-{
-    struct chosen *c = r->state;
-    if (c->state > JOB_EXPIRED) {
-        tell(r);
-        return;
-    }
-    c->filter.state = job_state_name(c->state);
-    struct ask a = ask_list(&c->filter, &c->search, 0);
-    a.whom = ASK_EVERYBODY; /* or the jobs of a broker that is away would stay without a word */
-    pending_ask(r, &a, finished_found);
-}
-
-/* Returns false after answering. A blank text would match every job. */
-static bool choose_by_search(struct request *r, struct chosen *c)
-{
-    bool all = false;
-    c->action = MUSTER_PARKED_DELETE;
-    c->filter.limit = IDS_PER_REQUEST;
-    c->state = JOB_COMPLETED;
-    if (!param_filter(r, &c->filter) || !param_search(r, &c->search) || !param_flag(r, "all", &all))
-        return false;
-    const char *text = c->search.text;
-    if (text && r->web->options.hide)
-        problem(r, MUSTER_EINVAL,
-                "with `hide`, text does not search args and results; use muster delete");
-    else if (text && !text[strspn(text, " \t\r\n")])
-        problem(r, MUSTER_EINVAL, "text needs a word");
-    else if (!text && !c->filter.queue && !c->filter.kind && !c->search.group_key &&
-             !c->search.batch && !all)
-        problem(r, MUSTER_EINVAL,
-                "set queue, kind, group_key, batch or text, or all=true for all jobs");
-    else
-        return true;
-    return false;
+    tell(r);
 }
 
 void web_delete_finished(struct request *r)
 {
-    struct chosen *c = r->body.len ? choose_listed(r, MUSTER_PARKED_DELETE) : chosen_new(r);
-    if (c && r->body.len)
-        delete_chosen(r);
-    else if (c && choose_by_search(r, c))
-        search_on(r);
+    const struct chosen *c = choose_listed(r, MUSTER_PARKED_DELETE);
+    if (!c)
+        return;
+    struct ask a =
+        ask_delete(c->ids, c->count, grant_is_whole(&r->grant) ? NULL : &r->grant.token->queues);
+    pending_ask(r, &a, finished_deleted);
 }
 
 /* ---- export ---- */

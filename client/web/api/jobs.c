@@ -1,6 +1,4 @@
 /* jobs.c: returns a single job, or those that match a filter. */
-#include "client/web/api/jobs.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -120,7 +118,7 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
         answer_page(r, reply, cursor);
 }
 
-bool param_search(struct request *r, struct client_search *ret)
+static bool param_search(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {

@@ -109,24 +109,21 @@ class Calls(TokenCase):
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
         shop, path = self.by("shop"), "/v1/jobs/delete-finished"
-        self.ask("POST", "/v1/jobs/bulk", '{"kind": "k", "queue": "shop", "args": "ada"}\n' * 1100)
         own, other = self.job(queue="shop", args="bob"), self.job(queue="other", args="ada")
         self.post("/v1/jobs/cancel?all=true")
         waiting = self.job(queue="shop", args="ada")
-        for query in "", "?text=", "?text=%20", "?all=false", "?since=2020-01-01T00:00:00Z":
-            self.post(path + query, status=400)
-        self.post(f"{path}?all=true", status=403, **self.by("submit"))
+        self.post(path, status=400)
+        self.post(f"{path}?all=true", status=400)
+        self.post(path, {"ids": [own]}, status=403, **self.by("submit"))
         self.post(f"/v1/jobs/{waiting}/delete", status=409)
         self.post(f"/v1/jobs/{other}/delete", status=410, **shop)
         self.assertEqual(self.post("/v1/jobs/delete?all=true"), {"deleted": 0})
-        self.assertEqual(self.post(f"{path}?text=ada", **shop), {"deleted": 1100, "refused": []})
         answer = self.post(path, {"ids": [own, other, waiting]}, **shop)
         self.assertEqual((answer["deleted"], [one["error"]["code"] for one in answer["refused"]]),
                          (1, ["gone", "wrong_state"]))
         self.assertEqual([job["id"] for job in self.get("/v1/jobs")["jobs"]], [waiting, other])
-        order = self.get("/v1/orders?limit=2")[1]
-        self.assertEqual((order["who"], order["what"], order["params"]),
-                         ("shop", "delete-finished", "text=ada"))
+        order = self.get("/v1/orders?limit=1")[0]
+        self.assertEqual((order["who"], order["what"]), ("shop", "delete-finished"))
 
     def test_groups(self):
         self.put({"queue": "default", "each_group": True, "concurrency": 0})
