@@ -35,7 +35,8 @@ static void tell(struct line_errors *r, uint64_t line, int error, const char *wh
 void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why)
 {
     r->count++;
-    if (r->told < told_max(r->cli))
+    bool repeats = error == MUSTER_EQUEUE_FULL && r->queue_full++ > 0;
+    if (r->told < told_max(r->cli) && (r->cli->json || !repeats))
         tell(r, line, error, why);
 }
 
@@ -74,6 +75,8 @@ void line_errors_end(const struct line_errors *r, const char *key, uint64_t subm
         cli_remark(r->cli, "%" PRIu64 " more lines were refused", silent);
     if (r->moved)
         tell_moved(r, key, submitted);
+    else if (key && r->count && r->count == r->queue_full)
+        cli_remark(r->cli, "run the command again when the queue has room");
     else if (key && r->count)
         cli_remark(r->cli, "fix the refused lines in place and run the command again; do not add "
                            "or remove lines, because idempotency keys depend on line numbers");

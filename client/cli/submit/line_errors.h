@@ -10,6 +10,7 @@ struct line_errors {
     const struct cli *cli;
     struct progress *progress; /* cleared before anything is printed */
     uint64_t count;            /* lines refused */
+    uint64_t queue_full;       /* of these, by a full queue; people are told only of the first */
     uint64_t told;
     uint64_t moved, first_moved; /* lines whose number's key belongs to another job */
 };

@@ -29,6 +29,7 @@ class MaxWaiting(Case):
         self.assertEqual(self.warnings(), {})
         answer = self.muster("submit", "k", "--file=-", stdin="{}\n" * 4, status=1)
         self.assertIn("1 submitted, 0 duplicates, 3 refused", answer.out + answer.err)
+        self.assertEqual(answer.err.count("is full"), 1)
         self.cluster.restart_broker()
         for options in [], ["--idempotency-key=b"], ["--group=g"], ["--unique=v"], ["--batch=b"]:
             self.refused("k", *options)
