@@ -126,6 +126,10 @@ static void print_summary(const struct inspection *x, const char *data, const st
 {
     const struct verify *v = &x->verify;
     double seconds = (double)(clock_ms() - s->begun_ms) / 1000;
+    if (v->problems && !v->records) {
+        printf("%s: its records cannot be read\n", data);
+        return;
+    }
     printf("%s: %s", data, x->is_backup ? "backup" : "data directory");
     if (x->is_backup)
         print_time(" of ", x->manifest.taken_ms);
@@ -147,6 +151,14 @@ static void print_summary(const struct inspection *x, const char *data, const st
         printf("no problems\n");
 }
 
+static void advise(int error, const struct inspection *found, const char *directory, char *why)
+{
+    if (found->is_backup)
+        salvage_advise_backup(error, why, REASON_BYTES);
+    else
+        salvage_advise(error, directory, why, REASON_BYTES);
+}
+
 int offline_verify(const char *data)
 {
     struct screen s;
@@ -164,7 +176,7 @@ int offline_verify(const char *data)
     if (!x.verify.problems)
         return EXIT_STOPPED;
     snprintf(why, sizeof why, "it is damaged");
-    salvage_advise(MUSTER_EDAMAGED, data, why, sizeof why);
+    advise(MUSTER_EDAMAGED, &x, data, why);
     return fail(&s, MUSTER_EDAMAGED, why);
 }
 
@@ -201,14 +213,20 @@ static void on_note(void *user, enum note note, const char *line)
 
 static void print_salvaged(const struct salvage *x, const struct screen *s)
 {
-    uint64_t hidden = 0, all = 0;
+    static const char *const subjects[NOTE_COUNT] = {
+        [NOTE_LOST_JOB] = "lost jobs",
+        [NOTE_RANGE] = "ranges of jobs that may be lost",
+        [NOTE_BATCH] = "batches that cannot complete",
+        [NOTE_PARKED] = "jobs that were parked",
+        [NOTE_STILL] = "older copies of scheduled or parked jobs",
+        [NOTE_PAUSED] = "queues and schedules that were paused",
+    };
+    uint64_t all = 0;
     for (enum note note = 0; note < NOTE_COUNT; note++) {
         all += s->notes[note];
-        if (note != NOTE_LOSS && s->notes[note] > NOTES_SHOWN)
-            hidden += s->notes[note] - NOTES_SHOWN;
+        if (subjects[note] && s->notes[note] > NOTES_SHOWN)
+            printf("... and %" PRIu64 " more %s\n", s->notes[note] - NOTES_SHOWN, subjects[note]);
     }
-    if (hidden)
-        printf("... and %" PRIu64 " more lines in the report\n", hidden);
     if (all == s->notes[NOTE_DAMAGE])
         printf("nothing is lost\n");
     printf("saved: ");
@@ -217,6 +235,8 @@ static void print_salvaged(const struct salvage *x, const struct screen *s)
         "\n\nJobs that had finished may run again. Start the broker when you are ready for that.\n"
         "The damaged files and the " SALVAGE_REPORT " are in %s.\n",
         x->aside);
+    if (s->notes[NOTE_PARKED])
+        printf("To see the parked jobs: muster list --state parked --text salvaged\n");
 }
 
 int offline_salvage(const struct config *c)
@@ -343,7 +363,7 @@ int offline_restore(const struct config *c)
                                               : restore_run(&r, why, sizeof why);
     warn_of_log(&s, &r.found);
     if (!config_restores_database(c))
-        salvage_advise(error, c->restore, why, sizeof why);
+        advise(error, &r.found, c->restore, why);
     screen_clear(&s);
     if (!error)
         print_restored(&r, c);

@@ -3,6 +3,7 @@
 #include "broker/store/backup/raise.h"
 
 #include "broker/store/tables/meta.h"
+#include "proto/base/compare.h"
 
 #define EPOCH_GAP    (1ull << 20)
 #define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
@@ -22,7 +23,7 @@ static uint64_t raised_id(const struct raise *r)
 {
     uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
     uint64_t since = (passed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
-    counter = (counter > clock ? counter : clock) + since;
+    counter = min_u64((counter > clock ? counter : clock) + since, UINT64_MAX >> SHARD_BITS);
     return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
 }
 

@@ -95,7 +95,7 @@ static void disown(struct group *g, uint64_t id)
         g->record.state.owner = 0;
 }
 
-static void block(struct job_head *head)
+void gate_block(struct job_head *head)
 {
     head->state = JOB_SCHEDULED;
     head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
@@ -110,7 +110,7 @@ static void pass(const struct store *s, struct group *g, struct job_head *head, 
         group_verdict(s, g, head->id, ordered).obstacle == GROUP_FREE)
         gate_admit(g, head, ordered);
     else
-        block(head);
+        gate_block(head);
 }
 
 /* A job can be ready for any length of time. So the rate counts from its start, and if the limits
@@ -123,7 +123,7 @@ static void start(const struct store *s, struct group *g, struct job_head *head,
     struct limit limit = group_limit(state, &g->each_group);
     if (group_verdict(s, g, head->id, spec->ordered).obstacle != GROUP_FREE ||
         (limit.rate_count && !(head->flags & JOB_RESERVED))) {
-        block(head);
+        gate_block(head);
         job_undo_total(head);
         return;
     }

@@ -29,8 +29,9 @@ static inline uint64_t waits_since(const struct group *g, const struct line_reco
     return first->due_ms > g->record.free_ms ? first->due_ms : g->record.free_ms;
 }
 
-/* Changes the head of a job that may go. */
+/* Change the head of a job that may go, or that joins the line. */
 void gate_admit(struct group *g, struct job_head *head, bool ordered);
+void gate_block(struct job_head *head);
 /* Updates the group's counts and line for the new head of a job. */
 int gate_move(struct store *s, struct group *g, const struct job_head *old,
               const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;

@@ -2,8 +2,6 @@
  * may be from different commits, so the gate's rules are applied to them again. */
 #include "broker/store/flow/inner.h"
 
-#define PLACE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
-
 int group_rejoin(struct store *s, struct slice key, const struct group_state *old)
 {
     struct group *g;
@@ -29,14 +27,6 @@ int job_batch_rejoin(struct store *s, struct slice name, const struct job_batch 
     return error;
 }
 
-/* Its worker may still have the last run, so the next one needs another number. */
-static void block(struct job_head *head)
-{
-    head->run++;
-    head->state = JOB_SCHEDULED;
-    head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
-}
-
 static bool holds_its_group(const struct job_head *head, const struct job_spec *spec)
 {
     bool skipped = head->state == JOB_PARKED && spec->skip_parked;
@@ -53,8 +43,10 @@ static int rejoin_group(struct store *s, const struct lane *lane, struct job_hea
     if (error)
         return error;
     enum group_obstacle obstacle = group_verdict(s, g, head->id, spec->ordered).obstacle;
-    if (head->state == JOB_READY && (obstacle == GROUP_OWNED || obstacle == GROUP_FULL))
-        block(head);
+    if (head->state == JOB_READY && (obstacle == GROUP_OWNED || obstacle == GROUP_FULL)) {
+        gate_block(head);
+        head->run++; /* its worker may still have the last run */
+    }
     if (!g->record.state.owner && holds_its_group(head, spec))
         g->record.state.owner = head->id;
     return gate_move(s, g, &outside, head, spec->ordered);

@@ -65,7 +65,7 @@ static int error_of(int rc)
 static int failure(struct engine *e, int rc, const char *what)
 {
     struct lmdb_engine *l = lmdb_of(e);
-    if (rc == MDB_PANIC && l->failed)
+    if ((rc == MDB_PANIC || rc == MDB_BAD_TXN) && l->failed)
         return l->failed; /* after an error, LMDB rejects everything else */
     if (rc == EIO && errno != EIO)
         rc = ENOSPC;

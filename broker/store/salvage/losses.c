@@ -9,17 +9,37 @@
 
 #define RANGE_BYTES 64
 
+static uint64_t missing_of(const struct queue_balance *b)
+{
+    return b->stored > b->current ? b->stored - b->current : 0;
+}
+
+static bool lacks_names(const struct queue_balance *b)
+{
+    return !b->known || missing_of(b) > b->named;
+}
+
 /* ---- jobs whose IDs are known ---- */
+
+static bool is_accounted_for(struct rebuild *r, uint64_t id)
+{
+    struct record job;
+    return idmap_get(&r->finished, id) || idmap_get(&r->lost, id) || job_get(r->to, id, &job) == 0;
+}
+
+static int note_lost(struct rebuild *r, uint64_t id)
+{
+    struct key k;
+    int error = row_drop(r->to, TABLE_CHECKPOINT, key_u64(&k, id));
+    return error ? error : idmap_put(&r->lost, id, r);
+}
 
 /* `lane_number` is 0 if it is unknown. */
 static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
 {
-    struct key k;
-    struct slice value;
     char text[JOB_ID_TEXT_BYTES];
-    int error = engine_get(r->to->engine, TABLE_JOB, key_u64(&k, id), &value);
-    if (error != MUSTER_ENOTFOUND || idmap_get(&r->finished, id) || idmap_get(&r->lost, id))
-        return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (is_accounted_for(r, id))
+        return 0;
     const struct lane *lane = idmap_get(&r->lanes, lane_number);
     job_id_format(id, text);
     if (lane) {
@@ -29,8 +49,30 @@ static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
     } else {
         rebuild_note(r, NOTE_LOST_JOB, "lost: job %s", text);
     }
-    error = row_drop(r->to, TABLE_CHECKPOINT, key_slice(&k));
-    return error ? error : idmap_put(&r->lost, id, r);
+    r->named++;
+    return note_lost(r, id);
+}
+
+/* A key outlives its job, so this one may only have left the history. But if it is lost and kept
+ * its key, a second submit would be taken for a duplicate. */
+static int check_key(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct key k;
+    struct dec d;
+    struct key_record holder;
+    struct slice queue, name;
+    char text[JOB_ID_TEXT_BYTES];
+    if (!r->remains->file || !key_group_split(key, &queue, &name) || !name_valid(queue) ||
+        !frame_open(table, key, value, &d) || !key_decode(&d, &holder))
+        return 0;
+    const struct queue_balance *balance = strmap_get(&r->balances, queue);
+    if ((balance && !lacks_names(balance)) || is_accounted_for(r, holder.id) ||
+        !lmdb_salvage_is_in_gap(r->remains->file, TABLE_JOB, key_u64(&k, holder.id)))
+        return 0;
+    job_id_format(holder.id, text);
+    rebuild_note(r, NOTE_LOST_JOB, "may be lost: job %s in queue %.*s, unless it had finished",
+                 text, SLICE_FMT(queue));
+    return note_lost(r, holder.id);
 }
 
 static int check_index(struct rebuild *r, enum table table, struct slice key, struct slice value)
@@ -63,20 +105,10 @@ int losses_find_jobs(struct rebuild *r)
         error = report_job(r, id, value_number(lane));
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes && !error; i++)
         error = rebuild_each(r, indexes[i], check_index);
-    return error;
+    return error ? error : rebuild_each(r, TABLE_KEY, check_key);
 }
 
 /* ---- other jobs ---- */
-
-static uint64_t missing_of(const struct queue_balance *b)
-{
-    return b->stored > b->current ? b->stored - b->current : 0;
-}
-
-static bool lacks_names(const struct queue_balance *b)
-{
-    return !b->known || missing_of(b) > b->named;
-}
 
 static void report_queue(struct rebuild *r, const struct queue *queue)
 {
@@ -84,7 +116,7 @@ static void report_queue(struct rebuild *r, const struct queue *queue)
     const struct queue_balance *b = strmap_get(&r->balances, queue->name);
     if (b->strays)
         snprintf(strays, sizeof strays,
-                 ", unless they are among the %" PRIu64 " that were found outside of the tables",
+                 "; older or newer copies of %" PRIu64 " jobs were saved, maybe of others",
                  b->strays);
     if (missing_of(b))
         rebuild_note(r, NOTE_LOSS, "lost: %" PRIu64 " of the %" PRIu64 " jobs in queue %.*s%s",
@@ -162,7 +194,7 @@ static void report_jobs(struct rebuild *r)
     bool uncounted = is_incomplete(r, TABLE_QUEUE) || is_incomplete(r, TABLE_LANE);
     if (uncounted && (is_incomplete(r, TABLE_READY) || is_incomplete(r, TABLE_JOB)))
         rebuild_note(r, NOTE_LOSS, "may be lost: any number of jobs, since their counts are lost");
-    if (!r->remains->file || (!uncounted && missing <= r->lost.count))
+    if (!r->remains->file || (!uncounted && missing <= r->named))
         return;
     report_ready_gaps(r);
     report_job_gaps(r);
@@ -188,6 +220,7 @@ void losses_report(struct rebuild *r)
 {
     static const char *const contents[TABLE_COUNT] = {
         [TABLE_QUEUE] = "totals of queues, and which ones were paused",
+        [TABLE_MARK] = "which jobs were running, so one may start beside its earlier run",
         [TABLE_WORKER] = "which workers were drained",
         [TABLE_CLIENT] = "sessions of clients, so a submit that was under way may be stored twice",
         [TABLE_SUBMITTED] = "answers to submits, so one that was under way may be stored twice",

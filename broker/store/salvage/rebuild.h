@@ -18,6 +18,7 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
 /* How many jobs a queue had, and how many were found. */
 struct queue_balance {
     bool known;                              /* its row was intact */
+    bool held_back;                          /* paused because of a stray job */
     uint64_t stored, current, named, strays; /* `named`: lost, and reported by ID */
 };
 
@@ -32,7 +33,8 @@ struct rebuild {
     uint64_t history_last;     /* rows of finished jobs are numbered again, without gaps */
     bool dropped[TABLE_COUNT]; /* a row with a right checksum was useless */
     struct idmap finished;     /* the IDs in the history */
-    struct idmap lost;         /* the IDs that were reported as lost */
+    struct idmap lost;         /* the IDs that were reported as lost, or maybe lost */
+    uint64_t named;            /* how many of them are lost for sure */
     struct idmap lanes;        /* number in the remains -> struct lane of `to` */
     struct strmap lane_names;  /* queue NUL kind -> struct named_lane */
     struct strmap balances;    /* name of a queue -> struct queue_balance */
@@ -64,6 +66,7 @@ void rebuild_note(struct rebuild *r, enum note note, const char *format, ...)
 int rebuild_lanes(struct rebuild *r) MUSTER_MUSTCHECK;
 /* The lane of a job, which is made up if its row is lost. Its number may be another. */
 int rebuild_lane_of(struct rebuild *r, uint32_t number, struct lane **ret) MUSTER_MUSTCHECK;
+int rebuild_pause(struct rebuild *r, const struct lane *lane) MUSTER_MUSTCHECK;
 struct queue_balance *rebuild_balance_of(struct rebuild *r, const struct lane *lane);
 
 /* ---- rebuild_jobs.c ---- */

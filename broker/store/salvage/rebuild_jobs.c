@@ -78,23 +78,40 @@ static int park(struct rebuild *r, struct found_job *job, const char *reason)
     head->delay_ms = 0;
     head->flags &= ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT);
     job_id_format(head->id, id);
-    rebuild_note(r, NOTE_KEPT, "parked: job %s: %s", id, reason);
+    rebuild_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     int error = attempt_put(r->to, head->id, &attempt);
     return error || !batch.len
                ? error
                : job_batch_count(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
 }
 
-/* A job whose time has not come cannot have run, and would lose that time by being parked. */
-static int keep_unsure_job(struct rebuild *r, struct found_job *job)
+static int hold_back_queue(struct rebuild *r, const struct lane *lane)
+{
+    struct queue_balance *balance = rebuild_balance_of(r, lane);
+    if (balance->held_back)
+        return 0;
+    balance->held_back = true;
+    rebuild_note(r, NOTE_PAUSED,
+                 "paused: queue %.*s has older copies of scheduled or ordered jobs; look at these "
+                 "first",
+                 SLICE_FMT(lane->queue_name));
+    return rebuild_pause(r, lane);
+}
+
+/* A job whose time has not come cannot have run, and would lose that time by being parked. An
+ * ordered one could be overtaken while it is parked. So these two pause their queue. */
+static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
 {
     char id[JOB_ID_TEXT_BYTES];
     const struct job_head *head = &job->record.head;
     bool early = head->state == JOB_SCHEDULED && head->due_ms > r->to->now_ms && !head->attempts;
+    int error = early || job->record.spec.ordered ? hold_back_queue(r, lane) : 0;
+    if (error)
+        return error;
     if (!early && head->state != JOB_PARKED)
         return park(r, job, "only an older copy was left, so it may have ended since");
     job_id_format(head->id, id);
-    rebuild_note(r, NOTE_KEPT,
+    rebuild_note(r, NOTE_STILL,
                  "still %s: job %s: only an older copy was left, so it may have been %s",
                  job_state_name((enum job_state)head->state), id, early ? "cancelled" : "deleted");
     return 0;
@@ -110,15 +127,15 @@ static int park_waiter(struct rebuild *r, struct found_job *job, struct slice ba
     return park(r, job, reason);
 }
 
-static int hold_back(struct rebuild *r, struct found_job *job)
+static int hold_back(struct rebuild *r, const struct lane *lane, struct found_job *job)
 {
     const struct record *record = &job->record;
     bool needs_all = (record->head.flags & (JOB_AWAITS | JOB_UNWANTED)) == JOB_AWAITS &&
                      record->head.state != JOB_PARKED && record->spec.run_if == RUN_IF_COMPLETED;
     struct slice batch = needs_all ? rebuild_spoiled_batch(r, record->spec.after) : SLICE_EMPTY;
-    if (job->origin == ORIGIN_UNSURE)
-        return keep_unsure_job(r, job);
-    return batch.len ? park_waiter(r, job, batch) : 0;
+    if (batch.len)
+        return park_waiter(r, job, batch);
+    return job->origin == ORIGIN_UNSURE ? keep_unsure_job(r, lane, job) : 0;
 }
 
 /* ---- jobs ---- */
@@ -176,7 +193,7 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     idmap_remove(&r->remains->unreadable, head->id);
     head->lane = lane->number;
     bool was_parked = head->state == JOB_PARKED;
-    error = hold_back(r, &job);
+    error = hold_back(r, lane, &job);
     if (!error)
         error = gate_rejoin(r->to, lane, head, &job.record.spec);
     if (error)

@@ -62,6 +62,12 @@ static int need_queue(struct rebuild *r, struct slice name)
     return add_queue(r, name, NULL);
 }
 
+int rebuild_pause(struct rebuild *r, const struct lane *lane)
+{
+    lane->queue->record.paused = true;
+    return queue_touch(r->to, lane->queue);
+}
+
 /* ---- lanes ---- */
 
 /* Rows from different commits may give two numbers to one queue and kind. */
@@ -93,17 +99,14 @@ static int add_lane(struct rebuild *r, uint32_t number, const struct lane_record
 static int add_doubtful_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
 {
     int error = add_lane(r, number, record);
-    if (error)
-        return error;
-    struct lane *lane = idmap_get(&r->lanes, number);
-    lane->queue->record.paused = true;
-    return queue_touch(r->to, lane->queue);
+    return error ? error : rebuild_pause(r, idmap_get(&r->lanes, number));
 }
 
 static int add_guessed_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
 {
     rebuild_note(r, NOTE_PAUSED,
-                 "paused: queue %.*s; check that the args of its jobs of kind %.*s fit that kind",
+                 "paused: queue %.*s; some jobs that are listed as %.*s may be of another kind, so "
+                 "read their args",
                  SLICE_FMT(record->queue), SLICE_FMT(record->kind));
     return add_doubtful_lane(r, number, record);
 }
@@ -130,8 +133,8 @@ static int copy_lane(struct rebuild *r, enum table table, struct slice key, stru
         !lane_decode(&d, &lane))
         return 0;
     const struct lane_copy *copy = idmap_get(&r->remains->lanes, number);
-    bool renamed = copy && !(slice_eq(copy->record.queue, lane.queue) &&
-                             slice_eq(copy->record.kind, lane.kind));
+    bool renamed = copy && (copy->disputed || !slice_eq(copy->record.queue, lane.queue) ||
+                            !slice_eq(copy->record.kind, lane.kind));
     return renamed && r->remains->commits_lost ? add_guessed_lane(r, number, &lane)
                                                : add_lane(r, number, &lane);
 }

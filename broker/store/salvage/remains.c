@@ -112,10 +112,10 @@ static int add_stray_job(struct gathering *g, enum table table, struct slice key
     bool newer = job.head.id > g->id_high;
     if (!newer && (job.spec.unique_key.len || !lmdb_salvage_is_in_gap(r->file, table, key)))
         return 0;
+    enum origin origin = newer && !job.spec.unique_key.len ? ORIGIN_NEWER : ORIGIN_UNSURE;
     int error = add_row(r, table, key, value);
     return error ? error
-                 : idmap_put(&r->origins[table == TABLE_JOB], job.head.id,
-                             number_value(newer ? ORIGIN_NEWER : ORIGIN_UNSURE));
+                 : idmap_put(&r->origins[table == TABLE_JOB], job.head.id, number_value(origin));
 }
 
 static int on_stray(void *user, enum table table, struct slice key, struct slice value)

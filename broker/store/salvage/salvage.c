@@ -217,6 +217,15 @@ void salvage_advise(int error, const char *data, char *why, size_t why_size)
              quote_for(data));
 }
 
+void salvage_advise_backup(int error, char *why, size_t why_size)
+{
+    size_t len = strlen(why);
+    if (error == MUSTER_EDAMAGED)
+        snprintf(why + len, why_size - len,
+                 ". To save what can still be read, copy its " BACKUP_FILE " to an empty data "
+                 "directory as " DATA_FILE ", and run musterd --salvage on that");
+}
+
 int salvage_run(struct salvage *x, char *why, size_t why_size)
 {
     struct salvaging s = {.x = x, .why = why, .why_size = why_size};
@@ -228,10 +237,8 @@ int salvage_run(struct salvage *x, char *why, size_t why_size)
         error = 0;
     }
     if (!error && x->damaged.is_backup) {
-        snprintf(why, why_size,
-                 "%.150s is a backup: copy its " BACKUP_FILE " to an empty directory as " DATA_FILE
-                 ", and salvage that",
-                 x->data);
+        snprintf(why, why_size, "%.150s is a backup", x->data);
+        salvage_advise_backup(MUSTER_EDAMAGED, why, why_size);
         return MUSTER_EINVAL;
     }
     if (!error)

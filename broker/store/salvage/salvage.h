@@ -15,8 +15,9 @@ enum note {
     NOTE_LOST_JOB, /* a job whose ID is known */
     NOTE_RANGE,    /* where other lost jobs were */
     NOTE_BATCH,    /* a batch cannot complete */
-    NOTE_KEPT,     /* a job is saved, but needs a look */
-    NOTE_PAUSED,   /* so does a queue or schedule */
+    NOTE_PARKED,   /* a job is saved, but needs a look */
+    NOTE_STILL,    /* so does one that keeps its state */
+    NOTE_PAUSED,   /* or a queue or schedule */
     NOTE_COUNT
 };
 
@@ -42,5 +43,6 @@ struct salvage {
 int salvage_run(struct salvage *x, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* If `error` is MUSTER_EDAMAGED, appends to `why` how to save the directory's jobs. */
 void salvage_advise(int error, const char *data, char *why, size_t why_size);
+void salvage_advise_backup(int error, char *why, size_t why_size);
 
 #endif

@@ -132,7 +132,7 @@ static bool fits_gate(const struct job_head *head, const struct job_spec *spec)
     char why[BATCH_WHY_SIZE];
     return (head->flags & needed) == needed && !(head->flags & GATE_FLAGS & ~allowed) &&
            spec->group_key.len <= KEY_MAX_BYTES && spec->unique_key.len <= KEY_MAX_BYTES &&
-           spec->batch.len <= NAME_MAX_BYTES &&
+           spec->batch.len <= NAME_MAX_BYTES && spec->ordered <= 1 &&
            (!spec->after.len || batch_names_check(spec->after, why) == 0);
 }
 

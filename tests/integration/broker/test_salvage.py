@@ -75,9 +75,10 @@ class Report:
     def __init__(self, text):
         self.text = text
         self.named = set(re.findall(rf"^lost: job {ID}", text, re.M))
+        self.doubted = set(re.findall(rf"^may be lost: job {ID}", text, re.M))
         self.kept = set(re.findall(rf"^(?:parked|still \w+): job {ID}", text, re.M))
         self.counts = {queue: int(count) for count, queue in
-                       re.findall(r"^lost: (\d+) of the \d+ jobs in queue ([^,\n]+)", text, re.M)}
+                       re.findall(r"^lost: (\d+) of the \d+ jobs in queue ([^;\n]+)", text, re.M)}
         self.uncounted = "any number of jobs" in text
         since = re.search(rf"any change since .* above {ID}", text)
         self.sure_id = since and since[1]
@@ -88,7 +89,8 @@ class Report:
 
     def locates(self, job):
         """Whether it has the job's ID, or a range with it."""
-        return (job["id"] in self.named or (self.sure_id and job["id"] > self.sure_id) or
+        return (job["id"] in self.named or job["id"] in self.doubted or
+                (self.sure_id and job["id"] > self.sure_id) or
                 "the last commits" in self.text or
                 any(kind in ("", job["kind"]) and low < job["id"] < (high or "~")
                     for kind, low, high in self.ranges))
@@ -232,6 +234,17 @@ class Rows(Salvaging):
                                 "--idempotency-key", f"call-{job['args']['number']}")
             self.assertEqual(again != job["id"], is_new)
 
+    def test_so_are_those_of_all_jobs_on_a_lost_page(self):
+        victim = jobs_with(kind="crm.call")[100]
+        data, args = FILES["data.mdb"], wire.msgpack.packb(victim["args"])
+        while args in data:
+            data = zeroed(data, data.index(args), PAGE)
+        self.salvage(mdb=data)
+        self.assertIn(victim["id"], self.lost)
+        again = self.submit("crm.call", json.dumps(victim["args"]),
+                            "--idempotency-key", f"call-{victim['args']['number']}")
+        self.assertNotEqual(again, victim["id"])
+
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
         self.salvage(mdb=spoil_args(jobs_with(batch="import-5")[7]))
         self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
@@ -287,6 +300,10 @@ class Pages(Salvaging):
         self.salvage(mdb=zeroed(FILES["data.mdb"], 0, 2 * PAGE), wal=None)
         self.assertGreater(len(self.after.live()), 0.9 * len(BEFORE.live()))
         self.assertFalse([job for job in self.after.jobs.values() if job["state"] == "ready"])
+        paused = {queue["queue"] for queue in self.json("queues") if queue["paused"]}
+        self.assertLessEqual({job["queue"] for job in self.after.jobs.values()
+                              if job["state"] == "scheduled"}, paused)
+        self.assertRegex(self.said, r"and \d+ more jobs that were parked")
 
 
 class Log(Salvaging):
@@ -333,6 +350,20 @@ class Use(Salvaging):
         self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
         self.cluster.start_broker()
         self.muster("show", victim["id"], status=3)
+
+    def test_the_advice_for_a_damaged_backup_can_be_followed(self):
+        self.put_files()
+        self.cluster.start_broker()
+        backup = self.cluster.data.parent / "backup"
+        self.muster("backup", str(backup))
+        self.cluster.broker.kill()
+        args = wire.msgpack.packb(jobs_with(kind="remind")[0]["args"])
+        content = (backup / "backup.mdb").read_bytes().replace(args, flipped(args, 3))
+        (backup / "backup.mdb").write_bytes(content)
+        self.put_files(mdb=None, wal=None)
+        self.assertIn("copy its backup.mdb", self.musterd("--restore", backup, status=3))
+        self.salvage(mdb=content, wal=None)
+        self.assertEqual(len(self.lost), 1)
 
     def test_an_intact_store_stays_as_it_is(self):
         self.salvage()
