@@ -1,4 +1,4 @@
-/* csv.c: a quote is special only at the beginning of a field. */
+/* csv.c: a quote is special only at the beginning of a field, or after spaces there. */
 #include "client/input/csv.h"
 
 static bool is_line_end(uint8_t c)
@@ -64,6 +64,26 @@ static const uint8_t *take_quoted(const uint8_t *begin, const uint8_t *end, uint
     return at;
 }
 
+/* After spaces that may belong to the value, only quotes around the rest of the field count, and
+ * only within the line. */
+static const uint8_t *take_field(const uint8_t *begin, const uint8_t *end, struct csv_dialect d,
+                                 struct csv_record *r, struct csv_field *ret)
+{
+    const uint8_t *text = begin;
+    while (*text == ' ' && d.delimiter != ' ')
+        text++;
+    begin = d.padded ? text : begin;
+    if (*text == '"' && !d.unquoted) {
+        uint64_t lines = r->lines;
+        const uint8_t *after = take_quoted(text, end, d.delimiter, r, ret);
+        if (text == begin || (!r->fault && r->lines == lines && ret->text.data != text))
+            return after;
+        r->fault = CSV_GOOD;
+        r->lines = lines;
+    }
+    return take_plain(begin, d.delimiter, ret);
+}
+
 static bool is_all_blank(struct slice text)
 {
     while (text.len && (*text.data == ' ' || *text.data == '\t'))
@@ -71,7 +91,7 @@ static bool is_all_blank(struct slice text)
     return !text.len;
 }
 
-void csv_split(struct slice text, char delimiter, struct csv_record *ret)
+void csv_split(struct slice text, struct csv_dialect dialect, struct csv_record *ret)
 {
     const uint8_t *at = text.data, *end = at + text.len;
     ret->count = ret->used = 0;
@@ -79,14 +99,13 @@ void csv_split(struct slice text, char delimiter, struct csv_record *ret)
     ret->fault = CSV_GOOD;
     for (;; at++) {
         struct csv_field field;
-        at = *at == '"' ? take_quoted(at, end, (uint8_t)delimiter, ret, &field)
-                        : take_plain(at, (uint8_t)delimiter, &field);
+        at = take_field(at, end, dialect, ret, &field);
         if (ret->count < CSV_FIELDS_MAX)
             ret->fields[ret->count] = field;
         ret->count++;
         if (field.text.len || ret->fault)
             ret->used = ret->count;
-        if (ret->fault || *at != (uint8_t)delimiter)
+        if (ret->fault || *at != dialect.delimiter)
             break;
     }
     size_t taken = (size_t)(at - text.data), bytes;

@@ -5,12 +5,19 @@
 
 #include "proto/base/buf.h"
 
-#define CSV_FIELDS_MAX 4096
+#define CSV_FIELDS_MAX   4096
+#define CSV_NO_DELIMITER '\xff' /* UTF-8 never has this byte */
 
 enum csv_fault {
     CSV_GOOD,
     CSV_OPEN_QUOTE, /* the text ends within quotes */
     CSV_AFTER_QUOTE /* text follows a closing quote; the record ends with that line */
+};
+
+struct csv_dialect {
+    uint8_t delimiter;
+    bool unquoted; /* quotes are plain text */
+    bool padded;   /* spaces before a field are not part of it */
 };
 
 struct csv_field {
@@ -31,7 +38,7 @@ struct csv_record {
 
 /* Reads the first record, which borrows from the text. A newline must follow the text in memory.
  * If the record takes all of the text, more text might have belonged to it. */
-void csv_split(struct slice text, char delimiter, struct csv_record *ret);
+void csv_split(struct slice text, struct csv_dialect dialect, struct csv_record *ret);
 /* Returns a field's value, which may be in `scratch`. */
 struct slice csv_value(const struct csv_field *field, struct buf *scratch);
 /* Returns the first line without its end, and its length with it. The same newline must follow. */

@@ -1,7 +1,6 @@
 /* csv_header.c: finds the delimiter, the header and the names of the columns from the first
  * records. It says what it finds, and stops where two readings are equally good. */
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -28,7 +27,10 @@ struct sample {
     struct shape {
         uint64_t line;
         size_t at, count, used;
-        bool spaced; /* an empty row follows */
+        size_t filled; /* cells that are not blank */
+        bool spaced;   /* an empty row follows */
+        bool data;     /* a cell looks like data */
+        bool label;    /* its first cell ends with a colon, and its last does not */
     } records[SAMPLE_RECORDS];
     size_t count;
     size_t split;        /* records with several fields */
@@ -37,14 +39,33 @@ struct sample {
     uint64_t json_line;  /* the first that looks like JSON, or 0 */
 };
 
-__attribute__((format(printf, 2, 3))) static void say(const struct rows *r, const char *format, ...)
+/* A number, a date or a mail address. */
+static bool is_data(struct slice text)
 {
-    char text[300];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    r->options.say(r->options.user, text);
+    size_t digits = 0, signs = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        digits += text.data[i] >= '0' && text.data[i] <= '9';
+        signs += strchr("+-.,:/ ", text.data[i]) != NULL;
+    }
+    const uint8_t *at = text.len ? memchr(text.data + 1, '@', text.len - 1) : NULL;
+    return (digits && digits + signs == text.len) ||
+           (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
+}
+
+static struct shape shape_of(const struct csv_record *c, uint64_t line, size_t at)
+{
+    struct shape s = {.line = line, .at = at, .count = c->count, .used = c->used};
+    bool first_colon = false;
+    for (size_t i = 0; i < c->used && i < CSV_FIELDS_MAX; i++) {
+        struct slice cell = blanks_trim(c->fields[i].text);
+        if (!cell.len)
+            continue;
+        bool colon = cell.data[cell.len - 1] == ':';
+        first_colon = s.filled++ ? first_colon : colon;
+        s.label = first_colon && !colon;
+        s.data |= is_data(cell);
+    }
+    return s;
 }
 
 static void find_width(struct sample *s)
@@ -63,21 +84,24 @@ static void find_width(struct sample *s)
     }
 }
 
+/* Also sets the dialect. */
 static void take_sample(struct rows *r, char delimiter, struct sample *s)
 {
     struct csv_record *c = &r->record;
     struct slice all = decoder_ahead(&r->in), left = all;
+    r->dialect = (struct csv_dialect){(uint8_t)delimiter, r->options.quoting == QUOTING_OFF, false};
     *s = (struct sample){0};
     for (uint64_t line = r->line; left.len && s->count < SAMPLE_RECORDS; line += c->lines) {
-        csv_split(left, delimiter, c);
+        csv_split(left, r->dialect, c);
         if (c->bytes == left.len && !r->in.end && s->count)
             break;
         bool json = slice_is(c->text, "[") || slice_is(c->text, "{") ||
-                    (c->text.len > 2 && memcmp(c->text.data, "{\"", 2) == 0);
+                    (c->text.len > 2 &&
+                     (!memcmp(c->text.data, "{\"", 2) || !memcmp(c->text.data, "[{", 2)));
         if (json && !s->json_line && s->count < TITLES_MAX)
             s->json_line = line;
         if (c->used)
-            s->records[s->count++] = (struct shape){line, all.len - left.len, c->count, c->used, 0};
+            s->records[s->count++] = shape_of(c, line, all.len - left.len);
         else if (s->count)
             s->records[s->count - 1].spaced = true;
         s->split += c->used && c->count > 1;
@@ -140,48 +164,87 @@ static void say_columns(const struct rows *r, const char *names)
     for (size_t i = 0; i < DELIMITERS; i++)
         name = delimiters[i].delimiter == r->options.delimiter ? delimiters[i].name : name;
     if (r->columns == 1)
-        say(r, "1 column: %s", names);
+        rows_say(r, "1 column: %s", names);
     else
-        say(r, "%zu columns, separated by %s: %s%s", r->columns, name, names,
-            r->columns > SHOWN_COLUMNS ? ", ..." : "");
+        rows_say(r, "%zu columns, separated by %s%s: %s%s", r->columns, name,
+                 r->dialect.padded ? " and spaces" : "", names,
+                 r->columns > SHOWN_COLUMNS ? ", ..." : "");
 }
 
 /* ---- the header ---- */
 
-/* A title is narrower than the table, and has one cell or an empty row below it. */
-static int skip_titles(struct rows *r, const struct sample *s)
+static int refuse_title(struct rows *r, const struct shape *at)
+{
+    return decoder_fail(&r->in, MUSTER_EPROTO,
+                        "line %" PRIu64 " could be a title or the header; say how many lines "
+                        "precede the header with --skip (%" PRIu64 " if this is the header)",
+                        at->line, at->line - 1);
+}
+
+/* Whether a record stands out as a header: it has no data, and most of those below it have. */
+static bool heads_data(const struct sample *s, const struct shape *at)
+{
+    size_t below = 0, data = 0;
+    for (const struct shape *other = at + 1; other < s->records + s->count; other++, below++)
+        data += other->data;
+    return !at->data && 2 * data > below;
+}
+
+/* Spreadsheets pad a title to the table's width. So a record is in doubt if a later one would be a
+ * better header: it names more columns, or stands out after an empty row or in a single column. */
+static bool may_be_title(const struct sample *s, const struct shape *at)
+{
+    const struct shape *next = at + 1, *end = s->records + s->count;
+    for (const struct shape *other = next; other < end && other - at <= TITLES_MAX; other++) {
+        bool far_fuller = other->filled > 2 && other->filled >= 2 * at->filled;
+        if (other->count == s->width && other->filled > at->filled && (far_fuller || !other->data))
+            return true;
+    }
+    bool rival = next < end && next->filled == at->filled && heads_data(s, next);
+    return at->label || (rival && (!s->split || (at->spaced && !next->spaced)));
+}
+
+/* A title is narrower than the table, and has one cell or an empty row below it. Lines without a
+ * delimiter that was only guessed may also begin a single column. */
+static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
 {
     const struct shape *first = s->records, *at = first;
+    bool apart = false;
     for (; at + 1 < first + s->count && at->used < s->used; at++) {
         if (at->used > 1 && (!at->spaced || at->count == s->width))
             break;
         bool like_header = at->count == 2 && s->width == 2 && !at->spaced;
         if (like_header || at - first == TITLES_MAX)
-            return decoder_fail(&r->in, MUSTER_EPROTO,
-                                "line %" PRIu64 " could be a title or the header; say how many "
-                                "lines precede the header with --skip",
-                                at->line);
+            return refuse_title(r, at);
+        apart |= at->spaced && !at[1].spaced;
     }
-    if (at == first || s->split < 2 || 2 * s->split < s->count)
+    if (s->split && (s->split < 2 || 2 * s->split < s->count))
         return 0;
-    say(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64, first->line,
-        at->line);
+    if (at > first && guessed && first->count == 1 && !apart && !heads_data(s, at))
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "line %" PRIu64 " could be the header of a single column, or a title; "
+                            "add --delimiter none, or --skip %" PRIu64 " if line %" PRIu64
+                            " is the header",
+                            first->line, at->line - 1, at->line);
+    if (may_be_title(s, at))
+        return refuse_title(r, at);
+    if (at > first)
+        rows_say(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
+                 first->line, at->line);
     r->in.at += at->at;
     r->line = at->line;
     return 0;
 }
 
-/* A number, a date or a mail address. */
-static bool is_data(struct slice text)
+/* The header shows how the file is written: with quotes, or with a space after each delimiter. */
+static void detect_dialect(struct rows *r)
 {
-    size_t digits = 0, signs = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        digits += text.data[i] >= '0' && text.data[i] <= '9';
-        signs += strchr("+-.,:/ ", text.data[i]) != NULL;
-    }
-    const uint8_t *at = text.len ? memchr(text.data + 1, '@', text.len - 1) : NULL;
-    return (digits && digits + signs == text.len) ||
-           (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
+    struct slice text = r->record.text;
+    if (*text.data == '"' && !r->options.quoting)
+        r->options.quoting = QUOTING_ON;
+    r->dialect.padded = r->record.used > 1;
+    for (size_t i = 0; i + 1 < text.len; i++)
+        r->dialect.padded &= text.data[i] != r->dialect.delimiter || text.data[i + 1] == ' ';
 }
 
 struct taken {
@@ -195,35 +258,37 @@ static uint64_t key_of(const char *name)
     return hash_bytes(slice_str(name)) | 1;
 }
 
-static int add_column(struct rows *r, struct taken *taken, struct slice written)
+static int add_column(struct rows *r, struct taken *taken, struct slice written, bool spare)
 {
     char name[COLUMN_BYTES + 32];
-    if (written.len > COLUMN_BYTES || r->columns == CSV_FIELDS_MAX || !utf8_is_text(written))
+    size_t index = r->all_columns;
+    if (written.len > COLUMN_BYTES || index == CSV_FIELDS_MAX || !utf8_is_text(written))
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "the header may have %d columns, with names of %d bytes of UTF-8",
                             CSV_FIELDS_MAX, COLUMN_BYTES);
     int len = written.len ? snprintf(name, sizeof name, "%.*s", SLICE_FMT(written))
-                          : snprintf(name, sizeof name, "column_%zu", r->columns + 1);
+                          : snprintf(name, sizeof name, "column_%zu", index + 1);
     unsigned *last = idmap_get(&taken->by_hash, key_of(name));
     while (last && idmap_get(&taken->by_hash, key_of(name)))
         (void)snprintf(name + len, sizeof name - (size_t)len, "_%u", ++*last);
-    if (last || !written.len)
-        say(r, "column %zu has %s, and is called %s", r->columns + 1,
-            written.len ? "the name of an earlier one" : "no name", name);
+    if (!spare && (last || !written.len))
+        rows_say(r, "column %zu has %s, and is called %s", index + 1,
+                 written.len ? "the name of an earlier one" : "no name", name);
     size_t shown = strlen(taken->shown);
-    if (r->columns < SHOWN_COLUMNS)
+    if (!spare && index < SHOWN_COLUMNS)
         (void)snprintf(taken->shown + shown, sizeof taken->shown - shown, "%s%.*s",
                        shown ? ", " : "", SHOWN_BYTES, strlen(name) > SHOWN_BYTES ? "..." : name);
     wire_cstr(&r->names, name);
-    unsigned *own = &taken->numbers[r->columns];
+    unsigned *own = &taken->numbers[index];
     *own = 1;
-    r->name_ends[r->columns++] = r->names.len;
+    r->name_ends[r->all_columns++] = r->names.len;
+    r->columns += !spare;
     if (idmap_put(&taken->by_hash, key_of(name), own) || r->names.error)
         return decoder_fail(&r->in, MUSTER_ENOMEM, "out of memory");
     return 0;
 }
 
-/* Empty names at the end are columns only as far as rows have values there. */
+/* Empty names at the end are spare columns, beyond those in which the first rows have values. */
 static int read_names(struct rows *r, struct taken *taken, const struct sample *s)
 {
     const struct csv_record *c = &r->record;
@@ -234,17 +299,22 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
         memcpy(why, r->in.why, sizeof why);
         return decoder_fail(&r->in, MUSTER_EPROTO, "line %" PRIu64 ": %s", header.line, why);
     }
-    for (size_t i = 0; !error && i < c->count && (i < c->used || i < s->used); i++) {
+    if (!error)
+        detect_dialect(r);
+    for (size_t i = 0; !error && i < c->count; i++) {
         struct slice name = SLICE_EMPTY;
+        bool spare = i >= c->used && i >= s->used;
         if (i < CSV_FIELDS_MAX)
             name = blanks_trim(csv_value(&c->fields[i], &r->scratch));
+        else if (spare)
+            break;
         if (!r->options.skips && is_data(name))
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "
                                 "a column; give the names with --columns, or add --skip %" PRIu64
                                 " if this is the header",
                                 header.line, SLICE_FMT(name), header.line - 1);
-        error = add_column(r, taken, name);
+        error = add_column(r, taken, name, spare);
     }
     return error;
 }
@@ -256,17 +326,18 @@ int rows_header(struct rows *r)
     struct slice name;
     const char *list = r->options.columns;
     take_sep_line(r);
-    int error = r->options.delimiter ? 0 : find_delimiter(r);
+    bool guessed = !r->options.delimiter;
+    int error = guessed ? find_delimiter(r) : 0;
     if (error)
         return error;
     take_sample(r, r->options.delimiter, &s);
     idmap_init(&taken.by_hash);
     if (!list && !r->options.skips)
-        error = skip_titles(r, &s);
+        error = skip_titles(r, &s, guessed);
     if (!list && !error)
         error = read_names(r, &taken, &s);
     while (!error && item_take(&list, &name))
-        error = add_column(r, &taken, name);
+        error = add_column(r, &taken, name, false);
     idmap_fini(&taken.by_hash);
     if (!error)
         say_columns(r, taken.shown);

@@ -11,10 +11,11 @@
 
 #include "proto/base/text/encoding_detect.h"
 
-#define READ_BYTES  ((size_t)131072)
-#define GZIP_WINDOW (16 + MAX_WBITS) /* how zlib is told the format */
-#define UTF8_GROWTH 4                /* bytes of UTF-8 for a byte of any encoding */
-#define SHOWN_BYTES 80               /* of a line in a message */
+#define READ_BYTES   ((size_t)131072)
+#define GZIP_WINDOW  (16 + MAX_WBITS) /* how zlib is told the format */
+#define UTF8_GROWTH  4                /* bytes of UTF-8 for a byte of any encoding */
+#define HELD_LETTERS 4  /* that a converter keeps until it sees whether an accent follows */
+#define SHOWN_BYTES  80 /* of a line in a message */
 
 #define BYTES(text)                                                                                \
     {                                                                                              \
@@ -36,6 +37,7 @@ static const struct {
     struct slice bytes;
     const char *encoding, *workbook;
 } marks[] = {
+    {BYTES("MIME-Version:"), NULL, "a web archive (.mht)"},
     {BYTES("\xd0\xcf\x11\xe0"), NULL, "an Excel workbook (.xls)"},
     {BYTES("PK\x03\x04"), NULL, "a workbook (.xlsx, .ods) or another zip archive"},
     {BYTES("\xff\xfe\0\0"), "UTF-32LE", NULL},
@@ -136,7 +138,7 @@ static int read_into(struct decoder *d, struct buf *out)
 /* Converts what is complete, and puts the newline behind the text. */
 static int convert(struct decoder *d)
 {
-    size_t left = d->raw.len, room = left * UTF8_GROWTH;
+    size_t left = d->raw.len, room = (left + HELD_LETTERS) * UTF8_GROWTH;
     char *from = (char *)d->raw.data, *to = (char *)buf_reserve(&d->text, room + 1);
     if (!to)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
@@ -151,6 +153,8 @@ static int convert(struct decoder *d)
         *to++ = '\xff';
         room--;
     }
+    if (d->encoding && d->end && iconv(d->converter, NULL, NULL, &to, &room) == (size_t)-1)
+        return decoder_fail(d, MUSTER_EIO, "%s cannot be converted", d->encoding);
     *to = '\n';
     d->text.len = (size_t)(to - (char *)d->text.data);
     drop(&d->raw, d->raw.len - left);

@@ -3,12 +3,23 @@
 #include "client/input/rows.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
+
+void rows_say(const struct rows *r, const char *format, ...)
+{
+    char text[300];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    r->options.say(r->options.user, text);
+}
 
 /* Whether something of this length may go on in what is not read yet. */
 static bool is_cut(const struct rows *r, size_t bytes)
@@ -58,21 +69,22 @@ static int take_line(struct rows *r, struct row *ret)
 static int refuse_quote(struct rows *r, uint64_t line)
 {
     const struct csv_record *c = &r->record;
+    const char *hint = " (if quotes are plain text: --quoting off)";
     if (c->fault == CSV_AFTER_QUOTE && c->quote_line + 1 == c->lines)
         return decoder_fail(&r->in, MUSTER_EINVAL,
                             "text follows the closing quote of field %zu; within quotes, a quote "
-                            "is written twice",
-                            c->count);
+                            "is written twice%s",
+                            c->count, hint);
     return decoder_fail(&r->in, MUSTER_EPROTO,
-                        "line %" PRIu64 ": the quote that opens field %zu is not closed",
-                        line + c->quote_line, c->count);
+                        "line %" PRIu64 ": the quote that opens field %zu is not closed%s",
+                        line + c->quote_line, c->count, hint);
 }
 
 int rows_record(struct rows *r, struct row *ret)
 {
     struct csv_record *c = &r->record;
     for (;;) {
-        csv_split(decoder_ahead(&r->in), r->options.delimiter, c);
+        csv_split(decoder_ahead(&r->in), r->dialect, c);
         *ret = (struct row){.line = r->line, .text = c->text};
         if (is_cut(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_too_long(r))) {
             int error = read_on(r);
@@ -90,20 +102,64 @@ int rows_record(struct rows *r, struct row *ret)
     }
 }
 
+/* Whether the record's first and last line would each be a row if quotes were plain text. */
+static bool joins_rows(const struct rows *r)
+{
+    struct slice text = r->record.text;
+    size_t first = 0, last = 0;
+    for (size_t i = 0, lines = 0; i < text.len; i++) {
+        bool ends = text.data[i] == '\n' || text.data[i] == '\r';
+        lines += ends;
+        last = ends ? 0 : last + (text.data[i] == r->dialect.delimiter);
+        first = lines ? first : last;
+    }
+    return first == last && first + 1 >= r->columns;
+}
+
+/* Files with tabs or bars are often written without quoting. For others, RFC 4180 decides. */
+static int check_joined(struct rows *r, uint64_t line)
+{
+    if (r->record.lines == 1 || r->options.quoting || r->said_joined || !joins_rows(r))
+        return 0;
+    int error = decoder_fail(&r->in, MUSTER_EPROTO,
+                             "line %" PRIu64 ": a quote joins lines %" PRIu64 " to %" PRIu64
+                             " into one row. If that is right, add --quoting on; if quotes are "
+                             "plain text, --quoting off",
+                             line, line, r->line - 1);
+    if (r->options.delimiter == '\t' || r->options.delimiter == '|')
+        return error;
+    r->said_joined = true;
+    rows_say(r, "%s", r->in.why);
+    return 0;
+}
+
+static int refuse_width(struct rows *r)
+{
+    size_t count = r->record.count;
+    const char *hint = " (if the header is wrong: --skip, --columns or --delimiter)";
+    if (r->all_columns == 1 || r->last_line)
+        hint = r->all_columns == 1 ? " (for a single column: --delimiter none)" : "";
+    return decoder_fail(&r->in, MUSTER_EINVAL, "%zu field%s instead of %zu%s", count,
+                        count == 1 ? "" : "s", count < r->columns ? r->columns : r->all_columns,
+                        hint);
+}
+
 static int next_csv(struct rows *r, struct row *ret)
 {
     const struct csv_record *c = &r->record;
     int error = rows_record(r, ret);
+    error = error ? error : check_joined(r, ret->line);
     if (error)
         return error;
-    if (c->count < r->columns || c->used > r->columns)
-        return decoder_fail(&r->in, MUSTER_EINVAL, "%zu field%s instead of %zu%s", c->count,
-                            c->count == 1 ? "" : "s", r->columns,
-                            r->last_line ? ""
-                                         : " (if the header is wrong: --skip, --columns or "
-                                           "--delimiter)");
-    wire_map(&r->value, (uint32_t)r->columns);
-    for (size_t i = 0, at = 0; i < r->columns; at = r->name_ends[i++]) {
+    bool spare = c->used > r->columns;
+    if (c->count < r->columns || (spare && c->count > r->all_columns))
+        return refuse_width(r);
+    size_t width = spare ? c->used : r->columns;
+    if (spare && !r->said_spare)
+        rows_say(r, "line %" PRIu64 " has a value in unnamed column %zu", ret->line, width);
+    r->said_spare |= spare;
+    wire_map(&r->value, (uint32_t)width);
+    for (size_t i = 0, at = 0; i < width; at = r->name_ends[i++]) {
         wire_raw(&r->value, slice_of(r->names.data + at, r->name_ends[i] - at));
         wire_str(&r->value, csv_value(&c->fields[i], &r->scratch));
     }
@@ -211,7 +267,59 @@ static int next_value(struct rows *r, struct row *ret)
     return pack_json(r, ret->text, ret);
 }
 
+/* Returns the last key before the first array of objects or arrays; `data` is NULL if there is no
+ * such array. */
+static struct slice key_of_rows(struct slice text)
+{
+    struct slice key = SLICE_EMPTY;
+    uint8_t before = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        if (before == '[' && (c == '{' || c == '['))
+            return key;
+        if (c == '"') {
+            size_t begin = ++i;
+            while (i < text.len && text.data[i] != '"')
+                i += text.data[i] == '\\' ? 2 : 1;
+            key = slice_of(text.data + begin, i - begin);
+        }
+        before = c > ' ' ? c : before;
+    }
+    return SLICE_EMPTY;
+}
+
+/* A file that is a single object may be one row, or the answer of an API with the rows inside. */
+static int check_single_object(struct rows *r)
+{
+    struct slice text;
+    for (int error = 0;; error = decoder_more(&r->in)) {
+        if (error)
+            return error;
+        size_t bytes;
+        text = blanks_trim(decoder_ahead(&r->in));
+        if ((r->format == ROWS_NDJSON ? csv_line(text, &bytes).len : value_bytes(text)) < text.len)
+            return 0;
+        if (r->in.end || is_too_long(r))
+            break;
+    }
+    struct slice key = key_of_rows(text);
+    if (key.data)
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "it is a single JSON object; if that is the only row, add --skip 0. "
+                            "Otherwise import just the array under \"%.*s\", which jq can extract",
+                            SLICE_FMT(key));
+    rows_say(r, "it is a single JSON object, so it has one row");
+    return 0;
+}
+
 /* ---- any format ---- */
+
+/* Names of columns can be in angle brackets, too, but they have no end tags. */
+static bool is_markup(struct slice text)
+{
+    return text.len && *text.data == '<' &&
+           (memmem(text.data, text.len, "</", 2) || memmem(text.data, text.len, "/>", 2));
+}
 
 static enum rows_format format_of(const struct rows *r)
 {
@@ -219,8 +327,9 @@ static enum rows_format format_of(const struct rows *r)
     struct slice text = blanks_trim(decoder_ahead(&r->in));
     if (r->options.delimiter || r->options.columns || !text.len)
         return ROWS_CSV;
+    struct slice line = blanks_trim(csv_line(text, &bytes));
     if (*text.data == '{')
-        return blanks_trim(csv_line(text, &bytes)).len == 1 ? ROWS_OBJECTS : ROWS_NDJSON;
+        return line.len == 1 || line.data[line.len - 1] == '[' ? ROWS_OBJECTS : ROWS_NDJSON;
     return *text.data == '[' ? ROWS_ARRAY : ROWS_CSV;
 }
 
@@ -238,10 +347,15 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
         error = decoder_more(&r->in);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
+    if (!options->skips && is_markup(blanks_trim(decoder_ahead(&r->in))))
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
     r->format = format_of(r);
+    if (r->format == ROWS_CSV)
+        return rows_header(r);
     if (r->format == ROWS_ARRAY && !pass(r, " \t\r\n"))
         advance(r, 1, 0);
-    return r->format == ROWS_CSV ? rows_header(r) : 0;
+    return r->format == ROWS_ARRAY || options->skips ? 0 : check_single_object(r);
 }
 
 void rows_close(struct rows *r)

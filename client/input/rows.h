@@ -5,11 +5,14 @@
 #include "client/input/csv.h"
 #include "client/input/decoder.h"
 
+enum quoting { QUOTING_UNKNOWN, QUOTING_ON, QUOTING_OFF /* quotes are plain text */ };
+
 /* As the options of `muster import`, which the messages name. Texts are borrowed. */
 struct rows_options {
     const char *encoding, *columns; /* may be NULL */
     char delimiter;                 /* 0: find it */
-    bool skips; /* exactly `skip` lines precede the header; otherwise, find it */
+    enum quoting quoting;
+    bool skips; /* exactly `skip` lines precede the header or the JSON; otherwise, find it */
     uint64_t skip;
     size_t max_bytes; /* of a row as msgpack */
     /* Is told what was found out about the file. */
@@ -33,8 +36,11 @@ struct rows {
     uint64_t line, last_line; /* of the next byte; of the last row */
     bool closed;              /* the array has ended */
     struct buf value, scratch;
-    size_t columns;
-    struct buf names;                 /* msgpack strings */
+    struct csv_dialect dialect;
+    bool said_joined, said_spare; /* each remark is made once */
+    size_t columns;               /* that every row has */
+    size_t all_columns;           /* with the spare ones: unnamed, and empty in the first rows */
+    struct buf names;             /* msgpack strings */
     size_t name_ends[CSV_FIELDS_MAX]; /* in `names` */
     struct csv_record record;
 };
@@ -48,6 +54,8 @@ int rows_next(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 
 /* ---- between rows.c and csv_header.c ---- */
 
+/* Passes a remark to `say`. */
+void rows_say(const struct rows *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Reads the next record that is not empty, and moves behind it. Errors are those of rows_next(). */
 int rows_record(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 /* Finds the delimiter and the columns, and moves to the first row. */

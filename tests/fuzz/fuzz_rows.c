@@ -18,7 +18,7 @@
 static const struct rows_options choices[8] = {
     [1] = {.delimiter = ';'},         [2] = {.columns = "a,b"},
     [3] = {.skips = true, .skip = 1}, [4] = {.encoding = "WINDOWS-1252"},
-    [5] = {.encoding = "UTF-16LE"},   [6] = {.encoding = "CP932"},
+    [5] = {.encoding = "UTF-16LE"},   [6] = {.encoding = "CP932", .quoting = QUOTING_OFF},
 };
 #define JOBS 7 /* this choice reads a job from each line */
 

@@ -183,6 +183,7 @@ static void put_header(const struct form *f, bool titled)
     if (titled) {
         buf_printf(&file, "All users");
         end_line(f);
+        end_line(f);
     }
     for (unsigned i = 0; i < f->columns; i++) {
         (void)snprintf(name, sizeof name, "c%u", i);
@@ -204,14 +205,15 @@ static void make_file(uint64_t rows)
     buf_reset(&file);
     buf_reset(&wanted);
     line = 1;
+    bool titled = rows > 20 && one_in(2);
     if (f.format == CSV)
-        put_header(&f, rows > 20 && one_in(2));
+        put_header(&f, titled);
     buf_append(&file, "[", f.format == ARRAY);
     for (uint64_t i = 0; i < rows; i++) {
         buf_append(&file, ",", f.format == ARRAY && i);
         do
             end_line(&f);
-        while (one_in(8));
+        while ((i || !titled) && one_in(8)); /* only the title is set apart */
         put_row(&f);
     }
     buf_append(&file, "]", f.format == ARRAY);
@@ -244,6 +246,8 @@ static void test_any_form_gives_the_same_rows(void **state)
         if (one_in(2))
             add_mark(PICK(encodings));
         read_all(buf_slice(&file), (struct rows_options){0});
+        if (strstr(text_of(&got), "a quote joins lines") && strchr("\t|", reader.dialect.delimiter))
+            read_all(buf_slice(&file), (struct rows_options){.quoting = QUOTING_ON});
         if (strcmp(text_of(&got), text_of(&wanted)) != 0)
             fail_msg("seed %" PRIu64 ":\n%.300s\ninstead of\n%.300s", seed, got.data, wanted.data);
     }
@@ -307,7 +311,6 @@ static const struct {
     {"Users, May\n\na,b,c\n1,2,3", "4 {\"a\":\"1\"", "title in line 1; the header is line 3", {0}},
     {"Users,,\na,b,c\n1,2,3", "3 {\"a\":\"1\"", "title", {0}},
     {"name\nann\nbob;x\ncy", "3 {\"name\":\"bob;x\"}", "1 column", {0}},
-    {"Who,,Sum\nname,mail,net\na,b,1", "2 {\"Who\":\"name\"", "commas: Who, column_2, Sum", {0}},
     {"Ada,L\nBob,S", "2 {\"Ada\":\"Bob\"", "commas: Ada, L", {0}},
     {"a,a name that has more than forty bytes in it,c,d,e,f", "", ": a, ..., c, d, e, ...", {0}},
     {"a,\nx,y\nz,w", "! line 1 could be a title or the header", "", {0}},
@@ -340,16 +343,128 @@ static const struct {
     {"{},\n{\"a\":\n{}", "2? not JSON: unexpected token near end of file\n3 {}\n", "", {0}},
     {"// users\n{\"a\":1}", "! line 2 is JSON, but line 1 is not; add --skip 1", "", {0}},
     {"// users\n{\"a\":1}", "2 {\"a\":1}", "", {.skips = true, .skip = 1}},
+
+    /* titles that are not certain */
+    {",Users,,\n,,,\na,b,c,d\n1,2,3,4", "! line 1 could be a title or the header", "", {0}},
+    {",,Users\na,b,c\nx,y,z", "! line 1 could be a title", "", {0}},
+    {",Users\na,b\nx,y", "! line 1 could be a title", "", {0}},
+    {"Users,,\nOwner,Sales,\na,b,c\n1,2,3", "with --skip (1 if this is the header)", "", {0}},
+    {"Report,Sales,,\nname,2023,2024,2025\nx,1,2,3", "! line 1 could be a title", "", {0}},
+    {"Report:,Users\nOwner:,Sales\na,b\nx,y", "! line 1 could be a title", "", {0}},
+    {"Users,May\n,\na,b\nx,1\ny,2", "! line 1 could be a title", "", {0}},
+    {"Who,,Sum\nname,mail,net\na,b,1", "! line 1 could be a title", "", {0}},
+    {"Who,,Sum\nname,mail,net", "2 {\"Who\":\"name\"", "Who, column_2, Sum", {.skips = true}},
+    {"Users\nmail\na@b.org\nc@d.org", "! line 1 could be a title", "", {0}},
+    {"# May\n# Sales\nid\n1\n2", "! line 1 could be a title", "", {0}},
+    /* headers that are */
+    {"mail\na@b.org\nnone\nc@d.org\ne@f.org", "2 {\"mail\":\"a@b.org\"}", "", {0}},
+    {",a,b\n0,x,y\n1,z,w", "2 {\"column_1\":\"0\",\"a\":\"x\"", "", {0}},
+    {",a\n0,x\n1,z", "2 {\"column_1\":\"0\",\"a\":\"x\"", "", {0}},
+    {"a,b\n\nx,y\nz,w", "3 {\"a\":\"x\"", "", {0}},
+    {"a,b\r\r\nx,none\r\r\ny,1\r\r\nz,2\r\r\n", "3 {\"a\":\"x\"", "", {0}},
+    {"Name:,City:\nx,y", "2 {\"Name:\":\"x\"", "", {0}},
+    {"a,b\nx,y,z\nu,v", "2? 3 fields instead of 2", "", {0}},
+
+    /* a single column, or a title */
+    {"name\nBerg, Hans\nKoch, Uwe", "add --delimiter none, or --skip 1 if line 2 is", "", {0}},
+    {"tags\nred\na|b|c\nd|e|f\ng|h", "! line 1 could be the header of a single column", "", {0}},
+    {"name\r\r\na;b\r\r\nc;d\r\r\n", "! line 1 could be the header of a single column", "", {0}},
+    {"size\n1,5\n2,5", "! line 1 could be the header of a single column", "", {0}},
+    {"name\nBerg, Hans\n\"a;b\"",
+     "2 {\"name\":\"Berg, Hans\"}\n3 {\"name\":\"a;b\"}",
+     "1 column",
+     {.delimiter = CSV_NO_DELIMITER}},
+    {"Users\na,b\nx,1\ny,2", "3 {\"a\":\"x\"", "title", {0}},
+    {"Users\n\na,b\nx,y", "4 {\"a\":\"x\"", "title", {0}},
+    {"Users\na,b\nx,y", "3 {\"a\":\"x\"", "title", {.delimiter = ','}},
+
+    /* quotes */
+    {"a\tb\n1\t\"x\n2\ty\n3\t12\"\n", "! line 2: a quote joins lines 2 to 4", "", {0}},
+    {"a|b|c\n1|\"x|5\n\n3|y|12\"\n4|z|6", "! line 2: a quote joins lines 2 to 4", "", {0}},
+    {"a,b\n1,\"x\n2,12\"\n", "2 {\"a\":\"1\",\"b\":\"x\\n2,12\"}", "joins lines 2 to 3", {0}},
+    {"a\tb\n1\t\"x\n2\t12\"",
+     "2 {\"a\":\"1\",\"b\":\"\\\"x\"}\n3 {\"a\":\"2\",\"b\":\"12\\\"\"}",
+     "",
+     {.quoting = QUOTING_OFF}},
+    {"a\tb\n1\t\"x\n2\t12\"", "\"b\":\"x\\n2\\t12\"}", "", {.quoting = QUOTING_ON}},
+    {"\"a\"\t\"b\"\n1\t\"x\n2\t12\"", "\"b\":\"x\\n2\\t12\"}", "", {0}},
+    {"a\tb\tc\n1\t\"x\ny\"\t2", "\"b\":\"x\\ny\"", "", {0}},
+    {"a\tb\n1\t\"x\n2\ty", "is not closed (if quotes are plain text: --quoting off)", "", {0}},
+
+    /* spaces after delimiters */
+    {"\"a\", \"b\"\n\"x\", \"y, \"\"z\"\"\n\"",
+     "2 {\"a\":\"x\",\"b\":\"y, \\\"z\\\"\\n\"}",
+     "",
+     {0}},
+    {"a; b\nx;  y", "2 {\"a\":\"x\",\"b\":\"y\"}", "semicolons and spaces", {0}},
+    {"a,b\n x, \"y,z\" ", "2 {\"a\":\" x\",\"b\":\"y,z\"}", "", {0}},
+    {"a,b\n1, \"x\n2, \"y\" z",
+     "\"b\":\" \\\"x\"}\n3 {\"a\":\"2\",\"b\":\" \\\"y\\\" z\"}",
+     "",
+     {0}},
+    {"\"a, b\"\n x", "2 {\"a, b\":\" x\"}", "", {0}},
+
+    /* files that have no rows of their own */
+    {"{\"n\":\"[{\",\"data\":[{\"a\":1}]}\n", "the array under \"data\"", "", {0}},
+    {"{\n\"r\": {\"items\" : [\n [1]]}\n}", "the array under \"items\"", "", {0}},
+    {"{\"data\": [\n{\"a\":1},\n{\"a\":2}\n]}", "the array under \"data\"", "", {0}},
+    {"// users\n[{\"a\":1,\"b\":2}]", "! line 2 is JSON, but line 1 is not", "", {0}},
+    {"{\"data\":[{}]}", "1 {\"data\":[{}]}", "", {.skips = true}},
+    {"{\"data\":[{}]}\n{}", "1 {\"data\":[{}]}\n2 {}", "", {0}},
+    {"{\"tags\":[\"a\"]}", "1 {\"tags\":[\"a\"]}", "a single JSON object", {0}},
+    {"\n<table>\n<tr><td>a</td></tr>", "! it is HTML or XML", "", {0}},
+    {"<?xml version=\"1.0\"?>\n<row a=\"1\"/>", "! it is HTML or XML", "", {.delimiter = ';'}},
+    {"MIME-Version: 1.0\nX-Document-Type: Workbook", "! it is a web archive", "", {0}},
+    {"<a>,<b>\nx,y", "2 {\"<a>\":\"x\"", "", {0}},
+    {"<a>,<b>\nx,</p>", "2 {\"<a>\":\"x\"", "", {.skips = true}},
+
+    /* converters that hold a letter back, since an accent may follow */
+    {"a\nVinh", "2 {\"a\":\"Vinh\"}", "", {.encoding = "WINDOWS-1258"}},
+    {"a\n\xe7\xe9", "2 {\"a\":\"\xd7\x97\xd7\x99\"}", "", {.encoding = "WINDOWS-1255"}},
+    {"a\n\x82\xa9", "2 {\"a\":\"\xe3\x81\x8b\"}", "", {.encoding = "SHIFT_JISX0213"}},
 };
 
 static void test_cases(void **state)
 {
     (void)state;
+    size_t wrong = 0;
     for (size_t i = 0; i < COUNT(cases); i++) {
         read_all(slice_str(cases[i].file), cases[i].options);
-        if (!strstr(text_of(&got), cases[i].got) || !strstr(text_of(&said), cases[i].said))
-            fail_msg("%s\ngives\n%s%s", cases[i].file, text_of(&got), text_of(&said));
+        if (strstr(text_of(&got), cases[i].got) && strstr(text_of(&said), cases[i].said))
+            continue;
+        print_error("%s\ngives\n%s%s", cases[i].file, text_of(&got), text_of(&said));
+        wrong++;
     }
+    assert_int_equal(wrong, 0);
+}
+
+static void test_late_values_in_unnamed_columns(void **state)
+{
+    (void)state;
+    buf_reset(&file);
+    buf_printf(&file, "a,b,,\n");
+    for (int i = 0; i < 200; i++)
+        buf_printf(&file, "1,2,,\n");
+    buf_printf(&file, "1,2,3,\n1,2,,4\n1,2,3,,\n1,2,,\n");
+    read_all(buf_slice(&file), (struct rows_options){0});
+    assert_string_equal(strstr(text_of(&got), "202"),
+                        "202 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"3\"}\n"
+                        "203 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"\",\"column_4\":\"4\"}\n"
+                        "204? 5 fields instead of 4\n"
+                        "205 {\"a\":\"1\",\"b\":\"2\"}\n");
+    assert_non_null(strstr(text_of(&said), "line 202 has a value in unnamed column 3"));
+}
+
+static void test_wrapped_array_of_any_size(void **state)
+{
+    (void)state;
+    buf_reset(&file);
+    buf_printf(&file, "{\"data\": [{}");
+    while (file.len < 3 * READ_BYTES)
+        buf_printf(&file, ", {}");
+    buf_printf(&file, "]}");
+    read_all(buf_slice(&file), (struct rows_options){0});
+    assert_non_null(strstr(text_of(&got), "the array under \"data\""));
 }
 
 /* read_all() checks the memory. */
@@ -377,6 +492,8 @@ int main(void)
         cmocka_unit_test(test_damaged_files),
         cmocka_unit_test(test_each_byte_at_the_end_of_a_read),
         cmocka_unit_test(test_cases),
+        cmocka_unit_test(test_late_values_in_unnamed_columns),
+        cmocka_unit_test(test_wrapped_array_of_any_size),
         cmocka_unit_test(test_what_never_ends),
     };
     return cmocka_run_group_tests_name("rows", tests, setup, teardown);
