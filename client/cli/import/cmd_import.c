@@ -30,8 +30,10 @@ static const struct option_row rows[] = {
         max_rejected, 0, UINT64_MAX),
     ROW("rejected", OPTION_TEXT, "FILE", "where they go (the input's name with .rejected.csv)",
         rejected, 0, 0),
-    ROW("delimiter", OPTION_TEXT, "CHARACTER", "what separates the columns; tab for a tab",
+    ROW("delimiter", OPTION_TEXT, "CHARACTER", "what separates the columns; also tab or none",
         delimiter, 0, 0),
+    ROW("quoting", OPTION_TEXT, "on|off", "whether quotes enclose fields, or are plain text",
+        quoting, 0, 0),
     ROW("encoding", OPTION_TEXT, "ENCODING", "such as WINDOWS-1252 (UTF-8)", encoding, 0, 0),
     ROW("skip", OPTION_COUNT, "N", "how many lines precede the header", skip, 0, UINT32_MAX),
     ROW("columns", OPTION_TEXT, "COLUMN,...", "the names, for a file without a header", columns, 0,
@@ -41,13 +43,21 @@ static const struct option_row rows[] = {
     {0},
 };
 
-/* Returns 0 if it is none. */
+/* Returns 0 if it is not valid. */
 static char delimiter_of(const char *text)
 {
     if (strcasecmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
         return '\t';
+    if (strcasecmp(text, "none") == 0)
+        return CSV_NO_DELIMITER;
     bool good = strlen(text) == 1 && (uint8_t)*text < 0x80 && !strchr("\"\r\n", *text);
     return good ? *text : '\0';
+}
+
+static enum quoting quoting_of(const char *text)
+{
+    bool on = text && strcmp(text, "on") == 0, off = text && strcmp(text, "off") == 0;
+    return on ? QUOTING_ON : off ? QUOTING_OFF : QUOTING_UNKNOWN;
 }
 
 static int check_values(struct import *im)
@@ -59,7 +69,8 @@ static int check_values(struct import *im)
         : v->each && v->rows.given     ? "--each cannot be combined with --rows"
         : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
         : v->delimiter && !delimiter_of(v->delimiter)
-            ? "--delimiter is one ASCII character other than a quote, or tab"
+            ? "--delimiter is one ASCII character other than a quote, or tab, or none"
+        : v->quoting && !quoting_of(v->quoting) ? "--quoting is on or off"
         : v->submit.asked[JOB_OPTION_idempotency_key] || v->submit.asked[JOB_OPTION_unique_key]
             ? "import takes no --idempotency-key or --unique: its batch knows which jobs it has"
             : NULL;
@@ -76,6 +87,7 @@ static int check_values(struct import *im)
         (struct rows_options){.encoding = v->encoding,
                               .columns = v->columns,
                               .delimiter = v->delimiter ? delimiter_of(v->delimiter) : '\0',
+                              .quoting = quoting_of(v->quoting),
                               .skips = v->skip.given,
                               .skip = v->skip.value};
     return job_options_agree(&im->job.options, true, why) ? cli_usage(im->cli, "import", "%s", why)
@@ -120,19 +132,19 @@ static const char *plural(uint64_t count)
 static void tell_sum(const struct import *im)
 {
     FILE *out = im->values->dry_run ? stderr : stdout;
+    bool batch = im->jobs || im->values->submit.then;
     if (im->cli->json) {
-        cli_print_tree(out,
-                       json_pack("{sIsIsIsIss?}", "rows", (json_int_t)im->rows, "jobs",
-                                 (json_int_t)im->jobs, "duplicates", (json_int_t)im->duplicates,
-                                 "rejected", (json_int_t)im->rejected, "batch",
-                                 im->jobs ? im->batch : NULL));
+        cli_print_tree(out, json_pack("{sIsIsIsIss?}", "rows", (json_int_t)im->rows, "jobs",
+                                      (json_int_t)im->jobs, "duplicates",
+                                      (json_int_t)im->duplicates, "rejected",
+                                      (json_int_t)im->rejected, "batch", batch ? im->batch : NULL));
         return;
     }
     fprintf(out, "%" PRIu64 " row%s in %" PRIu64 " job%s", im->rows, plural(im->rows), im->jobs,
             plural(im->jobs));
     if (im->duplicates)
         fprintf(out, ", of which %" PRIu64 " had been submitted before", im->duplicates);
-    fprintf(out, "%s%s\n", im->jobs ? "; batch " : "", im->jobs ? im->batch : "");
+    fprintf(out, "%s%s\n", batch ? "; batch " : "", batch ? im->batch : "");
 }
 
 static int import(struct import *im, int fd, const char *path)
@@ -142,7 +154,7 @@ static int import(struct import *im, int fd, const char *path)
     if (status)
         return status;
     name_batch(im, path);
-    if (!im->jobs)
+    if (!im->jobs && !im->values->submit.then)
         cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
     else
         status = im->values->dry_run ? import_print(im) : import_send(im);
@@ -150,10 +162,14 @@ static int import(struct import *im, int fd, const char *path)
         return status;
     if (im->jobs && im->values->submit.wait) {
         status = batch_wait(im->cli, im->batch, false);
-        int collected = status == EXIT_DONE || status == EXIT_JOBS ? import_reject_results(im) : 0;
+        bool ended = status == EXIT_DONE || status == EXIT_JOBS;
+        int collected = ended ? import_reject_results(im, status == EXIT_DONE) : 0;
         status = status ? status : collected;
     }
-    if (!im->rejected && (status == EXIT_DONE || status == EXIT_JOBS))
+    /* A repeat that does not wait knows nothing of the rows that handlers have rejected. */
+    bool repeat = im->jobs && im->duplicates == im->jobs && !im->values->submit.wait;
+    if (!im->rejected && !im->values->dry_run && !repeat &&
+        (status == EXIT_DONE || status == EXIT_JOBS))
         import_rejected_none(im);
     tell_sum(im);
     return status;
@@ -184,6 +200,8 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
         return cli_usage(cli, "import", "cannot read %s: %s", im.name, strerror(errno));
     (void)snprintf(im.rejected_path, sizeof im.rejected_path, "%s%s",
                    v->rejected ? v->rejected : path, v->rejected ? "" : ".rejected.csv");
+    struct stat old;
+    im.keeps_rejected = v->dry_run && !stat(im.rejected_path, &old) && old.st_size;
     status = is_same_file(fd, im.rejected_path)
                  ? cli_usage(cli, "import", "--rejected would overwrite the input")
                  : import(&im, fd, path);
@@ -192,8 +210,9 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     spool_close(&im.texts);
     int closed = import_rejected_end(&im);
     if (im.rejected && !closed)
-        cli_remark(cli, "%" PRIu64 " rejected row%s: see %s", im.rejected, plural(im.rejected),
-                   im.rejected_path);
+        cli_remark(cli, "%" PRIu64 " rejected row%s%s%s%s", im.rejected, plural(im.rejected),
+                   im.keeps_rejected ? "; " : ": see ", im.rejected_path,
+                   im.keeps_rejected ? " is from an earlier run, and was kept" : "");
     return status ? status : closed;
 }
 

@@ -13,7 +13,7 @@
 
 struct import_values {
     struct submit_values submit; /* first, since the rows of its options have their offsets */
-    const char *kind, *delimiter, *encoding, *columns, *rejected;
+    const char *kind, *delimiter, *quoting, *encoding, *columns, *rejected;
     struct option_number rows, skip, max_rejected;
     bool each, again, dry_run;
 };
@@ -36,6 +36,7 @@ struct import {
 
     char rejected_path[PATH_MAX];
     FILE *rejected_file; /* from the first rejected row on */
+    bool keeps_rejected; /* a dry run leaves the file of an earlier run alone */
 };
 
 /* slices.c: checks the input, fills the spools, and sets the counts and hashes. */
@@ -50,8 +51,8 @@ int import_print(struct import *im);
 
 /* rejected.c: adds a row to the file of rejected ones; line 0 is unknown. */
 int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text);
-/* Adds those that the handlers' results name. */
-int import_reject_results(struct import *im);
+/* Adds those that the handlers' results name, and fails if a result cannot be read. */
+int import_reject_results(struct import *im, bool all_completed);
 /* Deletes the file that an earlier run has left. */
 void import_rejected_none(struct import *im);
 /* Closes that file. */

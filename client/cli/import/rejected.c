@@ -37,6 +37,12 @@ static void put_cell(FILE *out, char delimiter, struct slice text)
 int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text)
 {
     char delimiter = im->reading.delimiter == ';' ? ';' : ',';
+    if (im->keeps_rejected) {
+        progress_clear(&im->progress);
+        cli_remark(im->cli, "%s: line %" PRIu64 ": %.*s", im->name, line, SLICE_FMT(reason));
+        im->rejected++;
+        return 0;
+    }
     if (!im->rejected_file) {
         im->rejected_file = fopen(im->rejected_path, "we");
         if (!im->rejected_file)
@@ -86,6 +92,9 @@ struct rejection {
 struct collector {
     struct import *im;
     uint64_t at; /* the key of the text that was read last */
+    uint64_t results, unreadable;
+    uint64_t counted; /* rows that results give only as a number */
+    char first[200];  /* the first unreadable result's job, and why */
 };
 
 static int by_line(const void *a, const void *b)
@@ -112,10 +121,39 @@ static int reject_one(struct import *im, const struct rejection *one, uint64_t *
     return import_reject(im, line, one->error, text);
 }
 
+static bool contains(struct slice text, const char *part)
+{
+    return text.len && memmem(text.data, text.len, part, strlen(part));
+}
+
+/* Says why a result may have rejected rows that cannot be read, or returns NULL. Workers store what
+ * is too large or not JSON as text. */
+static const char *why_unreadable(struct slice member)
+{
+    struct slice text = field_text(member, "result");
+    struct wire_token rejected = field_token(field_value(member, "result"), "rejected");
+    if (contains(text, "[cut: the output had "))
+        return "it was cut; return less, or import fewer --rows in a job";
+    if (contains(text, "[not stored: "))
+        return "it was not stored; see the job's log";
+    if (contains(text, "rejected\":") || contains(text, "rejected':"))
+        return "it is not JSON; return nothing but one JSON object";
+    if ((rejected.kind == WIRE_MAP && rejected.count) ||
+        (rejected.kind == WIRE_STR && rejected.bytes.len))
+        return "its \"rejected\" is not an array";
+    return NULL;
+}
+
 static int reject_result(void *user, struct slice member)
 {
     struct collector *c = user;
     struct slice result = field_value(member, "result"), entry;
+    const char *why = why_unreadable(member);
+    if (why && !c->unreadable++)
+        (void)snprintf(c->first, sizeof c->first, "job %.*s: %s",
+                       SLICE_FMT(field_text(member, "id")), why);
+    c->results++;
+    c->counted += field_number(result, "rejected") + field_bool(result, "rejected", false);
     struct field_list list = field_entries_of(field_value(result, "rejected"));
     struct rejection *all = calloc((size_t)list.count + 1, sizeof *all);
     size_t count = 0;
@@ -131,7 +169,21 @@ static int reject_result(void *user, struct slice member)
     return status;
 }
 
-int import_reject_results(struct import *im)
+int import_reject_results(struct import *im, bool all_completed)
 {
-    return batch_read_results(im->cli, im->batch, reject_result, &(struct collector){.im = im});
+    struct collector c = {.im = im};
+    int status = batch_read_results(im->cli, im->batch, reject_result, &c);
+    if (!status && all_completed && c.results < im->jobs)
+        cli_remark(im->cli,
+                   "%" PRIu64 " results were not kept, so the rows that they reject are "
+                   "unknown; --each keeps them only with --wait, --then or --keep-result",
+                   im->jobs - c.results);
+    if (c.counted)
+        cli_remark(im->cli, "the results count %" PRIu64 " rejected rows, but do not list them",
+                   c.counted);
+    if (status || !c.unreadable)
+        return status;
+    return cli_error_code(im->cli, EXIT_JOBS, "invalid_result",
+                          "cannot read %" PRIu64 " result%s, so rejected rows may be missing; %s",
+                          c.unreadable, c.unreadable == 1 ? "" : "s", c.first);
 }

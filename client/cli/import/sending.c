@@ -80,7 +80,7 @@ static int find_batch(struct import *im, uint64_t *ret_had)
                          "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
                          " jobs; to import all of %s as a new batch, add --again",
                          im->batch, batch.position, im->jobs, im->name);
-    if (!status && batch.position >= im->jobs)
+    if (!status && batch.exists && batch.position >= im->jobs)
         cli_remark(im->cli, "all of %s was submitted before (its batch: %s); --again repeats it",
                    im->name, batch.state);
     if (!status && batch.position > im->jobs && im->values->submit.then)
@@ -96,7 +96,7 @@ static struct new_job member_job(const struct import *im)
     char why[JOB_OPTION_WHY_SIZE];
     struct new_job job = im->job;
     (void)!job_option_set(&job.options, JOB_OPTION_batch, im->batch, why);
-    if (!im->values->each || im->values->submit.wait)
+    if (!im->values->each || im->values->submit.wait || im->values->submit.then)
         (void)!job_option_set(&job.options, JOB_OPTION_keep_result, "true", why);
     return job;
 }
@@ -107,6 +107,8 @@ static struct new_job then_job(const struct import *im)
     struct new_job job = {.kind = im->values->submit.then, .options = job_options_unsaid};
     job.options.values[JOB_OPTION_queue] = im->job.options.values[JOB_OPTION_queue];
     (void)!job_option_set(&job.options, JOB_OPTION_after, im->batch, why);
+    if (!im->jobs)
+        (void)!job_option_set(&job.options, JOB_OPTION_expect, "0", why);
     return job;
 }
 
@@ -141,8 +143,8 @@ static int look(struct sender *s)
         s->answered_ms = now;
     s->answered = answered;
     double part = (double)(answered < im->progress.total ? answered : im->progress.total);
-    progress_show(&im->progress, answered, (uint64_t)(part / (double)im->jobs * (double)im->rows),
-                  "rows submitted", now);
+    double rows = im->jobs ? part / (double)im->jobs * (double)im->rows : 0;
+    progress_show(&im->progress, answered, (uint64_t)rows, "rows submitted", now);
     if (now - s->answered_ms < cli_timeout_ms(im->cli))
         return 0;
     (void)muster_client_status(im->cli->client, &status);

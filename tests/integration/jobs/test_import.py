@@ -63,6 +63,70 @@ class Import(Case):
         self.muster(*words, "--rejected", self.write("notes", "other.txt"))
         self.assertEqual((self.cluster.folder / "other.txt").read_text(), "notes")
 
+    def test_only_a_real_import_changes_the_rejected_rows(self) -> None:
+        words = (*IMPORT, "a.csv", "--max-rejected=1")
+        self.write(table(3) + "first\n")
+        self.muster(*words, "--dry-run")
+        self.assertEqual(self.rejected("a.csv.rejected.csv")[0][2], "first")
+        self.write(table(3) + "real\n")
+        self.muster(*words)
+        self.write(table(3) + "other\n")
+        said = self.muster(*words, "--dry-run").err
+        self.assertIn("line 5: 1 field instead of 2", said)
+        self.assertIn("1 rejected row; a.csv.rejected.csv is from an earlier run", said)
+        self.write(table(3))
+        self.muster(*words, "--dry-run")
+        self.assertIn("submitted before", self.muster(*words).err)
+        self.assertEqual([row[2] for row in self.rejected("a.csv.rejected.csv")], ["real"])
+
+    def test_options_that_settle_a_question(self) -> None:
+        for text, option, rows in (("name\nBerg, Hans\nKoch, Uwe\n", "--delimiter none", 2),
+                                   ('a\tb\n1\t"x\n2\ty\n3\t12"\n', "--quoting off", 3),
+                                   ('a\tb\n1\t"x\n2\ty\n3\t12"\n', "--quoting on", 1),
+                                   ("Report:,Users,\na,b,c\n1,2,3\n", "--skip 1", 1),
+                                   ('{"data": [{}, {}]}', "--skip 0", 1)):
+            words = (*IMPORT, self.write(text))
+            self.assertIn(option.split()[0], self.muster(*words, "--max-rejected=9", status=1).err)
+            self.assertEqual(self.json(*words, *option.split())["rows"], rows)
+        self.muster(*IMPORT, "a.csv", "--quoting=maybe", status=2)
+
+    def test_results_that_cannot_be_read(self) -> None:
+        self.cluster.start_worker(kinds={"work": f"cat {self.cluster.folder}/result"})
+        words = (*IMPORT, self.write(table(2)), "--rows=1", "--wait", "--again")
+        entry = '{"line": 2, "error": "wrong"}'
+        for result, why in (('{"rejected": [%s]}' % ",".join([entry] * 999), "it was cut"),
+                            ("x" * 5000, "it was cut"),
+                            ("[not stored: a loop]", "it was not stored"),
+                            ('begun\n{"rejected": [%s]}' % entry, "it is not JSON"),
+                            ("{'rejected': [2]}", "it is not JSON"),
+                            ('{"rejected": %s}' % entry, "is not an array")):
+            self.write(result, "result")
+            self.assertRegex(self.muster(*words, status=1).err,
+                             rf"cannot read 2 results.* job \w+: .*{why}")
+        for result in ("", "0 rejected", '{"rejected": null}', '{"rejected": 0}', "[1]"):
+            self.write(result, "result")
+            self.assertNotIn("reject", self.muster(*words).err)
+        self.write('{"rejected": 1}', "result")
+        self.assertIn("count 2 rejected rows", self.muster(*words).err)
+
+    def test_results_of_each_row(self) -> None:
+        self.cluster.start_worker(kinds={"work": "echo 1"})
+        words = (*IMPORT, self.write(table(2)), "--each")
+        self.muster(*words, "--then=report", "--batch=reported")
+        self.assertEqual(self.json("wait", "--batch=reported")["results"], 2)
+        self.muster(*words)
+        self.assertIn("2 results were not kept", self.muster(*words, "--wait").err)
+
+    def test_a_file_without_rows_gets_its_report(self) -> None:
+        self.cluster.start_worker(kinds={"report": f"touch {self.cluster.folder}/reported"})
+        words = (*IMPORT, self.write(table(0)), "--then=report")
+        self.assertIsNone(self.json(*words[:-1])["batch"])
+        self.assertIn('"kind":"report"', self.muster(*words, "--dry-run").out)
+        self.assertNotIn("before", self.muster(*words, "--wait").err)
+        wait_for((self.cluster.folder / "reported").exists, "the report")
+        self.assertIn("submitted before", self.muster(*words).err)
+        self.assertEqual(self.muster("batch", "results", self.json(*words)["batch"]).out, "")
+
     def test_slices_and_repeats(self) -> None:
         name = self.write(gzip.compress(table(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
         words = (*IMPORT, name, "--priority=2", "--then=report")
