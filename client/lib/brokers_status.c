@@ -67,6 +67,19 @@ const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, s
     return endpoint;
 }
 
+bool brokers_missing(muster_client_t *handle, size_t index, int *ret_shard)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return false;
+    bool missing = c->route_count > 1 && index < c->route_count;
+    *ret_shard = missing && c->routes[index].welcomed ? (int)c->routes[index].broker.shard : -1;
+    for (const struct route *r = c->routes; missing && r < c->routes + c->route_count; r++)
+        missing = !r->connected || (int)r->broker.shard != *ret_shard;
+    client_unlock(c);
+    return missing;
+}
+
 const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply)
 {
     struct client *c;

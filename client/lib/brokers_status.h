@@ -20,6 +20,9 @@ int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint
 /* Returns the next broker that does not answer although another one does, with the reason in `why`,
  * or "" if it is unknown. NULL: there are no more. *cursor starts as 0. */
 const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size);
+/* With several brokers, whether that one is away and no other serves its shard. *ret_shard is -1 if
+ * it has never answered. */
+bool brokers_missing(muster_client_t *handle, size_t index, int *ret_shard);
 /* With several brokers, returns the one that sent this reply; with one, NULL. */
 const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply);
 /* With several brokers, returns the first one that answers, and what it says about itself. Returns
