@@ -40,10 +40,16 @@ void queue_history_fini(struct queue_history *h)
 
 /* ---- columns ---- */
 
+/* Whether a figure counts jobs; the others are durations. */
+static bool is_amount(int figure)
+{
+    return figure <= QUEUE_HISTORY_failed || figure == QUEUE_HISTORY_blocked;
+}
+
 static bool is_busy(const struct queue_history_cell *cell)
 {
-    for (int i = QUEUE_HISTORY_ready; i <= QUEUE_HISTORY_failed; i++)
-        if (cell->figures[i] > 0)
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
+        if (is_amount(i) && cell->figures[i] > 0)
             return true;
     return false;
 }
@@ -156,7 +162,7 @@ static void join(struct queue_history_cell *to, const struct queue_history_cell 
         float *a = &to->figures[i], b = from->figures[i];
         if (isnan(*a) || isnan(b))
             *a = isnan(*a) ? b : *a;
-        else if (i <= QUEUE_HISTORY_failed)
+        else if (is_amount(i))
             *a += b;
         else
             *a = folds[i] == MIDDLE ? between(*a, weight, b, more) : larger(*a, b);

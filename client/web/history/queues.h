@@ -29,11 +29,9 @@ struct queue_history_cell {
     float figures[QUEUE_HISTORY_FIGURES];
 };
 
-/* The layout in memory and in the file. */
 struct queue_history_row {
     uint64_t step; /* its number, counted from 1970; 0: never written */
     uint32_t used; /* number of columns */
-    uint32_t check;
     struct queue_history_cell cells[QUEUE_HISTORY_COLUMNS];
 };
 

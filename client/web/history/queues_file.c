@@ -1,9 +1,10 @@
-/* queues_file.c: the file has a header, the columns and the rows, all as in memory. Files of
- * another version or machine have a different header, and are renamed. */
+/* queues_file.c: the file has a header, the columns, and sections with some figures of every row.
+ * Files of another version or machine have a different header, and are renamed. */
 #include "client/web/history/queues_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -25,11 +26,40 @@ struct header {
 
 #define COLUMNS_AT sizeof(struct header)
 #define ROWS_AT    (COLUMNS_AT + sizeof(struct queue_history_column) * QUEUE_HISTORY_COLUMNS)
-#define FILE_BYTES (ROWS_AT + sizeof(struct queue_history_row) * QUEUE_HISTORY_STEPS)
+#define ROW_HEAD   offsetof(struct stored_row, figures)
+
+/* The header describes only the first section. Releases that do not know the second one cut it off,
+ * and keep the rest. */
+#define SECTIONS 2
+static const struct section {
+    size_t first, count; /* figures */
+} sections[SECTIONS] = {{0, QUEUE_HISTORY_blocked},
+                        {QUEUE_HISTORY_blocked, QUEUE_HISTORY_FIGURES - QUEUE_HISTORY_blocked}};
+
+struct stored_row {
+    uint64_t step;
+    uint32_t used, check;
+    float figures[QUEUE_HISTORY_COLUMNS * QUEUE_HISTORY_FIGURES]; /* the section's, by column */
+};
+
+static size_t cell_bytes(const struct section *s)
+{
+    return s->count * sizeof(float);
+}
+
+static size_t row_offset(const struct section *section, size_t row)
+{
+    size_t at = ROWS_AT, align = _Alignof(struct stored_row);
+    for (const struct section *s = sections; s <= section; s++) {
+        size_t bytes = (ROW_HEAD + QUEUE_HISTORY_COLUMNS * cell_bytes(s) + align - 1) & -align;
+        at += bytes * (s < section ? QUEUE_HISTORY_STEPS : row);
+    }
+    return at;
+}
 
 static struct header make_header(void)
 {
-    struct header header = {MAGIC, VERSION, QUEUE_HISTORY_FIGURES, QUEUE_HISTORY_COLUMNS, {{0}}, 0};
+    struct header header = {MAGIC, VERSION, QUEUE_HISTORY_blocked, QUEUE_HISTORY_COLUMNS, {{0}}, 0};
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++) {
         header.spans[i][0] = queue_history_spans[i].step_s;
         header.spans[i][1] = queue_history_spans[i].steps;
@@ -44,10 +74,10 @@ static uint32_t check_column(const struct queue_history_column *column)
     return crc32c(crc, column->name, sizeof column->name);
 }
 
-static uint32_t check_row(const struct queue_history_row *row)
+static uint32_t check_row(const struct stored_row *row, const struct section *s)
 {
-    uint32_t crc = crc32c(0, row, offsetof(struct queue_history_row, check));
-    return crc32c(crc, row->cells, row->used * sizeof row->cells[0]);
+    uint32_t crc = crc32c(0, row, offsetof(struct stored_row, check));
+    return crc32c(crc, row->figures, row->used * cell_bytes(s));
 }
 
 /* ---- the file ---- */
@@ -111,15 +141,23 @@ static bool read_column(const struct queue_history_file *f, struct queue_history
     return whole || hole;
 }
 
-static bool read_row(const struct queue_history_file *f, struct queue_history_row *row, size_t at)
+/* The first section says which step the row has. What the others lack of it is unknown. */
+static bool read_row(const struct queue_history_file *f, struct queue_history_row *row,
+                     const struct section *s, size_t at)
 {
-    const size_t head = offsetof(struct queue_history_row, cells);
-    bool there = get(f, row, head, at), hole = !there || (!row->step && !row->check);
-    bool whole = there && !hole && row->used <= QUEUE_HISTORY_COLUMNS &&
-                 get(f, row->cells, row->used * sizeof row->cells[0], at + head) &&
-                 row->check == check_row(row);
-    if (!whole)
-        row->step = row->used = 0;
+    struct stored_row stored;
+    bool hole = !get(f, &stored, ROW_HEAD, at) || (!stored.step && !stored.check);
+    bool whole = !hole && stored.used <= QUEUE_HISTORY_COLUMNS &&
+                 get(f, stored.figures, stored.used * cell_bytes(s), at + ROW_HEAD) &&
+                 stored.check == check_row(&stored, s);
+    if (s == sections) {
+        row->step = whole ? stored.step : 0;
+        row->used = whole ? stored.used : 0;
+    }
+    size_t known = whole && stored.step == row->step ? stored.used * s->count : 0;
+    for (size_t i = 0; i < row->used * s->count; i++)
+        row->cells[i / s->count].figures[s->first + i % s->count] =
+            i < known ? stored.figures[i] : NAN;
     return whole || hole;
 }
 
@@ -129,7 +167,8 @@ static void read_all(const struct queue_history_file *f, struct queue_history *h
     for (size_t i = 0; i < QUEUE_HISTORY_COLUMNS; i++)
         damaged += !read_column(f, &h->columns[i], COLUMNS_AT + i * sizeof h->columns[0]);
     for (size_t i = 0; i < QUEUE_HISTORY_STEPS; i++)
-        damaged += !read_row(f, &h->rows[i], ROWS_AT + i * sizeof h->rows[0]);
+        for (const struct section *s = sections; s < sections + SECTIONS; s++)
+            damaged += !read_row(f, &h->rows[i], s, row_offset(s, i));
     if (damaged)
         log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);
 }
@@ -199,8 +238,9 @@ bool queue_history_file_open(struct queue_history_file *f, struct queue_history 
         return true;
     }
     read_all(f, h);
-    if (about.st_size > (off_t)FILE_BYTES)
-        (void)!ftruncate(f->fd, FILE_BYTES);
+    off_t end = (off_t)row_offset(&sections[SECTIONS - 1], QUEUE_HISTORY_STEPS);
+    if (about.st_size > end)
+        (void)!ftruncate(f->fd, end);
     (void)put(f, &header, sizeof header, 0);
     return true;
 }
@@ -209,10 +249,14 @@ bool queue_history_file_open(struct queue_history_file *f, struct queue_history 
 
 static void write_row(struct queue_history_file *f, struct queue_history *h, uint32_t at)
 {
-    struct queue_history_row *row = &h->rows[at];
-    size_t bytes = offsetof(struct queue_history_row, cells) + row->used * sizeof row->cells[0];
-    row->check = check_row(row);
-    (void)put(f, row, bytes, ROWS_AT + at * sizeof *row);
+    const struct queue_history_row *row = &h->rows[at];
+    struct stored_row stored = {.step = row->step, .used = row->used};
+    for (const struct section *s = sections; s < sections + SECTIONS; s++) {
+        for (size_t c = 0; c < row->used; c++)
+            memcpy(&stored.figures[c * s->count], &row->cells[c].figures[s->first], cell_bytes(s));
+        stored.check = check_row(&stored, s);
+        (void)put(f, &stored, ROW_HEAD + row->used * cell_bytes(s), row_offset(s, at));
+    }
 }
 
 /* Writes columns first: a row may then have unknown cells, but none that seem to belong to another

@@ -231,8 +231,8 @@ static bool is_figure(struct request *r, const char *name)
         if (!name || strcmp(name, kept[i].key) == 0)
             return true;
     problem(r, MUSTER_EINVAL,
-            "figure is ready, running, submitted_per_s, completed_per_s, failed_per_s, wait_ms or "
-            "run_ms, not \"%.100s\"",
+            "figure is ready, blocked, running, submitted_per_s, completed_per_s, failed_per_s, "
+            "wait_ms or run_ms, not \"%.100s\"",
             name);
     return false;
 }

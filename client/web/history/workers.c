@@ -106,14 +106,20 @@ void worker_history_add(struct worker_history *r, struct slice session, struct s
         w->running[step % WORKER_HISTORY_STEPS] = WORKER_HISTORY_ABSENT;
     (void)snprintf(w->name, sizeof w->name, "%.*s", SLICE_FMT(name));
     (void)snprintf(w->host, sizeof w->host, "%.*s", SLICE_FMT(host));
-    uint16_t same = w->last + 1 == r->now ? lasting(jobs, &w->jobs) : 0;
-    uint16_t *before = &w->lasting[w->last % WORKER_HISTORY_STEPS];
+    if (w->last != r->now) {
+        w->before = w->last + 1 == r->now ? w->jobs : (struct worker_history_jobs){0};
+        w->jobs.running = w->jobs.count = 0;
+    }
+    w->jobs.running += jobs->running;
+    for (uint32_t i = 0; i < jobs->count && w->jobs.count < WORKER_HISTORY_IDS; i++)
+        w->jobs.ids[w->jobs.count++] = jobs->ids[i];
+    uint16_t same = lasting(&w->jobs, &w->before);
+    uint16_t *before = &w->lasting[(r->now - 1) % WORKER_HISTORY_STEPS];
     *before = same > *before ? same : *before;
     w->lasting[r->now % WORKER_HISTORY_STEPS] = same;
-    w->jobs = *jobs;
     w->slots = slots;
     w->last = r->now;
-    w->running[r->now % WORKER_HISTORY_STEPS] = jobs->running;
+    w->running[r->now % WORKER_HISTORY_STEPS] = w->jobs.running;
 }
 
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event)

@@ -27,8 +27,8 @@ struct worker_history_entry {
     uint32_t slots;       /* in the last sample */
     /* Step N is at N % WORKER_HISTORY_STEPS; may be WORKER_HISTORY_ABSENT. */
     uint32_t running[WORKER_HISTORY_STEPS];
-    uint16_t lasting[WORKER_HISTORY_STEPS]; /* of these, how many are in a neighbouring step too */
-    struct worker_history_jobs jobs;        /* in the last sample */
+    uint16_t lasting[WORKER_HISTORY_STEPS];  /* of these, how many are in a neighbouring step too */
+    struct worker_history_jobs jobs, before; /* in the last sample, and in the step before it */
 };
 
 struct worker_history_event {
@@ -48,7 +48,7 @@ int worker_history_init(struct worker_history *r) MUSTER_MUSTCHECK;
 void worker_history_fini(struct worker_history *r);
 
 /* For each sample, call this with its step, then add each worker. Workers that are not added are
- * absent. */
+ * absent. A worker may be added several times, once per broker. */
 void worker_history_sample(struct worker_history *r, uint64_t step);
 void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
                         struct slice host, uint32_t slots, const struct worker_history_jobs *jobs);

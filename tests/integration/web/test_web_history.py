@@ -22,12 +22,12 @@ class History(WebCase):
         self.assertEqual(status, -9 if kill else 0)
         self.start_web(f"--data={self.data}")
 
-    def known(self, queue):
-        """How many were ready, by the time of the step."""
+    def known(self, queue, figure="ready"):
+        """How many there were, by the time of the step."""
         told = self.get(f"/v1/history?queue={queue}")
         begin = datetime.datetime.fromisoformat(told["begin"]).timestamp()
         return {begin + at * told["step_s"]: value for one in told["queues"]
-                for at, value in enumerate(one["ready"]) if value is not None}
+                for at, value in enumerate(one[figure]) if value is not None}
 
     def test_restarts(self):
         """What was told once is told after a kill, after a stop, and without a broker."""
@@ -45,6 +45,25 @@ class History(WebCase):
         [queue] = self.get("/v1/history?queue=mail&span=3d")["queues"]
         self.assertEqual(queue["ready"][-1], 3)
         self.assertEqual(queue["completed_per_s"][-1], 0)
+
+    def test_blocked(self):
+        """A queue that has only blocked jobs has a past too, and the last release reads the rest
+        of that file."""
+        self.restart()
+        self.muster("limit", "set", "--queue", "mail", "--each-group", "--concurrency", "0")
+        for _ in range(2):
+            self.submit("nobody", "--queue", "mail", "--group", "g")
+        wait_for(lambda: 2 in self.known("mail", "blocked").values(), "a sample with both")
+        self.cluster.broker.kill()
+        self.restart(kill=False)
+        self.assertIn(2, self.known("mail", "blocked").values())
+        before = self.known("mail")
+        with mock.patch("lib.web.bin_folder", return_value=released(THIRD) / "build/bin"):
+            self.restart()
+        self.assertEqual(self.known("mail"), before)
+        self.restart()
+        self.assertEqual((self.known("mail"), self.known("mail", "blocked")), (before, {}))
+        self.assertNotIn(str(self.data), self.web.log())
 
     def test_files_of_the_second_release(self):
         self.check_files_of(SECOND)

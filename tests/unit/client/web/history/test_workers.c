@@ -111,12 +111,31 @@ static void test_long_jobs(void **state)
     assert_memory_equal(w->lasting + 100, expected, sizeof expected);
 }
 
+/* Each broker lists the worker with its own jobs. */
+static void test_several_brokers(void **state)
+{
+    (void)state;
+    const struct worker_history_jobs parts[] = {{2, 2, {1, 2}}, {1, 1, {3}},    {0, 0, {0}},
+                                                {1, 1, {2}},    {2, 2, {3, 4}}, {1, 1, {5}}};
+    for (size_t i = 0; i < 6; i++) {
+        if (i % 3 == 0)
+            worker_history_sample(&history, 100 + i / 3);
+        worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 6, &parts[i]);
+    }
+    const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));
+    assert_int_equal(running("a", 100), 3);
+    assert_int_equal(running("a", 101), 4);
+    assert_int_equal(w->lasting[100], 2);
+    assert_int_equal(w->lasting[101], 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_steps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_clock_set_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_long_jobs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_several_brokers, setup, teardown),
         cmocka_unit_test_setup_teardown(test_too_many, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
