@@ -238,6 +238,8 @@ void routes_handle(struct request *r)
     const struct token *token = r->grant.token;
     bool limited = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
     uint64_t id;
+    if (r->route->right == RIGHT_READ)
+        pending_note_missing(r);
     if (limited && route_begins(r, "/v1/jobs/")) {
         if (!param_path_id(r, &id))
             return;
@@ -254,6 +256,7 @@ void routes_handle(struct request *r)
 void routes_end(struct request *r)
 {
     audit_end(r);
+    buf_fini(&r->missing_shards);
     grant_release(&r->grant);
 }
 

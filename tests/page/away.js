@@ -8,7 +8,12 @@ await browse(address, async (page, more) => {
     await open(page, new URL(`job?id=${job}`, address).href);
     const heading = (on, name) => on.getByRole("heading", { level: 1, name }).waitFor();
     await heading(page, /^hold is running/);
+    const head = name => page.getByRole("banner").getByRole("button", { name, disabled: false });
+    await head(/^Live/).waitFor();
     await ask("kill the broker");
+
+    // The head does not wait until the broker is given up, which disables its button.
+    await head(/^As of/).waitFor();
 
     // What was known stays, and says since when it is old; nothing can be pressed that would fail.
     const alert = page.getByRole("alert").filter({ hasText: "No answer since" });

@@ -8,6 +8,7 @@ await browse(`${process.argv[2]}/batches`, async page => {
     const steps = page.getByRole("group", { name: "Steps" });
 
     await heading("1 batch has parked jobs");
+    await page.getByRole("row", { name: /^order\/ship waiting/ }).waitFor();
     await follow("order/pay");
     await heading("order/pay completed");
     await follow(/^pack/, steps);

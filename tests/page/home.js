@@ -107,7 +107,7 @@ await browse(process.argv[2], async (page, more) => {
     await both.route("**/v1/events?*", route => route.fulfill({ contentType: "text/event-stream",
         body: told(7, "host-a", "disk_reserve") + told(8, "host-b", "clock_jumped") }));
     await open(both, process.argv[2]);
-    await both.getByRole("row", { name: /disk is full.*host-a: look at it/ }).waitFor();
+    await both.getByRole("row", { name: /disk is full.*Shard 7 on host-a: look at it/ }).waitFor();
     await both.getByRole("row", { name: /clock jumped.*host-b: look at it/ }).waitFor();
     await both.getByRole("row", { name: /standby is gone.*host-b: start one/ }).waitFor();
 }, { expected: /ERR_FAILED/ });

@@ -27,6 +27,12 @@ await browse(address, async page => {
 
     await link("default").click();
     await heading("22 jobs are held back in default");
+    await page.getByRole("img", { name: /^Jobs since .*blocked 22/ }).waitFor();
+    await page.locator("dt", { hasText: "Workers" }).waitFor();
+    await page.setViewportSize({ width: 1280, height: 900 });
+    assert.equal(await page.locator(".facts dt").evaluateAll(all =>
+        new Set(all.map(one => one.offsetTop)).size), 1, "lines of figures");
+    await page.getByRole("row", { name: /^blocked .*good/ }).first().waitFor();
     await link("tenant-18").waitFor();
     await press("Next");
     await link("tenant-20").waitFor();
@@ -58,6 +64,17 @@ await browse(address, async page => {
     await page.goForward();
     await press("Remove limit", row("at most 20 waiting"));
     await row("at most 20 waiting").waitFor({ state: "detached" });
+
+    // Limits of kinds are listed where such jobs are, and after one was set here.
+    await row("kind good").waitFor();
+    assert.equal(await row("kind none").count(), 0);
+    await press("New limit…");
+    await press("A kind");
+    await fill("Kind", "later");
+    await fill("Jobs at once", "7");
+    await press("Set limit");
+    await row("kind later").waitFor();
+    await press("Show 1 for other kinds");
     await press("Lift hold", row("kind none"));
     await row("kind none").waitFor({ state: "detached" });
 

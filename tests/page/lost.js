@@ -49,13 +49,13 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
 
     // A slow one is not given up again and again.
     const slow = await more(), failed = [];
-    slow.on("requestfailed", one => one.url().endsWith("/v1/stats") && failed.push(one));
+    slow.on("requestfailed", one => one.url().includes("/v1/stats") && failed.push(one));
     await slow.route("**/v1/events?*", route => route.abort());
-    await slow.route("**/v1/stats", async route => {
+    await slow.route("**/v1/stats?*", async route => {
         await slow.waitForTimeout(7000);
         await route.continue();
     });
-    const answer = () => slow.waitForResponse("**/v1/stats");
+    const answer = () => slow.waitForResponse("**/v1/stats?*");
     await open(slow, new URL("jobs", address).href);
     const answers = answer().then(answer);
 

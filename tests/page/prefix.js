@@ -8,6 +8,10 @@ await browse(address, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     await heading("Sign in with a token");
     assert.deepEqual(await faults(page), []);
+    for (const view of [`job?id=${job}`, "workers", ""]) {
+        await open(page, new URL(view, address).href);
+        await heading("Sign in with a token");
+    }
     await page.getByLabel("Token").fill("muster_wrong");
     await page.keyboard.press("Enter");
     await page.getByRole("alert").waitFor();

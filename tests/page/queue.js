@@ -17,7 +17,8 @@ await browse(process.argv[2], async page => {
     await page.getByRole("link", { name: "1 nobody job" }).waitFor();
 
     await page.locator(".chart canvas").nth(3).waitFor();
-    const chart = page.getByRole("img", { name: /^Jobs since .*; ready 1, running 0$/ });
+    const chart = page.getByRole("img",
+        { name: /^Jobs since .*; ready 1, blocked 0, running 0$/ });
     await chart.hover();
     await page.getByRole("button", { name: "3 days" }).click();
     const box = await page.locator(".chart canvas").first().boundingBox();

@@ -1,4 +1,6 @@
 /* stats.c: the state of the broker and of this server. */
+#include "client/lib/reply_fields.h"
+#include "client/web/http/params.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
@@ -39,12 +41,38 @@ void web_info(struct request *r)
     buf_fini(&out);
 }
 
+static int merge_stats(const struct merge *how, muster_reply_t *const *replies, size_t count,
+                       muster_reply_t **ret)
+{
+    int error = merge_first(how, replies, count, ret);
+    if (error)
+        return error;
+    buf_reset(&(*ret)->body);
+    wire_array(&(*ret)->body, (uint32_t)count);
+    for (size_t i = 0; i < count; i++)
+        wire_raw(&(*ret)->body, reply_body(replies[i]));
+    return (*ret)->body.error;
+}
+
+/* A single reply is not merged, so it is not an array yet. */
+static void answer_all_stats(struct request *r, int error, muster_reply_t *reply)
+{
+    muster_reply_t *list = NULL;
+    if (!error && !field_list_of(reply).count)
+        error = merge_stats(NULL, &reply, 1, &list);
+    answer_body(r, error, list ? list : reply);
+    muster_reply_destroy(&list);
+}
+
 void web_stats(struct request *r)
 {
-    if (!token_scope_all(r, "these figures are"))
+    bool all = false;
+    if (!token_scope_all(r, "these figures are") || !param_flag(r, "all", &all))
         return;
     struct ask a = ask_stats();
-    pending_ask(r, &a, answer_body);
+    a.whom = all ? ASK_CONNECTED : ASK_ANY;
+    a.how.by = merge_stats;
+    pending_ask(r, &a, all ? answer_all_stats : answer_body);
 }
 
 void web_queues(struct request *r)

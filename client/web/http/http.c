@@ -176,6 +176,8 @@ static void answer(struct request *r, unsigned status, const char *type,
     http_add_header(r, "X-Content-Type-Options", "nosniff");
     if (r->any_origin)
         http_add_header(r, "Access-Control-Allow-Origin", "*");
+    if (r->missing_shards.len)
+        http_add_header(r, "Muster-Missing-Shards", (const char *)r->missing_shards.data);
     http_wake(r);
 }
 

@@ -31,6 +31,7 @@ struct request {
     const char *name;              /* the {ID} or {NAME} in the path, decoded; or "" */
     struct grant grant;            /* whose token it uses, and what that reaches */
     bool any_origin;               /* pages of other sites may read the answer */
+    struct buf missing_shards;     /* a header's value, with its NUL; or empty */
     struct http_param params[HTTP_PARAMS_MAX];
     size_t param_count;
     uint64_t body_size; /* as announced by the client, or HTTP_UNKNOWN_SIZE */

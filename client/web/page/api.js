@@ -1,6 +1,7 @@
 // Calls of /v1. openapi.json describes them all.
 
 import { base } from "./router.js";
+import { MERGES } from "./shards.js";
 
 /** What went wrong, as the server said it. */
 export class Problem extends Error {
@@ -49,6 +50,9 @@ const READ_MS = 65000;
 /** What is being read. @type {Set<AbortController>} */
 const reads = new Set();
 
+/** Called with Muster-Missing-Shards of each list of queues, which every view reads. */
+export const hooks = { missing: (/** @type {string} */ _) => {} };
+
 /** What listens. @type {Set<() => void>} */
 const streams = new Set();
 
@@ -96,7 +100,8 @@ export async function call(method, where, params = {}, body, headers = {}) {
     if (!answer.ok || value === null)
         throw new Problem(answer.status, value?.code ?? "", value?.detail || value?.title ||
             `${where}: ${answer.status} ${answer.statusText}`);
-    return value;
+    if (where === "queues") hooks.missing(answer.headers.get("Muster-Missing-Shards") ?? "");
+    return method === "GET" && MERGES.get(where)?.(value) || value;
 }
 
 /** Answers that are waited for. @type {Map<string, Promise<any>>} */

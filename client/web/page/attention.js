@@ -4,7 +4,8 @@
 import { get, oldestReady, path } from "./api.js";
 import { failed, LOOKED } from "./groups.js";
 import { link } from "./router.js";
-import { kinds, met, seesAll, store } from "./store.js";
+import { describeMissing, waited } from "./shards.js";
+import { kinds, seesAll, store, useRead, useStore } from "./store.js";
 import { count, counted, DAY, now, rate, span } from "./text.js";
 
 const MINUTE = 60000;
@@ -12,6 +13,7 @@ const SLOW_S = 5;         // a queue whose oldest job waits so long is asked why
 const WAITS_S = 300;      // so long is too long
 const GROWS_READY = 100;  // fewer come and go
 const LOST_MS = 10 * MINUTE;  // by then its jobs have run elsewhere, or show as waiting
+const PATIENCE_MS = 1000;  // while a shard is missing
 const ASKED = 10;         // queues at once
 const RUNNING = 200;      // jobs that tell what holds the slots
 const GROUPS = 5;
@@ -63,37 +65,12 @@ const health = () => [...ofFindings("lost", store.stats?.health.reasons),
 /** Jobs that are due and have not started. @param {Queue} queue */
 export const queued = queue => queue.ready + (queue.blocked ?? 0);
 
-/** For how many seconds a job has been waiting only for a worker. Older brokers have no limits.
- * @param {Queue} queue */
-const waited = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
-
 /** Its jobs wait because of limits or their order, as somebody wanted. @param {Queue} queue */
 export const isLimited = queue => !queue.paused && waited(queue) < 1 &&
     (Boolean(queue.blocked) || queue.oldest_ready_s >= 1);
 
 /** The oldest ready job tells why its queue waits. @param {Queue} queue */
 const whyWaits = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });
-
-/** A queue that several brokers have is one. @param {Queue[]} queues @returns {Queue[]} */
-export function joined(queues) {
-    /** @type {Map<string, any>} */
-    const all = new Map();
-    for (const queue of queues) {
-        const first = all.get(queue.queue), sum = { ...queue };
-        for (const [key, value] of Object.entries(first ?? {}))
-            if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
-        if (first) {
-            sum.paused &&= first.paused;
-            sum.oldest_ready_s = Math.max(queue.oldest_ready_s, first.oldest_ready_s);
-            sum.oldest_waiting_s = Math.max(waited(queue), waited(first));
-            for (const key of /** @type {const} */ (["wait_ms", "run_ms"]))
-                if (first.completed_per_s > queue.completed_per_s || !queue[key])
-                    sum[key] = first[key];
-        }
-        all.set(queue.queue, sum);
-    }
-    return [...all.values()];
-}
 
 /** How fast a queue grows, in jobs a second; below 0 it shrinks. What holds for the last minute
  * counts, unless it has turned since. @param {Queue} queue */
@@ -352,10 +329,11 @@ const ofGroup = group => ({
     text: group.message || group.code,
 });
 
-/** What a token does not reach is nothing to worry about. @param {Promise<any[]>} answer */
-const orNone = answer => answer.catch(error => {
-    if (error.status === 403) return [];
-    throw error;
+/** What a token does not reach is nothing to worry about. Schedules and groups are at one shard,
+ * which may be the missing one. @param {Promise<any[]>} answer @returns {Promise<any[]>} */
+const orNone = answer => new Promise((resolve, reject) => {
+    answer.then(resolve, error => error.status === 403 ? resolve([]) : reject(error));
+    setTimeout(() => store.missing && resolve([]), PATIENCE_MS);
 });
 
 /** Of so many jobs that their number is that of most groups. */
@@ -364,8 +342,7 @@ async function errorsOfMany() {
     return few.next ? failed({ look: LOOKED }) : few;
 }
 
-export async function attention() {
-    await met;
+async function attention() {
     const all = seesAll();
     const [queues, known, schedules, errors, events] = await Promise.all([
         get("queues"), all ? get("workers") : null, orNone(get("schedules")), errorsOfMany(),
@@ -377,14 +354,24 @@ export async function attention() {
     const recent = [
         ...groups.filter(group => !group.failing && group.last > now() - DAY).slice(0, GROUPS),
         ...groups.filter(group => group.failing).slice(0, FEW)];
-    const stopped = await Promise.all(joined(queues).filter(one => one.blocked && one.parked)
-        .slice(0, FEW).map(stoppedGroups));
+    const stopped = await Promise.all(/** @type {Queue[]} */ (queues)
+        .filter(one => one.blocked && one.parked).slice(0, FEW).map(stoppedGroups).map(orNone));
     const items = [
-        ...health(), ...await ofQueues(joined(queues), known), ...stopped.flat(),
+        ...health(), ...await ofQueues(queues, known), ...stopped.flat(),
         ...recent.map(ofGroup),
         ...ofWorkers(workers, events), ...ofSchedules(schedules)];
     items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));
     const rest = groups.filter(group => !recent.includes(group));
     return { items, workers: known && workers, events, reasons: rest.length,
         older: rest.reduce((sum, group) => sum + group.count, errors.others) };
+}
+
+/** Missing shards come first, and at once: the rest may be waiting for their answers. */
+export function useAttention() {
+    const { data, error } = useRead("attention", attention, 5000);
+    const missing = useStore(from => from.missing);
+    /** @type {Item[]} */
+    const first = missing ? [{ key: "shards", state: "lost", since: null, to: link(""),
+        ...describeMissing(missing) }] : [];
+    return { data: data && { ...data, items: [...first, ...data.items] }, error };
 }

@@ -1,8 +1,9 @@
 // Batches by name, each with its bar and the time that it still needs.
 
+import { get, path } from "./api.js";
 import { Figure, Filter, Head, html, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
-import { useGet } from "./store.js";
+import { useGet, useRead } from "./store.js";
 import { count, counted, now, parts, when } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
@@ -56,7 +57,10 @@ export function Bar({ batch }) {
 
 /** @param {{batch: Batch}} $ */
 function Row({ batch }) {
-    const left = useLeft(batch), state = stateOf(batch);
+    const { data } = useRead(`holders ${mayWait(batch)} ${batch.name}`, async () =>
+        mayWait(batch) ? get(path("batches", batch.name)) : {}, 5000);
+    const left = useLeft(batch);
+    const state = mayWait(batch) && !data ? "" : stateOf({ ...batch, held_by: data?.held_by });
     return html`<tr><th scope="row" class="long"><${BatchLink} name=${batch.name} /></th>
         <td data-state=${state}>${state}</td>
         <td class="fill"><${Bar} batch=${batch} /></td>

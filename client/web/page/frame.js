@@ -1,12 +1,13 @@
 // Around every view: where you are, the search field, whether what you see is alive, and settings.
 
 import { call } from "./api.js";
-import { attention } from "./attention.js";
+import { useAttention } from "./attention.js";
 import { Find } from "./find.js";
 import { Keys, useKeys, VIEWS } from "./keys.js";
 import { html } from "./parts.js";
 import { go, link, pageOf, route } from "./router.js";
-import { databaseAway, hold, store, tryAgain, useRead, useStore } from "./store.js";
+import { describeMissing } from "./shards.js";
+import { databaseAway, hold, store, tryAgain, useStore } from "./store.js";
 import { seconds, setUtc, usesUtc, zone } from "./text.js";
 import { changeTheme, isDark } from "./theme.js";
 import { useEffect, useRef } from "./vendor/hooks.js";
@@ -15,7 +16,7 @@ const MARK = html`<svg viewBox="0 0 16 12" width="16" height="12" aria-hidden="t
     <path fill="currentColor" d="M0 0h16v12h-4V3h-2v9H6V3H4v9H0z" /></svg>`;
 
 function Attention() {
-    const { data } = useRead("attention", attention, 5000);
+    const { data } = useAttention();
     const number = data?.items.length;
     return number ? html`<b aria-label="${number} need attention">${number}</b>` : null;
 }
@@ -23,14 +24,17 @@ function Attention() {
 function Live() {
     const away = useStore(from => from.away), held = useStore(from => from.held);
     const heard = useStore(from => Math.floor(from.heard / 1000) * 1000);
+    const live = useStore(from => from.live), locked = useStore(from => from.locked);
+    if (locked) return null;
     if (away)
         return html`<button class="quiet" data-state="lost" disabled>As of${" "}
             <time>${seconds(away)}</time></button>`;
     return held
         ? html`<button class="quiet" data-state="paused" onClick=${hold} title="Resume updates">
             Paused <time>${seconds(held)}</time></button>`
-        : html`<button class="quiet" data-state="live" onClick=${hold} title="Pause updates">
-            Live <time>${heard ? seconds(heard) : ""}</time></button>`;
+        : html`<button class="quiet" data-state=${live ? "live" : heard ? "suspect" : "ready"}
+            onClick=${hold} title="Pause updates">${live ? "Live" : heard ? "As of" : "Connecting"}
+            ${" "}<time>${heard ? seconds(heard) : ""}</time></button>`;
 }
 
 /** @param {{view: string}} $ */
@@ -59,6 +63,14 @@ function Away() {
             : html`<span>Running jobs continue and submitted jobs are safe, but no new ones start.
                 On the broker's machine, see <code>journalctl -u musterd</code></span>`}
         <button class="go" onClick=${tryAgain}>Try again</button></div>`;
+}
+
+/** Home has this as its first item. */
+function Missing() {
+    const missing = useStore(from => from.away ? "" : from.missing);
+    const { title, text } = describeMissing(missing);
+    return missing && html`<p class="partial" role="alert"><b data-state="lost">${title}.</b>${" "}
+        ${text}</p>`;
 }
 
 /** @param {{keys: () => void}} $ */
@@ -101,7 +113,7 @@ export function Frame({ view, children }) {
     const skip = (/** @type {Event} */ event) => { event.preventDefault(); main.current?.focus(); };
     return html`<a class="skip" href="#main" onClick=${skip}>Skip to content</a>
         <${Top} view=${view} />
-        <main id="main" tabindex="-1" ref=${main}>
+        <main id="main" tabindex="-1" ref=${main}>${view && html`<${Missing} />`}
             <fieldset class=${away ? "stale" : ""} disabled=${away > 0}>${children}</fieldset>
             <${Away} />${keys && html`<${Keys} close=${turnKeys} />`}</main>
         <${Bottom} keys=${turnKeys} />`;

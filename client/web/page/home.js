@@ -1,13 +1,13 @@
 // Home: what needs attention first, then the queues.
 
 import { path, post } from "./api.js";
-import { attention, joined, outlook, queued } from "./attention.js";
+import { outlook, queued, useAttention } from "./attention.js";
 import { LOOKED } from "./groups.js";
 import { opener, RetryGroup } from "./retry.js";
 import { Act, Choice, Command, Figure, Head, html, Took, visible, Waiting } from "./parts.js";
 import { FIGURES, Picture, SPANS, usePast } from "./past.js";
 import { link } from "./router.js";
-import { may, useGet, useRead, useStore } from "./store.js";
+import { may, useGet, useStore } from "./store.js";
 import { count, counted, rate, when } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
@@ -18,6 +18,7 @@ const MANY = 40;  // queues, of which only the busy ones are shown at first
 // ---- what needs attention ----
 
 /** @typedef {import("./attention.js").Item} Thing */
+/** @typedef {NonNullable<ReturnType<typeof useAttention>["data"]>} Found */
 
 /** @param {{item: Thing, open: boolean, setOpen: (open: boolean) => void}} $ */
 function Item({ item, open, setOpen }) {
@@ -53,7 +54,7 @@ function Calm({ workers }) {
         : "No workers are connected. New jobs will wait for one."}</small></p>`;
 }
 
-/** @param {{found: Awaited<ReturnType<typeof attention>>}} $ */
+/** @param {{found: Found}} $ */
 function Attention({ found: { items, older, reasons, workers } }) {
     const number = items.length, need = number === 1 ? "needs" : "need";
     const away = useStore(from => from.away > 0), cut = useStore(from => from.cut);
@@ -167,7 +168,7 @@ function useShown(queues, items, all) {
     return queues.filter(one => shown.has(one.queue));
 }
 
-/** @param {{queues: Queue[], found: Awaited<ReturnType<typeof attention>>}} $ */
+/** @param {{queues: Queue[], found: Found}} $ */
 function Queues({ queues, found: { items, events } }) {
     const [figure, setFigure] = useState("Ready");
     const [length, setLength] = useState("1 hour");
@@ -178,8 +179,8 @@ function Queues({ queues, found: { items, events } }) {
     const seen = useRef(false);  // a column that has come stays
     const blocked = seen.current ||= queues.some(one => one.blocked);
     return html`<div class="head"><h2>Queues</h2>
-            <${Choice} label="The picture shows" words=${Object.keys(FIGURES)} value=${figure}
-                set=${setFigure} />
+            <${Choice} label="The picture shows" value=${figure} set=${setFigure}
+                words=${Object.keys(FIGURES).filter(word => blocked || word !== "Blocked")} />
             <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
         <table class="queues"><thead><tr><th>Queue</th><th class="n">Ready</th>
@@ -220,10 +221,10 @@ const First = ({ workers }) => html`
 
 export function Home() {
     const { data: queues, error } = useGet("queues");
-    const { data: found, error: wrong } = useRead("attention", attention, 5000);
+    const { data: found, error: wrong } = useAttention();
     const workers = useStore(from => from.stats?.workers ?? 0);
     if (!queues || !found) return html`<${Waiting} title="Home" error=${error ?? wrong} />`;
     if (!queues.length && !found.items.length) return html`<${First} workers=${workers} />`;
-    const byName = joined(queues).sort((a, b) => a.queue < b.queue ? -1 : 1);
+    const byName = [...queues].sort((a, b) => a.queue < b.queue ? -1 : 1);
     return html`<${Attention} found=${found} /><${Queues} queues=${byName} found=${found} />`;
 }

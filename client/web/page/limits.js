@@ -6,7 +6,7 @@ import { Act, Choice, Field, Figure, html, onEscape, visible } from "./parts.js"
 import { link } from "./router.js";
 import { may, seesAll, useGet } from "./store.js";
 import { count, when } from "./text.js";
-import { useState } from "./vendor/hooks.js";
+import { useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 20;  // groups
 
@@ -38,7 +38,7 @@ const FIELDS = /** @type {const} */ ([["concurrency", "Jobs at once", "any numbe
     ["max_waiting", "Max waiting", "then new jobs are refused"]]);
 
 /** Sends only what was edited: a group's other settings may be those of each group.
- * @param {{queue: string, old?: Draft, close: () => void}} $ */
+ * @param {{queue: string, old?: Draft, close: (kind?: string | null) => void}} $ */
 function Form({ queue, old, close }) {
     const [scope, setScope] = useState("This queue");
     const [name, setName] = useState("");
@@ -54,7 +54,7 @@ function Form({ queue, old, close }) {
         const given = fields.filter(([key]) => old ? key in edited : edited[key]?.trim())
             .map(([key]) => [key, edited[key].trim() || null]);
         await call("PUT", "limits", {}, { ...whose, ...Object.fromEntries(given) });
-        close();
+        close(whose.kind);
     };
     return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
         ${!old && html`<${Choice} label="Limit for" words=${Object.keys(scopes)} value=${scope}
@@ -90,24 +90,34 @@ function Row({ limit, set, columns, children, note }) {
 
 // ---- limits ----
 
-/** Those of kinds apply in every queue. @param {{queue: string}} $ */
-export function Limits({ queue }) {
+/** Those of kinds apply in every queue, so they are shown for the `kinds` that were seen in this
+ * one, and the rest on request. @param {{queue: string, kinds: string[]}} $ */
+export function Limits({ queue, kinds }) {
     const { data } = useGet("limits");  // null: the broker is too old to have any
     const [open, setOpen] = useState(false);
     const all = /** @type {Limit[]} */ (data ?? []);
-    const limits = [...all.filter(one => one.queue === queue), ...all.filter(one => one.kind)];
-    if (!data || (!limits.length && !may("operate"))) return null;
+    const [others, setOthers] = useState(false), seen = useRef(new Set()).current;
+    for (const kind of kinds) seen.add(kind);
+    const hidden = all.filter(one => one.kind && !others && !seen.has(one.kind));
+    const limits = [...all.filter(one => one.queue === queue),
+        ...all.filter(one => one.kind && !hidden.includes(one))];
+    if (!data || (!limits.length && !hidden.length && !may("operate"))) return null;
     return html`<div class="head"><h2>Limits</h2>${!limits.length && html`<small>none</small>`}
+            ${hidden.length > 0 && html`<button class="quiet" onClick=${() => setOthers(true)}>
+                Show ${count(hidden.length)} for other kinds</button>`}
             ${may("operate") && html`<button aria-expanded=${open} onClick=${() => setOpen(!open)}>
                 New limit…</button>`}</div>
-        ${open && html`<${Form} queue=${queue} close=${() => setOpen(false)} />`}
+        ${open && html`<${Form} queue=${queue}
+            close=${(/** @type {unknown} */ kind) => { seen.add(kind); setOpen(false); }} />`}
         ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
             limits.map((limit, i) => html`<${Row} key=${nameOf(limit) + i} limit=${limit}
                 columns=${2} set=${settings(limit) !== ""} note=${limit.used !== null &&
                     html`<small>${count(limit.used)} running</small>`}>
                 <th scope="row">${nameOf(limit)}${limit.kind &&
                     html`<small>, in all queues</small>`}</th>
-                <td>${settings(limit)}</td><//>`)}</tbody></table>`}`;
+                <td>${settings(limit)}${settings(limit) && limit.shards &&
+                    html`<small>, at each of ${limit.shards} shards</small>`}</td><//>`)
+            }</tbody></table>`}`;
 }
 
 // ---- groups ----

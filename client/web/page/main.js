@@ -4,7 +4,7 @@ import { Frame } from "./frame.js";
 import { Home } from "./home.js";
 import { Head, html } from "./parts.js";
 import { onRoute, route, startRouter } from "./router.js";
-import { startStore, useStore } from "./store.js";
+import { met, startStore, useStore } from "./store.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { render } from "./vendor/preact.js";
 
@@ -38,7 +38,8 @@ const TRIES = 4;
 /** Again after a second: the line may have been down for a moment. @param {string} name */
 async function load(name, tries = TRIES) {
     try {
-        loaded[name] ??= await VIEWS[name]();
+        const [view] = await Promise.all([VIEWS[name](), met]);  // it may be locked
+        loaded[name] ??= view;
     } catch {
         if (tries <= 1) return Missing;
         await new Promise(later => setTimeout(later, 1000));

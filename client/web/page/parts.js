@@ -29,6 +29,7 @@ export function Head({ title, tab, quiet, children }) {
  * @param {{title: string, error: import("./api.js").Problem | null}} $ */
 export function Waiting({ title, error }) {
     const away = useStore(from => from.away > 0 || databaseAway(from) !== "");
+    const missing = useStore(from => from.missing);
     const [late, setLate] = useState(false);
     useEffect(() => {
         const timer = setTimeout(setLate, 1000, true);
@@ -38,6 +39,7 @@ export function Waiting({ title, error }) {
     const said = text.charAt(0).toUpperCase() + text.slice(1);
     return html`<div aria-busy=${!error}>
         <${Head} title=${said || title} tab=${title} />${late && !said && !away && html`<p><small>${
+            missing ? "This may have to wait for the missing shard…" :
             error ? "The broker is taking longer than usual. Trying again…" : "Loading…"
         }</small></p>`}</div>`;
 }

@@ -15,6 +15,7 @@ const POINTS = 72;  // as many as a row's picture can show
 export const FIGURES =
     /** @type {Record<string, {key: keyof Figures, now: (queue: Queue) => number | null}>} */ ({
         Ready: { key: "ready", now: queue => queue.ready },
+        Blocked: { key: "blocked", now: queue => queue.blocked ?? null },
         Done: { key: "completed_per_s", now: queue => queue.completed_per_s },
         Failed: { key: "failed_per_s", now: queue => queue.failed_per_s },
         Wait: { key: "wait_ms", now: queue => queue.wait_ms?.p50 ?? null },

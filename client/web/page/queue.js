@@ -1,7 +1,7 @@
 // One queue: when it will be empty, what waits in it and why, what it was like, its newest jobs.
 
 import { get, oldestReady, path, post } from "./api.js";
-import { growth, isGrowing, isLimited, joined, outlook, queued } from "./attention.js";
+import { growth, isGrowing, isLimited, outlook, queued } from "./attention.js";
 import { Chart, style, UNITS } from "./charts.js";
 import { Groups, Limits } from "./limits.js";
 import { lastSeen, SPANS } from "./past.js";
@@ -14,6 +14,7 @@ import { useState } from "./vendor/hooks.js";
 
 const LOOKED = 200;  // of those that wait, the oldest
 const NEWEST = 20;
+const BRIEF_S = 1;   // jobs that wait less come and go, and must not move the page
 
 await style("charts.css");
 
@@ -62,7 +63,9 @@ function title(queue, groups) {
         return `${counted(queue.failing, "job is", "jobs are")} failing in ${name}`;
     if (!queued(queue) && !queue.running && queue.scheduled)
         return `${counted(queue.scheduled, "job is", "jobs are")} scheduled in ${name}`;
-    if (!queued(queue)) return queue.running ? `${name} is keeping up` : `${name} is empty`;
+    if (!queue.blocked && queue.oldest_ready_s < BRIEF_S &&
+        (queue.running || queue.completed_per_s)) return `${name} is keeping up`;
+    if (!queued(queue)) return `${name} is empty`;
     return ms ? `${name} will be empty in ${span(ms)}`
         : `${counted(queued(queue), "job is", "jobs are")} ${
             isLimited(queue) ? "held back" : "waiting"} in ${name}`;
@@ -127,6 +130,7 @@ function Charts({ queue }) {
     const { wait_ms: wait, run_ms: run } = queue;
     const all = /** @type {const} */ ([
         ["Jobs", "jobs", [line("ready", "go", kept?.ready, queue.ready, true),
+            line("blocked", "warn", kept?.blocked, queue.blocked),
             line("running", "dim", kept?.running, queue.running)]],
         ["Jobs per second", "rate", [
             line("done", "go", kept?.completed_per_s, queue.completed_per_s, true),
@@ -154,7 +158,8 @@ function Row({ job }) {
     const took = job.started_at && job.finished_at
         ? Date.parse(job.finished_at) - Date.parse(job.started_at) : null;
     const failed = job.state !== "completed" && job.error;
-    const state = job.failures > 0 && stateOf(job) === "retry" ? "failing" : job.state;
+    const state = job.failures > 0 && stateOf(job) === "retry" ? "failing"
+        : job.blocked ? "blocked" : job.state;
     return html`<tr>
         <td data-state=${state}>${state}</td><${Took} class="mid" ms=${took} />
         <td><a href=${link("job", { id: job.id })}>${job.kind}</a></td>
@@ -163,10 +168,8 @@ function Row({ job }) {
         <td class="n">${when(job.created_at)}</td></tr>`;
 }
 
-/** @param {{queue: string}} $ */
-function Newest({ queue }) {
-    const { data } = useGet("jobs", { queue, limit: NEWEST });
-    const jobs = /** @type {Job[]} */ (data?.jobs ?? []);
+/** @param {{queue: string, jobs: Job[]}} $ */
+function Newest({ queue, jobs }) {
     return jobs.length > 0 && html`<div class="head"><h2>Newest jobs</h2>
             <a href=${link("jobs", { q: `queue:${queue}` })}>All jobs in ${queue}</a></div>
         <table class="stack"><thead><tr><th>State</th><th class="n mid">Took <small></small></th>
@@ -179,13 +182,15 @@ export function QueuePage() {
     const name = route().params.get("name") ?? "";
     const { data: queues, error } = useGet("queues");
     const { data: waiting } = useRead(`waiting ${name}`, () => readWaiting(name), 3000);
+    const jobs = /** @type {Job[]} */ (useGet("jobs", { queue: name, limit: NEWEST }).data?.jobs
+        ?? []);
     if (!queues) return html`<${Waiting} title=${name} error=${error} />`;
-    const queue = joined(queues).find(one => one.queue === name);
+    const queue = /** @type {Queue[]} */ (queues).find(one => one.queue === name);
     if (!queue)
         return html`<${Head} title="There is no queue ${name}" />
             <p>A queue is created when its first job is submitted.${" "}
                 <a href=${link("")}>All queues</a></p>`;
-    const groups = queue.ready ? waiting?.groups ?? [] : [];
+    const groups = queue.oldest_ready_s >= BRIEF_S ? waiting?.groups ?? [] : [];
     const act = queue.paused ? "resume" : "pause";
     return html`<${Head} title=${title(queue, groups)}><${Act} key=${act}
             class=${queue.paused ? "go" : ""} label=${queue.paused ? `Resume ${name}`
@@ -193,7 +198,8 @@ export function QueuePage() {
         <${Facts} queue=${queue} />
         ${groups.length > 0 && html`<${WhatWaits} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}
-        <${Limits} key="limits ${name}" queue=${name} />
+        <${Limits} key="limits ${name}" queue=${name}
+            kinds=${[...jobs, ...groups.map(group => group.jobs[0])].map(job => job.kind)} />
         <${Groups} key="groups ${name}" queue=${name} />
-        <${Charts} key=${name} queue=${queue} /><${Newest} queue=${name} />`;
+        <${Charts} key=${name} queue=${queue} /><${Newest} queue=${name} jobs=${jobs} />`;
 }

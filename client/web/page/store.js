@@ -4,10 +4,11 @@
 // read again when the pulse says that something has happened, and after a gap. Without events, the
 // same figures are asked for. So the page's work does not grow with the number of jobs.
 
-import { get, hangUp, listen, Problem, restartStreams } from "./api.js";
+import { get, hangUp, hooks, listen, Problem, restartStreams } from "./api.js";
 import { now, setClock } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
+const LATE_MS = 2000;    // a pulse of the stream was left out
 const SILENT_MS = 3000;  // then the broker is asked whether it is there
 const LOST_MS = 6000;    // without an answer; muster web says after 5 s that the broker has none
 const FADE_MS = 90000;   // rates and latencies of the last minute change so long after the last job
@@ -35,6 +36,8 @@ export const store = {
     stats: /** @type {Stats | null} */ (null),
     heard: 0,                                   // when there was a pulse last
     away: 0,                                    // since when there is none; 0: there is
+    live: false,                                // the last pulse is recent
+    missing: "",                                // shards that are away, as /v1 names them
     cut: false,                                 // not even muster web answers
     held: 0,                                    // since when the reader holds the page still
     events: /** @type {FeedEvent[]} */ ([]),    // of workers, since the page was opened
@@ -74,6 +77,8 @@ export function useStore(pick) {
 async function read(source) {
     source.busy = true;
     source.stale = false;
+    await met;
+    if (store.locked) return;  // each call would be refused, and logged; signing in reloads
     try {
         source.data = await source.read();
         source.error = null;
@@ -145,6 +150,7 @@ export const useGet = (where, params = {}, every) =>
 // ---- the pulse ----
 
 let busyUntil = 0;
+let lateTimer = 0;
 let askedAt = 0;              // since when an answer to ask() is waited for
 let lostAfter = 4 * LOST_MS;  // then the line may be lost; one that is new can only be slow
 /** @type {ReturnType<typeof listen> | null} */
@@ -156,14 +162,18 @@ const brokers = new Map();
 /** The figures of all brokers that still tell theirs, as those of one. @param {Stats} newest */
 function together(newest) {
     brokers.set(newest.shard, { stats: newest, at: Date.now() });
-    for (const [shard, { at }] of brokers) if (Date.now() - at > LOST_MS) brokers.delete(shard);
+    for (const [shard, { at }] of brokers) {
+        if (Date.now() - at > LATE_MS) busyUntil = Date.now() + FADE_MS;  // it may be missing
+        if (Date.now() - at > LOST_MS) brokers.delete(shard);
+    }
     const all = [...brokers.values()].map(one => one.stats);
-    if (all.length === 1) return newest;
+    if (all.length === 1 && !store.missing) return newest;
+    const findings = (/** @type {"reasons" | "warnings"} */ key) =>
+        all.flatMap(({ shard, host, health }) =>
+            (health[key] ?? []).map(one => ({ ...one, host: `Shard ${shard} on ${host}` })));
     const sum = { ...newest, workers: Math.max(...all.map(one => one.workers)), health: {
         healthy: all.every(one => one.health.healthy),
-        reasons: all.flatMap(({ host, health }) => health.reasons.map(one => ({ ...one, host }))),
-        warnings: all.flatMap(({ host, health }) =>
-            (health.warnings ?? []).map(one => ({ ...one, host }))),
+        reasons: findings("reasons"), warnings: findings("warnings"),
     } };
     for (const key of /** @type {const} */ (
         ["ready", "running", "scheduled", "failing", "parked", "failed"]))
@@ -179,6 +189,10 @@ function pulse(stats) {
     if (!stats || stats.running || !before || stats.commits !== before.commits)
         busyUntil = Date.now() + FADE_MS;
     store.heard = now();
+    store.live = true;
+    clearTimeout(lateTimer);
+    lateTimer = setTimeout(() => { store.live = false; changed(); },
+        stream?.open() ? LATE_MS : SILENT_MS);
     const all = stats && together(stats);
     if (!store.held) store.stats = all;
     const { cut, away } = store;
@@ -187,11 +201,18 @@ function pulse(stats) {
     if (cut) tryAgain();  // others may still wait on lines that were lost
     else if (away || (before && before.epoch !== stats.epoch)) readAgain();
     if (!store.session) void meet();
-    if (Date.now() < busyUntil)
+    if (Date.now() < busyUntil || store.missing)
         for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
     readAll();
     changed();
 }
+
+hooks.missing = shards => {
+    if (shards === store.missing) return;
+    store.missing = shards;
+    readAgain();
+    changed();
+};
 
 const isSilent = () => now() - store.heard > SILENT_MS;
 
@@ -203,12 +224,12 @@ export async function ask() {
         const { session } = store;
         const what = !session || seesAll() ? "stats" : session.queues.length ? "queues"
             : "schedules";
-        const answer = await get(what).catch(error => {
+        const answer = await get(what, what === "stats" ? { all: true } : {}).catch(error => {
             if (what === "stats" && error.status === 403) return null;
             throw error;
         });
         const stats = what === "stats" ? answer : null;
-        pulse(stats);
+        for (const one of stats ?? [null]) pulse(one);
         // A stream that is alive brings them each second.
         if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
     } catch (error) {

@@ -131,6 +131,8 @@ interface Limit extends LimitSettings {
     each_group: boolean;
     max_waiting?: number | null;
     used: number | null;
+    /** Set by the page: how many brokers have it, if several do. */
+    shards?: number;
 }
 
 interface JobGroup extends LimitSettings {
@@ -298,6 +300,7 @@ type Spans = { p50: Points, p95: Points };
 
 interface Figures {
     ready?: Points;
+    blocked?: Points;
     running?: Points;
     submitted_per_s?: Points;
     completed_per_s?: Points;

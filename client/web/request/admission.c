@@ -179,7 +179,10 @@ bool admission_judge(struct request *r)
         log_order(r);
         return true;
     }
-    admission_refused(r, verdict.why);
+    /* The page finds out this way that it has to show its form, which is no incident. */
+    bool anonymous = !request.authorization.len && !request.token.len;
+    if (!anonymous || verdict.status != 401 || r->route->handle != web_session)
+        admission_refused(r, verdict.why);
     problem_as(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
     if (verdict.challenge)
         http_add_header(r, "WWW-Authenticate", verdict.challenge);

@@ -4,13 +4,15 @@
 
 #include <stdlib.h>
 
+#include "client/lib/brokers_status.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/redact.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
 
-#define ANSWER_MAX_BYTES ((size_t)1 << 30) /* a reply is in memory already */
-#define TREE_MAX_BYTES   ((size_t)256 << 20)
+#define ANSWER_MAX_BYTES  ((size_t)1 << 30) /* a reply is in memory already */
+#define MISSING_MAX_BYTES 2048              /* proxies refuse long headers */
+#define TREE_MAX_BYTES    ((size_t)256 << 20)
 
 /* ---- time ---- */
 
@@ -90,10 +92,31 @@ static bool is_turn(const struct web *w, const struct turns *t)
     return !t || t->busy < most_at_once[t - w->turns];
 }
 
+void pending_note_missing(struct request *r)
+{
+    struct buf *list = &r->missing_shards;
+    const char *endpoint;
+    int shard;
+    if (list->len)
+        return;
+    buf_init(list, MISSING_MAX_BYTES);
+    for (size_t i = 0; (endpoint = brokers_at(r->web->client, i)); i++) {
+        if (!brokers_missing(r->web->client, i, &shard))
+            continue;
+        (void)buf_printf(list, "%s%s", list->len ? ", " : "", endpoint);
+        if (shard >= 0)
+            (void)buf_printf(list, ";shard=%d", shard);
+    }
+    if (list->len && buf_append(list, "", 1))
+        list->data[list->len - 1] = '\0';
+}
+
 static void on_answer(void *user, int error, muster_reply_t *reply);
 
 static int ask_now(struct asked *a, const struct ask *question)
 {
+    if (question->whom == ASK_CONNECTED || question->whom == ASK_EVERYBODY)
+        pending_note_missing(a->pending.request);
     int error =
         client_question(a->pending.request->web->client, question, on_answer, a, &a->question);
     if (!error && a->turns)

@@ -35,6 +35,8 @@ void pending_review(struct web *w);
  * borrows must stay valid until the answer, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
+/* Makes the answer name the shards that are away now, unless it names some already. */
+void pending_note_missing(struct request *r);
 /* Answers with the error of a question. `about` says what it referred to, or is "". */
 void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about);
 /* Answers that the job in the path does not exist, and why. */

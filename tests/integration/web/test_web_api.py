@@ -174,6 +174,7 @@ class Api(WebCase):
         self.call("drain", 404, NAME="nobody")
         self.call("workers_history", 200)
         self.call("stats", 200)
+        self.assertEqual(len(self.call("stats", 200, query="?all=true")), 1)
         self.assertEqual(self.call("info", 200), {"max_payload": 262144})
         self.call("orders", 200, query="?limit=3")
         self.call("openapi", 200)

@@ -176,6 +176,7 @@ class Page(PageCase):
         for limit in {"each_group": True, "concurrency": 0}, {"group_key": ODD, "concurrency": 1}:
             self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", **limit}))
         self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "none", "hold": "1h"}))
+        self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "good", "concurrency": 9}))
         self.ask("POST", "/v1/jobs/bulk", "".join(
             f'{{"kind": "good", "group_key": "tenant-{i:02}"}}\n' for i in range(21)))
         self.browse("limits.js", failed, behind)

@@ -3,6 +3,7 @@ while the broker is away."""
 import getpass
 import json
 import os
+import re
 import shutil
 
 from lib.cluster import ADDRESS
@@ -49,6 +50,7 @@ sh "$HANDLERS/gate.sh" second; echo run 2 ends >&2"""
 class Views(PageCase):
     kinds = {**PageCase.kinds, "twice": TWICE,
              "bad": f"echo 'GET {URL}: connection refused' >&2; exit 65",
+             "flaky": f"echo 'GET {URL}: timeout' >&2; exit 1",
              "echo": 'read -r args; case $args in *true*) exit 65; esac; echo "$args"'}
 
     def ended(self, kind, *flags):
@@ -58,7 +60,8 @@ class Views(PageCase):
 
     def test_nobody_is_kept_out(self):
         jobs = [self.ended("good"), self.ended("bad"), self.submit("hold"), self.submit("nobody"),
-                self.submit("good", "--delay", "1h")]
+                self.submit("good", "--delay", "1h"), self.submit("flaky", "--backoff=fixed:1h")]
+        self.wait_state(jobs[-1], "scheduled")
         self.muster("schedule", "put", "nightly", "--cron", "0 2 * * *", "--kind", "good")
         self.browse("views.js", "./", "jobs", "jobs?q=state:parked", "errors", "workers",
                     "schedules", *(f"job?id={job}" for job in jobs))
@@ -147,6 +150,9 @@ class Prefix(PageCase):
         self.wait_state(job, "running")
         self.url = self.address
         self.browse("prefix.js", self.token, job, steps={"open the gate": self.cluster.open_gate})
+        # Only the wrong token was worth a warning.
+        self.assertEqual(re.findall(r'audit: refused order="(.*?)"', self.web.log()),
+                         ["POST /v1/session"])
 
 
 class WholePath(Prefix):

@@ -1,0 +1,53 @@
+// Three shards look like one system, and say when one is missing: node shards.js URL ENDPOINT...
+import assert from "node:assert/strict";
+import { ask, browse, end, faults, open } from "./browser.js";
+
+const [, , address, ...endpoints] = process.argv;
+
+await browse(address, async (page, more) => {
+    const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
+    const visit = view => open(page, new URL(view, address).href);
+    const row = name => page.getByRole("row", { name });
+    const first = (text, on = page) => on.getByRole("row").first().filter({ hasText: text });
+
+    await visit("workers");
+    await heading("1 worker connected");
+    await page.getByText("3 of 6 slots busy").waitFor();
+    await row(/^worker .* 3 of 6 /).getByRole("button", { name: "worker" }).click();
+    await page.getByText("3 free slots").waitFor();
+    await visit("queue?name=default");
+    await row(/^queue default 2 at once ?, at each of 3 shards 3 running/).waitFor();
+    await page.locator(".facts div", { hasText: /^Workers\s*1$/ }).waitFor();
+    await visit("");
+    await heading("Nothing needs attention");
+    await page.getByText("1 worker, 3 jobs running, 3 free slots.").waitFor();
+
+    // A page that is open notices it, and every view says it.
+    await ask("kill 1");
+    await heading("1 thing needs attention");
+    await first(`Shard 1 is not respondingThe jobs of shard 1 (${endpoints[1]})`).waitFor();
+    for (const view of ["jobs", "errors", "workers", "queue?name=mail"]) {
+        await visit(view);
+        await page.getByRole("alert").getByText("Shard 1 is not responding").waitFor();
+    }
+    assert.deepEqual(await faults(page), []);
+    await ask("start 1");
+    await page.getByRole("alert").waitFor({ state: "detached" });
+
+    // The worst broker's health counts, also in a window that gets no events.
+    await ask("fill a queue of shard 2");
+    const polling = await more();
+    await polling.route("**/v1/events?*", route => route.abort());
+    await open(polling, address);
+    await first(/A queue is full.*Shard 2 on /, polling).waitFor();
+    await polling.close();
+
+    // Home does not wait for the schedules, which are at shard 0.
+    await ask("kill 0");
+    await visit("");
+    await heading("2 things need attention");
+    await first("Shard 0 is not responding").waitFor();
+    await ask("kill 1");
+    await first("2 shards are not responding").waitFor();
+}, { expected: /status of 50[34]|ERR_FAILED/ });
+end();
