@@ -141,7 +141,7 @@ class Api(WebCase):
         self.assertEqual(self.call("delete", 200, ID=later), {"id": later, "deleted": True})
         self.call("delete", 410, ID=later)
         self.call("delete_finished", 200, body={"ids": [later]})
-        self.assertEqual(self.call("delete_finished", 200, query="?text=nobody")["deleted"], 0)
+        self.call("delete_finished", 400, query="?text=nobody")
         self.assertEqual(self.call("delete_all", 200, query="?all=true"), {"deleted": 0})
         self.assertEqual(self.call("cancel_all", 200, query="?queue=default"),
                          {"cancelled": 0, "running": 0})
