@@ -11,7 +11,6 @@
 #include "proto/json/json.h"
 #include "proto/wire/map_writer.h"
 
-#define GROUPS_MAX     20
 #define TEXT_BYTES     1000
 #define ARGS_MAX       4096 /* as JSON */
 #define ARGS_DEPTH     4    /* maps and arrays of the message around them */
@@ -20,7 +19,7 @@
 
 static uint32_t groups_shown(const struct message *m)
 {
-    return (uint32_t)min_u64(m->group_count, GROUPS_MAX);
+    return (uint32_t)min_u64(m->group_count, MESSAGE_GROUPS);
 }
 
 /* It has nothing that a job could have chosen. */

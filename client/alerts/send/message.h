@@ -7,6 +7,7 @@
 
 #define MESSAGE_ID_BYTES 64 /* with NUL */
 #define MESSAGE_MAX      (1u << 20)
+#define MESSAGE_GROUPS   20 /* that are shown */
 #define PAGE_URL_MAX     500
 #define MESSAGE_JOB_META "muster-alerts" /* marks a job that is an alert, and so causes none */
 
@@ -27,7 +28,7 @@ struct message {
     uint64_t count; /* all events, also those that are in no group */
     bool over;      /* a condition has ended */
     bool test;      /* from `muster alerts test` */
-    const struct message_group *groups; /* the first 20 are shown */
+    const struct message_group *groups; /* the first ones are shown */
     size_t group_count;
 };
 

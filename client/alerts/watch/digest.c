@@ -50,6 +50,35 @@ static uint64_t key_of(const struct message_group *g)
                    slice_of(text, error_normalize(error, text)));
 }
 
+/* Frees a place, by the algorithm Space-Saving: a frequent error gets in however late it comes.
+ * The groups that a message would show stay. */
+static size_t replace_rarest(struct digest *d)
+{
+    size_t rarest = MESSAGE_GROUPS;
+    for (size_t i = rarest; i < DIGEST_GROUPS; i++)
+        if (d->tallies[i].at_most < d->tallies[rarest].at_most)
+            rarest = i;
+    if (d->replaced < d->tallies[rarest].at_most)
+        d->replaced = d->tallies[rarest].at_most;
+    group_free(&d->groups[rarest]);
+    return rarest;
+}
+
+/* Counts events for a group, and moves it ahead of smaller ones. */
+static void count_events(struct digest *d, size_t i, uint64_t count)
+{
+    struct message_group group = d->groups[i];
+    struct tally tally = d->tallies[i];
+    group.count += count;
+    tally.at_most += count;
+    for (; i && d->groups[i - 1].count < group.count; i--) {
+        d->groups[i] = d->groups[i - 1];
+        d->tallies[i] = d->tallies[i - 1];
+    }
+    d->groups[i] = group;
+    d->tallies[i] = tally;
+}
+
 void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms)
 {
     uint64_t key = key_of(example);
@@ -57,28 +86,23 @@ void digest_add(struct digest *d, const struct message_group *example, uint64_t 
     d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
     d->count += example->count;
     d->identity += hash_on(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
-    while (i < d->group_count && d->keys[i] != key)
+    while (i < d->group_count && d->tallies[i].key != key)
         i++;
-    if (i < d->group_count)
-        d->groups[i].count += example->count;
-    else if (i < DIGEST_GROUPS && group_copy(&d->groups[i], example))
-        d->keys[d->group_count++] = key;
-}
-
-static int largest_first(const void *left, const void *right)
-{
-    const struct message_group *l = left, *r = right;
-    return (l->count < r->count) - (l->count > r->count);
-}
-
-void digest_sort(struct digest *d)
-{
-    qsort(d->groups, d->group_count, sizeof d->groups[0], largest_first);
+    if (i == d->group_count) {
+        struct message_group copy;
+        if (!group_copy(&copy, example))
+            return;
+        i = i < DIGEST_GROUPS ? d->group_count++ : replace_rarest(d);
+        copy.count = 0;
+        d->groups[i] = copy;
+        d->tallies[i] = (struct tally){key, d->replaced};
+    }
+    count_events(d, i, example->count);
 }
 
 void digest_clear(struct digest *d)
 {
     while (d->group_count)
         group_free(&d->groups[--d->group_count]);
-    d->count = d->identity = 0;
+    d->count = d->identity = d->replaced = 0;
 }

@@ -4,22 +4,26 @@
 
 #include "client/alerts/send/message.h"
 
-#define DIGEST_GROUPS 100 /* events of further groups are only counted */
+#define DIGEST_GROUPS 100 /* a further group replaces a rare one, whose events are only counted */
+
+struct tally {
+    uint64_t key;
+    uint64_t at_most; /* events of the group, with those that it may have had before it came in */
+};
 
 /* Starts as zeros. */
 struct digest {
     uint64_t count, first_ms;
     uint64_t identity; /* the same for the same events, in any order */
     size_t group_count;
-    struct message_group groups[DIGEST_GROUPS]; /* own their texts */
-    uint64_t keys[DIGEST_GROUPS];
+    struct message_group groups[DIGEST_GROUPS]; /* those shown are sorted; they own their texts */
+    struct tally tallies[DIGEST_GROUPS];
+    uint64_t replaced; /* no group that is missing has had more events */
 };
 
 /* Adds example->count events that happened at `at_ms`. The example is copied if it is the first of
  * its group. Without memory they are only counted. */
 void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms);
-/* Puts the largest groups first. Add nothing afterwards. */
-void digest_sort(struct digest *d);
 void digest_clear(struct digest *d);
 
 /* Copies a group with its texts. Returns false when out of memory. */

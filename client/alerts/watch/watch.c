@@ -168,7 +168,6 @@ static void make_message(struct watch *w, uint64_t now_ms)
     const struct message_group rule = {.name = slice_str(w->rule->name)};
     (void)snprintf(w->id, sizeof w->id, "msg_%016" PRIx64 "%016" PRIx64,
                    group_hash(&rule, (uint64_t)w->rule->on * 2 + over), d->identity);
-    digest_sort(d);
     w->message = (struct message){.rule = w->rule,
                                   .id = w->id,
                                   .at_ms = d->first_ms,

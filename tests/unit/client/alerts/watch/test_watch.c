@@ -243,12 +243,41 @@ static void a_digest_is_bounded_and_knows_its_events(void **state)
     digest_clear(&backward);
 }
 
+/* Errors of 300 and of 50 jobs, among thousands that happen once. */
+static void frequent_errors_come_first_in_any_order(void **state)
+{
+    (void)state;
+    static struct digest d;
+    static const struct {
+        size_t first, step;
+    } orders[] = {{0, 1}, {110, 1}, {19000, 1}, {5000, 2}, {5000, 40}};
+    char name[16];
+    for (size_t o = 0; o < sizeof orders / sizeof orders[0]; o++) {
+        for (size_t i = 0; i < 500; i++) {
+            const struct message_group g = named(name, 1 + i % 10);
+            digest_add(&d, &g, START_MS);
+        }
+        for (size_t i = 0, left = 300; i < 20000; i++) {
+            bool frequent = left && i >= orders[o].first && i % orders[o].step == 0;
+            const struct message_group g = named(name, frequent ? 0 : 100 + i);
+            left -= frequent;
+            digest_add(&d, &g, START_MS);
+        }
+        assert_int_equal(d.count, 20500);
+        assert_true(slice_is(d.groups[0].name, "0"));
+        for (size_t i = 0; i < 12; i++)
+            assert_int_equal(d.groups[i].count, i == 0 ? 300 : i <= 10 ? 50 : 1);
+        digest_clear(&d);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_event_is_told),
         cmocka_unit_test(the_receiver_learns_what_holds),
         cmocka_unit_test(a_digest_is_bounded_and_knows_its_events),
+        cmocka_unit_test(frequent_errors_come_first_in_any_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
