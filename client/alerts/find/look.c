@@ -283,6 +283,13 @@ static void look_at_pulse(struct look *l, const struct pulse *pulse)
         g.code = field_text(reason, "code");
         g.error = field_text(reason, "text");
         (void)watch_holds(l->watch, l->broker, &g, l->began_ms);
+    } else if (l->watch->rule->on == ON_BROKER_WARNING) {
+        struct field_list warnings = field_entries_of(field_value(health, "warnings"));
+        for (struct slice warning; field_list_next(&warnings, &warning);) {
+            g.code = field_text(warning, "code");
+            g.error = field_text(warning, "text");
+            (void)watch_holds(l->watch, l->broker, &g, l->began_ms);
+        }
     }
 }
 
@@ -316,6 +323,7 @@ void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
         ask(l, &(struct msg){.type = MSG_QUEUES, .queues.metrics = 1}, take_queues);
         break;
     case ON_BROKER_UNHEALTHY:
+    case ON_BROKER_WARNING:
     case ON_BROKER_DOWN:
     case TRIGGER_COUNT:
         look_at_pulse(l, pulse);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/compare.h"
+#include "proto/base/map.h"
 
 #define SWEEP_MS 10000 /* between looks while the counter stands still: changes can cancel out */
 
@@ -80,10 +81,16 @@ void watch_event(struct watch *w, size_t broker, const struct message_group *g, 
         digest_add(&w->digest, g, at_ms);
 }
 
+/* Each warning of a broker is a subject of its own. With other conditions, the code may change. */
+static uint64_t code_hash(const struct watch *w, const struct message_group *g)
+{
+    return w->rule->on == ON_BROKER_WARNING ? hash_bytes(g->code) : 0;
+}
+
 struct subject *watch_holds(struct watch *w, size_t broker, const struct message_group *g,
                             uint64_t since_ms)
 {
-    uint64_t key = group_hash(g, broker);
+    uint64_t key = group_hash(g, broker + code_hash(w, g));
     struct subject *s = w->subjects, *end = s + w->subject_count;
     while (s < end && s->key != key)
         s++;
@@ -147,9 +154,11 @@ static bool collect(struct watch *w, bool over, uint64_t now_ms)
             w->unsaved = true;
         }
         s->in_message = s->state == (over ? SUBJECT_ENDING : SUBJECT_OWED);
-        if (s->in_message)
-            digest_add(&w->digest, &s->group, s->since_ms);
-        if (s->in_message && s->ended_ms && s->ended_ms < first_ms)
+        if (!s->in_message)
+            continue;
+        digest_add(&w->digest, &s->group, s->since_ms);
+        w->digest.identity += code_hash(w, &s->group);
+        if (s->ended_ms && s->ended_ms < first_ms)
             first_ms = s->ended_ms;
     }
     if (over)

@@ -175,6 +175,27 @@ class Conditions(Case):
         wait_for(lambda: len(client.all_jobs(kind="mailer")) == 2, "its end as a job")
         self.assertEqual([len(alerts.messages(rule)) for rule in ("none", "long")], [2, 0])
 
+    def test_each_warning_begins_and_ends_by_itself(self) -> None:
+        self.cluster.start_broker(parked_bytes=1)
+        self.muster("limit", "set", "--queue=small", "--max-waiting=1")
+        waiting = self.submit("absent", "--queue=small")
+        park(self.cluster)
+        wait_for(lambda: len(self.json("health")["warnings"]) == 2, "two warnings")
+        alerts = Alerts(self.cluster, warned={"on": "broker.warning", **AT_ONCE})
+        alerts.start()
+        self.assertCountEqual(groups(alerts.wait("warned"), "code"),
+                              [("parked_full",), ("queue_full",)])
+        wait_for(lambda: "was delivered" in alerts.program.log(), alerts.program.log)
+        self.assertEqual(alerts.program.stop(), 0)
+        alerts.start()  # it remembers both
+        self.muster("cancel", waiting)
+        first = alerts.wait("warned", 2)
+        self.muster("parked", "delete", "--all")
+        second = alerts.wait("warned", 3)
+        self.assertEqual([(one["over"], groups(one, "code")) for one in (first, second)],
+                         [(True, [("queue_full",)]), (True, [("parked_full",)])])
+        self.assertNotEqual(first["id"], second["id"])
+
     def test_runs_that_no_scheduler_starts(self) -> None:
         self.cluster.start_broker()
         for name, *when in (("often", "--every", "1s"), ("paused", "--every", "1s"),

@@ -86,6 +86,17 @@ class Pair(PairCase):
         park(self.cluster, kind="after")
         self.assertEqual(alerts.wait("parked", 2)["groups"][0]["kind"], "after")
 
+    def test_an_alert_tells_that_the_standby_is_gone(self):
+        if not (bin_folder() / "muster-alerts").exists():
+            self.skipTest("built without muster-alerts")
+        wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
+        alerts = Alerts(self.cluster, warned={"on": "broker.warning", "for": "0s"})
+        alerts.start()
+        self.second.kill()
+        wait_for(lambda: [group for message in alerts.messages("warned")
+                          for group in message["groups"] if group["code"] == "no_standby"],
+                 "an alert")
+
     def test_handover(self):
         """For maintenance; and back again."""
         self.cluster.start_worker(kinds={"long": 'exec sh "$HANDLERS/gate.sh" gate'})
