@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/lib/client.h"
+#include "proto/base/map.h"
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 
@@ -67,7 +68,17 @@ static uint64_t nth_failure_ms(struct slice job, uint64_t n)
     return 0;
 }
 
-static look_fn take_jobs;
+static look_fn take_jobs, take_batches;
+
+static bool *newly_parked(struct look *l, struct slice batch)
+{
+    return &l->newly_parked[hash_bytes(batch) % sizeof l->newly_parked];
+}
+
+static void ask_batches(struct look *l)
+{
+    ask(l, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES}, take_batches);
+}
 
 /* Those with so many failures that will be retried, or with 0 the parked ones. Newest first, since
  * in a storm the list grows at that end while it is read. */
@@ -90,8 +101,10 @@ static int take_jobs(struct look *l, muster_reply_t **reply)
         struct message_group g = group_of_job(l, job);
         if (rule->on == ON_SCHEDULE_FAILED)
             g.name = field_text(job, "schedule");
-        if (concerns(l, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
-            (rule->on != ON_SCHEDULE_FAILED || g.name.len))
+        if (rule->on == ON_BATCH_FAILED)
+            *newly_parked(l, field_text(job, "batch")) |= concerns(l, &g);
+        else if (concerns(l, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
+                 (rule->on != ON_SCHEDULE_FAILED || g.name.len))
             watch_event(l->watch, l->broker, &g,
                         rule->on == ON_JOB_FAILING ? nth_failure_ms(job, rule->failures)
                                                    : field_time_ms(job, "finished_at"));
@@ -100,45 +113,109 @@ static int take_jobs(struct look *l, muster_reply_t **reply)
         l->request.list.before = (*reply)->after;
     else if (l->request.list.failing)
         ask_jobs(l, 0); /* some may have been parked since */
+    else if (rule->on == ON_BATCH_FAILED)
+        ask_batches(l);
     else
         l->take = NULL;
     return 0;
 }
 
-/* ---- batches ---- */
+/* ---- batches ----
+ * A batch records only the member that failed first. If that is not one of the rule's, the others
+ * are searched, but only in batches in which one may have failed since the last look. */
 
-static look_fn take_batches, take_member;
+static look_fn take_member, read_members;
+
+static bool has_filter(const struct look *l)
+{
+    return l->watch->rule->queues.count || l->watch->rule->kinds.count;
+}
+
+static bool needs_search(struct look *l)
+{
+    uint64_t ended_ms = field_time_ms(l->entry, "ended_at");
+    bool newly_lost = field_number(l->entry, "lost") && (!ended_ms || ended_ms >= from_ms(l));
+    return has_filter(l) && (newly_lost || *newly_parked(l, field_text(l->entry, "name")));
+}
+
+static void ask_member(struct look *l)
+{
+    column_put_u64(l->id_column, 0, l->member);
+    struct slice ids = slice_of(l->id_column, sizeof l->id_column);
+    ask(l, &(struct msg){.type = MSG_GET, .get.ids = ids}, take_member);
+}
 
 static void next_batch(struct look *l)
 {
     while (field_list_next(&l->left, &l->entry)) {
         char text[JOB_ID_TEXT_BYTES];
-        uint64_t id;
         (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(l->entry, "failed_job")));
-        if (!watch_covers(l->watch, l->broker, field_time_ms(l->entry, "failed_at")) ||
-            job_id_parse(text, &id))
-            continue;
-        column_put_u64(l->id_column, 0, id);
-        struct slice ids = slice_of(l->id_column, sizeof l->id_column);
-        ask(l, &(struct msg){.type = MSG_GET, .get.ids = ids}, take_member);
-        return;
+        l->member_ms = field_time_ms(l->entry, "failed_at");
+        l->states_searched = 0;
+        if ((watch_covers(l->watch, l->broker, l->member_ms) || needs_search(l)) &&
+            !job_id_parse(text, &l->member)) {
+            ask_member(l);
+            return;
+        }
     }
     l->next_page.batches.after = slice_str(l->page->after_name);
     ask(l, &l->next_page, l->page->more ? take_batches : NULL);
 }
 
+/* Lists the members in the next state, or ends the search. */
+static void search_members(struct look *l)
+{
+    static const char *const states[] = {"parked", "cancelled", "expired"};
+    struct msg_list list = {.batch = field_text(l->entry, "name"), .limit = PAGE_ENTRIES};
+    if (l->states_searched < (field_number(l->entry, "lost") ? 3 : 1)) {
+        list.state = slice_str(states[l->states_searched++]);
+        ask(l, &(struct msg){.type = MSG_LIST, .list = list}, read_members);
+    } else if (watch_covers(l->watch, l->broker, l->member_ms)) {
+        ask_member(l);
+    } else {
+        next_batch(l);
+    }
+}
+
+static int read_members(struct look *l, muster_reply_t **reply)
+{
+    struct field_list jobs = field_list_of(*reply);
+    for (struct slice job; field_list_next(&jobs, &job);) {
+        const struct message_group g = group_of_job(l, job);
+        uint64_t failed_ms = field_time_ms(job, "finished_at");
+        if (concerns(l, &g) && failed_ms < l->member_ms) {
+            l->member = g.job;
+            l->member_ms = failed_ms;
+        }
+    }
+    if (l->member_ms < from_ms(l)) /* an earlier look has found it */
+        next_batch(l);
+    else if ((*reply)->more)
+        l->request.list.after = (*reply)->after;
+    else
+        search_members(l);
+    return 0;
+}
+
 static int take_member(struct look *l, muster_reply_t **reply)
 {
     struct message_group g = group_of_job(l, field_first(*reply));
-    bool gone = !g.kind.len;
+    bool gone = !g.kind.len, matches = concerns(l, &g);
     g.name = field_text(l->entry, "name");
-    if (gone)
+    if (gone) {
         g.queue = field_text(l->entry, "queue");
-    else if (!g.code.len)
+        matches = access_covers(&l->watch->rule->queues, g.queue) &&
+                  watch_covers(l->watch, l->broker, l->member_ms);
+    } else if (!g.code.len) {
         g.code = field_text(field_first(*reply), "state");
-    if (gone ? access_covers(&l->watch->rule->queues, g.queue) : concerns(l, &g))
-        watch_event(l->watch, l->broker, &g, field_time_ms(l->entry, "failed_at"));
-    next_batch(l);
+    }
+    if (matches)
+        watch_event(l->watch, l->broker, &g, l->member_ms);
+    l->member_ms = UINT64_MAX;
+    if (!matches && !l->states_searched && needs_search(l))
+        search_members(l);
+    else
+        next_batch(l);
     return 0;
 }
 
@@ -307,7 +384,8 @@ void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
         ask_jobs(l, l->watch->rule->failures);
         break;
     case ON_BATCH_FAILED:
-        ask(l, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES}, take_batches);
+        memset(l->newly_parked, 0, sizeof l->newly_parked);
+        has_filter(l) ? ask_jobs(l, 0) : ask_batches(l);
         break;
     case ON_SCHEDULE_MISSED:
         ask(l, &(struct msg){.type = MSG_SCHEDULES}, take_schedules);

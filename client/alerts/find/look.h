@@ -36,6 +36,10 @@ struct look {
     struct msg next_page;
     struct schedules_cursor cursor;
     uint8_t id_column[sizeof(uint64_t)];
+    /* The member of the current batch that failed first, as far as is known. */
+    uint64_t member, member_ms;
+    size_t states_searched;
+    bool newly_parked[4096]; /* by the hash of a batch's name: it may have such a member */
 };
 
 /* Begins a look, after watch_look(). `rules`, `zones`, `watch` and `broker` must be set. */

@@ -106,6 +106,48 @@ class Events(Case):
             self.assertEqual(groups(alerts.wait(rule, number), "count", "error"),
                              [(1, "an invoice")])
 
+    def test_a_batch_is_told_once_whichever_member_fails_first(self) -> None:
+        alerts = Alerts(self.cluster, kind={"on": "batch.failed", "kind": "card.*"},
+                        queue={"on": "batch.failed", "queue": "billing"},
+                        any={"on": "batch.failed"})
+        client = self.cluster.client()
+
+        def charge(batch: str, count: int = 1) -> None:
+            park(self.cluster, count, kind="card.charge", queue="billing", batch=batch)
+
+        def check(*batches: str) -> None:
+            def told(rule: str) -> list[tuple[Any, ...]]:
+                return sorted(group for message in alerts.messages(rule)
+                              for group in groups(message, "name", "kind", "count"))
+            expected = sorted((batch, "card.charge", 1) for batch in batches)
+            wait_for(lambda: told("kind") == told("queue") == expected,
+                     lambda: f"{told('kind')}, {told('queue')}")
+
+        alerts.start()
+        for batch in ("later", "cancelled", "expired", "deleted", "never"):
+            park(self.cluster, kind="mail", batch=batch)
+        wait_for(lambda: sum(one["count"] for one in alerts.messages("any")) == 5, "five batches")
+        charge("first")
+        check("first")
+        client.ask("PARKED", action=2, all=1, batch="deleted")
+        charge("later")
+        charge("deleted")
+        waiting = {"kind": "card.charge", "queue": "billing"}
+        client.ask("CANCEL", ids=client.submit(**waiting, batch="cancelled", delay_ms=3600000))
+        client.submit(**waiting, batch="expired", expires_in_ms=1)
+        batches = ["first", "later", "deleted", "cancelled", "expired"]
+        check(*batches)
+        wait_for(lambda: alerts.program.log().count("was delivered")
+                 == sum(len(alerts.messages(rule)) for rule in ("kind", "queue", "any")),
+                 "the receiver's answers, without which a restart repeats a message")
+        self.assertEqual(alerts.program.stop(), 0)
+        for batch in batches:
+            charge(batch)
+        park(self.cluster, 510, kind="mail", batch="large")  # more than a page
+        charge("large", 510)
+        alerts.start()
+        check(*batches, "large")
+
     def test_a_storm_makes_two_messages(self) -> None:
         alerts = Alerts(self.cluster, storm={"on": "job.parked", "every": "5m"},
                         each={"on": "job.parked"})
