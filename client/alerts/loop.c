@@ -170,15 +170,17 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 
 /* ---- deliveries ---- */
 
-static void on_delivered(void *user, const char *why)
+static void on_delivered(void *user, const struct delivery_result *result)
 {
     struct runner *r = user;
+    const char *why = result->why;
     struct watch *w = r->look.watch;
     uint64_t now_ms = alerts_now(r->alerts), count = w->message.count;
-    watch_delivered(w, !why, now_ms);
+    watch_delivered(w, result, now_ms);
     if (why)
-        log_line("warn", "rule %s: %s was not delivered: %s; next attempt in %" PRIu64 " s",
-                 w->rule->name, w->id, why, w->backoff_ms / 1000);
+        log_line("warn", "rule %s: %s was not delivered: %s; next attempt in %" PRIu64 " s%s",
+                 w->rule->name, w->id, why, (w->retry_ms - now_ms) / 1000,
+                 w->message.max_bytes ? ", shortened" : "");
     else
         log_line("info", "rule %s: %s was delivered, count=%" PRIu64, w->rule->name, w->id, count);
     r->delivered += !why;
@@ -197,7 +199,7 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
         state_save(a);
     int error = m ? sender_start(a->sender, m, on_delivered, r) : 0;
     if (error)
-        on_delivered(r, err_text(error));
+        on_delivered(r, &(struct delivery_result){.why = err_text(error)});
     if (!r->asking.question && now_ms >= r->next_ms) {
         r->began_ms = alerts_now(a);
         r->failed = false;

@@ -68,9 +68,10 @@ struct trial {
     char *why;
 };
 
-static void on_trial_end(void *user, const char *why)
+static void on_trial_end(void *user, const struct delivery_result *result)
 {
     struct trial *t = user;
+    const char *why = result->why;
     t->ended = true;
     (void)snprintf(t->why, WHY_BYTES, "%s%s", why ? "not delivered: " : "", why ? why : "");
 }
@@ -87,7 +88,7 @@ static int send_sample(const struct rule *rule, muster_client_t *client, struct 
         .error = slice_str("This is from muster alerts test. Nothing has failed."),
         .args = slice_str("\x80"), /* {} */
     };
-    const struct message m = {rule, id, clock_wall_ms(), 1, false, true, &group, 1};
+    const struct message m = {rule, id, clock_wall_ms(), 1, false, true, &group, 1, 0};
     struct trial trial = {.why = why};
     (void)snprintf(id, sizeof id, "test_%" PRIu64, clock_read_us(CLOCK_REALTIME));
     int error = sender_start(sender, &m, on_trial_end, &trial);

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "client/alerts/send/delivery.h"
-#include "proto/base/compare.h"
 #include "proto/base/text/clean.h"
 
 /* In a process group of its own, so that a timeout ends all of it. Returns an errno. */
@@ -56,7 +55,9 @@ void command_start(struct delivery *d)
     }
     if (in >= 0)
         (void)close(in);
-    if (!d->pid)
+    if (d->pid)
+        d->result.refused = REFUSED_MAYBE;
+    else
         delivery_fail(d, "the command cannot be started: %s", strerror(error));
 }
 
@@ -65,9 +66,7 @@ static void read_stderr(struct delivery *d)
 {
     char bytes[65536];
     ssize_t got = read(d->stderr_fd, bytes, sizeof bytes);
-    size_t kept = got > 0 ? min_u64((size_t)got, sizeof d->said - d->said_len) : 0;
-    memcpy(d->said + d->said_len, bytes, kept);
-    d->said_len += kept;
+    delivery_keep(d, bytes, got > 0 ? (size_t)got : 0);
 }
 
 void command_advance(struct delivery *d)

@@ -18,14 +18,15 @@ struct delivery {
     struct buf body;
     bool ended;
     char why[320]; /* once it has ended; "": success */
+    struct delivery_result result;
+    char said[200]; /* how the answer, or the command's standard error, begins */
+    size_t said_len;
     /* webhook.c */
     void *request, *headers;
     size_t answer_bytes;
     /* command.c */
-    pid_t pid;      /* 0: none */
-    int stderr_fd;  /* valid while there is a pid */
-    char said[200]; /* how its standard error begins */
-    size_t said_len;
+    pid_t pid;     /* 0: none */
+    int stderr_fd; /* valid while there is a pid */
     /* a job whose acknowledgement is still to come, and will refer to this */
     bool submitted;
 };
@@ -33,6 +34,9 @@ struct delivery {
 /* Ends it as failed, unless it has ended. */
 void delivery_fail(struct delivery *d, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Appends to `said` as much as fits. */
+void delivery_keep(struct delivery *d, const char *bytes, size_t count);
 
 /* All requests under way. NULL if libcurl cannot start. */
 struct webhooks *webhooks_new(void);

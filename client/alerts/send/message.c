@@ -12,6 +12,7 @@
 #include "proto/wire/map_writer.h"
 
 #define TEXT_BYTES     1000
+#define SHORT_BYTES    200  /* of a text in a shortened message */
 #define ARGS_MAX       4096 /* as JSON */
 #define ARGS_DEPTH     4    /* maps and arrays of the message around them */
 #define LINK_BYTES     2000
@@ -54,7 +55,7 @@ static const char *link_of(const struct message *m, const struct message_group *
     char id[JOB_ID_TEXT_BYTES];
     if (!page)
         return NULL;
-    if (!g && m->group_count == 1 && (m->count == 1 || triggers[on].condition))
+    if (!g && m->count == 1 && m->group_count)
         g = m->groups;
     if (g && g->name.len && on == ON_BATCH_FAILED)
         return link_to(page, "batch?name=", g->name, ret);
@@ -75,7 +76,7 @@ static struct slice args_text(const struct message *m, const struct message_grou
 {
     struct buf nested;
     buf_init(room, ARGS_MAX + 2 * ARGS_DEPTH);
-    if (!m->rule->args || !g->args.len)
+    if (!m->rule->args || m->max_bytes || !g->args.len)
         return SLICE_EMPTY;
     buf_init(&nested, 2 * ARGS_MAX);
     for (int i = 0; i < ARGS_DEPTH; i++)
@@ -88,10 +89,10 @@ static struct slice args_text(const struct message *m, const struct message_grou
 
 /* ---- for programs ---- */
 
-static void put_clean(struct map_writer *map, const char *key, struct slice value)
+static void put_clean(struct map_writer *map, const char *key, struct slice value, size_t size)
 {
     char text[TEXT_BYTES];
-    put_cstr(map, key, clean_text(value, text, sizeof text) ? text : NULL);
+    put_cstr(map, key, clean_text(value, text, size) ? text : NULL);
 }
 
 static void put_group(struct buf *out, const struct message *m, const struct message_group *g,
@@ -102,11 +103,11 @@ static void put_group(struct buf *out, const struct message *m, const struct mes
     struct map_writer map = wire_map_begin(out);
     job_id_format(g->job, id);
     put_number(&map, "count", g->count);
-    put_clean(&map, "queue", g->queue);
-    put_clean(&map, "kind", g->kind);
-    put_clean(&map, "name", g->name);
-    put_clean(&map, "code", g->code);
-    put_clean(&map, "error", g->error);
+    put_clean(&map, "queue", g->queue, TEXT_BYTES);
+    put_clean(&map, "kind", g->kind, TEXT_BYTES);
+    put_clean(&map, "name", g->name, TEXT_BYTES);
+    put_clean(&map, "code", g->code, TEXT_BYTES);
+    put_clean(&map, "error", g->error, m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
     put_cstr(&map, "job", g->job ? id : NULL);
     put_cstr(&map, "url", link_of(m, g, page, link));
     if (args_text(m, g, &room).len)
@@ -115,7 +116,7 @@ static void put_group(struct buf *out, const struct message *m, const struct mes
     wire_map_end(&map);
 }
 
-int message_pack(const struct message *m, const char *page, struct buf *out)
+static int message_pack(const struct message *m, const char *page, struct buf *out)
 {
     char time[TIME_TEXT_BYTES], text[TEXT_BYTES], link[LINK_BYTES];
     struct map_writer map = wire_map_begin(out);
@@ -129,6 +130,7 @@ int message_pack(const struct message *m, const char *page, struct buf *out)
     put_number(&data, "count", m->count);
     put_bool(&data, "over", m->over);
     put_bool(&data, "test", m->test);
+    put_bool(&data, "shortened", m->max_bytes != 0);
     put_cstr(&data, "url", link_of(m, NULL, page, link));
     wire_array(put_key(&data, "groups"), groups_shown(m));
     for (uint32_t i = 0; i < groups_shown(m); i++)
@@ -169,13 +171,16 @@ static void add_escaped(struct buf *line, const char *before, struct slice value
 
 static void describe_group(struct buf *line, const struct message *m, const struct message_group *g)
 {
+    char error[TEXT_BYTES];
     struct buf room;
+    (void)clean_line(g->error.len ? g->error : g->code, error,
+                     m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
     if (g->count > 1)
         (void)buf_printf(line, "%" PRIu64 " ×", g->count);
     add_escaped(line, line->len ? " " : "", g->name);
     add_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
     add_escaped(line, g->kind.len ? " in " : line->len ? " in queue " : "queue ", g->queue);
-    add_escaped(line, m->over ? "\nThe problem was: " : "\n", g->error.len ? g->error : g->code);
+    add_escaped(line, m->over ? "\nThe problem was: " : "\n", slice_str(error));
     add_escaped(line, "\nargs: ", args_text(m, g, &room));
     buf_fini(&room);
     if (!line->len) /* Slack refuses an empty block */
@@ -191,7 +196,8 @@ static int pack_slack(const struct message *m, const char *page, struct buf *out
     struct map_writer map = wire_map_begin(out);
     put_cstr(&map, "text", headline(m, text));
     wire_array(put_key(&map, "blocks"), 1 + groups_shown(m));
-    (void)buf_printf(&line, "*%s* · rule `%s`", text, m->rule->name);
+    (void)buf_printf(&line, "*%s* · rule `%s`%s", text, m->rule->name,
+                     m->max_bytes ? " · shortened" : "");
     if (link_of(m, NULL, page, link))
         (void)buf_printf(&line, " · <%s|Show>", link);
     put_section(out, buf_slice(&line), false);
@@ -206,7 +212,7 @@ static int pack_slack(const struct message *m, const char *page, struct buf *out
     return error;
 }
 
-int message_json(const struct message *m, const char *page, struct buf *out)
+static int message_json(const struct message *m, const char *page, struct buf *out)
 {
     struct buf packed;
     buf_init(&packed, MESSAGE_MAX);
@@ -215,4 +221,14 @@ int message_json(const struct message *m, const char *page, struct buf *out)
     error = error ? error : msgpack_to_json(buf_slice(&packed), out);
     buf_fini(&packed);
     return error;
+}
+
+int message_write(struct message *m, const char *page, struct buf *out)
+{
+    for (m->group_count = groups_shown(m);; m->group_count--) {
+        buf_reset(out);
+        int error = (m->rule->action == ACTION_JOB ? message_pack : message_json)(m, page, out);
+        if (error || !m->max_bytes || out->len <= m->max_bytes || !m->group_count)
+            return error;
+    }
 }

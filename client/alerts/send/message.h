@@ -30,12 +30,24 @@ struct message {
     bool test;      /* from `muster alerts test` */
     const struct message_group *groups; /* the first ones are shown */
     size_t group_count;
+    size_t max_bytes; /* not 0: it was refused, and is shortened to this size */
 };
 
-/* Appends it as msgpack to `out`, whose error it returns; MESSAGE_MAX is enough. Long texts are
- * cut. `page` is the address of muster web, or NULL for no links. */
-int message_pack(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
-/* The same as JSON; in Slack's form if that is the rule's action. */
-int message_json(const struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
+/* What became of an attempt to deliver a message. */
+struct delivery_result {
+    const char *why; /* NULL: success. For the log; it has no secret */
+    enum {
+        REFUSED_NOT,   /* what the message says cannot be the cause */
+        REFUSED_MAYBE, /* it may be */
+        REFUSED_SIZE,
+    } refused;
+    size_t shorter_bytes;    /* a max_bytes to try next; 0: it cannot be shortened further */
+    uint64_t retry_after_ms; /* how long the receiver asks us to wait */
+};
+
+/* Writes it to `out` as the rule's action needs it: as msgpack for a job, in Slack's form, or as
+ * JSON. Returns the error of `out`; MESSAGE_MAX is enough. Long texts are cut. `page` is the
+ * address of muster web, or NULL for no links. To reach max_bytes, it lowers m->group_count. */
+int message_write(struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
 
 #endif

@@ -9,7 +9,8 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/text/duration.h"
 
-#define STEP_NS 10000000
+#define STEP_NS     10000000
+#define SMALL_BYTES 19999 /* Standard Webhooks recommends less than 20 kB */
 
 struct sender {
     muster_client_t *client;
@@ -73,6 +74,7 @@ static void on_job_ack(void *user, const struct muster_ack *ack)
 {
     struct delivery *d = user;
     d->submitted = false;
+    d->result.refused = ack->error == MUSTER_ETOOBIG ? REFUSED_SIZE : REFUSED_NOT;
     if (ack->error && ack->error != MUSTER_ECONFLICT)
         delivery_fail(d, "the job was refused: %s", ack->text ? ack->text : err_text(ack->error));
     d->ended = true;
@@ -91,6 +93,8 @@ static void job_start(const struct sender *s, struct delivery *d, const char *id
     job.user = d;
     int error = muster_submit(s->client, &job);
     d->submitted = !error;
+    if (error == MUSTER_ETOOBIG)
+        d->result.refused = REFUSED_SIZE;
     if (error)
         delivery_fail(d, "the job was not submitted: %s",
                       error == MUSTER_EFULL ? "no broker takes it" : err_text(error));
@@ -106,7 +110,10 @@ int sender_start(struct sender *s, const struct message *m, sender_done_fn *done
     d->deadline_ms = clock_ms() + m->rule->timeout_ms;
     list_push_back(&s->deliveries, &d->link);
     buf_init(&d->body, MESSAGE_MAX);
-    int error = (action == ACTION_JOB ? message_pack : message_json)(m, s->page, &d->body);
+    struct message written = *m;
+    int error = message_write(&written, s->page, &d->body);
+    if (written.group_count)
+        d->result.shorter_bytes = d->body.len > SMALL_BYTES ? SMALL_BYTES : d->body.len / 2;
     if (error)
         delivery_fail(d, "the message cannot be written: %s", err_text(error));
     else if (action == ACTION_JOB)
@@ -132,7 +139,8 @@ static void advance(const struct sender *s, struct delivery *d)
     duration_format(d->rule->timeout_ms, time);
     delivery_fail(d, "no answer within %s", time);
     d->done = NULL;
-    done(d->user, *d->why ? d->why : NULL);
+    d->result.why = *d->why ? d->why : NULL;
+    done(d->user, &d->result);
 }
 
 void sender_process(struct sender *s)

@@ -9,9 +9,8 @@
 
 struct sender;
 
-/* `why` is NULL after success. Otherwise it is for the log, has no secret, and is valid during the
- * call, which must not start a delivery. */
-typedef void sender_done_fn(void *user, const char *why);
+/* The result is valid during the call, which must not start a delivery. */
+typedef void sender_done_fn(void *user, const struct delivery_result *result);
 
 /* Borrows `page` (see message.h) and `client`, which has own_loop. Returns NULL if it lacks memory
  * or descriptors. */

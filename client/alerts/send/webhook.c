@@ -1,14 +1,17 @@
-/* webhook.c: posts a message with libcurl, with the headers of Standard Webhooks. Only the status
- * of the answer counts. Errors are told in libcurl's general words, which have no part of a URL. */
+/* webhook.c: posts a message with libcurl, with the headers of Standard Webhooks. Errors are told
+ * in libcurl's general words, which have no part of a URL. */
 #include <curl/curl.h>
 #include <inttypes.h>
 #include <sodium.h>
 
 #include "client/alerts/send/delivery.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/text/clean.h"
 
-#define ANSWER_MAX (64u << 10) /* after this much, we hang up */
+#define ANSWER_MAX        (64u << 10) /* after this much, we hang up */
+#define RETRY_AFTER_MAX_S 3600        /* a wrong header must not silence a rule for good */
 
 struct webhooks *webhooks_new(void)
 {
@@ -68,6 +71,12 @@ static size_t discard(char *bytes, size_t size, size_t count, void *user)
     return d->answer_bytes > ANSWER_MAX ? 0 : size * count;
 }
 
+static size_t read_body(char *bytes, size_t size, size_t count, void *user)
+{
+    delivery_keep(user, bytes, size * count);
+    return discard(bytes, size, count, user);
+}
+
 static bool set_options(CURL *c, struct delivery *d)
 {
     const char *trusted = getenv("SSL_CERT_FILE"); /* libcurl itself does not look at it */
@@ -86,7 +95,7 @@ static bool set_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next one is minutes away */
            !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, discard) &&
            !curl_easy_setopt(c, CURLOPT_HEADERDATA, d) &&
-           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, discard) &&
+           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, read_body) &&
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
 }
 
@@ -98,14 +107,34 @@ void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
         delivery_fail(d, "out of memory");
 }
 
+/* Whether the answer is one word, as Slack's reasons are. Other answers may quote the URL. */
+static bool read_reason(const struct delivery *d, char *ret, size_t size)
+{
+    char *url = NULL;
+    size_t len = clean_line(slice_of(d->said, d->said_len), ret, size);
+    (void)curl_easy_getinfo(d->request, CURLINFO_EFFECTIVE_URL, &url);
+    return strspn(ret, "abcdefghijklmnopqrstuvwxyz_") == len && url && !strstr(url, ret);
+}
+
 /* Ends the delivery if there is a status, whatever became of the rest of the answer. */
 static void take_status(struct delivery *d)
 {
+    char reason[sizeof d->said];
     long status = 0;
+    curl_off_t sent = 0, wait_s = 0;
     (void)curl_easy_getinfo(d->request, CURLINFO_RESPONSE_CODE, &status);
+    (void)curl_easy_getinfo(d->request, CURLINFO_SIZE_UPLOAD_T, &sent);
+    (void)curl_easy_getinfo(d->request, CURLINFO_RETRY_AFTER, &wait_s);
+    if (wait_s > 0)
+        d->result.retry_after_ms = min_u64((uint64_t)wait_s, RETRY_AFTER_MAX_S) * 1000;
+    if (status == 413)
+        d->result.refused = REFUSED_SIZE;
+    else if (status != 429 && wait_s <= 0 && (status || sent))
+        d->result.refused = REFUSED_MAYBE;
+    bool explained = read_reason(d, reason, sizeof reason);
     if (status >= 300)
-        delivery_fail(d, "the receiver answered %ld%s", status,
-                      status < 400 ? "; redirects are not followed" : "");
+        delivery_fail(d, "the receiver answered %ld%s%s%s", status, explained ? " " : "",
+                      explained ? reason : "", status < 400 ? "; redirects are not followed" : "");
     d->ended = d->ended || status >= 200;
 }
 

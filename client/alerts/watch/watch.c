@@ -216,13 +216,27 @@ static void subjects_told(struct watch *w, uint64_t now_ms)
     }
 }
 
-void watch_delivered(struct watch *w, bool success, uint64_t now_ms)
+/* Shorter forms of a refused message follow at once. If even the shortest is refused, the receiver
+ * is at fault, and gets the whole message again after the backoff. */
+static void plan_retry(struct watch *w, const struct delivery_result *r, uint64_t now_ms)
+{
+    uint64_t wait_ms = 0;
+    bool shorten = r->refused == REFUSED_SIZE ||
+                   (r->refused && (w->message.max_bytes || w->backoff_ms >= WATCH_SHORTEN_MS));
+    if (shorten)
+        w->message.max_bytes = r->shorter_bytes;
+    if (!shorten || !r->shorter_bytes) {
+        uint64_t doubled_ms = w->backoff_ms ? 2 * w->backoff_ms : WATCH_RETRY_MS;
+        wait_ms = w->backoff_ms = min_u64(doubled_ms, WATCH_RETRY_MAX_MS);
+    }
+    w->retry_ms = now_ms + (wait_ms > r->retry_after_ms ? wait_ms : r->retry_after_ms);
+}
+
+void watch_delivered(struct watch *w, const struct delivery_result *result, uint64_t now_ms)
 {
     w->sending = false;
-    if (!success) {
-        uint64_t doubled_ms = w->backoff_ms ? 2 * w->backoff_ms : WATCH_RETRY_MS;
-        w->backoff_ms = min_u64(doubled_ms, WATCH_RETRY_MAX_MS);
-        w->retry_ms = now_ms + w->backoff_ms;
+    if (result->why) {
+        plan_retry(w, result, now_ms);
         return;
     }
     advance(w);

@@ -12,6 +12,7 @@
 #define WATCH_SUBJECTS_MAX 1000 /* further ones wait until there is room */
 #define WATCH_RETRY_MS     1000 /* after a failed delivery; doubles each time */
 #define WATCH_RETRY_MAX_MS 60000
+#define WATCH_SHORTEN_MS   2000  /* the backoff from which the message itself is suspected */
 #define WATCH_REWIND_MS    10000 /* read again, before the time that a clock was set back to */
 
 /* A rule's position. All times are by the broker's clock, and ranges exclude their end. */
@@ -83,6 +84,6 @@ void watch_looked(struct watch *w, size_t broker, uint64_t now_ms);
 /* Returns the message to deliver now, or NULL. Not during a look for events. Save the watch before
  * sending, and call watch_delivered() afterwards. */
 const struct message *watch_message(struct watch *w, uint64_t now_ms);
-void watch_delivered(struct watch *w, bool success, uint64_t now_ms);
+void watch_delivered(struct watch *w, const struct delivery_result *result, uint64_t now_ms);
 
 #endif

@@ -1,5 +1,6 @@
 """The file of rules, the four actions, the examples of docs/alerts.md, and `muster up`."""
 import base64
+import email.utils
 import hmac
 import http.server
 import json
@@ -7,8 +8,10 @@ import pathlib
 import re
 import shlex
 import threading
+import time
 from typing import Any
 
+from lib.alerts import Alerts, park
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
 from lib.up import ANY_PORT, APP, COMMAND, UpCase
@@ -20,7 +23,8 @@ TOKEN = "T0K3N"  # in every URL
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    """The path says how to answer: with a status, `never`, or `endlessly`."""
+    """The path says how to answer: with a status, `never`, or `endlessly`. The server's `answer`
+    may give another status, headers and body, or None to hang up."""
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -29,10 +33,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if how == "never":
             self.rfile.read()
             return
-        self.send_response(int(how) if how.isdigit() else 200)
-        self.send_header("Location", "/200/elsewhere")
+        answer = self.server.answer(self.path, body)
+        if not answer:
+            return
+        status, headers, text = answer
+        self.send_response(status or (int(how) if how.isdigit() else 200))
+        for name, value in {"Location": "/200/elsewhere", **headers}.items():
+            self.send_header(name, value)
         self.end_headers()
         try:
+            self.wfile.write(text.encode())
             while how == "endlessly":
                 self.wfile.write(b"x" * 65536)
         except OSError:
@@ -47,6 +57,7 @@ class Actions(UpCase):
         super().setUp()
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.got = self.server.got = []
+        self.server.answer = lambda path, body: (None, {}, "")
         threading.Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
         self.addCleanup(self.server.server_close)
         self.addCleanup(self.server.shutdown)
@@ -110,6 +121,74 @@ class Actions(UpCase):
         self.assertIn("within 100ms", self.trial(1, webhook=self.hook("never"), timeout="100ms"))
         closed = f"http://127.0.0.1:{free_ports(1)[0]}/{TOKEN}"
         self.assertIn("connect", self.trial(1, webhook=closed))
+
+    def test_the_reason_in_an_answer_is_shown_unless_it_may_be_a_secret(self) -> None:
+        for text, shown in (("channel_is_archived\n", " channel_is_archived"), ("", ""),
+                            (f"Cannot POST /410/{TOKEN}", ""), ("letters", ""), ("é" * 9999, "")):
+            self.server.answer = lambda *_, text=text: (None, {}, text)
+            said = self.trial(1, slack=self.hook("410") + "/letters")
+            self.assertTrue(said.endswith(f"answered 410{shown}\n"), said)
+
+    def watch(self, **rules: dict[str, Any]) -> Alerts:
+        """Rules on job.parked, which are stopped until they are started again."""
+        self.cluster.start_broker()
+        alerts = Alerts(self.cluster, **{name: {"on": "job.parked", **keys}
+                                         for name, keys in rules.items()})
+        self.assertEqual(alerts.start().stop(), 0)
+        return alerts
+
+    def test_retry_after(self) -> None:
+        waits = {"seconds": ("30", "30"), "long": ("9999999", "3600"), "words": ("soon", "1"),
+                 "date": (email.utils.formatdate(time.time() + 600, usegmt=True), r"[56]\d\d"),
+                 "past": (email.utils.formatdate(86400, usegmt=True), "1"), "minus": ("-5", "1")}
+        self.server.answer = lambda path, _: (
+            429, {"Retry-After": waits[path.split("/")[1]][0]}, "")
+        alerts = self.watch(**{name: {"slack": self.hook(name)} for name in waits})
+        park(self.cluster)
+        program = alerts.start()
+        for name, (_, seconds) in waits.items():
+            self.says(program, f"rule {name}: .* 429; next attempt in {seconds} s$")
+        self.says(program, "rule words: .* next attempt in 2 s$")
+        self.assertEqual(sum("/seconds/" in path for path, _, _ in self.got), 1)
+
+    def test_a_refused_message_is_shortened_and_later_ones_follow(self) -> None:
+        refusals = {"large": (20000, 413), "small": (3000, 413), "slack": (20000, 400),
+                    "broken": (20000, 500), "silent": (20000, None), "filter": (10**6, 403)}
+        got: dict[str, list[dict[str, Any]]] = {name: [] for name in refusals}
+
+        def answer(path: str, body: bytes) -> Any:
+            name = path.split("/")[1]
+            limit, status = refusals[name]
+            if len(body) >= limit or (name == "filter" and b"DROP TABLE" in body):
+                return status and (status, {}, "")
+            got[name].append(json.loads(body))
+            return 200, {}, ""
+        self.server.answer = answer
+        alerts = self.watch(**{name: {"slack" if name == "slack" else "webhook": self.hook(name)}
+                               for name in refusals},
+                            command={"command": 'read -r line; [ ${#line} -lt 20000 ]'})
+        for number in range(20):
+            park(self.cluster, kind=f"report.{number}", error="DROP TABLE failed. " * 52)
+        program = alerts.start()
+        self.says(program, "was delivered, count=20", 7)
+        park(self.cluster, error="declined")
+        self.says(program, "was delivered, count=1$", 7)
+        self.assertEqual(sum("/large/" in path for path, _, _ in self.got), 3)
+        self.assertEqual([len(one["blocks"]) for one in got.pop("slack")], [21, 2])
+        for name, (first, second) in got.items():
+            self.assertEqual([(one["data"]["count"], one["data"]["shortened"])
+                              for one in (first, second)], [(20, True), (1, False)])
+            self.assertIn(len(first["data"]["groups"]),
+                          {"small": range(3, 10), "filter": [0]}.get(name, [20]))
+
+    def test_a_job_is_shortened_to_the_brokers_limit(self) -> None:
+        self.cluster.settings["max-payload"] = 2000
+        alerts = self.watch(mail={"job": "mailer"})
+        for number in range(20):
+            park(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
+        self.says(alerts.start(), "was delivered, count=20")
+        job, = self.cluster.client().all_jobs(kind="mailer")
+        self.assertTrue(job["args"]["data"]["shortened"] and job["args"]["data"]["groups"])
 
     def test_command(self) -> None:
         self.trial(command='read -r line && echo "$line" >got')

@@ -9,6 +9,7 @@ from lib.cluster import ADDRESS, Cluster
 from lib.programs import Program, bin_folder, wait_for
 
 RECEIVER = pathlib.Path(__file__).resolve().parents[1] / "alerts" / "receiver.py"
+ACTIONS = {"webhook", "slack", "command", "job"}
 
 
 class Alerts:
@@ -18,7 +19,7 @@ class Alerts:
         self.cluster, self.port = cluster, "0"
         self.start_receiver()
         hook = {"webhook": f"http://{ADDRESS}:{self.port}/"}
-        rules = {name: {"every": "100ms", **({} if "job" in keys else hook), **keys}
+        rules = {name: {"every": "100ms", **({} if ACTIONS & keys.keys() else hook), **keys}
                  for name, keys in rules.items()}
         (cluster.folder / "alerts.yaml").write_text(json.dumps({"alerts": rules}))
 

@@ -32,11 +32,12 @@ static void signs_as_specified(void **state)
     yaml_faults_fini(&faults);
 }
 
-static json_t *json_of(const struct message *m)
+static json_t *json_of(struct message *m)
 {
     struct buf out;
     buf_init(&out, MESSAGE_MAX);
-    assert_int_equal(message_json(m, "http://page", &out), 0);
+    assert_int_equal(message_write(m, "http://page", &out), 0);
+    assert_true(!m->max_bytes || out.len <= m->max_bytes || !m->group_count);
     json_t *json = json_loadb((const char *)out.data, out.len, 0, NULL);
     assert_non_null(json);
     buf_fini(&out);
@@ -111,6 +112,31 @@ static void the_largest_message_is_within_limits(void **state)
     json_decref(message);
 }
 
+static void a_shortened_message_loses_text_before_groups(void **state)
+{
+    (void)state;
+    static char text[2000];
+    struct message_group groups[30];
+    const struct slice error = slice_of(memset(text, 'x', sizeof text), sizeof text);
+    for (size_t i = 0; i < 30; i++)
+        groups[i] = (struct message_group){.count = 1, .error = error, .args = slice_str("\x80")};
+    for (enum rule_action action = ACTION_WEBHOOK; action <= ACTION_SLACK; action++) {
+        static const size_t sizes[][3] = {{19999, 20, 20}, {2000, 3, 6}, {1, 0, 0}};
+        const struct rule rule = {.name = name, .action = action, .args = true};
+        for (size_t i = 0; i < 3; i++) {
+            struct message m = {&rule, "x", 0, 30, false, false, groups, 30, sizes[i][0]};
+            json_t *json = json_of(&m);
+            char *all = json_dumps(json, 0);
+            assert_in_range(m.group_count, sizes[i][1], sizes[i][2]);
+            assert_non_null(strstr(all, "30 jobs failed for good"));
+            assert_non_null(strstr(all, action == ACTION_SLACK ? "shortened" : "ened\": true"));
+            assert_null(strstr(all, "args"));
+            free(all);
+            json_decref(json);
+        }
+    }
+}
+
 static bool has_args(bool wanted, struct slice args)
 {
     const struct rule rule = {.name = name, .args = wanted};
@@ -149,6 +175,7 @@ int main(void)
         cmocka_unit_test(text_stays_text_in_slack),
         cmocka_unit_test(an_error_that_is_over_is_told_as_past),
         cmocka_unit_test(the_largest_message_is_within_limits),
+        cmocka_unit_test(a_shortened_message_loses_text_before_groups),
         cmocka_unit_test(args_only_if_wanted_and_harmless),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

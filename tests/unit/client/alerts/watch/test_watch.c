@@ -144,7 +144,7 @@ static void finish_delivery(struct world *x)
     }
     x->failed_ms = success ? 0 : x->now_ms;
     x->sending = NULL;
-    watch_delivered(&x->watch, success, x->now_ms);
+    watch_delivered(&x->watch, &(struct delivery_result){.why = success ? NULL : "no"}, x->now_ms);
 }
 
 /* Before and after a look, in the same millisecond. */
@@ -271,6 +271,41 @@ static void frequent_errors_come_first_in_any_order(void **state)
     }
 }
 
+static void a_refused_message_is_shortened_and_whole_again_after_an_outage(void **state)
+{
+    (void)state;
+    static struct watch w;
+    static const struct {
+        struct delivery_result result;
+        uint64_t wait_ms;
+        size_t max_bytes;
+    } steps[] = {
+        {{"500", REFUSED_MAYBE, 900, 0}, 1000, 0},
+        {{"500", REFUSED_MAYBE, 900, 0}, 2000, 0},
+        {{"500", REFUSED_MAYBE, 900, 0}, 0, 900},
+        {{"429", REFUSED_NOT, 400, 30000}, 30000, 900},
+        {{"500", REFUSED_MAYBE, 400, 0}, 0, 400},
+        {{"500", REFUSED_MAYBE, 0, 0}, 8000, 0},
+        {{"no route", REFUSED_NOT, 900, 0}, 16000, 0},
+        {{"413", REFUSED_SIZE, 900, 5000}, 5000, 900},
+        {{"413", REFUSED_SIZE, 0, 1000}, 32000, 0},
+    };
+    char name[16] = "rule";
+    const struct rule rule = {.name = name};
+    uint64_t now_ms = START_MS;
+    assert_int_equal(watch_init(&w, &rule, 1, now_ms), 0);
+    digest_add(&w.digest, &(struct message_group){.count = 1}, now_ms);
+    assert_non_null(watch_message(&w, now_ms));
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        watch_delivered(&w, &steps[i].result, now_ms);
+        now_ms += steps[i].wait_ms;
+        assert_null(watch_message(&w, now_ms - 1));
+        assert_non_null(watch_message(&w, now_ms));
+        assert_int_equal(w.message.max_bytes, steps[i].max_bytes);
+    }
+    watch_fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +313,7 @@ int main(void)
         cmocka_unit_test(the_receiver_learns_what_holds),
         cmocka_unit_test(a_digest_is_bounded_and_knows_its_events),
         cmocka_unit_test(frequent_errors_come_first_in_any_order),
+        cmocka_unit_test(a_refused_message_is_shortened_and_whole_again_after_an_outage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
