@@ -1,4 +1,4 @@
-/* files.c: writes the state and the metrics. */
+/* files.c: reads the rules, and writes the state and the metrics. */
 #include "client/alerts/files.h"
 
 #include <errno.h>
@@ -13,8 +13,34 @@
 #include "client/alerts/watch/saved.h"
 #include "proto/base/os/file.h"
 #include "proto/base/os/log_line.h"
+#include "proto/base/text/text.h"
 
 #define STATE_FILE "%s/alerts.state"
+#define FAULTS_MAX 20
+
+/* ---- rules ---- */
+
+int rules_load(const char *path, struct rules *ret, bool to_log)
+{
+    struct yaml_faults faults;
+    char line[PATH_MAX + 1000];
+    yaml_faults_init(&faults, FAULTS_MAX);
+    int error = rules_read(path, ret, &faults);
+    for (uint32_t i = 0; i < faults.count; i++) {
+        yaml_fault_print(&faults.list[i], path, line, sizeof line);
+        (void)control_mask(line, "");
+        if (to_log)
+            log_line("error", "%s", line);
+        else
+            fprintf(stderr, "%s\n", line);
+    }
+    if (faults.more && !to_log)
+        fprintf(stderr, "and %" PRIu32 " more\n", faults.more);
+    yaml_faults_fini(&faults);
+    return error;
+}
+
+/* ---- state ---- */
 
 /* Frees the content. If a crash brings the old state back, alerts are only told again. */
 static void save(const char *path, struct buf *content, bool durable, bool *failed)

@@ -1,10 +1,13 @@
-/* files.h: the files that muster-alerts writes: its state and its metrics. Both are replaced
+/* files.h: the files of muster-alerts: its rules, state and metrics. The last two are replaced
  * atomically, and do nothing without their option. A write that fails is logged, and stops no
  * alert. */
 #ifndef CLIENT_ALERTS_FILES_H
 #define CLIENT_ALERTS_FILES_H
 
 #include "client/alerts/alerts.h"
+
+/* Like rules_read(), but prints the mistakes; with `to_log`, as lines of the log. */
+int rules_load(const char *path, struct rules *ret, bool to_log) MUSTER_MUSTCHECK;
 
 /* Locks the data directory, and continues the watches from its state. Returns 0, or MUSTER_EIO with
  * the reason in `why`. */

@@ -207,6 +207,15 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
     }
 }
 
+/* ---- rules ---- */
+
+static void check_certificates(const struct rules *rules)
+{
+    const char *why = sender_check_certificates(rules);
+    if (why)
+        log_line("error", "%s", why);
+}
+
 /* ---- the loop ---- */
 
 static bool told_to_stop(int signal_fd)
@@ -291,6 +300,7 @@ int alerts_run(const struct options *o, const struct rules *rules, muster_client
     a->lock_fd = -1;
     int error = begin(a, why, why_size);
     if (!error) {
+        check_certificates(rules);
         printf("muster alerts: ready rules=%zu\n", rules->count);
         (void)fflush(stdout);
         notify_state("READY=1");

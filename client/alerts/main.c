@@ -1,10 +1,10 @@
 /* main.c: muster-alerts: tells people when jobs fail or wait; also its `check` and `test`. */
 #include <inttypes.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 
+#include "client/alerts/files.h"
 #include "client/alerts/loop.h"
 #include "client/alerts/options.h"
 #include "client/alerts/send/sender.h"
@@ -15,25 +15,7 @@
 #include "proto/base/text/text.h"
 #include "proto/settings/program_options.h"
 
-#define FAULTS_MAX 20
-#define WHY_BYTES  512
-
-static int read_rules(const char *path, struct rules *ret)
-{
-    struct yaml_faults faults;
-    char line[PATH_MAX + 1000];
-    yaml_faults_init(&faults, FAULTS_MAX);
-    int error = rules_read(path, ret, &faults);
-    for (uint32_t i = 0; i < faults.count; i++) {
-        yaml_fault_print(&faults.list[i], path, line, sizeof line);
-        (void)control_mask(line, "");
-        fprintf(stderr, "%s\n", line);
-    }
-    if (faults.more)
-        fprintf(stderr, "and %" PRIu32 " more\n", faults.more);
-    yaml_faults_fini(&faults);
-    return error;
-}
+#define WHY_BYTES 512
 
 /* ---- check ---- */
 
@@ -59,6 +41,16 @@ static void print_rule(const struct rule *rule)
     if (rule->action == ACTION_JOB)
         printf(" %s", rule->target);
     printf("%s\n", rule->args ? ", with args" : "");
+}
+
+static int check_rules(const struct rules *rules)
+{
+    const char *why = sender_check_certificates(rules);
+    for (size_t i = 0; i < rules->count; i++)
+        print_rule(&rules->list[i]);
+    if (why)
+        fprintf(stderr, "muster-alerts: %s\n", why);
+    return why ? MUSTER_EIO : 0;
 }
 
 /* ---- test ---- */
@@ -164,9 +156,9 @@ int main(int argc, char **argv)
     notify_open();
     (void)signal(SIGPIPE, SIG_IGN);
     options_read(argc, argv, &options);
-    int error = read_rules(options.file, &rules);
-    for (size_t i = 0; !error && options.task == TASK_CHECK && i < rules.count; i++)
-        print_rule(&rules.list[i]);
+    int error = rules_load(options.file, &rules, false);
+    if (!error && options.task == TASK_CHECK)
+        error = check_rules(&rules);
     if (!error && options.task != TASK_CHECK)
         error = connect_and_run(&options, &rules);
     rules_fini(&rules);

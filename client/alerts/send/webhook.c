@@ -3,15 +3,18 @@
 #include <curl/curl.h>
 #include <inttypes.h>
 #include <sodium.h>
+#include <strings.h>
 
 #include "client/alerts/send/delivery.h"
 #include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/file.h"
 #include "proto/base/text/clean.h"
 
 #define ANSWER_MAX        (64u << 10) /* after this much, we hang up */
-#define RETRY_AFTER_MAX_S 3600        /* a wrong header must not silence a rule for good */
+#define PEM_MAX           (16u << 20)
+#define RETRY_AFTER_MAX_S 3600 /* a wrong header must not silence a rule for good */
 
 struct webhooks *webhooks_new(void)
 {
@@ -79,9 +82,6 @@ static size_t read_body(char *bytes, size_t size, size_t count, void *user)
 
 static bool set_options(CURL *c, struct delivery *d)
 {
-    const char *trusted = getenv("SSL_CERT_FILE"); /* libcurl itself does not look at it */
-    if (trusted && *trusted && curl_easy_setopt(c, CURLOPT_CAINFO, trusted))
-        return false;
 #if LIBCURL_VERSION_NUM >= 0x075700
     /* Otherwise, ending a request waits for a slow name server. */
     (void)curl_easy_setopt(c, CURLOPT_QUICK_EXIT, 1L);
@@ -99,11 +99,73 @@ static bool set_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
 }
 
+/* libcurl knows only the path of the system that built it, and bundled programs run on others. */
+static const char *const system_files[] = {
+    "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, Red Hat, Amazon Linux */
+    "/etc/pki/tls/certs/ca-bundle.crt",                  /* their older versions */
+    "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+    "/etc/ssl/cert.pem",                                 /* Alpine */
+};
+
+static bool has_certificate(const char *path)
+{
+    struct buf text;
+    buf_init(&text, PEM_MAX);
+    bool has = !file_read(path, &text) && !buf_append(&text, "", 1) &&
+               strstr((const char *)text.data, "CERTIFICATE-----");
+    buf_fini(&text);
+    return has;
+}
+
+/* Finds the file of certificates anew, so that installing it needs no restart. Returns what to do
+ * if the rule needs one and there is none, else NULL. */
+static const char *find_certificates(const struct rule *rule, const char **ret, bool *ret_chosen)
+{
+    bool https = rule->action <= ACTION_SLACK && strncasecmp(rule->target, "https:", 6) == 0;
+    *ret = getenv("SSL_CERT_FILE"); /* libcurl itself does not look at it */
+    *ret_chosen = *ret && **ret;
+    if (*ret_chosen)
+        return !https || has_certificate(*ret)
+                   ? NULL
+                   : "SSL_CERT_FILE must name a readable file of certificates in PEM format";
+    for (size_t i = 0; i < sizeof system_files / sizeof system_files[0]; i++) {
+        *ret = system_files[i];
+        if (has_certificate(*ret))
+            return NULL;
+    }
+    return https ? "this system has no certificates for HTTPS; install the package "
+                   "ca-certificates, or set SSL_CERT_FILE"
+                 : NULL;
+}
+
+const char *sender_check_certificates(const struct rules *rules)
+{
+    const char *file, *why = NULL;
+    bool chosen;
+    for (size_t i = 0; i < rules->count && !why; i++)
+        why = find_certificates(&rules->list[i], &file, &chosen);
+    return why;
+}
+
+static bool set_certificates(CURL *c, struct delivery *d)
+{
+    bool chosen;
+    const char *file, *why = find_certificates(d->rule, &file, &chosen);
+    if (why)
+        delivery_fail(d, "%s", why);
+    if (chosen) /* libcurl may have a default folder, too */
+        (void)curl_easy_setopt(c, CURLOPT_CAPATH, NULL);
+    else
+        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, file);
+    return !why && !curl_easy_setopt(c, CURLOPT_CAINFO, file);
+}
+
 void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
 {
     d->request = curl_easy_init();
     if (!d->request || !add_headers(d, id) || !set_options(d->request, d) ||
-        curl_multi_add_handle((CURLM *)w, d->request))
+        !set_certificates(d->request, d) || curl_multi_add_handle((CURLM *)w, d->request))
         delivery_fail(d, "out of memory");
 }
 
