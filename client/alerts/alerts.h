@@ -23,9 +23,11 @@ struct broker {
     char why[512]; /* it is down */
 };
 
-/* Drives a rule: looks at one broker after the other, and then delivers. */
+/* Drives a rule: looks at one broker after the other, and then delivers. It outlasts a reload of
+ * the rules, with its open question and its message. */
 struct runner {
     struct alerts *alerts;
+    struct watch watch;
     struct look look; /* its `broker` is the current one */
     struct asking asking;
     uint64_t began_ms, next_ms; /* of the round of looks */
@@ -36,7 +38,7 @@ struct runner {
 
 struct alerts {
     const struct options *options;
-    const struct rules *rules;
+    struct rules *rules;
     muster_client_t *client;
     struct sender *sender;
     struct zones *zones;
@@ -44,8 +46,7 @@ struct alerts {
     size_t broker_count;
     const char *endpoints[CLIENT_ROUTES_MAX];
     struct broker brokers[CLIENT_ROUTES_MAX];
-    struct watch watches[RULES_MAX];
-    struct runner runners[RULES_MAX];
+    struct runner *runners[RULES_MAX]; /* for each rule */
     int lock_fd;                       /* of the data directory; -1: none */
     bool state_failed, metrics_failed; /* the last write */
 };

@@ -56,13 +56,16 @@ void state_save(struct alerts *a)
 {
     char path[PATH_MAX];
     struct buf state;
-    for (size_t i = 0; i < a->rules->count; i++)
-        a->watches[i].unsaved = false;
+    const struct watch *watches[RULES_MAX];
+    for (size_t i = 0; i < a->rules->count; i++) {
+        a->runners[i]->watch.unsaved = false;
+        watches[i] = &a->runners[i]->watch;
+    }
     if (!a->options->data)
         return;
     (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
     buf_init(&state, SAVED_MAX);
-    saved_write(&state, a->watches, a->rules->count, a->endpoints);
+    saved_write(&state, watches, a->rules->count, a->endpoints);
     save(path, &state, true, &a->state_failed);
 }
 
@@ -75,7 +78,7 @@ static void state_load(struct alerts *a, uint64_t now_ms)
     int error = file_read(path, &state);
     const char *why = !error || errno == ENOENT ? NULL : file_error_text(error);
     for (size_t i = 0; i < a->rules->count && !error && !why; i++)
-        if (!saved_read(buf_slice(&state), &a->watches[i], a->endpoints, now_ms))
+        if (!saved_read(buf_slice(&state), &a->runners[i]->watch, a->endpoints, now_ms))
             why = "it is damaged";
     if (why)
         log_line("error", "cannot read %s: %s; what happened before now is not told", path, why);
@@ -134,8 +137,8 @@ void metrics_save(struct alerts *a, uint64_t now_ms)
     for (size_t m = 0; m < sizeof per_rule / sizeof per_rule[0]; m++) {
         put_head(&out, per_rule[m][0], per_rule[m][1], per_rule[m][2]);
         for (size_t i = 0; i < a->rules->count; i++) {
-            const struct watch *w = &a->watches[i];
-            const uint64_t values[] = {a->runners[i].delivered, a->runners[i].failures,
+            const struct watch *w = &a->runners[i]->watch;
+            const uint64_t values[] = {a->runners[i]->delivered, a->runners[i]->failures,
                                        w->message.rule ? (now_ms - w->made_ms) / 1000 : 0};
             put_sample(&out, per_rule[m][0], "rule", w->rule->name, values[m]);
         }

@@ -75,7 +75,8 @@ static void on_stats(void *user, int error, muster_reply_t *reply)
     b->down = false;
     b->silent_ms = 0;
     for (size_t i = 0; i < a->rules->count; i++)
-        watch_clock(&a->watches[i], b->index, broker_ms, look_counter(a->rules->list[i].on, stats));
+        watch_clock(&a->runners[i]->watch, b->index, broker_ms,
+                    look_counter(a->rules->list[i].on, stats));
 }
 
 static void broker_tick(struct broker *b, uint64_t now_ms)
@@ -216,12 +217,104 @@ static void check_certificates(const struct rules *rules)
         log_line("error", "%s", why);
 }
 
+static void runner_free(struct runner *r)
+{
+    if (!r)
+        return;
+    (void)give_up(r->alerts, &r->asking);
+    sender_cancel(r->alerts->sender, r);
+    look_end(&r->look);
+    watch_fini(&r->watch);
+    free(r);
+}
+
+/* Returns NULL when out of memory. */
+static struct runner *runner_new(struct alerts *a, const struct rule *rule)
+{
+    struct runner *r = calloc(1, sizeof *r);
+    if (!r)
+        return NULL;
+    r->alerts = a;
+    r->look = (struct look){.rules = a->rules, .zones = a->zones, .watch = &r->watch};
+    if (watch_init(&r->watch, rule, a->broker_count, alerts_now(a))) {
+        runner_free(r);
+        return NULL;
+    }
+    /* A STATS that is on its way would otherwise look like a clock that was set back. */
+    for (size_t i = 0; i < a->broker_count; i++)
+        if (a->brokers[i].stats)
+            r->watch.positions[i].told_ms = r->watch.positions[i].read_ms =
+                field_time_ms(buf_slice(&a->brokers[i].stats->body), "time");
+    return r;
+}
+
+/* The index of the rule with the same name and trigger, or else rules->count. */
+static size_t index_of(const struct rules *rules, const struct rule *rule)
+{
+    size_t i = 0;
+    while (i < rules->count &&
+           (rules->list[i].on != rule->on || strcmp(rules->list[i].name, rule->name) != 0))
+        i++;
+    return i;
+}
+
+/* Swaps the rules with `other`. Returns false, and changes nothing, when out of memory. */
+static bool swap_rules(struct alerts *a, struct rules *other)
+{
+    struct runner *runners[RULES_MAX] = {0};
+    const struct rules old = *a->rules;
+    for (size_t i = 0; i < other->count; i++) {
+        if (index_of(&old, &other->list[i]) < old.count ||
+            (runners[i] = runner_new(a, &other->list[i])))
+            continue;
+        while (i)
+            runner_free(runners[--i]);
+        return false;
+    }
+    for (size_t i = 0; i < old.count; i++) {
+        struct runner *r = a->runners[i];
+        size_t at = index_of(other, &old.list[i]);
+        if (at < other->count) {
+            watch_set_rule(&r->watch, &other->list[at], alerts_now(a));
+            runners[at] = r;
+            continue;
+        }
+        if (r->watch.message.rule)
+            log_line("warn", "rule %s is gone, and so is its message %s", old.list[i].name,
+                     r->watch.id);
+        runner_free(r);
+    }
+    memcpy(a->runners, runners, sizeof runners);
+    *a->rules = *other;
+    *other = old;
+    return true;
+}
+
+static void reload(struct alerts *a)
+{
+    struct rules rules;
+    if (rules_load(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
+        log_line("error", "%s was not reloaded; the old rules stay in force", a->options->file);
+    } else {
+        state_save(a);
+        metrics_save(a, alerts_now(a));
+        check_certificates(a->rules);
+        log_line("info", "%s was reloaded, rules=%zu", a->options->file, a->rules->count);
+    }
+    rules_fini(&rules);
+}
+
 /* ---- the loop ---- */
 
-static bool told_to_stop(int signal_fd)
+/* Returns false if the signal means stop. */
+static bool handle_signal(struct alerts *a, int signal_fd)
 {
     struct signalfd_siginfo info;
-    return read(signal_fd, &info, sizeof info) == (ssize_t)sizeof info && info.ssi_signo != SIGHUP;
+    if (read(signal_fd, &info, sizeof info) != (ssize_t)sizeof info)
+        return true;
+    if (info.ssi_signo == SIGHUP)
+        reload(a);
+    return info.ssi_signo == SIGHUP;
 }
 
 static void run(struct alerts *a, int signal_fd)
@@ -230,14 +323,14 @@ static void run(struct alerts *a, int signal_fd)
                            {muster_client_fd(a->client), POLLIN, 0},
                            {sender_fd(a->sender), POLLIN, 0}};
     uint64_t metrics_ms = 0;
-    while (!fds[0].revents || !told_to_stop(signal_fd)) {
+    while (!fds[0].revents || handle_signal(a, signal_fd)) {
         (void)muster_client_process(a->client);
         sender_process(a->sender);
         uint64_t now_ms = alerts_now(a);
         for (size_t i = 0; i < a->broker_count; i++)
             broker_tick(&a->brokers[i], now_ms);
         for (size_t i = 0; i < a->rules->count; i++)
-            runner_tick(&a->runners[i], alerts_now(a));
+            runner_tick(a->runners[i], alerts_now(a));
         if (now_ms >= metrics_ms) {
             metrics_save(a, alerts_now(a));
             metrics_ms = now_ms + METRICS_MS;
@@ -259,13 +352,9 @@ static int begin(struct alerts *a, char *why, size_t why_size)
     a->clock_offset_ms = clock_wall_ms() - clock_ms();
     for (size_t i = 0; i < CLIENT_ROUTES_MAX && (a->endpoints[i] = brokers_at(a->client, i)); i++)
         a->brokers[a->broker_count++] = (struct broker){.alerts = a, .index = i};
-    for (size_t i = 0; i < a->rules->count; i++) {
-        struct watch *w = &a->watches[i];
-        a->runners[i] = (struct runner){.alerts = a,
-                                        .look = {.rules = a->rules, .zones = a->zones, .watch = w}};
-        if (watch_init(w, &a->rules->list[i], a->broker_count, alerts_now(a)))
+    for (size_t i = 0; i < a->rules->count; i++)
+        if (!(a->runners[i] = runner_new(a, &a->rules->list[i])))
             return MUSTER_ENOMEM;
-    }
     return state_open(a, alerts_now(a), why, why_size);
 }
 
@@ -275,18 +364,15 @@ static void end(struct alerts *a)
         (void)give_up(a, &a->brokers[i].asking);
         muster_reply_destroy(&a->brokers[i].stats);
     }
-    for (size_t i = 0; i < a->rules->count; i++) {
-        (void)give_up(a, &a->runners[i].asking);
-        look_end(&a->runners[i].look);
-        watch_fini(&a->watches[i]);
-    }
+    for (size_t i = 0; i < a->rules->count; i++)
+        runner_free(a->runners[i]);
     if (a->lock_fd >= 0)
         (void)close(a->lock_fd);
     zones_free(a->zones);
     free(a);
 }
 
-int alerts_run(const struct options *o, const struct rules *rules, muster_client_t *client,
+int alerts_run(const struct options *o, struct rules *rules, muster_client_t *client,
                struct sender *sender, int signal_fd, char *why, size_t why_size)
 {
     struct alerts *a = calloc(1, sizeof *a);

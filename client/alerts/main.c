@@ -119,7 +119,7 @@ static int test_rule(const struct options *o, const struct rules *rules, muster_
 
 /* ---- all ---- */
 
-static int connect_and_run(const struct options *o, const struct rules *rules)
+static int connect_and_run(const struct options *o, struct rules *rules)
 {
     const struct muster_client_options options = {
         .brokers = (const char *const *)o->brokers.list,

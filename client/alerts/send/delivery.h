@@ -11,10 +11,10 @@
 
 struct delivery {
     struct list link;
-    const struct rule *rule;
-    sender_done_fn *done; /* NULL once it has been called */
+    const struct rule *rule; /* only while it starts */
+    sender_done_fn *done;    /* NULL once it has been called */
     void *user;
-    uint64_t deadline_ms;
+    uint64_t started_ms, timeout_ms;
     struct buf body;
     bool ended;
     char why[320]; /* once it has ended; "": success */

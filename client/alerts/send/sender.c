@@ -107,7 +107,8 @@ int sender_start(struct sender *s, const struct message *m, sender_done_fn *done
     if (!d)
         return MUSTER_ENOMEM;
     *d = (struct delivery){.rule = m->rule, .done = done, .user = user};
-    d->deadline_ms = clock_ms() + m->rule->timeout_ms;
+    d->started_ms = clock_ms();
+    d->timeout_ms = m->rule->timeout_ms;
     list_push_back(&s->deliveries, &d->link);
     buf_init(&d->body, MESSAGE_MAX);
     struct message written = *m;
@@ -126,17 +127,28 @@ int sender_start(struct sender *s, const struct message *m, sender_done_fn *done
     return 0;
 }
 
+void sender_cancel(struct sender *s, const void *user)
+{
+    for (struct list *at = s->deliveries.next; at != &s->deliveries; at = at->next) {
+        struct delivery *d = CONTAINER_OF(at, struct delivery, link);
+        if (d->user == user) {
+            command_kill(d);
+            d->done = NULL; /* sender_process() frees it */
+        }
+    }
+}
+
 static void advance(const struct sender *s, struct delivery *d)
 {
     char time[DURATION_TEXT_BYTES];
     sender_done_fn *done = d->done;
     command_advance(d);
-    if (!done || (!d->ended && clock_ms() < d->deadline_ms))
+    if (!done || (!d->ended && clock_ms() < d->started_ms + d->timeout_ms))
         return;
     webhook_stop(s->webhooks, d);
     command_kill(d);
     buf_clear(&d->body, 0);
-    duration_format(d->rule->timeout_ms, time);
+    duration_format(d->timeout_ms, time);
     delivery_fail(d, "no answer within %s", time);
     d->done = NULL;
     d->result.why = *d->why ? d->why : NULL;

@@ -21,10 +21,12 @@ struct sender *sender_new(muster_client_t *client, const char *page);
 /* Ends all deliveries without calling back. Destroy the client first. NULL is allowed. */
 void sender_free(struct sender *s);
 
-/* Starts a delivery; only m->rule has to outlive the call. Unless it returns MUSTER_ENOMEM, `done`
- * is called exactly once, from sender_process(). */
+/* Starts a delivery; nothing of `m` has to outlive the call. Unless it returns MUSTER_ENOMEM,
+ * `done` is called exactly once, from sender_process(). */
 int sender_start(struct sender *s, const struct message *m, sender_done_fn *done,
                  void *user) MUSTER_MUSTCHECK;
+/* Ends the deliveries of `user` without calling back. */
+void sender_cancel(struct sender *s, const void *user);
 /* A descriptor that is readable when sender_process() has something to do, timeouts included. */
 int sender_fd(const struct sender *s);
 void sender_process(struct sender *s);

@@ -32,11 +32,12 @@ static void write_subjects(struct buf *out, const struct watch *w, size_t broker
     }
 }
 
-void saved_write(struct buf *out, const struct watch *watches, size_t count,
+void saved_write(struct buf *out, const struct watch *const *watches, size_t count,
                  const char *const *endpoints)
 {
-    wire_array(out, count ? (uint32_t)(count * watches->broker_count) : 0);
-    for (const struct watch *w = watches; w < watches + count; w++) {
+    wire_array(out, count ? (uint32_t)(count * watches[0]->broker_count) : 0);
+    for (size_t i = 0; i < count; i++) {
+        const struct watch *w = watches[i];
         for (size_t broker = 0; broker < w->broker_count; broker++) {
             struct map_writer map = wire_map_begin(out);
             put_cstr(&map, "rule", w->rule->name);

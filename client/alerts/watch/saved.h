@@ -10,7 +10,7 @@
 #define SAVED_MAX (256u << 20)
 
 /* Appends to `out`, which keeps the error. */
-void saved_write(struct buf *out, const struct watch *watches, size_t count,
+void saved_write(struct buf *out, const struct watch *const *watches, size_t count,
                  const char *const *endpoints);
 /* Continues a new watch from what was saved. Returns false if that is damaged. */
 bool saved_read(struct slice saved, struct watch *w, const char *const *endpoints, uint64_t now_ms);

@@ -36,6 +36,17 @@ void watch_fini(struct watch *w)
     free(w->positions);
 }
 
+void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
+{
+    if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0)
+        w->retry_ms = w->backoff_ms = w->message.max_bytes = 0; /* they were for another receiver */
+    for (int over = 0; over < 2; over++)
+        w->quiet_ms[over] = min_u64(w->quiet_ms[over], now_ms + rule->every_ms);
+    if (w->message.rule)
+        w->message.rule = rule;
+    w->rule = rule;
+}
+
 /* ---- looking ---- */
 
 void watch_clock(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter)

@@ -1,6 +1,7 @@
 """muster-alerts, with a receiver of its webhooks."""
 import json
 import pathlib
+import signal
 import sys
 from typing import Any
 
@@ -18,10 +19,13 @@ class Alerts:
     def __init__(self, cluster: Cluster, **rules: dict[str, Any]) -> None:
         self.cluster, self.port = cluster, "0"
         self.start_receiver()
+        self.write(**rules)
+
+    def write(self, **rules: dict[str, Any]) -> None:
         hook = {"webhook": f"http://{ADDRESS}:{self.port}/"}
         rules = {name: {"every": "100ms", **({} if ACTIONS & keys.keys() else hook), **keys}
                  for name, keys in rules.items()}
-        (cluster.folder / "alerts.yaml").write_text(json.dumps({"alerts": rules}))
+        (self.cluster.folder / "alerts.yaml").write_text(json.dumps({"alerts": rules}))
 
     def start_receiver(self) -> None:
         self.receiver = self.cluster.start(
@@ -35,6 +39,12 @@ class Alerts:
             {"no_proxy": "*"})
         self.program.wait_ready("^muster alerts: ready")
         return self.program
+
+    def reload(self) -> None:
+        """Sends SIGHUP, and waits until the file is in force or was refused."""
+        before = self.program.log().count(" reloaded")
+        self.program.signal(signal.SIGHUP)
+        wait_for(lambda: self.program.log().count(" reloaded") > before, self.program.log)
 
     def messages(self, rule: str, how: str = "got") -> list[dict[str, Any]]:
         """The `data` of each, with its `timestamp` and the Unix time at which it `arrived`."""

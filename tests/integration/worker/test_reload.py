@@ -60,6 +60,26 @@ class Reload(KeyCase):
         wait_for(lambda: [one["name"] for one in self.admin.ask("SCHEDULES")[0]["schedules"]]
                  == ["weekly"], "the new file is in force")
 
+    def test_the_alerts(self):
+        if not (bin_folder() / "muster-alerts").exists():
+            self.skipTest("built without muster-alerts")
+        rules = self.cluster.folder / "alerts.yaml"
+        rules.write_text("alerts: {a: {on: job.parked, command: 'true'}}\n")
+        alerts = self.cluster.start(
+            "alerts", [bin_folder() / "muster-alerts", rules,
+                       f"--broker={self.cluster.endpoints['frontend']}"],
+            self.keys.admin.environment())
+        alerts.wait_ready("ready rules=1")
+
+        def reload():
+            return self.reload("client/alerts/package/muster-alerts.service",
+                               {"/etc/muster/alerts.yaml": rules}, alerts)
+
+        self.assertIsNone(reload())
+        wait_for(lambda: "was reloaded" in alerts.log(), alerts.log)
+        rules.write_text("alerts: {a: {on: job.parked}}\n")
+        self.assertIn("alerts.yaml:1:", reload())
+
 
 if __name__ == "__main__":
     main()

@@ -54,7 +54,7 @@ static bool fault(struct world *x, uint64_t one_in)
 static void save(struct world *x)
 {
     buf_reset(&x->saved);
-    saved_write(&x->saved, &x->watch, 1, endpoints);
+    saved_write(&x->saved, (const struct watch *[]){&x->watch}, 1, endpoints);
     x->watch.unsaved = false;
 }
 

@@ -1,0 +1,97 @@
+"""SIGHUP changes the rules of muster-alerts, and neither loses nor repeats a message."""
+import json
+from typing import Any
+
+from lib.alerts import Alerts, park
+from lib.cluster import Case
+from lib.main import main
+from lib.programs import marked, wait_for
+
+PARKED = {"on": "job.parked"}
+GATED = "cat >> got; until [ -e open ]; do sleep 0.02; done"
+
+
+def kinds(messages: list[dict[str, Any]]) -> list[str]:
+    return [group["kind"] for message in messages for group in message["groups"]]
+
+
+class Reload(Case):
+    def test_rules_are_added_changed_and_removed(self) -> None:
+        alerts = Alerts(self.cluster, gone=PARKED, slow={**PARKED, "every": "1h"},
+                        changed={**PARKED, "kind": "one"}, other={"on": "worker.lost"})
+        metrics = self.cluster.folder / "metrics"
+        program = alerts.start(f"--metrics-file={metrics}")
+        park(self.cluster, kind="one")
+        wait_for(lambda: program.log().count("was delivered") == 3, program.log)
+        alerts.write(new=PARKED, other=PARKED, changed={**PARKED, "kind": "three"},
+                     slow={**PARKED, "every": "1h"})
+        alerts.reload()
+        self.assertIn('delivered_total{rule="slow"} 1', metrics.read_text())
+        self.assertNotIn("gone", metrics.read_text())
+        park(self.cluster, kind="two")
+        self.assertEqual(kinds([alerts.wait("new"), alerts.wait("other")]), ["two", "two"])
+        self.assertEqual(len(alerts.messages("slow")), 1)
+        alerts.write(changed={**PARKED, "kind": "three"}, slow=PARKED)
+        alerts.reload()
+        self.assertEqual(kinds([alerts.wait("slow", 2)]), ["two"])
+        park(self.cluster, kind="three")
+        self.assertEqual(kinds([alerts.wait("changed", 2)]), ["three"])
+        self.assertEqual(kinds(alerts.messages("gone")), ["one"])
+
+    def test_a_wrong_file_keeps_the_old_rules(self) -> None:
+        alerts = Alerts(self.cluster, parked=PARKED)
+        program = alerts.start()
+        alerts.write(parked={"on": "job.parkd"})
+        alerts.reload()
+        self.assertRegex(program.log(), r"alerts.yaml:1:\d+: unknown event.*\n.*old rules stay")
+        (self.cluster.folder / "alerts.yaml").unlink()
+        alerts.reload()
+        self.assertRegex(program.log(), r"cannot be read.*\n.*old rules stay")
+        park(self.cluster)
+        alerts.wait("parked")
+
+    def test_messages_on_their_way(self) -> None:
+        """One is being delivered, one waits for its retry, and one loses its rule."""
+        got = self.cluster.folder / "got"
+        got.touch()
+        gated = {**PARKED, "command": GATED, "timeout": "10m"}
+        alerts = Alerts(self.cluster, gated=gated, wrong={**PARKED, "command": "false"},
+                        gone={**gated, "command": "touch began; exec sleep 987"})
+        program = alerts.start()
+        park(self.cluster, kind="first")
+        wait_for(lambda: got.read_text() and (self.cluster.folder / "began").exists()
+                 and "not delivered" in program.log(), program.log)
+        self.muster("parked", "delete", "--all")  # only the messages know of it now
+        alerts.write(wrong=PARKED, gated=gated)
+        alerts.reload()
+        self.assertIn("rule gone is gone, and so is its message", program.log())
+        wait_for(lambda: not any("sleep 987" in words for _, words in marked(self.cluster.marker)),
+                 "the end of its command")
+        self.assertEqual(kinds([alerts.wait("wrong")]), ["first"])
+        (self.cluster.folder / "open").touch()
+        park(self.cluster, kind="second")
+        wait_for(lambda: "second" in got.read_text(), program.log)
+        self.assertEqual(kinds([json.loads(line)["data"] for line in got.read_text().splitlines()]),
+                         ["first", "second"])
+
+    def test_reloads_in_a_storm(self) -> None:
+        rules = {"parked": PARKED, "none": {"on": "queue.no_worker", "for": "500ms",
+                                            "kind": "absent"}}
+        alerts = Alerts(self.cluster, **rules)
+        alerts.start()
+        self.submit("absent")
+        count = 0
+        while count < 2000 or not alerts.messages("none"):  # a reload does not restart `for`
+            park(self.cluster, 20)
+            count += 20
+            alerts.write(**{f"extra{count}": {**PARKED, "command": "true"}} if count % 60 else {},
+                         **rules)
+            alerts.reload()
+        park(self.cluster, kind="last")
+        wait_for(lambda: "last" in kinds(alerts.messages("parked")), alerts.program.log)
+        self.assertEqual(sum(one["count"] for one in alerts.messages("parked")), count + 1)
+        self.assertEqual(kinds(alerts.messages("none")), ["absent"])
+
+
+if __name__ == "__main__":
+    main()
