@@ -36,7 +36,7 @@ static const struct {
     [PART_LIMITS] = {"muster limit", NULL, SECTION_LIMITS, false},
     [PART_WEB] = {"muster web", "muster web: ready ", SECTION_WEB, true},
     [PART_JOB_LINES] = {"the report of jobs", JOB_LINES_READY, SECTION_WEB, false},
-    [PART_ALERTS] = {"muster alerts", "muster alerts: ready", SECTION_ALERTS, false},
+    [PART_ALERTS] = {"muster alerts", "muster alerts: ready", SECTION_ALERTS, true},
     [PART_SCHEDULER] = {"the scheduler", "muster scheduler: ready ", SECTION_SCHEDULES, true},
     [PART_WORKER] = {"the worker", "muster-worker: ready ", SECTION_WORKER, true},
 };

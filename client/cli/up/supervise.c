@@ -136,6 +136,8 @@ static void read_config_again(struct up *up)
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
         up->parts[PART_SCHEDULER].pid && sections_used(&up->config.tree, SECTION_COUNT))
         part_stop(up, PART_SCHEDULER);
+    if (up->parts[PART_ALERTS].pid && !part_wanted(up, PART_ALERTS))
+        part_stop(up, PART_ALERTS);
 }
 
 static void reload(struct up *up)

@@ -7,6 +7,7 @@ import json
 import pathlib
 import re
 import shlex
+import signal
 import threading
 import time
 from typing import Any
@@ -254,6 +255,24 @@ class Actions(UpCase):
         self.assertEqual(up.stop(), 0)
         self.assertNotIn(TOKEN, up.log())
         wait_for(self.nothing_runs, "the end of all parts")
+
+    def test_up_follows_the_file_at_sighup(self) -> None:
+        def reload(text: str) -> None:
+            self.save("muster.yaml", text)
+            up.signal(signal.SIGHUP)
+        rule = "alerts: {%s: {on: job.parked, webhook: '" + self.hook("200") + "'}}"
+        self.save("app.py", APP % 1)
+        self.save("muster.yaml", rule % "old")
+        up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
+        reload(rule % "new")
+        self.says(up, "was reloaded, rules=1")
+        self.send(args={"error": "boom"}, max_attempts=1)
+        _, _, body = wait_for(lambda: self.got, up.log)[0]
+        self.assertEqual(json.loads(body)["data"]["rule"], "new")
+        reload("schedules: {}")
+        wait_for(lambda: not self.part(up, "muster-alerts "), "the end of muster alerts")
+        reload(rule % "again")
+        wait_for(lambda: self.part(up, "muster-alerts "), "its start")
 
 
 if __name__ == "__main__":
