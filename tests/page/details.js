@@ -97,6 +97,8 @@ export async function longJobs(page, address) {
     await page.route("**/v1/workers/history", route => route.fulfill({ json: {
         from: new Date(Date.now() - 300000).toISOString(), step_s: 10, events: [],
         workers: [{ ...worker, running: steps(2, 1), long: steps(2, 0) }] } }));
+    // On a busy machine, the job that really runs has become a long one by now.
+    await page.route("**/v1/jobs?state=running*", route => route.fulfill({ json: { jobs: [] } }));
     await open(page, `${address}/workers`);
     await page.locator("tbody rect.busy").waitFor();
     assert.equal(await page.locator("tbody rect[data-state=running]:not(.busy)").count(), 2);
