@@ -215,6 +215,9 @@ void call_free(struct call *call);
 
 /* Like muster_submit(), for muster's own programs. */
 int client_submit(muster_client_t *handle, const struct new_job *job) MUSTER_MUSTCHECK;
+/* For a job that belongs to one of several brokers, which is not connected while others are:
+ * MUSTER_ESHARD_AWAY, or MUSTER_EFULL while it is connecting for the first time. Otherwise 0. */
+int client_check_shard(muster_client_t *handle, const struct new_job *job) MUSTER_MUSTCHECK;
 /* Withdraws the job with this callback and `user`, if no part of it was sent. Then it is never
  * stored, and the callback does not run. */
 bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void *user);

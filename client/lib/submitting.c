@@ -5,6 +5,7 @@
 
 #include "client/lib/client.h"
 #include "client/lib/rendezvous_hash.h"
+#include "proto/base/os/clock.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"
 
@@ -32,6 +33,34 @@ static struct route *owner_of(const struct client *c, const struct new_job *job)
 static bool is_for_lowest(const struct client *c, const struct new_job *job)
 {
     return job->options.flow && c->route_count > 1;
+}
+
+/* Returns the only broker that can have the job, of several; NULL: any can. */
+static const struct route *bound_route(const struct client *c, const struct new_job *job)
+{
+    return is_for_lowest(c, job) ? client_lowest_route(c) : owner_of(c, job);
+}
+
+/* Whether a route without a connection has lost it, or has tried in vain to make its first. */
+static bool is_away(const struct route *r)
+{
+    return r->welcomed || r->failed || *r->why ||
+           clock_ms() >= r->client->made_ms + CLIENT_GREET_MS;
+}
+
+int client_check_shard(muster_client_t *handle, const struct new_job *job)
+{
+    struct client *c;
+    int error = client_enter(handle, &c);
+    if (error)
+        return error;
+    const struct route *r = bound_route(c, job);
+    if (r && !r->connected && client_connected(c))
+        error = is_away(r) ? MUSTER_ESHARD_AWAY : MUSTER_EFULL;
+    if (error == MUSTER_EFULL)
+        c->wants_room = c->own_loop; /* so that its WELCOME wakes the caller */
+    client_unlock(c);
+    return error;
 }
 
 /* Returns the outbox that collects jobs like this one. */
@@ -256,7 +285,7 @@ void client_waited_ack(void *user, const struct muster_ack *ack)
 /* Returns why there is no acknowledgement yet. Call with the lock held. */
 static int late_error(const struct client *c, const struct new_job *job)
 {
-    const struct route *owner = is_for_lowest(c, job) ? client_lowest_route(c) : owner_of(c, job);
+    const struct route *owner = bound_route(c, job);
     if (c->stop)
         return MUSTER_ECLOSED;
     if (owner && !owner->connected)

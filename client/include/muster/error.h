@@ -53,7 +53,8 @@ enum {
     MUSTER_EEXPECT = -31,         /* "too_few_members": a batch has had fewer than "expect" */
     MUSTER_EBATCH_CYCLE = -32,    /* "batch_cycle": the batches could wait for each other */
     MUSTER_EBATCH_CONFLICT = -33, /* "batch_conflict": the batch was made from another input */
-    MUSTER_EQUEUE_FULL = -34      /* "queue_full": the queue has reached its max_waiting */
+    MUSTER_EQUEUE_FULL = -34,     /* "queue_full": the queue has reached its max_waiting */
+    MUSTER_ESHARD_AWAY = -35      /* "shard_away": the job's broker is away; only over HTTP */
 };
 #endif
 

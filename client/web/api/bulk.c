@@ -70,7 +70,7 @@ struct bulk {
     uint64_t moved_ms;                 /* when there was progress */
     bool closed;                       /* no more jobs are submitted */
     struct entry lost;                 /* the result for all jobs that still wait, if it is set */
-    bool long_line;
+    bool long_line, lowest_away;
     bool complete, answering; /* the body is complete; the answer has started */
     struct buf line;          /* an incomplete line, or a whole one that waits for room */
     struct buf texts;         /* each ends with NUL; the first one is empty */
@@ -236,6 +236,16 @@ static void note_batch(struct bulk *b, struct entry *e, const struct new_job *jo
     e->member = number && !buf_append(&b->batches, bytes, sizeof bytes);
 }
 
+/* Once a job for the lowest shard is refused, so are the later ones, which must not overtake it. */
+static int check_shard(struct bulk *b, const struct new_job *job)
+{
+    if (job->options.flow && b->lowest_away)
+        return MUSTER_ESHARD_AWAY;
+    int error = client_check_shard(b->web->client, job);
+    b->lowest_away |= job->options.flow && error == MUSTER_ESHARD_AWAY;
+    return error;
+}
+
 /* Submits the job of a line. MUSTER_EFULL: there was no room, and it is not counted yet. */
 static int take_job(struct bulk *b, struct slice text)
 {
@@ -249,10 +259,13 @@ static int take_job(struct bulk *b, struct slice text)
         return MUSTER_ENOMEM;
     if (!error && !token_scope_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
+    if (!error) {
+        add_key(b, &line->job, key);
+        error = check_shard(b, &line->job);
+    }
     if (!error)
         error = batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
     if (!error) {
-        add_key(b, &line->job, key);
         line->job.temporary_key = b->temporary_keys;
         line->job.on_ack = on_ack;
         line->job.user = e;

@@ -41,7 +41,8 @@ static void add_location(struct request *r, uint64_t job)
 
 static void tell_refused(struct request *r, const struct muster_ack *ack)
 {
-    problem(r, ack->error, "%s", ack->text ? ack->text : "");
+    problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
+            ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
     if (ack->error == MUSTER_ECONFLICT && ack->id)
         add_location(r, ack->id);
 }
@@ -202,7 +203,8 @@ static bool send_job(struct submit *s, struct new_job *job)
     job->on_ack = on_ack;
     job->user = s;
     s->batch = submit_batch_number(r, job);
-    int error = batch_scope_check(&s->scope, r, job, why, sizeof why);
+    int error = client_check_shard(r->web->client, job);
+    error = error ? error : batch_scope_check(&s->scope, r, job, why, sizeof why);
     error = error ? error : submit_send(r->web, job, why, sizeof why);
     if (error == MUSTER_EFULL) {
         submit_queue_wait(r->web, &s->queued);

@@ -4,7 +4,7 @@
 #include "client/lib/brokers_status.h"
 #include "client/web/web.h"
 
-/* Lets other jobs pass one whose idempotency key belongs to an unavailable broker. */
+/* Lets other jobs pass one that belongs to a slow broker. */
 #define FAILURES_MAX 100
 
 void submit_queue_wait(struct web *w, struct queued_submit *r)

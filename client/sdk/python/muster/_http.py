@@ -158,7 +158,10 @@ class Call:
         if not rest:
             pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
             time.sleep(max(0, min(pause, self._left)))
-        # A request without time for its answer would only leave its outcome in doubt.
+        return self.has_time()
+
+    def has_time(self) -> bool:
+        """A request without time for its answer would only leave its outcome in doubt."""
         return self._left > min(0.25, self._limit / 4)
 
 

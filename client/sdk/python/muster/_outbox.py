@@ -16,6 +16,7 @@ from ._values import to_json
 _LINES_MAX = 1000
 _BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
 _COLLECT_MAX = 0.02  # seconds
+_GROUPING = "group_key", "unique_key", "batch", "after"
 _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
 
 
@@ -27,8 +28,25 @@ class Entry:
         self.line = to_json({**job, "idempotency_key": key}).encode()
         self.temporary = "idempotency_key" not in job
         self.can_merge = not self.temporary or "unique_key" in job
+        self.grouped = any(map(job.get, _GROUPING))  # it belongs to the lowest of several shards
         self.may_exist = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
+
+    def is_open(self) -> bool:
+        outcome = self.outcome
+        return outcome is _INTERRUPTED or (isinstance(outcome, Failure) and outcome.temporary)
+
+    def waits_for_shard(self) -> bool:
+        """Whether its broker is away, and has never been sent it."""
+        return getattr(self.outcome, "code", None) == "shard_away" and not self.may_exist
+
+    def renew_key(self, key: str) -> None:
+        """Another generated key may lead to another broker."""
+        self.line = self.line.replace(self.key.encode(), key.encode())
+        self.key = key
+
+
+Post = tuple[list[Entry], Future[None]]  # the jobs of one caller, and what it waits for
 
 
 def _requests(entries: list[Entry]) -> Iterator[list[Entry]]:
@@ -50,7 +68,8 @@ def _read_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
     answers = [line if "id" in line else reported(line["error"]["code"], line["error"]["message"])
                for line in json.loads(b"[%b]" % b",".join(body.splitlines()))]
     last = answers[-1]
-    if isinstance(last, Failure) and (last.temporary or last.code == "denied"):
+    if isinstance(last, Failure) and last.code != "shard_away" and (
+            last.temporary or last.code == "denied"):
         answers += [last] * (count - len(answers))  # it has ended the answer, and holds for all
     if len(answers) != count:
         raise ValueError("not an answer for each job")
@@ -81,18 +100,43 @@ def _send(call: Call, entries: list[Entry]) -> list[Entry]:
     return again
 
 
-def _deliver(entries: list[Entry]) -> None:
-    """Raises if the time runs out, or if the settings are wrong."""
+def _deliver(entries: list[Entry], keys: Iterator[str], patient: bool) -> None:
+    """Unless `patient`, leaves entries open that only wait for a shard.
+
+    Raises if the time runs out, or if the settings are wrong.
+    """
     call, count = Call(), len(entries)
     while entries:
         again = _send(call, entries[:count])
         entries = again + entries[count:]
         count = len(entries)
+        away = [entry for entry in again if entry.waits_for_shard()]
+        movable = [entry for entry in away if entry.temporary and not entry.grouped]
+        for entry in movable:
+            entry.renew_key(next(keys))
+        if not patient and not movable and len(away) == count:
+            return
         if again and isinstance(trouble := again[0].outcome, Failure):
-            if not call.retry():
+            if not (call.has_time() if movable else call.retry()):
                 raise trouble
             if trouble.code == "no_broker":
                 count = 1  # one job is refused at once; many would wait, and end in doubt
+
+
+def _deliver_all(posts: list[Post], keys: Iterator[str], patient: bool) -> list[Post]:
+    """Returns the posts with entries that wait for a shard."""
+    entries = [entry for own, _ in posts for entry in own if entry.is_open()]
+    held = False  # later jobs of groups must not overtake one that waits
+    try:
+        for part in _requests(entries):
+            _deliver([entry for entry in part if not (held and entry.grouped)], keys, patient)
+            held = held or any(entry.grouped and entry.is_open() for entry in part)
+    except MusterError as error:
+        for entry in entries:
+            if entry.outcome is _INTERRUPTED:
+                entry.outcome = error
+        return []
+    return [post for post in posts if any(map(Entry.is_open, post[0]))]
 
 
 class Outbox:
@@ -102,13 +146,12 @@ class Outbox:
         prefix = secrets.token_urlsafe(16)
         # Keys that follow each other are cheaper for the broker than random ones.
         self._keys = map(f"{prefix}{{:09x}}".format, itertools.count())
-        self._waiting: list[Entry] = []
-        self._settled: list[Future[None]] = []
+        self._waiting: list[Post] = []
         self._lock = threading.Lock()
         self._turn = threading.Lock()
         self.threads = ThreadPoolExecutor(32, "muster-http")
 
-    def post(self, jobs: list[dict[str, Any]], *, block: bool) -> tuple[list[Entry], Future[None]]:
+    def post(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
         """The future is done when the entries have their outcomes.
 
         Whoever finds the outbox empty sends all that gathers there, in this thread if it may block.
@@ -117,9 +160,8 @@ class Outbox:
         settled: Future[None] = Future()
         settled.set_running_or_notify_cancel()
         with self._lock:
-            first = not self._settled
-            self._waiting += entries
-            self._settled.append(settled)
+            first = not self._waiting
+            self._waiting.append((entries, settled))
         if first and block:
             self._flush()
         elif first:
@@ -128,23 +170,31 @@ class Outbox:
 
     def _flush(self) -> None:
         has_turn = False
+        posts: list[Post] = []
+        waiting: list[Post] = []
         try:
             try:
                 has_turn = self._turn.acquire(timeout=_COLLECT_MAX)
             finally:
                 with self._lock:
-                    entries, self._waiting = self._waiting, []
-                    futures, self._settled = self._settled, []
-            for part in _requests(entries):
-                _deliver(part)
-        except MusterError as error:
-            for entry in entries:
-                if entry.outcome is _INTERRUPTED:
-                    entry.outcome = error
+                    posts, self._waiting = self._waiting, []
+            if left := _deliver_all(posts, self._keys, patient=False):
+                # Jobs of a shard that is away are retried where they hold up no other caller.
+                threading.Thread(target=self._retry, args=(left,), daemon=True).start()
+                waiting = left
         finally:
             if has_turn:
                 self._turn.release()
-            for future in futures:
+            later = {future for _, future in waiting}
+            for _, future in posts:
+                if future not in later:
+                    future.set_result(None)
+
+    def _retry(self, posts: list[Post]) -> None:
+        try:
+            _deliver_all(posts, self._keys, patient=True)
+        finally:
+            for _, future in posts:
                 future.set_result(None)
 
 

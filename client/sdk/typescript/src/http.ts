@@ -188,7 +188,11 @@ export class Call {
       await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
     }
     this.#signal?.throwIfAborted();
-    // A request without time for its answer would only leave its outcome in doubt.
+    return this.hasTime;
+  }
+
+  /** A request without time for its answer would only leave its outcome in doubt. */
+  get hasTime(): boolean {
     return this.#leftMs > Math.min(250, this.#limitMs / 4);
   }
 }

@@ -29,12 +29,16 @@ interface Entry {
   line: string;
   mayExist: boolean;
   unique: boolean;
+  /** With several brokers, it belongs to the lowest shard, whatever its key. */
+  grouped: boolean;
+  settled: boolean;
   settle(outcome: Stored | SubmitError): void;
 }
 
 const LINES_MAX = 1000;
 const CHARACTERS_MAX = 2 ** 20 / 3; // at most 1 MiB: small for muster web, and for nginx's default
 const COLLECT_MAX_MS = 20;
+const GROUPING = ["groupKey", "uniqueKey", "batch", "after"] as const;
 
 let keys: { pid: number | undefined; prefix: string; count: number } | undefined;
 
@@ -46,6 +50,15 @@ function generateKey(): string {
     keys = { pid, prefix: prefix.slice(0, 22), count: 0 };
   }
   return keys.prefix + (keys.count++).toString(36).padStart(7, "0");
+}
+
+const isAway = ({ error }: Failure) => error.code === "shard_away";
+
+/** A job that no broker can have may take another generated key, which may lead to another one. */
+function renewKey(entry: Entry): void {
+  const key = generateKey();
+  entry.line = entry.line.replace(entry.key, key);
+  entry.key = key;
 }
 
 function readAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
@@ -61,7 +74,7 @@ function readAnswers(text: string, count: number, url: string): (Stored | Failur
     const last = answers.at(-1) as Stored | Failure;
     const complete =
       lines.length === count ||
-      ("error" in last && (last.temporary || last.error.code === "denied"));
+      ("error" in last && !isAway(last) && (last.temporary || last.error.code === "denied"));
     if (complete && lines.length <= count) return answers;
   } catch {} // not muster's JSON
   return [foreignFailure(url, 200)];
@@ -88,8 +101,15 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
   return again;
 }
 
-/** Settles all entries. Returns the last error if the time ran out. */
-async function deliver(entries: Entry[], temporary: boolean): Promise<MusterError | undefined> {
+/**
+ * Settles the entries; unless `patient`, not those that only wait for a shard. Returns the last
+ * error if the time ran out.
+ */
+async function deliver(
+  entries: Entry[],
+  temporary: boolean,
+  patient: boolean,
+): Promise<MusterError | undefined> {
   const call = new Call();
   let trouble: MusterError | undefined;
   for (let open = entries; open.length; ) {
@@ -97,33 +117,41 @@ async function deliver(entries: Entry[], temporary: boolean): Promise<MusterErro
     const count = trouble?.code === "no_broker" ? 1 : open.length;
     const again = await send(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
+    const away = again.filter(([entry, failure]) => isAway(failure) && !entry.mayExist);
+    const movable = away.filter(([entry]) => temporary && !entry.grouped);
+    for (const [entry] of movable) renewKey(entry);
+    if (!patient && !movable.length && away.length === open.length) return undefined;
     trouble = again[0]?.[1].error;
-    if (trouble && !(await call.retry())) {
-      fail(open, trouble);
-      break;
-    }
+    if (trouble && !(movable.length ? call.hasTime : await call.retry())) break;
   }
   return trouble;
 }
 
 function fail(entries: readonly Entry[], error: MusterError): void {
-  for (const entry of entries) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
+  for (const entry of entries)
+    if (!entry.settled) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
-/** Sends one request after the other, which keeps the jobs in order. */
-async function deliverAll(entries: readonly Entry[], temporary: boolean): Promise<void> {
-  for (let begin = 0, end = 0; begin < entries.length; begin = end) {
-    for (let size = 0; end < entries.length && end - begin < LINES_MAX; end++) {
-      size += (entries[end] as Entry).line.length + 1;
+/**
+ * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
+ * get a second pass, so that they hold up no others.
+ */
+async function deliverAll(entries: Entry[], temporary: boolean, patient = false): Promise<void> {
+  for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
+    for (let size = 0; end < open.length && end - begin < LINES_MAX; end++) {
+      size += (open[end] as Entry).line.length + 1;
       if (size > CHARACTERS_MAX && end > begin) break;
     }
-    const trouble = await deliver(entries.slice(begin, end), temporary).catch((error) => {
-      const known = error instanceof MusterError ? error : new MusterError("io", String(error));
-      fail(entries.slice(begin, end), known);
-      return known;
-    });
-    if (trouble) return fail(entries.slice(end), trouble);
+    const part = open.slice(begin, end);
+    const trouble = await deliver(part, temporary, patient).catch((error) =>
+      error instanceof MusterError ? error : new MusterError("io", String(error)),
+    );
+    if (trouble) return fail(entries, trouble);
+    if (part.some(({ grouped, settled }) => grouped && !settled))
+      open = open.filter(({ grouped }, i) => i < end || !grouped);
   }
+  const waiting = entries.filter(({ settled }) => !settled);
+  if (waiting.length) await deliverAll(waiting, temporary, true);
 }
 
 /** Collects the submits that are made together, or while a request is under way. */
@@ -177,7 +205,8 @@ function encodeOptions(options: CheckedOptions): string {
 export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
   const head = `{"kind":"${jobs.definition.kind}"${encodeOptions(jobs.options)}`;
   const tails = jobs.keys?.map(encodeOptions); // if one is refused, no job is sent
-  const unique = "uniqueKey" in { ...jobs.options, ...jobs.keys?.[0] };
+  const options = { ...jobs.options, ...jobs.keys?.[0] };
+  const grouped = GROUPING.some((name) => String(options[name] ?? ""));
   return new Promise((resolve) => {
     const outcomes = new Array<Stored | SubmitError>(jobs.args.length);
     let open = outcomes.length;
@@ -190,9 +219,11 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
         key,
         line: `${head}${tails?.[i] ?? ""},"idempotency_key":${quoted},"args":${args}}`,
         mayExist: false,
-        unique,
+        unique: "uniqueKey" in options,
+        grouped,
+        settled: false,
         settle(outcome) {
-          if (outcomes[i]) return;
+          this.settled = true;
           outcomes[i] = outcome;
           if (--open === 0) resolve(outcomes);
         },

@@ -8,6 +8,7 @@ require_relative "outbox"
 module Muster
   # The jobs in muster, for one process: a fork needs connections and keys of its own.
   class Client
+    GROUPING = %i[group_key unique_key batch after].freeze
     POLL = 30 # seconds
     LEAST_MAX_PAYLOAD = 1024
     INFO_LIFETIME = 10 # seconds
@@ -18,19 +19,18 @@ module Muster
       @config = config
       @pid = Process.pid
       @http = HTTP.new(config)
-      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, temporary: _1)] }
+      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, method(:next_key))] }
       @prefix = SecureRandom.urlsafe_base64(16)
       @count = 0
       @lock = Mutex.new
     end
 
     def submit(submissions)
-      failure = nil
-      submissions.chunk { _1.options[:idempotency_key].nil? }.flat_map do |temporary, part|
-        entries = part.map { entry_for(_1) }
-        failure ||= @outboxes[temporary].deliver(entries, @config.timeout)
-        entries.map { _1.outcome || _1.give_up(failure) }
-      end
+      entries = submissions.map { entry_for(_1) }
+      # Jobs of a shard that is away get a second pass, so that they hold up no others.
+      failure = deliver(entries, patient: false)
+      failure ||= deliver(entries.reject(&:outcome), patient: true)
+      entries.map { _1.outcome || _1.give_up(failure) }
     end
 
     # The SubmitError that this submission is known to get, or nil. It is not sent.
@@ -86,10 +86,25 @@ module Muster
       nil
     end
 
+    # Sends one request after the other, which keeps the jobs in order. If the timeout passes, it
+    # stops and returns the reason.
+    def deliver(entries, patient:)
+      until entries.empty?
+        temporary = entries.first.temporary
+        part = Outbox.one_request(entries).take_while { _1.temporary == temporary }
+        failure = @outboxes[temporary].deliver(part, HTTP::Deadline.new(@config.timeout), patient:)
+        return failure if failure
+
+        entries = entries.drop(part.size)
+        entries = entries.reject(&:grouped) if part.any? { _1.grouped && !_1.outcome }
+      end
+    end
+
     def entry_for(submission)
-      key = submission.options[:idempotency_key] || next_key
-      line = submission.line(idempotency_key: key)
-      Outbox::Entry.new(key, line, submission.options.key?(:unique_key), 0)
+      options = submission.options
+      key = options[:idempotency_key] || next_key
+      Outbox::Entry.new(key, submission.line(idempotency_key: key), options[:idempotency_key].nil?,
+                        options.key?(:unique_key), GROUPING.any? { Array(options[_1]).any? }, 0)
     end
 
     # Keys that follow each other are cheaper for the broker than random ones.

@@ -22,6 +22,8 @@ module Muster
         @temporary = temporary
         @unsure = unsure
       end
+
+      def away? = code == "shard_away"
     end
 
     # The time that is left for the requests of one call, in seconds.

@@ -7,37 +7,23 @@ module Muster
     MAX_LINES = 1000
     MAX_BYTES = 1 << 20 # small for muster web, and for nginx's default
 
-    # `doubts` counts the requests that may have stored the job.
-    Entry = Struct.new(:key, :line, :unique, :doubts, :outcome) do
+    # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
+    # requests that may have stored the job. `away`: none has, and its broker does not answer.
+    Entry = Struct.new(:key, :line, :temporary, :unique, :grouped, :doubts, :away, :outcome) do
       def give_up(reason)
         self.outcome ||= SubmitError.new(reason, idempotency_key: key, may_exist: doubts.positive?)
       end
-    end
 
-    # The keys of one request are all temporary, or none is.
-    def initialize(http, temporary:)
-      @http = http
-      @temporary = temporary
-      @waiting = {}.compare_by_identity
-      @lock = Mutex.new
-      @turn = Mutex.new
-    end
+      def movable? = away && temporary && !grouped
 
-    # Gives the entries their outcomes, in order. If `timeout` passes without that, it stops and
-    # returns the reason.
-    def deliver(entries, timeout)
-      until entries.empty?
-        part = one_request(entries)
-        failure = await(part, HTTP::Deadline.new(timeout))
-        return failure if failure
-
-        entries = entries.drop(part.size)
+      # Another generated key may lead to another broker.
+      def renew_key(other)
+        self.line = line.sub(key, other)
+        self.key = other
       end
     end
 
-    private
-
-    def one_request(entries, limit = MAX_LINES)
+    def self.one_request(entries, limit = MAX_LINES)
       bytes = 0
       fitting = entries.first(limit).take_while do |entry|
         bytes += entry.line.bytesize + 1
@@ -46,32 +32,52 @@ module Muster
       fitting.empty? ? entries.first(1) : fitting
     end
 
-    def await(entries, deadline)
-      @lock.synchronize { entries.each { @waiting[_1] = true } }
-      until entries.all?(&:outcome)
-        failure = @turn.synchronize { take_turn(deadline) unless entries.all?(&:outcome) }
+    # The keys of its entries are all temporary, or none is. `next_key` generates one.
+    def initialize(http, next_key)
+      @http = http
+      @next_key = next_key
+      @waiting = {}.compare_by_identity # each entry, with all those of its caller
+      @lock = Mutex.new
+      @turn = Mutex.new
+    end
+
+    # Gives the entries of one request their outcomes; unless `patient`, not those that only wait
+    # for a shard. Returns the reason if the deadline passes.
+    def deliver(entries, deadline, patient:)
+      add(entries)
+      loop do
+        failure = @turn.synchronize { take_turn(entries, deadline) unless entries.all?(&:outcome) }
+        return if entries.all? { _1.outcome || (!patient && _1.away && !_1.movable?) }
         return failure if failure && !deadline.retry?(@http.urls.size)
       end
     ensure
-      @lock.synchronize { entries.each { @waiting.delete(_1) } }
+      remove(entries)
     end
 
-    # Returns a failure after which to try again, or nil.
-    def take_turn(deadline)
+    private
+
+    def add(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
+    def remove(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
+
+    # Returns a failure after which to pause and try again, or nil.
+    def take_turn(own, deadline)
       return @failure if @failure && deadline.over?
 
+      add(own)
       # Without a broker, one job is refused at once, while many would wait and end in doubt.
       limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
       entries = @lock.synchronize do
-        one_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
+        Outbox.one_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
       end
       answers = post(entries, deadline)
       entries.each_with_index { |entry, i| settle(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
+      @failure if entries.select(&:movable?).each { _1.renew_key(@next_key.call) }.empty?
     end
 
     def post(entries, deadline)
-      path = "/v1/jobs#{entries.one? ? "?" : "/bulk?watch_tokens=true&"}temporary_key=#{@temporary}"
+      path = "/v1/jobs#{entries.one? ? "?" : "/bulk?watch_tokens=true&"}" \
+             "temporary_key=#{entries.first.temporary}"
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
         answers = text.lines.map { read(_1) }
         answers if answers.size == entries.size || ends_early?(answers.last)
@@ -81,7 +87,9 @@ module Muster
     end
 
     # muster ends its answer early only with an error that holds for the rest.
-    def ends_early?(last) = last.is_a?(HTTP::Failure) && (last.temporary || last.code == "denied")
+    def ends_early?(last)
+      last.is_a?(HTTP::Failure) && !last.away? && (last.temporary || last.code == "denied")
+    end
 
     def read(line)
       case JSON.parse(line, symbolize_names: true)
@@ -92,12 +100,16 @@ module Muster
     end
 
     def settle(entry, answer)
+      entry.away = false
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
-        answer.duplicate = false if @temporary && !entry.unique # it met our own earlier try
+        answer.duplicate = false if entry.temporary && !entry.unique # it met our own earlier try
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.unsure
+        entry.away = answer.away? && entry.doubts.zero?
+        # Only their caller sends these again, so that they leave room in the others' requests.
+        remove(@waiting[entry]) if answer.away? && !entry.movable?
         entry.give_up(answer) unless answer.temporary
       end
     end

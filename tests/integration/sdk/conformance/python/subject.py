@@ -153,8 +153,9 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None):
         if do == "result":
             return {"result": muster.prepare(kind, args, **options).submit().result()}
         if do == "submit_many":
-            return [*map(told, muster.submit_many(muster.prepare(kind, one, **options)
-                                                  for one in args))]
+            key = options.pop("idempotency_key", None)
+            jobs = [muster.prepare(kind, one, **options) for one in args]
+            return [*map(told, muster.submit_many(jobs, idempotency_key=key))]
         if do == "batch":
             results = [result for _, result in muster.batch_results(name)]
             return {**told(muster.get_batch(name)), "results": results}

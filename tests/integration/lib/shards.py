@@ -1,0 +1,71 @@
+"""Three brokers with the shards 0, 1 and 2."""
+from lib.cluster import ANYWHERE, READY
+from lib.programs import wait_for
+from lib.web import WebCase
+
+DIGITS = "0123456789abcdefghjkmnpqrstvwxyz"
+
+
+def shard_of(job):
+    """The last byte of its ID."""
+    return (DIGITS.index(job[-2]) * 32 + DIGITS.index(job[-1])) & 0xff
+
+
+class ShardsCase(WebCase):
+    """Starts no worker and no muster web."""
+
+    broker_first = False
+
+    def start_web(self, *flags, **more):
+        if self.cluster.broker:
+            super().start_web(*flags, broker=self.listed(), **more)
+
+    def setUp(self):
+        super().setUp()
+        self.brokers, self.endpoints = {}, {}
+        for shard in range(3):
+            self.start_shard(shard)
+
+    def start_shard(self, shard, **settings):
+        """The first start uses free ports, later ones the same ports again."""
+        if shard == 0:
+            self.brokers[0] = self.cluster.start_broker(**settings)
+            self.endpoints[0] = self.cluster.endpoints
+            return
+        command = self.cluster.broker_command(data=self.cluster.folder / f"data{shard}",
+                                              shard=shard, **self.endpoints.get(shard, ANYWHERE),
+                                              **settings)
+        self.brokers[shard] = self.cluster.start(f"musterd{shard}", command)
+        self.endpoints[shard] = dict(zip(ANYWHERE, self.brokers[shard].wait_ready(READY).groups()))
+
+    def listed(self, *shards, socket="frontend"):
+        return ",".join(self.endpoints[shard][socket] for shard in shards or range(3))
+
+    def at(self, *shards):
+        return "--broker", self.listed(*shards)
+
+    def whole(self, *words, **more):
+        """Asks all again if one was too slow to be found in the first second."""
+        def asked():
+            answer = self.muster(*self.at(), *words, **more)
+            return "missing from this result" not in answer.err and answer
+        return wait_for(asked, "all brokers")
+
+    def stored(self, shard):
+        """The args of its jobs."""
+        return [job["args"] for job in self.json(*self.at(shard), "list", "--limit=100000")]
+
+    def key_of(self, shard):
+        """An idempotency key for the queue `default` that belongs to this shard."""
+        for key in map("key-{}".format, range(200)):
+            job = self.json(*self.at(), "submit", "probe", "--idempotency-key", key)["id"]
+            self.json(*self.at(), "cancel", job)  # which frees the key
+            if shard_of(job) == shard:
+                return key
+        raise AssertionError(f"no key belongs to shard {shard}")
+
+    def await_away(self, key):
+        """Waits until muster web knows that the broker of this key is away."""
+        job = {"kind": "probe", "idempotency_key": key}
+        wait_for(lambda: self.ask("POST", "/v1/jobs", job).json().get("code") == "shard_away",
+                 "a refusal")

@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Submits of every library while one of three brokers is away."""
+import signal
+
+from conformance import peers
+from lib.main import main
+from lib.programs import wait_for
+from lib.shards import ShardsCase, shard_of
+from test_conformance import SUBJECTS, setUpModule  # noqa: F401
+
+
+class ShardAway(ShardsCase):
+    def clients(self, timeout):
+        return {language: peers.Client(self.cluster, [subject, "client", timeout],
+                                       MUSTER_URL=self.url)
+                for language, subject in SUBJECTS.items()}
+
+    def kill(self, *shards):
+        keys = [self.key_of(shard) for shard in shards]
+        for shard, key in zip(shards, keys):
+            self.brokers[shard].kill()
+            self.await_away(key)
+
+    def all_stored(self, language):
+        return sorted(args[1] for shard in range(3) for args in self.stored(shard)
+                      if args and args[0] == language)
+
+    def test_plain_jobs_go_to_the_others_once(self):
+        self.start_web()
+        self.kill(0, 1)
+        for language, client in self.clients("20s").items():
+            with self.subTest(language):
+                single = [client.begin("submit", kind="echo", args=[language, n])
+                          for n in range(30)]
+                told = client.ask("submit_many", kind="echo",
+                                  args=[[language, n] for n in range(30, 2500)])
+                told += map(client.answer, single)
+                self.assertEqual([one for one in told if "thrown" in one][:1], [])
+                self.assertEqual({(shard_of(one["id"]), one["duplicate"]) for one in told},
+                                 {(2, False)})
+        self.start_shard(0)
+        self.start_shard(1)
+        for language in SUBJECTS:
+            self.assertEqual(self.all_stored(language), list(range(2500)))
+
+    def test_others_are_reported_as_not_stored(self):
+        self.start_web()
+        key = self.key_of(0)
+        self.kill(0)
+        for language, client in self.clients("2s").items():
+            asked = [client.begin("submit", kind="echo", args=[language, 0], options=options)
+                     for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
+            for told in map(client.answer, asked):
+                self.assertEqual((told["thrown"]["code"], told["thrown"]["may_exist"]),
+                                 ("shard_away", False), language)
+
+    def test_no_job_waits_for_those_of_another_shard(self):
+        """Those that wait fill more than a request, and keep their order."""
+        self.start_web()
+        key = self.key_of(0)
+        self.kill(0)
+        waiting = {}
+        for language, client in self.clients("5m").items():
+            group = client.begin("submit_many", kind="echo",
+                                 args=[[language, n] for n in range(1500)],
+                                 options={"group_key": language, "ordered": True})
+            keyed = client.begin("submit", kind="echo", args={}, options={"idempotency_key": key})
+            for _ in range(3):
+                plain = [client.begin("submit", kind="echo", args={}) for _ in range(12)]
+                self.assertEqual({shard_of(client.answer(one)["id"]) for one in plain} - {1, 2},
+                                 set())
+            self.assertEqual(client.answers, {})
+            waiting[language] = client, group, keyed
+        self.start_shard(0)
+        for language, (client, group, keyed) in waiting.items():
+            self.assertEqual(shard_of(client.answer(keyed)["id"]), 0)
+            ids = [one["id"] for one in client.answer(group)]
+            self.assertEqual(ids, sorted(set(ids)), language)
+            self.assertEqual(self.all_stored(language), list(range(1500)))
+
+    def test_a_key_of_many_stops_no_later_request(self):
+        self.start_web()
+        self.kill(1)
+        for language, client in self.clients("2s").items():
+            told = client.ask("submit_many", kind="echo", args=list(range(3000)),
+                              options={"idempotency_key": language})
+            self.assertGreater(sum("id" in one for one in told[2000:]), 500, language)
+            self.assertEqual({(one["thrown"]["code"], one["thrown"]["may_exist"])
+                              for one in told if "thrown" in one}, {("shard_away", False)})
+
+    def test_a_job_in_doubt_stays_with_its_broker(self):
+        """The broker was sent jobs before it died, and gets them again after its restart."""
+        self.start_web("--timeout=300ms")
+        key = self.key_of(1)
+        wait_for(lambda: self.ask("POST", "/v1/jobs", {"kind": "probe", "idempotency_key": key})
+                 .status < 300, "muster web has found the broker")
+        for language, client in self.clients("5m").items():
+            client.submit("echo", {})
+            self.brokers[1].signal(signal.SIGSTOP)
+            many = client.begin("submit_many", kind="echo", args=[[language, n] for n in range(90)])
+            wait_for(lambda: [language] in [args[:1] for args in self.stored(0) if args], "a part")
+            self.brokers[1].kill()
+            self.await_away(key)
+            for _ in range(30):  # meanwhile, the others are retried
+                client.submit("echo", {})
+            self.start_shard(1)
+            self.assertEqual({shard_of(one["id"]) for one in client.answer(many)}, {0, 1, 2})
+            self.assertEqual(self.all_stored(language), list(range(90)), language)
+
+
+if __name__ == "__main__":
+    main()
