@@ -14,7 +14,8 @@
 #include "proto/conn/transport.h"
 #include "proto/json/json.h"
 
-#define TEXT_BYTES 4096 /* of a message, which may contain a command line */
+#define TEXT_BYTES   4096 /* of a message, which may contain a command line */
+#define LIST_WAIT_MS 100  /* for the shards of a list: short, since one may be away */
 
 const struct option_row cli_global_rows[] = {
     {"broker", OPTION_TEXT, "ENDPOINT",
@@ -233,6 +234,7 @@ int cli_open_with(struct cli *cli, const struct muster_client_options *given)
                          cli->broker == cli->broker_unasked ? "MUSTER_BROKER" : "--broker", why);
     if (error)
         return cli_error(cli, error, "cannot start the client: %s", transport_error_text(error));
+    cli_warn_of_list(cli, LIST_WAIT_MS);
     return 0;
 }
 
@@ -271,6 +273,13 @@ void cli_tell_alike(const struct cli *cli)
                    ", so their jobs cannot be told apart; give each broker its own shard, or write "
                    "a broker and its standby as one: tcp://HOST1:PORT,HOST2:PORT",
                    alike[0], alike[1], shard);
+}
+
+void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms)
+{
+    const char *warning = brokers_list_warning(cli->client, wait_ms);
+    if (warning)
+        cli_remark(cli, "warning: %s", warning);
 }
 
 void cli_tell_one(const struct cli *cli, const char *endpoint)

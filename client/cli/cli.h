@@ -99,6 +99,8 @@ int cli_unreadable(const struct cli *cli);
 void cli_tell_absent(const struct cli *cli);
 /* Reports brokers that the IDs of their jobs do not distinguish. */
 void cli_tell_alike(const struct cli *cli);
+/* Reports a list of brokers that does not begin with shard 0, once, as soon as that is known. */
+void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms);
 /* Reports whose answer this is; NULL: there is only one broker. */
 void cli_tell_one(const struct cli *cli, const char *endpoint);
 

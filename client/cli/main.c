@@ -132,6 +132,8 @@ static int run_command(struct cli *cli, const struct line *l)
     const char *no_color = getenv("NO_COLOR");
     cli->colour = cli->terminal && !cli->json && !cli->no_color && !(no_color && *no_color);
     int status = body->run(cli, l->values, l->words, l->count);
+    if (status == EXIT_DONE) /* otherwise the error stays the last line */
+        cli_warn_of_list(cli, 0);
     bool of_all = body->of_all && status != EXIT_NO_BROKER;
     if (of_all)
         cli_tell_absent(cli);

@@ -18,6 +18,17 @@ const char *brokers_at(muster_client_t *handle, size_t index)
     return endpoint;
 }
 
+size_t brokers_count(muster_client_t *handle, uint64_t until_ms)
+{
+    struct client *c;
+    if (client_enter_to_wait(handle, &c))
+        return 0;
+    size_t count = c->route_count;
+    client_await_all(c, count > 1 ? until_ms : 0);
+    client_leave(c);
+    return count;
+}
+
 bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info)
 {
     struct client *c;
@@ -60,7 +71,7 @@ const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, s
         return NULL;
     while (client_connected(c) && !endpoint && *cursor < c->route_count) {
         const struct route *r = &c->routes[(*cursor)++];
-        endpoint = r->connected ? NULL : r->endpoint;
+        endpoint = r->connected && !r->left_out ? NULL : r->endpoint;
         (void)snprintf(why, why_size, "%s", r->why);
     }
     client_unlock(c);
@@ -129,4 +140,34 @@ bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32
     }
     client_leave(c);
     return found;
+}
+
+/* Returns "" if the list is right, and NULL if that is not known yet. */
+static const char *judge_list(const struct client *c)
+{
+    const struct route *first = c->routes, *lowest = client_lowest_route(c);
+    if (c->route_count == 1 || (first->welcomed && first->broker.shard == 0))
+        return "";
+    if (!lowest->welcomed)
+        return NULL;
+    if (lowest->broker.shard != 0)
+        return "the list of brokers lacks shard 0, so it may lead to other groups, batches and "
+               "schedules than the lists of other clients; name all brokers, shard 0 first";
+    return first->welcomed ? "the list of brokers does not begin with its lowest shard, so "
+                             "schedules may be missing or run twice; name shard 0 first"
+                           : NULL;
+}
+
+const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms)
+{
+    struct client *c;
+    uint64_t until_ms = client_until(wait_ms);
+    if (client_enter_to_wait(handle, &c))
+        return NULL;
+    while (wait_ms && !judge_list(c) && !*c->routes[0].why && client_wait_until(c, until_ms))
+        ;
+    const char *verdict = c->list_judged ? "" : judge_list(c);
+    c->list_judged = verdict;
+    client_leave(c);
+    return verdict && *verdict ? verdict : NULL;
 }

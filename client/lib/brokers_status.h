@@ -8,6 +8,8 @@
 
 /* Returns the endpoint of each in turn; NULL: there are no more. */
 const char *brokers_at(muster_client_t *handle, size_t index);
+/* Returns their number, after a new handle with several has had up to a second to connect. */
+size_t brokers_count(muster_client_t *handle, uint64_t until_ms);
 /* Fills in what that broker says about itself; returns false if it does not answer now. */
 bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
 /* Whether it has recently said that it accepts no clients now. It still answers STATS then. */
@@ -17,8 +19,8 @@ bool brokers_unready(muster_client_t *handle, size_t index);
 int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
                 muster_reply_t **ret_reply);
 
-/* Returns the next broker that does not answer although another one does, with the reason in `why`,
- * or "" if it is unknown. NULL: there are no more. *cursor starts as 0. */
+/* Returns the next broker that does not answer, or was left out of an answer, with the reason in
+ * `why`, or "" if it is unknown. NULL: there are no more. *cursor starts as 0. */
 const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size);
 /* With several brokers, whether that one is away and no other serves its shard. *ret_shard is -1 if
  * it has never answered. */
@@ -31,5 +33,8 @@ const char *brokers_first(muster_client_t *handle, struct muster_broker_info *re
 /* Whether two have the same shard, so that the IDs of their jobs do not show which one has them.
  * Waits up to a second for all to answer. */
 bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32_t *ret_shard);
+/* Returns what is wrong with their list, only once, and otherwise NULL. Waits up to wait_ms for the
+ * shards to be known; if they are not, a later call may tell. */
+const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms);
 
 #endif

@@ -74,6 +74,7 @@ struct route {
     /* protected by the handle's lock */
     struct muster_broker_info broker;
     bool welcomed, connected;
+    bool left_out;       /* a question went only to the others, since it was not connected */
     bool unready;        /* the broker answers, but accepts no clients now */
     uint64_t unready_ms; /* when it last said so; 0: not since its last WELCOME */
     int failed;          /* the broker refuses this client */
@@ -109,7 +110,7 @@ struct client {
     uint32_t inside;         /* callers that may be waiting; the handle stays until they leave */
     uint32_t following;      /* those of them that wait for room, or for all answers */
     bool changed;            /* client_unlock() has to wake them */
-    bool welcomed, stop;
+    bool welcomed, stop, list_judged;
     bool asleep;                /* the thread has to be woken if there is something to do */
     int failed;                 /* every broker refuses this client */
     int putting_off;            /* reason of the last BUSY, until there is an acknowledgement */

@@ -93,9 +93,14 @@ static size_t choose_routes(struct client *c, bool all, struct target *ret)
 {
     size_t count = 0;
     client_lock(c);
-    for (size_t i = 0; i < c->route_count; i++)
-        if ((all || c->routes[i].connected) && !is_covered(c, &c->routes[i]))
-            ret[count++] = (struct target){TO_ROUTE, i};
+    for (struct route *r = c->routes; r < c->routes + c->route_count; r++) {
+        if (is_covered(c, r))
+            continue;
+        if (all || r->connected)
+            ret[count++] = (struct target){TO_ROUTE, r->index};
+        else
+            r->left_out = true;
+    }
     client_unlock(c);
     return count;
 }

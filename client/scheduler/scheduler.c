@@ -8,14 +8,17 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "client/lib/brokers_status.h"
 #include "client/scheduler/file_watch.h"
 #include "client/scheduler/publish.h"
+#include "client/schedules/survey.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
 
 #define LINE_BYTES 1500
 #define AGAIN_MS   1000
+#define SURVEY_MS  2000 /* no run starts meanwhile */
 #define HOST_BYTES 256
 
 struct scheduler {
@@ -188,6 +191,9 @@ static void serve(struct scheduler *s)
     struct session *session = &s->session;
     while (!session->stop && !session->failed) {
         bool asked = session->reload;
+        const char *warning = brokers_list_warning(session->client, 0);
+        if (warning)
+            tell(s, "warn", warning);
         if (file_changed(s) || asked)
             reload(s, true);
         else if (session->renewed || clock_ms() >= s->again_at_ms)
@@ -213,6 +219,10 @@ static int begin(struct scheduler *s)
     }
     if (error && error != MUSTER_ESTATE) /* then the newer file's schedules are in force */
         return error;
+    json_t *twice = survey_duplicates(s->session.client, clock_ms() + SURVEY_MS);
+    if (twice)
+        tell(s, "warn", json_string_value(twice));
+    json_decref(twice);
     s->session.firing = true;
     printf("muster scheduler: ready entries=%zu\n", agenda_count(&s->session.agenda));
     (void)fflush(stdout);

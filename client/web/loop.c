@@ -8,6 +8,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "client/lib/brokers_status.h"
 #include "client/web/events/events.h"
 #include "client/web/history/sampler.h"
 #include "client/web/request/admission.h"
@@ -15,6 +16,7 @@
 #include "client/web/request/submit_queue.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
 
 #define HURRY_MS        10
@@ -116,6 +118,9 @@ static void hurry(struct web *w, uint64_t until_ms)
 
 static void requests_tick(struct web *w, uint64_t now_ms)
 {
+    const char *warning = brokers_list_warning(w->client, 0);
+    if (warning)
+        log_line("warn", "%s", warning);
     notify_alive(now_ms);
     submit_queue_retry(w); /* a broker may be available again */
     pending_tick(w, now_ms);

@@ -1,4 +1,4 @@
-/* cmd_health.c: reports whether the broker is healthy, for programs that restart it or redirect
+/* cmd_health.c: reports whether the brokers are healthy, for programs that restart it or redirect
  * clients. */
 #include <stdio.h>
 #include <string.h>
@@ -6,21 +6,10 @@
 #include "client/cli/commands.h"
 #include "client/cli/schedule/schedule_view.h"
 #include "client/cli/term/table.h"
+#include "client/lib/brokers_status.h"
 #include "client/lib/question.h"
-#include "proto/base/os/clock.h"
+#include "client/schedules/survey.h"
 #include "proto/json/json.h"
-
-/* With --json, there is always an object on standard output, so that readers need not check for
- * errors separately. */
-static int tell_error(const struct cli *cli, int error, const muster_reply_t *reply)
-{
-    if (error == MUSTER_ETIMEOUT)
-        error = MUSTER_ENOBROKER;
-    if (cli->json)
-        printf("{\"healthy\":false,\"reasons\":[{\"code\":\"%s\",\"text\":\"%s\"}]}\n",
-               err_code(error), err_text(error));
-    return cli_reply_error(cli, error, reply, "");
-}
 
 static void print_reasons(const json_t *reasons)
 {
@@ -28,11 +17,9 @@ static void print_reasons(const json_t *reasons)
     json_t *reason;
     json_array_foreach(reasons, index, reason)
     {
-        const char *code = json_string_value(json_object_get(reason, "code"));
-        const char *text = json_string_value(json_object_get(reason, "text"));
-        cli_put(stdout, code ? code : "?", "");
+        cli_put(stdout, json_text(reason, "code"), "");
         fputs(": ", stdout);
-        cli_put(stdout, text ? text : "?", "");
+        cli_put(stdout, json_text(reason, "text"), "");
         (void)putchar('\n');
     }
 }
@@ -44,27 +31,36 @@ static void print_warnings(const struct cli *cli, const json_t *warnings)
     json_t *warning;
     json_array_foreach(warnings, index, warning)
     {
-        const char *code = json_string_value(json_object_get(warning, "code"));
-        const char *text = json_string_value(json_object_get(warning, "text"));
-        cli_remark(cli, "warning: %s: %s", code ? code : "?", text ? text : "?");
+        cli_remark(cli, "warning: %s: %s", json_text(warning, "code"), json_text(warning, "text"));
     }
 }
 
-static int tell(const struct cli *cli, const json_t *health)
+static void print_health(const struct cli *cli, const json_t *health)
 {
-    bool healthy = json_is_true(json_object_get(health, "healthy"));
-    if (!json_is_object(health))
-        return cli_error(cli, MUSTER_EPROTO, "the broker is too old to report its health");
-    if (cli->json) {
+    if (cli->json)
         table_print_json(health);
-    } else if (healthy) {
+    else if (json_is_true(json_object_get(health, "healthy")))
         puts("healthy");
-    } else {
+    else
         print_reasons(json_object_get(health, "reasons"));
-    }
     if (!cli->json)
         print_warnings(cli, json_object_get(health, "warnings"));
-    return healthy ? EXIT_DONE : EXIT_JOBS;
+}
+
+/* Adds to "reasons" or "warnings". Takes the reference to `text`; NULL adds nothing. */
+static void add_entry(json_t *health, const char *list, const char *code, json_t *text,
+                      const char *broker)
+{
+    if (text && broker) {
+        json_t *own = text;
+        text = json_sprintf("%s: %s", broker, json_string_value(own));
+        json_decref(own);
+    }
+    if (text && !json_object_get(health, list))
+        (void)json_object_set_new(health, list, json_array());
+    (void)json_array_append_new(
+        json_object_get(health, list),
+        json_pack("{s:s, s:o, s:s*}", "code", code, "text", text, "broker", broker));
 }
 
 /* ---- schedules: the broker does not know when they are due ---- */
@@ -85,42 +81,72 @@ static int note_overdue(void *user, const struct schedule_status *seen)
     return 0;
 }
 
-/* Errors end the search in silence: they must not change the verdict, or delay it. */
-static struct overdue find_overdue(struct cli *cli, struct zones *zones, uint64_t began_ms)
-{
-    struct overdue found = {0};
-    const struct schedules_reader reader = {.take = note_overdue, .user = &found};
-    struct schedules_cursor cursor = {0};
-    uint64_t timeout_ms = cli_timeout_ms(cli), used_ms = clock_ms() - began_ms;
-    for (bool more = true; more && used_ms < timeout_ms; used_ms = clock_ms() - began_ms) {
-        muster_reply_t *reply = NULL;
-        struct ask a = ask_first(&(struct msg){.type = MSG_SCHEDULES, .schedules = cursor.at});
-        more = !question_ask(cli->client, &a, timeout_ms - used_ms, &reply) &&
-               !schedules_page_read(reply, zones, &reader, &cursor) &&
-               muster_reply_more(reply, NULL);
-        muster_reply_destroy(&reply);
-    }
-    return found;
-}
-
-static void warn_of_overdue(struct cli *cli, json_t *health, uint64_t began_ms)
+static void warn_of_schedules(struct cli *cli, json_t *health, uint64_t until_ms)
 {
     char text[32];
     struct zones *zones;
+    struct overdue found = {0};
+    const struct schedules_reader reader = {.take = note_overdue, .user = &found};
     if (zones_new(&zones, NULL))
         return;
-    struct overdue found = find_overdue(cli, zones, began_ms);
+    survey_broker(cli->client, 0, zones, &reader, until_ms);
     zones_free(zones);
-    if (!found.ms)
-        return;
     table_duration(text, sizeof text, (double)found.ms);
-    if (!json_object_get(health, "warnings"))
-        (void)json_object_set_new(health, "warnings", json_array());
-    json_t *sentence = json_sprintf("schedule %s is overdue by %s: is a muster scheduler running?",
-                                    found.name, text);
-    (void)json_array_append_new(
-        json_object_get(health, "warnings"),
-        json_pack("{s:s, s:o}", "code", "schedule_overdue", "text", sentence));
+    if (found.ms)
+        add_entry(health, "warnings", "schedule_overdue",
+                  json_sprintf("schedule %s is overdue by %s: is a muster scheduler running?",
+                               found.name, text),
+                  NULL);
+    add_entry(health, "warnings", "schedule_duplicate", survey_duplicates(cli->client, until_ms),
+              NULL);
+}
+
+/* ---- brokers ---- */
+
+/* Adds a broker's answer to `health`, with its endpoint if there are several. Returns the exit
+ * status that it has by itself. */
+static int add_broker(const struct cli *cli, json_t *health, const char *endpoint, int error,
+                      const muster_reply_t *reply)
+{
+    json_t *tree = error ? NULL : msgpack_to_jansson(reply_body(reply));
+    json_t *entry, *own = json_object_get(tree, "health");
+    int status = json_is_true(json_object_get(own, "healthy")) ? EXIT_DONE : EXIT_JOBS;
+    size_t i;
+    if (error) {
+        error = error == MUSTER_ETIMEOUT ? MUSTER_ENOBROKER : error;
+        add_entry(health, "reasons", err_code(error), json_string(err_text(error)), endpoint);
+        status = endpoint ? (int)cli_exit_of(error) : cli_reply_error(cli, error, reply, "");
+    } else if (!json_is_object(own)) {
+        status = cli_error(cli, MUSTER_EPROTO, "the broker is too old to report its health");
+    }
+    for (const char *const *list = (const char *[]){"reasons", "warnings", NULL}; *list; list++)
+        json_array_foreach(json_object_get(own, *list), i, entry)
+        {
+            json_t *text = json_string(json_text(entry, "text"));
+            add_entry(health, *list, json_text(entry, "code"), text, endpoint);
+        }
+    json_decref(tree);
+    return status;
+}
+
+/* Asks all at once, so that one that is away takes no time from the others. Returns the highest
+ * exit status. */
+static int ask_brokers(const struct cli *cli, json_t *health, uint64_t until_ms)
+{
+    struct question *questions[CLIENT_ROUTES_MAX] = {0};
+    struct ask a = {.request.type = MSG_STATS, .whom = ASK_ROUTE};
+    int worst = EXIT_DONE;
+    for (; brokers_at(cli->client, a.route); a.route++)
+        (void)!client_question(cli->client, &a, NULL, NULL, &questions[a.route]);
+    for (size_t i = 0; i < a.route; i++) {
+        muster_reply_t *reply = NULL;
+        const char *endpoint = a.route > 1 ? brokers_at(cli->client, i) : NULL;
+        int error = questions[i] ? question_take(questions[i], until_ms, &reply) : MUSTER_ENOMEM;
+        int status = add_broker(cli, health, endpoint, error, reply);
+        worst = status > worst ? status : worst;
+        muster_reply_destroy(&reply);
+    }
+    return worst;
 }
 
 static int run_health(struct cli *cli, const void *values, char **args, int count)
@@ -128,23 +154,19 @@ static int run_health(struct cli *cli, const void *values, char **args, int coun
     (void)values;
     (void)args;
     (void)count;
-    muster_reply_t *reply;
-    int status = cli_open_one(cli, "health");
+    int status = cli_open(cli);
     if (status)
         return status;
-    uint64_t began_ms = clock_ms();
-    int error = muster_stats(cli->client, cli_timeout_ms(cli), &reply);
-    if (error) {
-        status = tell_error(cli, error, reply);
-    } else {
-        json_t *tree = msgpack_to_jansson(reply_body(reply));
-        json_t *health = json_object_get(tree, "health");
-        if (json_is_true(json_object_get(health, "healthy"))) /* otherwise, the store may hang */
-            warn_of_overdue(cli, health, began_ms);
-        status = tell(cli, health);
-        json_decref(tree);
-    }
-    muster_reply_destroy(&reply);
+    uint64_t until_ms = client_until(cli_timeout_ms(cli));
+    json_t *health = json_pack("{s:b, s:[]}", "healthy", false, "reasons");
+    status = ask_brokers(cli, health, until_ms);
+    (void)json_object_set_new(health, "healthy", json_boolean(status == EXIT_DONE));
+    if (status == EXIT_DONE) /* otherwise, a store may hang */
+        warn_of_schedules(cli, health, until_ms);
+    /* With --json, there is always an object, so that readers need not check for errors, too. */
+    if (cli->json || status <= EXIT_JOBS || brokers_at(cli->client, 1))
+        print_health(cli, health);
+    json_decref(health);
     return status;
 }
 
@@ -154,5 +176,6 @@ const struct cli_command cmd_health = {
         "Prints \"healthy\", or a line for each problem: dispatch_stalled, store_stalled,\n"
         "commit_slow, disk_reserve, clock_jumped, database_away or sql_jobs_stopped. Warnings,\n"
         "such as no_standby, go to standard error. Exit status 0: healthy; 1: not; 4: no broker\n"
-        "answered. A standby does not answer: check it on its host with musterd --probe.",
+        "answered. A standby does not answer: check it on its host with musterd --probe.\n"
+        "Of several brokers, the worst one counts.",
 };

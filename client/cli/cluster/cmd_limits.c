@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/cli/cluster/scope_file.h"
+#include "client/cli/cluster/totals.h"
 #include "client/cli/commands.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/term/table.h"
@@ -94,7 +95,7 @@ static void add_texts(json_t *rows)
 static void print_rows(const struct cli *cli, struct table_column *columns, json_t *rows)
 {
     static const char *const rare[] = {"burst",   "max_waiting", "own_limits", "held_ms",
-                                       "held_by", "owner",       NULL};
+                                       "held_by", "owner",       "brokers",    NULL};
     if (cli->json) {
         table_print_json(rows);
         return;
@@ -108,18 +109,18 @@ static void print_rows(const struct cli *cli, struct table_column *columns, json
 static void print_limits(const struct cli *cli, json_t *rows)
 {
     struct table_column columns[] = {
-        {"QUEUE", "queue", TABLE_TEXT},
-        {"KIND", "kind", TABLE_TEXT},
-        {"GROUP", "group_key", TABLE_TEXT},
-        {"CONCURRENCY", "concurrency", TABLE_NUMBER},
-        {"USED", "used", TABLE_NUMBER},
-        {"RATE", "rate", TABLE_NUMBER},
-        {"BURST", "burst", TABLE_NUMBER},
-        {"MAX WAITING", "max_waiting", TABLE_NUMBER},
-        {"HOLD", "held_ms", TABLE_MS},
-        {"HELD BY", "held_by", TABLE_TEXT},
-        {0},
+        {"QUEUE", "queue", TABLE_TEXT},       {"KIND", "kind", TABLE_TEXT},
+        {"GROUP", "group_key", TABLE_TEXT},   {"CONCURRENCY", "concurrency", TABLE_NUMBER},
+        {"USED", "used", TABLE_NUMBER},       {"RATE", "rate", TABLE_NUMBER},
+        {"BURST", "burst", TABLE_NUMBER},     {"MAX WAITING", "max_waiting", TABLE_NUMBER},
+        {"HOLD", "held_ms", TABLE_MS},        {"HELD BY", "held_by", TABLE_TEXT},
+        {"BROKERS", "brokers", TABLE_NUMBER}, {0},
     };
+    static const char *const identity[] = {"queue",       "kind", "group_key", "each_group",
+                                           "concurrency", "rate", "burst",     "max_waiting",
+                                           "held_by",     NULL};
+    if (!cli->json)
+        totals_merge(cli, rows, identity);
     print_rows(cli, columns, rows);
 }
 

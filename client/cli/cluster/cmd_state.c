@@ -1,6 +1,7 @@
 /* cmd_state.c: queues and the broker's figures; pause and resume. */
 #include <stdio.h>
 
+#include "client/cli/cluster/totals.h"
 #include "client/cli/commands.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/term/table.h"
@@ -53,6 +54,7 @@ static void print_queues(const struct cli *cli, json_t *rows)
     };
     size_t i;
     json_t *row;
+    totals_merge(cli, rows, (const char *[]){"queue", NULL});
     json_array_foreach(rows, i, row)
     {
         /* a job that waits for its group's turn is not ready, but only lacks a worker */

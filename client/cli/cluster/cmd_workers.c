@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/cluster/totals.h"
 #include "client/cli/commands.h"
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
 #include "client/lib/client.h"
-#include "client/lib/reply_fields.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
@@ -36,6 +36,9 @@ static const struct table_column failing_columns[] = {
     {"MESSAGE", "message", TABLE_TEXT},
     {0},
 };
+
+/* What a worker says about itself is the same at all of its brokers. */
+static const char *const identity[] = {"session", "pid", "slots", "queues", "kinds", NULL};
 
 /* ---- workers ---- */
 
@@ -148,6 +151,7 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
     if (workers && json_array_size(workers) == 0)
         cli_note(cli, "no workers are connected");
     if (workers) {
+        totals_merge(cli, workers, identity);
         print_workers(cli, workers);
         print_progress(cli, workers);
         print_failing(cli, workers);
@@ -206,12 +210,11 @@ static int tell_failed(const struct cli *cli, const char *who, int error,
     return cli_reply_error(cli, error, reply, who);
 }
 
-static void print_worker(struct slice worker, bool drained)
+static void print_worker(const json_t *worker, bool drained)
 {
-    uint64_t jobs = field_number(worker, "running");
-    printf("%.*s (session %.*s) ", SLICE_FMT(field_text(worker, "name")),
-           SLICE_FMT(field_text(worker, "session")));
-    if (!drained && slice_is(field_text(worker, "state"), "draining"))
+    uint64_t jobs = (uint64_t)json_integer_value(json_object_get(worker, "running"));
+    printf("%s (session %s) ", json_text(worker, "name"), json_text(worker, "session"));
+    if (!drained && strcmp(json_text(worker, "state"), "draining") == 0)
         printf("resumed, but it is shutting down\n");
     else if (!drained)
         printf("resumed\n");
@@ -224,14 +227,15 @@ static void print_worker(struct slice worker, bool drained)
 
 static int print_told(const struct cli *cli, const muster_reply_t *reply, bool drained)
 {
-    struct field_list workers = field_list_of(reply);
-    if (!workers.left.data)
-        return cli_unreadable(cli);
-    if (cli->json)
+    json_t *workers = msgpack_to_jansson(reply_body(reply));
+    int status = json_is_array(workers) ? 0 : cli_unreadable(cli);
+    totals_merge(cli, workers, identity);
+    if (cli->json && !status)
         cli_print_json(reply_body(reply));
-    for (struct slice worker; !cli->json && field_list_next(&workers, &worker);)
-        print_worker(worker, drained);
-    return 0;
+    for (size_t i = 0; !cli->json && i < json_array_size(workers); i++)
+        print_worker(json_array_get(workers, i), drained);
+    json_decref(workers);
+    return status;
 }
 
 static int run_order(struct cli *cli, const char *who, bool drained)

@@ -7,6 +7,7 @@
 #include "client/cron/occurrence.h"
 #include "client/cron/zone/zones.h"
 #include "client/lib/reply_fields.h"
+#include "client/schedules/survey.h"
 #include "proto/base/text/text.h"
 
 #define RUNS_AT_ONCE 100
@@ -299,6 +300,11 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         tell_runs(&l);
     if (!status)
         tell_overdue(&l);
+    json_t *twice =
+        status ? NULL : survey_duplicates(cli->client, client_until(cli_timeout_ms(cli)));
+    if (twice)
+        cli_remark(cli, "warning: %s", json_string_value(twice));
+    json_decref(twice);
     forget(&l);
     free(l.lines);
     zones_free(zones);

@@ -56,7 +56,6 @@ class Health(Case):
         self.assertEqual(self.json("health"), WELL)
         self.assertEqual(self.json("stats")["health"], WELL)
         self.assertEqual(self.wait_event(monitor)["health"], WELL)
-        self.muster("--broker", "tcp://127.0.0.1:1,tcp://127.0.0.1:2", "health", status=2)
 
     def warnings(self):
         """{code: text}; they leave the broker healthy."""

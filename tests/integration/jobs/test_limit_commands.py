@@ -158,8 +158,9 @@ class Shards(Case):
         self.assertIn("each broker applies",
                       self.muster(*both, "limit", "set", "--queue=q", "--concurrency=3").err)
         for scope in ("--each-group", "--group=g"):
-            self.assertEqual(self.muster(*both, "limit", "set", "--queue=q", scope,
-                                         "--rate=1/s").err, "")
+            self.assertRegex(self.muster(*both, "limit", "set", "--queue=q", scope,
+                                         "--rate=1/s").err,
+                             r"\A(muster: warning: the list of brokers lacks shard 0.*\n)?\Z")
         self.assertEqual(list(settings(self.json("limit", "list"))), [("q", False)])
         self.assertEqual(len(self.json("--broker", low, "limit", "list")), 2)
         self.assertEqual(self.json("groups", "q"), [])

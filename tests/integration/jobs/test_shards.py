@@ -22,8 +22,6 @@ def number(text):
 
 
 class Shards(Case):
-    settings = {"shard": 1}
-
     def setUp(self):
         super().setUp()
         self.second = self.start_second()
@@ -67,20 +65,20 @@ class Shards(Case):
         self.assertEqual(jobs, sorted(jobs))
         self.assertEqual(len(set(jobs)), count)
         self.assertEqual(self.newest(), self.ids("--limit=5000")[::-1])
-        return {shard: [job for job in jobs if number(job) & 0xff == shard] for shard in (1, 2)}
+        return {shard: [job for job in jobs if number(job) & 0xff == shard] for shard in (0, 2)}
 
     def test_jobs_are_at_one_broker_each(self):
         ids = [self.at_both("submit", "k")["id"] for _ in range(4)]
-        self.assertEqual({number(job) & 0xff for job in ids} - {1, 2}, set())
+        self.assertEqual({number(job) & 0xff for job in ids} - {0, 2}, set())
         jobs = self.submit_some(900)
-        self.assertEqual(len(jobs[1]) + len(jobs[2]), 900)
+        self.assertEqual(len(jobs[0]) + len(jobs[2]), 900)
         found = self.ids("--text", "n 12", "--newest")
         newest = self.at_both("list", "--newest", "--limit=900")
         self.assertEqual(found, [job["id"] for job in newest if "12" in str(job["args"])])
         one = {job["id"] for job in self.json("list", "--limit", 1000)}
-        self.assertEqual({number(job) & 0xff for job in one}, {1} if one else set())
+        self.assertEqual({number(job) & 0xff for job in one}, {0} if one else set())
         # Whatever the order, each is found where it is.
-        mixed = [job for pair in zip(jobs[1], jobs[2]) for job in pair] or ids
+        mixed = [job for pair in zip(jobs[0], jobs[2]) for job in pair] or ids
         for job in mixed[:6]:
             self.assertEqual(self.at_both("show", job)["id"], job)
 
@@ -99,7 +97,7 @@ class Shards(Case):
     def test_one_that_is_away_gets_nothing_and_stops_nobody(self):
         self.second.kill()
         ids = [self.at_both("submit", "k")["id"] for _ in range(3)]
-        self.assertEqual({number(job) & 0xff for job in ids}, {1})
+        self.assertEqual({number(job) & 0xff for job in ids}, {0})
         self.start_second()
         self.cluster.broker.kill()
         self.assertEqual(number(self.at_both("submit", "k")["id"]) & 0xff, 2)
@@ -174,11 +172,11 @@ class Shards(Case):
     def test_equal_shards_are_told(self):
         self.second.kill()
         shutil.rmtree(self.cluster.folder / "data2")
-        self.start_second(shard=1)
+        self.start_second(shard=0)
         jobs = [self.json("--broker", broker, "submit", "k")["id"]
                 for broker in self.both.split(",")]
         answer = self.muster("--json", "--broker", self.both, "list", status=0)
-        alike = "have the same shard, 1,.*give each broker its own shard"
+        alike = "have the same shard, 0,.*give each broker its own shard"
         self.assertRegex(answer.err, alike)
         self.assertEqual([job["id"] for job in answer.json()], sorted(jobs))
         # By ids, where a job is looked for in vain: the other one may have it.
@@ -204,7 +202,7 @@ class Shards(Case):
         again = self.json("--broker", other, *words, stdin=lines)
         self.assertEqual((again["submitted"], again["duplicates"]), (0, 3000))
         jobs = [job for job in self.at_both("list", "--limit", 1000) if job["args"] != {}]
-        self.assertEqual({number(job["id"]) & 0xff for job in jobs}, {1, 2})
+        self.assertEqual({number(job["id"]) & 0xff for job in jobs}, {0, 2})
         for job in jobs[:2] + jobs[-2:]:
             told = self.json("--broker", other, "submit", "k", job["args"], "--idempotency-key",
                              f"import/{job['args'] + 1}")
@@ -253,7 +251,7 @@ class Shards(Case):
                                            kinds={"k": "cat"})
         worker.wait_ready(r"ready ", count=1)
         jobs = self.submit_some(40)
-        done = self.at_both("wait", *(jobs[1] + jobs[2]))
+        done = self.at_both("wait", *(jobs[0] + jobs[2]))
         self.assertEqual({job["state"] for job in done}, {"completed"})
 
     def test_busy_with_jobs_of_the_other(self):

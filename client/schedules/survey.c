@@ -1,0 +1,58 @@
+/* survey.c: asks one broker after the other. */
+#include "client/schedules/survey.h"
+
+#include "client/lib/brokers_status.h"
+#include "proto/base/os/clock.h"
+
+void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
+                   const struct schedules_reader *reader, uint64_t until_ms)
+{
+    struct schedules_cursor cursor = {0};
+    bool more = true;
+    for (uint64_t now_ms; more && (now_ms = clock_ms()) < until_ms;) {
+        muster_reply_t *reply;
+        struct msg m = {.type = MSG_SCHEDULES, .schedules = cursor.at};
+        more = !brokers_ask(client, broker, &m, until_ms - now_ms, &reply) &&
+               !schedules_page_read(reply, zones, reader, &cursor) &&
+               muster_reply_more(reply, NULL);
+        muster_reply_destroy(&reply);
+    }
+}
+
+struct search {
+    json_t *shards; /* by the name of a schedule */
+    json_t *sentence;
+    json_int_t shard; /* the one that is being read */
+};
+
+static int note_name(void *user, const struct schedule_status *seen)
+{
+    struct search *s = user;
+    char name[NAME_MAX_BYTES + 1];
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
+    json_t *other = json_object_get(s->shards, name);
+    if (seen->told.deleted || s->sentence)
+        return 0;
+    if (other && json_integer_value(other) != s->shard)
+        s->sentence =
+            json_sprintf("schedule %s exists at the shards %d and %d, so it may run twice; "
+                         "name the same broker first everywhere, and delete the other copy",
+                         name, (int)s->shard, (int)json_integer_value(other));
+    return json_object_set_new(s->shards, name, json_integer(s->shard)) ? MUSTER_ENOMEM : 0;
+}
+
+/* The first broker has many schedules, so it is read last, and only if another one has any. */
+json_t *survey_duplicates(muster_client_t *client, uint64_t until_ms)
+{
+    struct muster_broker_info info;
+    struct search s = {.shards = json_object()};
+    const struct schedules_reader reader = {.take = note_name, .user = &s};
+    for (size_t i = brokers_count(client, until_ms); i-- > 0;) {
+        if (!brokers_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
+            continue;
+        s.shard = info.shard;
+        survey_broker(client, i, NULL, &reader, until_ms);
+    }
+    json_decref(s.shards);
+    return s.sentence;
+}

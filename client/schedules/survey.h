@@ -1,0 +1,14 @@
+/* survey.h: reads all schedules of brokers for a warning. Errors and the time limit (monotonic ms)
+ * end that in silence, since a warning must not fail or delay its command. */
+#ifndef CLIENT_SCHEDULES_SURVEY_H
+#define CLIENT_SCHEDULES_SURVEY_H
+
+#include "client/schedules/status.h"
+
+/* Passes the schedules of that broker to the reader. `zones` may be NULL. */
+void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
+                   const struct schedules_reader *reader, uint64_t until_ms);
+/* Returns a sentence about a schedule that exists at two shards, as a new reference, or NULL. */
+json_t *survey_duplicates(muster_client_t *client, uint64_t until_ms);
+
+#endif

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""Three brokers look like one system to people, and lists that split it are reported."""
+import json
+import os
+import re
+import signal
+import subprocess
+
+from lib.main import main
+from lib.programs import wait_for
+from lib.shards import ShardsCase
+
+FILE = "schedules:\n  nightly: {cron: '0 3 * * *', kind: k}\n"
+
+
+def table(text):
+    titles, *rows = (re.split(" +", line) for line in text.split("\n\n")[0].splitlines())
+    return [dict(zip(titles, row)) for row in rows]
+
+
+class AddedUp(ShardsCase):
+    def test_queues(self):
+        for shard in range(3):
+            for _ in range(shard + 1):
+                self.submit("k", *self.at(shard))
+        self.submit("k", "--queue=a", "--delay=1h", *self.at(2))
+        self.muster(*self.at(1), "pause", "default")
+        self.assertEqual(sorted((row["QUEUE"], row["PAUSED"], row["READY"], row["SCHEDULED"])
+                                for row in table(self.whole("queues").out)),
+                         [("a", "no", "0", "1"), ("default", "partly", "6", "0")])
+        self.assertEqual([row["ready"] for row in self.whole("--json", "queues").json()
+                          if row["queue"] == "default"], [1, 2, 3])
+        self.muster(*self.at(), "pause", "default")
+        self.assertRegex(self.whole("queues").out, r"default +yes +6 ")
+
+    def test_workers(self):
+        """Two with the same name stay two."""
+        for _ in range(2):
+            worker = self.cluster.worker_command(f"--broker={self.listed(1, 2, socket='backend')}",
+                                                 name="w", slots=6,
+                                                 kinds={"k": 'exec sh "$HANDLERS/gate.sh" gate'})
+            self.cluster.start("worker", worker)
+        wait_for(lambda: len(self.whole("--json", "workers").json()) == 6, "a row for each broker")
+        jobs = [self.submit("k", *self.at(shard)) for shard in range(3)]
+        for job in jobs:
+            wait_for(lambda: self.json(*self.at(), "show", job)["state"] == "running", "it runs")
+        shown = self.whole("workers").out
+        self.assertEqual([(row["WORKER"], row["SLOTS"], row["KINDS"]) for row in table(shown)],
+                         [("w", "6", "k")] * 2)
+        self.assertEqual(sum(int(row["BUSY"]) for row in table(shown)), 3)
+        self.assertEqual(sorted(re.findall("|".join(jobs), shown)), sorted(jobs))
+        self.muster(*self.at(1), "workers", "drain", "w")
+        wait_for(lambda: [row["STATE"] for row in table(self.whole("workers").out)]
+                 == ["draining"] * 2, "the worst state")
+        drained = self.whole("workers", "drain", "w").out
+        self.assertEqual(len(drained.splitlines()), 2)
+        self.assertEqual(sum(map(int, re.findall(r"draining: (\d)", drained))), 3)
+
+    def test_limits(self):
+        self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
+        self.muster(*self.at(1), "limit", "set", "--kind=k", "--concurrency=7")
+        self.assertEqual([(row["CONCURRENCY"], row["BROKERS"])
+                          for row in table(self.whole("limit", "list").out)],
+                         [("5", "2"), ("7", "1")])
+        self.assertEqual(len(self.whole("--json", "limit", "list").json()), 3)
+        self.assertNotIn("BROKERS", self.muster("limit", "list").out)
+
+    def test_health_is_that_of_the_worst(self):
+        self.assertEqual(self.muster(*self.at(), "health").out, "healthy\n")
+        self.assertEqual(self.json(*self.at(), "health"), {"healthy": True, "reasons": []})
+        self.muster(*self.at(2), "limit", "set", "--queue=default", "--max-waiting=1")
+        self.submit("k", *self.at(2))
+        wait_for(lambda: f"warning: queue_full: {self.listed(2)}: "
+                 in self.muster(*self.at(), "health").err, "the warning of the last broker")
+        self.brokers[1].kill()
+        self.start_shard(1, disk_reserve="1000TiB")
+        wait_for(lambda: self.cluster.muster(*self.at(), "health").status == 1, "a full disk")
+        self.assertRegex(self.muster(*self.at(), "health", status=1).out,
+                         rf"^disk_reserve: {self.listed(1)}: .*\n$")
+        self.brokers[0].kill()
+        told = self.json(*self.at(), "--timeout=3s", "health", status=4)
+        self.assertEqual([(one["code"], one["broker"]) for one in told["reasons"]],
+                         [("no_broker", self.listed(0)), ("disk_reserve", self.listed(1))])
+        self.assertFalse(told["healthy"])
+
+    def test_a_broker_that_answers_too_late_is_missing(self):
+        """It is back before the command ends, but was not asked."""
+        lines = (json.dumps({"kind": "k", "args": n}) + "\n" for n in range(900))
+        self.json("submit", "--file=-", stdin="".join(lines))
+        self.brokers[1].signal(signal.SIGSTOP)
+        with subprocess.Popen(self.cluster.muster_command(*self.at(0, 1), "--json", "list",
+                                                          "--limit=1000"),
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+            os.read(command.stdout.fileno(), 1)  # the rest does not fit into the pipe
+            self.brokers[1].signal(signal.SIGCONT)
+            wait_for(lambda: self.json(*self.at(1), "stats")["clients"] >= 2, "it has connected")
+            self.assertIn(f"{self.listed(1)} is missing", command.communicate()[1].decode())
+
+
+class Lists(ShardsCase):
+    def scheduler(self, name, *shards):
+        (file := self.cluster.folder / "schedules.yaml").write_text(FILE)
+        program = self.cluster.start_muster(name, *self.at(*shards), "scheduler", file)
+        program.wait_ready("muster scheduler: ready")
+        return program
+
+    def test_commands_warn(self):
+        for shards, warning in ((1, 0, 2), "does not begin with its lowest"), ((1, 2), "lacks"):
+            for words in ["submit", "k"], ["queues"], ["schedule", "list"]:
+                wait_for(lambda: self.muster(*self.at(*shards), *words).err.count(warning) == 1,
+                         f"{words} warns")
+        for shards in (0, 2, 1), (0, 2), (1,):
+            self.assertNotIn("warning", self.muster(*self.at(*shards), "queues").err)
+        self.brokers[0].kill()
+        self.assertNotIn("warning", self.muster(*self.at(), "queues").err)
+
+    def test_servers_warn_once_when_they_know(self):
+        self.brokers[0].kill()
+        self.listed = lambda *_, listed=self.listed(1, 0, 2): listed
+        self.start_web()
+        programs = self.web, self.scheduler("scheduler")
+        self.start_shard(0)
+        for program in programs:
+            wait_for(lambda: "does not begin with its lowest shard" in program.log(), "a warning")
+            program.stop()
+            self.assertEqual(program.log().count("lowest shard"), 1)
+
+    def test_a_schedule_at_two_shards(self):
+        told = "schedule nightly exists at the shards 0 and 2"
+        first = self.scheduler("first", 0, 1, 2)
+        self.muster(*self.at(1), "schedule", "put", "other", "--every=1h", "--kind=k")
+        self.assertEqual(self.muster(*self.at(), "health").err, "")
+        self.assertNotIn("exists at", first.log())
+        self.assertIn("schedule nightly exists at", self.scheduler("second", 2, 1, 0).log())
+        wait_for(lambda: told in self.muster(*self.at(), "schedule", "list").err, "the list's note")
+        warning, = self.json(*self.at(), "health")["warnings"]
+        self.assertEqual(warning["code"], "schedule_duplicate")
+        self.assertIn(told, warning["text"])
+        self.muster(*self.at(2), "schedule", "delete", "--source=schedules.yaml")
+        self.assertNotIn("exists at", self.muster(*self.at(), "schedule", "list").err)
+
+
+if __name__ == "__main__":
+    main()
