@@ -81,7 +81,7 @@ int cli_open(struct cli *cli);
 /* The same for a command that concerns one broker: if there are several, refuses. */
 int cli_open_one(struct cli *cli, const char *command);
 /* The same with the command's own options, whose brokers are cli->broker. */
-int cli_open_with(struct cli *cli, const struct muster_client_options *options);
+int cli_open_with(struct cli *cli, const struct muster_client_options *given);
 /* Returns the time limit for an answer: --timeout, otherwise 5 s. */
 uint64_t cli_timeout_ms(const struct cli *cli);
 /* Returns --timeout, otherwise no limit: for commands that wait for jobs. */

@@ -116,11 +116,6 @@ static void print_limits(const struct cli *cli, json_t *rows)
         {"HOLD", "held_ms", TABLE_MS},        {"HELD BY", "held_by", TABLE_TEXT},
         {"BROKERS", "brokers", TABLE_NUMBER}, {0},
     };
-    static const char *const identity[] = {"queue",       "kind", "group_key", "each_group",
-                                           "concurrency", "rate", "burst",     "max_waiting",
-                                           "held_by",     NULL};
-    if (!cli->json)
-        totals_merge(cli, rows, identity);
     print_rows(cli, columns, rows);
 }
 
@@ -231,12 +226,17 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
 
 static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
+    static const char *const identity[] = {"queue",       "kind", "group_key", "each_group",
+                                           "concurrency", "rate", "burst",     "max_waiting",
+                                           "held_by",     NULL};
     (void)values;
     (void)args;
     (void)count;
     json_t *rows = json_array();
     int status = cli_open(cli);
     status = status ? status : ask_rows(cli, ask_limits(), rows, NULL);
+    if (!status && !cli->json)
+        totals_merge(cli, rows, identity);
     if (!status) {
         print_limits(cli, rows);
         cli_note(cli, "%sfor single groups, see muster groups QUEUE --limited",

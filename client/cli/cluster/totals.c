@@ -18,7 +18,7 @@ static json_t *combine(const char *key, json_t *a, json_t *b)
         return json_is_integer(a) && x + y < 0x1p53 ? json_integer((json_int_t)(x + y))
                                                     : json_real(x + y);
     } else if (json_is_string(a) && json_is_string(b)) {
-        y = strcmp(json_string_value(b), json_string_value(a));
+        y = strcmp(json_string_value(b), json_string_value(a)) > 0;
     } else if (json_is_boolean(a) && !json_equal(a, b)) {
         return json_string("partly");
     }

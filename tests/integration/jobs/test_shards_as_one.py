@@ -57,7 +57,8 @@ class AddedUp(ShardsCase):
         self.assertEqual(sum(map(int, re.findall(r"draining: (\d)", drained))), 3)
 
     def test_limits(self):
-        self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
+        told = self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
+        self.assertNotIn("BROKERS", told.out)  # one answer stands for all
         self.muster(*self.at(1), "limit", "set", "--kind=k", "--concurrency=7")
         self.assertEqual([(row["CONCURRENCY"], row["BROKERS"])
                           for row in table(self.whole("limit", "list").out)],
