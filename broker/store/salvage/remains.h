@@ -3,7 +3,7 @@
 #ifndef BROKER_STORE_SALVAGE_REMAINS_H
 #define BROKER_STORE_SALVAGE_REMAINS_H
 
-#include "broker/store/lmdb/lmdb_salvage.h"
+#include "broker/store/salvage/lmdb_salvage.h"
 #include "broker/store/tables/record.h"
 #include "proto/base/map.h"
 

@@ -4,8 +4,8 @@
  * it does not show is the row's age: LMDB leaves outdated copies of rows on free pages. A row is
  * *current* if a tree leads to its page, or if the lists of free pages are whole and lack that
  * page. All other rows are *strays*. */
-#ifndef BROKER_STORE_LMDB_LMDB_SALVAGE_H
-#define BROKER_STORE_LMDB_LMDB_SALVAGE_H
+#ifndef BROKER_STORE_SALVAGE_LMDB_SALVAGE_H
+#define BROKER_STORE_SALVAGE_LMDB_SALVAGE_H
 
 #include "broker/store/engine/engine.h"
 

@@ -1,6 +1,6 @@
 /* lmdb_salvage.c: walks the trees as far as they lead, and then looks at the remaining pages.
  * Pages are read with pread(), since a bad sector in a memory map would raise SIGBUS. */
-#include "broker/store/lmdb/lmdb_salvage.h"
+#include "broker/store/salvage/lmdb_salvage.h"
 
 #include <errno.h>
 #include <fcntl.h>
