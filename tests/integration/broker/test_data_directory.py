@@ -361,7 +361,7 @@ class Crashed(DataDirectory):
         log = self.cluster.data / "data.wal"
         content = bytearray(log.read_bytes())
         sector = content.index(b"x" * 2000) // 512 * 512 + 512
-        content[sector:sector + 512] = content[-512:]  # as it was before the write
+        content[sector:] = content[-1:] * (len(content) - sector)  # as it was before the write
         log.write_bytes(content)
         copy = shutil.copytree(self.cluster.data, self.cluster.folder / "copy")
         for flag in "--verify", "--compact":

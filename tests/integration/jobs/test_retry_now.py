@@ -168,7 +168,7 @@ class Idle(Orders):
         waits, running = self.failed_once(), self.submit("hold")
         self.wait_state(running, "running")
         for order, why in (("retry", "not parked (muster retry runs what waits after a failure)"),
-                           ("delete", "nothing to delete")):
+                           ("delete", "nothing to delete (muster delete is for finished jobs)")):
             self.assertEqual(self.said("parked", order, waits, running, status=5),
                              ([], [f"muster: job {waits} is scheduled: {why}",
                                    f"muster: job {running} is running: {why}"]))

@@ -99,7 +99,7 @@ class Contract(Served):
         self.start()
         for answer in ({"snooze": "0s"}, {"error": {"code": "Busy", "retry_after": "0s"}}):
             with self.subTest(answer):
-                job = self.submit("answer", json.dumps(answer))
+                job = self.submit("answer", json.dumps(answer), "--max-attempts=10000")
                 before = quiet_time()
                 self.wait_handled("job", job, count=3)
                 self.assertLess(quiet_time() - before, 8)
