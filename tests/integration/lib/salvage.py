@@ -1,0 +1,176 @@
+"""A store of 20,000 jobs, ways to damage it, and what must hold after every salvage."""
+import collections
+import gc
+import os
+import pathlib
+import re
+import shutil
+import struct
+import subprocess
+import tempfile
+
+from lib import busy_store, wire
+from lib.cluster import Case
+from lib.lmdb_file import PAGE, newer_meta
+from lib.programs import bin_folder
+
+BLOCK = 4096  # of the log
+ID = "([0-9a-z]{13})"
+SANITIZERS = {"ASAN_OPTIONS": "exitcode=99", "LSAN_OPTIONS": "exitcode=99"}
+BEFORE = busy_store.Contents({}, {}, set(), [])
+FILES = {}
+
+
+def build_store():
+    """Fills BEFORE and FILES."""
+    gc.disable()  # it would take most of the time, looking at all these jobs again and again
+    with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
+        data = pathlib.Path(folder) / "data"
+        vars(BEFORE).update(vars(busy_store.build(20000, data)))
+        FILES.update({name: (data / name).read_bytes() for name in ("data.mdb", "data.wal")})
+    FILES["data.mdb"] = FILES["data.mdb"][:(newer_meta(FILES["data.mdb"]).last_page + 1) * PAGE]
+
+
+def log_end():
+    """Where the records of the last round end."""
+    log, at = FILES["data.wal"], BLOCK
+    while log[at + 8:at + 24] == log[BLOCK + 8:BLOCK + 24]:
+        at += -(-(24 + struct.unpack_from("I", log, at + 4)[0]) // BLOCK) * BLOCK
+    return at
+
+
+def flipped(data, at, bit=0):
+    return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
+
+
+def zeroed(data, at, size):
+    start = at - at % size
+    return data[:start] + bytes(size) + data[start + size:]
+
+
+def jobs_with(**fields):
+    return [job for job in BEFORE.jobs.values() if fields.items() <= job.items()]
+
+
+def spoil_args(*jobs):
+    """The data file with a wrong bit in every copy of these jobs' args."""
+    data = FILES["data.mdb"]
+    for job in jobs:
+        args = wire.msgpack.packb(job["args"])
+        assert args in data and args not in FILES["data.wal"][:log_end()], job
+        data = data.replace(args, flipped(args, 3))
+    return data
+
+
+class Report:
+    """What --salvage has admitted."""
+
+    def __init__(self, text):
+        self.text = text
+        self.named = set(re.findall(rf"^lost: job {ID}", text, re.M))
+        self.doubted = set(re.findall(rf"^may be lost: job {ID}", text, re.M))
+        self.kept = set(re.findall(rf"^(?:parked|still \w+): job {ID}", text, re.M))
+        self.counts = {queue: int(count) for count, queue in
+                       re.findall(r"^lost: (\d+) of the \d+ jobs in queue ([^;\n]+)", text, re.M)}
+        self.uncounted = "any number of jobs" in text
+        since = re.search(rf"any change since .* above {ID}", text)
+        self.sure_id = since and since[1]
+        self.commits_lost = bool(since) or "the last commits" in text
+        bounds = rf"(?:any ID|IDs (?:(?:above|between) {ID})?(?: and |below )?{ID}?)"
+        self.ranges = re.findall(
+            rf"^may be lost: (?:ready jobs of kind (\S+) .*|jobs) with {bounds}$", text, re.M)
+
+    def locates(self, job):
+        """Whether it has the job's ID, or a range with it."""
+        return (job["id"] in self.named or job["id"] in self.doubted or
+                (self.sure_id and job["id"] > self.sure_id) or
+                "the last commits" in self.text or
+                any(kind in ("", job["kind"]) and low < job["id"] < (high or "~")
+                    for kind, low, high in self.ranges))
+
+
+class Salvaging(Case):
+    broker_first = False
+    settings = {"disk-reserve": "1MiB"}
+
+    def put_files(self, **changed):
+        """mdb, wal: other content than that of the intact files, or None for no file."""
+        self.files = {name: changed.get(name[-3:], content) for name, content in FILES.items()}
+        shutil.rmtree(self.cluster.data, ignore_errors=True)
+        self.cluster.data.mkdir()
+        for name, content in self.files.items():
+            if content is not None:
+                (self.cluster.data / name).write_bytes(content)
+
+    def musterd(self, *flags, status=0):
+        done = subprocess.run([bin_folder() / "musterd", *flags, "--data", self.cluster.data],
+                              capture_output=True, text=True, timeout=120, check=False,
+                              env={**os.environ, **SANITIZERS})
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def check_files_are(self, folder):
+        for name, content in self.files.items():
+            path = folder / name
+            self.assertTrue((path.read_bytes() if path.exists() else None) == content, path)
+
+    def salvage(self, **changed):
+        """Salvages these files, starts the broker, and checks everything that always holds."""
+        self.put_files(**changed)
+        self.said = self.musterd("--salvage")
+        aside = self.cluster.data / "damaged-1"
+        self.check_files_are(aside if aside.exists() else self.cluster.data)
+        self.assertEqual(aside.exists(), "may run again" in self.said)
+        torn = "may be lost: the last commits" if "is incomplete" in self.said else ""
+        self.report = Report((aside / "REPORT").read_text() if aside.exists() else torn)
+        self.musterd("--verify")
+        self.cluster.start_broker()
+        self.after = busy_store.read_contents(self.cluster)
+        self.lost = BEFORE.live() - set(self.after.jobs)
+        for check in (self.check_jobs, self.check_losses, self.check_batches, self.check_rest):
+            check()
+
+    def check_jobs(self):
+        for id, job in self.after.jobs.items():
+            was = BEFORE.jobs[id]
+            if job["args"] != was["args"]:
+                self.fail(f"other args: {job}")
+            if job["kind"] != was["kind"] or job["queue"] != was["queue"]:
+                self.assertEqual(job["queue"], "salvaged", job)
+            state = "ready" if was["state"] == "running" else was["state"]
+            if job["state"] != state and id not in self.report.kept:
+                released = was["blocked"] and job["state"] == "ready"
+                self.assertTrue(released or self.report.commits_lost or self.report.counts or
+                                self.report.uncounted or "cannot complete" in self.report.text,
+                                (was, job))
+            if was["state"] not in busy_store.LIVE and job["state"] in ("ready", "scheduled"):
+                self.assertTrue(self.report.commits_lost or id in self.report.kept, job)
+
+    def check_losses(self):
+        report = self.report
+        self.assertFalse(report.named & self.after.live())
+        for id in self.lost:
+            self.assertTrue(report.locates(BEFORE.jobs[id]), (BEFORE.jobs[id], report.text[:3000]))
+        if not report.uncounted and not report.commits_lost:
+            self.assertLessEqual(report.named, self.lost)
+            missing = collections.Counter(BEFORE.jobs[id]["queue"] for id in self.lost)
+            for queue, count in missing.items():
+                self.assertGreaterEqual(report.counts.get(queue, 0), count, report.text[:3000])
+
+    def check_batches(self):
+        for name in {BEFORE.jobs[id]["batch"] for id in self.lost} - {None}:
+            if name in self.after.batches:
+                self.assertGreater(self.after.batches[name]["lost"], 0, name)
+            elif not self.report.commits_lost:
+                self.assertIn("may be lost: batches", self.report.text)
+
+    def check_rest(self):
+        finished = set(BEFORE.jobs) - BEFORE.live()
+        for words, complete in (("finished jobs", finished <= set(self.after.jobs)),
+                                ("schedules", self.after.schedules == BEFORE.schedules),
+                                ("limits", self.after.limits == BEFORE.limits)):
+            if not complete and not self.report.commits_lost:
+                self.assertIn(f"may be lost: {words}", self.report.text)
+        client = self.cluster.client()
+        self.assertGreater(wire.id_text(client.submit("new")[0]), max(BEFORE.jobs))
+        self.cluster.peers.pop().close()
