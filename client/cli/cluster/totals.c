@@ -17,8 +17,8 @@ static json_t *combine(const char *key, json_t *a, json_t *b)
     } else if (json_is_number(a) && strncmp(key, "oldest_", strlen("oldest_")) != 0) {
         return json_is_integer(a) && x + y < 0x1p53 ? json_integer((json_int_t)(x + y))
                                                     : json_real(x + y);
-    } else if (json_is_string(a) && json_is_string(b)) {
-        y = strcmp(json_string_value(b), json_string_value(a)) > 0;
+    } else if (json_is_string(b)) {
+        y = !json_is_string(a) || strcmp(json_string_value(b), json_string_value(a)) > 0;
     } else if (json_is_boolean(a) && !json_equal(a, b)) {
         return json_string("partly");
     }
@@ -53,6 +53,9 @@ void totals_merge(const struct cli *cli, json_t *rows, const char *const *identi
         free(name);
     }
     (void)json_array_clear(rows);
-    json_object_foreach(totals, key, row)(void) json_array_append(rows, row);
+    json_object_foreach(totals, key, row)
+    {
+        (void)json_array_append(rows, row);
+    }
     json_decref(totals);
 }

@@ -66,6 +66,13 @@ class AddedUp(ShardsCase):
         self.assertEqual(len(self.whole("--json", "limit", "list").json()), 3)
         self.assertNotIn("BROKERS", self.muster("limit", "list").out)
 
+    def test_a_hold_at_one_broker_shows(self):
+        self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
+        for shard in range(3):
+            self.muster(*self.at(shard), "limit", "set", "--kind=k", "--hold=1h")
+            self.assertIn("HOLD", self.whole("limit", "list").out, f"at shard {shard}")
+            self.muster(*self.at(shard), "limit", "set", "--kind=k", "--hold=0s")
+
     def test_health_is_that_of_the_worst(self):
         self.assertEqual(self.muster(*self.at(), "health").out, "healthy\n")
         self.assertEqual(self.json(*self.at(), "health"), {"healthy": True, "reasons": []})
