@@ -84,18 +84,24 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     table_print(cli, shown, workers);
 }
 
-/* Lists kinds that hosts cannot start, one per row, below the workers. */
+/* Lists kinds that hosts cannot start, one per row, below the workers. Several brokers may report
+ * the same one. */
 static void print_failing(const struct cli *cli, const json_t *workers)
 {
     size_t w, f;
     json_t *worker, *failing, *rows = json_array();
     json_array_foreach(workers, w, worker)
     {
+        json_t *listed = json_object();
         json_array_foreach(json_object_get(worker, "failing"), f, failing)
         {
+            if (json_object_get(listed, json_text(failing, "kind")))
+                continue;
+            (void)json_object_set(listed, json_text(failing, "kind"), failing);
             (void)json_object_set(failing, "worker", json_object_get(worker, "name"));
             (void)json_array_append(rows, failing);
         }
+        json_decref(listed);
     }
     if (json_array_size(rows) > 0)
         (void)putchar('\n');

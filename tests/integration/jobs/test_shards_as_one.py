@@ -73,6 +73,16 @@ class AddedUp(ShardsCase):
             self.assertIn("HOLD", self.whole("limit", "list").out, f"at shard {shard}")
             self.muster(*self.at(shard), "limit", "set", "--kind=k", "--hold=0s")
 
+    def test_a_kind_that_cannot_start_has_one_row(self):
+        worker = self.cluster.worker_command(f"--broker={self.listed(1, 2, socket='backend')}",
+                                             "--serve=k=exec ./missing", name="w")
+        self.cluster.start("worker", worker)
+        for shard in range(3):
+            self.submit("k", *self.at(shard))
+        wait_for(lambda: sum(len(row["failing"]) for row in self.whole("--json", "workers").json())
+                 == 3, "each broker knows")
+        self.assertEqual(self.whole("workers").out.count("not_executable"), 1)
+
     def test_health_is_that_of_the_worst(self):
         self.assertEqual(self.muster(*self.at(), "health").out, "healthy\n")
         self.assertEqual(self.json(*self.at(), "health"), {"healthy": True, "reasons": []})
