@@ -318,7 +318,7 @@ static int check_single_object(struct rows *r)
 static bool is_markup(struct slice text)
 {
     return text.len && *text.data == '<' &&
-           (memmem(text.data, text.len, "</", 2) || memmem(text.data, text.len, "/>", 2));
+           (text_contains(text, "</") || text_contains(text, "/>"));
 }
 
 static enum rows_format format_of(const struct rows *r)

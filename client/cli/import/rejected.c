@@ -7,6 +7,7 @@
 #include "client/cli/import/import.h"
 #include "client/cli/jobs/batch_wait.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/text/words.h"
 
 #define HEADER "\xef\xbb\xbfline%cerror%crow\n"
 
@@ -121,22 +122,17 @@ static int reject_one(struct import *im, const struct rejection *one, uint64_t *
     return import_reject(im, line, one->error, text);
 }
 
-static bool contains(struct slice text, const char *part)
-{
-    return text.len && memmem(text.data, text.len, part, strlen(part));
-}
-
 /* Says why a result may have rejected rows that cannot be read, or returns NULL. Workers store what
  * is too large or not JSON as text. */
 static const char *why_unreadable(struct slice member)
 {
     struct slice text = field_text(member, "result");
     struct wire_token rejected = field_token(field_value(member, "result"), "rejected");
-    if (contains(text, "[cut: the output had "))
+    if (text_contains(text, "[cut: the output had "))
         return "it was cut; return less, or import fewer --rows in a job";
-    if (contains(text, "[not stored: "))
+    if (text_contains(text, "[not stored: "))
         return "it was not stored; see the job's log";
-    if (contains(text, "rejected\":") || contains(text, "rejected':"))
+    if (text_contains(text, "rejected\":") || text_contains(text, "rejected':"))
         return "it is not JSON; return nothing but one JSON object";
     if ((rejected.kind == WIRE_MAP && rejected.count) ||
         (rejected.kind == WIRE_STR && rejected.bytes.len))

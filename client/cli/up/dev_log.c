@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
+#include "proto/base/text/words.h"
 
 #define TIME_PATTERN "????[-]??[-]??T??:??:??.???Z "
 #define LEVEL_AT     (sizeof "2000-01-01T00:00:00.000Z")
@@ -93,16 +94,11 @@ struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[
     return line;
 }
 
-static bool contains(struct slice line, const char *text)
-{
-    return memmem(line.data, line.len, text, strlen(text)) != NULL;
-}
-
 void dev_log_note_start(struct up *up, struct slice line)
 {
-    if (contains(line, START_FAILED))
+    if (text_contains(line, START_FAILED))
         *up->code_broken = true;
-    else if (contains(line, " can be started again"))
+    else if (text_contains(line, " can be started again"))
         *up->code_broken = false;
 }
 
@@ -112,7 +108,7 @@ bool dev_log_is_repeat(struct failed_start *first, struct slice line)
     for (size_t i = 0; first->over && i < first->count; i++)
         if (first->hashes[i] == hash)
             return true;
-    if (contains(line, START_FAILED))
+    if (text_contains(line, START_FAILED))
         first->over = true;
     else if (!first->over && first->count < FAILED_START_LINES)
         first->hashes[first->count++] = hash;

@@ -34,6 +34,11 @@ struct slice blanks_trim(struct slice text)
     return text;
 }
 
+bool text_contains(struct slice text, const char *part)
+{
+    return text.len && memmem(text.data, text.len, part, strlen(part));
+}
+
 bool item_take(const char **list, struct slice *ret_item)
 {
     const char *text = *list;

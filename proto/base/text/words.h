@@ -21,6 +21,8 @@ struct slice word_take(struct slice *line);
 
 /* Without blanks and line ends at both ends. */
 struct slice blanks_trim(struct slice text);
+/* Whether `part` occurs anywhere in the text. */
+bool text_contains(struct slice text, const char *part);
 /* Returns the next item of a comma-separated list, trimmed and possibly empty. *list is NULL after
  * the last one; then returns false. */
 bool item_take(const char **list, struct slice *ret_item);
