@@ -46,7 +46,7 @@ struct alerts {
     size_t broker_count;
     const char *endpoints[CLIENT_ROUTES_MAX];
     struct broker brokers[CLIENT_ROUTES_MAX];
-    struct runner *runners[RULES_MAX]; /* for each rule */
+    struct runner *runners[RULES_MAX]; /* one per rule */
     int lock_fd;                       /* of the data directory; -1: none */
     bool state_failed, metrics_failed; /* the last write */
 };

@@ -105,7 +105,7 @@ static question_fn on_answer;
 static void look_failed(struct runner *r, int error, const char *said)
 {
     if (error != r->logged)
-        log_line("warn", "rule %s: cannot read broker %s: %s", r->look.watch->rule->name,
+        log_line("warn", "rule %s: cannot read broker %s: %s", r->watch.rule->name,
                  r->alerts->endpoints[r->look.broker],
                  error == MUSTER_EUNKNOWN_TYPE ? "it is too old for this rule; upgrade it"
                  : *said                       ? said
@@ -175,7 +175,7 @@ static void on_delivered(void *user, const struct delivery_result *result)
 {
     struct runner *r = user;
     const char *why = result->why;
-    struct watch *w = r->look.watch;
+    struct watch *w = &r->watch;
     uint64_t now_ms = alerts_now(r->alerts), count = w->message.count;
     watch_delivered(w, result, now_ms);
     if (why)
@@ -192,7 +192,7 @@ static void on_delivered(void *user, const struct delivery_result *result)
 static void runner_tick(struct runner *r, uint64_t now_ms)
 {
     struct alerts *a = r->alerts;
-    struct watch *w = r->look.watch;
+    struct watch *w = &r->watch;
     if (r->asking.question && now_ms >= r->asking.asked_ms + a->options->timeout_ms)
         on_answer(r, give_up(a, &r->asking), NULL);
     const struct message *m = r->asking.question ? NULL : watch_message(w, now_ms);

@@ -80,7 +80,13 @@ static int send_sample(const struct rule *rule, muster_client_t *client, struct 
         .error = slice_str("This is from muster alerts test. Nothing has failed."),
         .args = slice_str("\x80"), /* {} */
     };
-    const struct message m = {rule, id, clock_wall_ms(), 1, false, true, &group, 1, 0};
+    const struct message m = {.rule = rule,
+                              .id = id,
+                              .at_ms = clock_wall_ms(),
+                              .count = 1,
+                              .test = true,
+                              .groups = &group,
+                              .group_count = 1};
     struct trial trial = {.why = why};
     (void)snprintf(id, sizeof id, "test_%" PRIu64, clock_read_us(CLOCK_REALTIME));
     int error = sender_start(sender, &m, on_trial_end, &trial);

@@ -167,7 +167,8 @@ static void search_members(struct look *l)
 {
     static const char *const states[] = {"parked", "cancelled", "expired"};
     struct msg_list list = {.batch = field_text(l->entry, "name"), .limit = PAGE_ENTRIES};
-    if (l->states_searched < (field_number(l->entry, "lost") ? 3 : 1)) {
+    size_t count = field_number(l->entry, "lost") ? sizeof states / sizeof states[0] : 1;
+    if (l->states_searched < count) {
         list.state = slice_str(states[l->states_searched++]);
         ask(l, &(struct msg){.type = MSG_LIST, .list = list}, read_members);
     } else if (watch_covers(l->watch, l->broker, l->member_ms)) {
@@ -385,7 +386,10 @@ void look_begin(struct look *l, const struct pulse *pulse, uint64_t now_ms)
         break;
     case ON_BATCH_FAILED:
         memset(l->newly_parked, 0, sizeof l->newly_parked);
-        has_filter(l) ? ask_jobs(l, 0) : ask_batches(l);
+        if (has_filter(l))
+            ask_jobs(l, 0);
+        else
+            ask_batches(l);
         break;
     case ON_SCHEDULE_MISSED:
         ask(l, &(struct msg){.type = MSG_SCHEDULES}, take_schedules);

@@ -37,9 +37,9 @@ struct message {
 struct delivery_result {
     const char *why; /* NULL: success. For the log; it has no secret */
     enum {
-        REFUSED_NOT,   /* what the message says cannot be the cause */
-        REFUSED_MAYBE, /* it may be */
-        REFUSED_SIZE,
+        REFUSED_NOT,   /* the message's content cannot have caused a failure */
+        REFUSED_MAYBE, /* it may have */
+        REFUSED_SIZE,  /* the message is too large */
     } refused;
     size_t shorter_bytes;    /* a max_bytes to try next; 0: it cannot be shortened further */
     uint64_t retry_after_ms; /* how long the receiver asks us to wait */

@@ -118,8 +118,8 @@ static bool has_certificate(const char *path)
     return has;
 }
 
-/* Finds the file of certificates anew, so that installing it needs no restart. Returns what to do
- * if the rule needs one and there is none, else NULL. */
+/* Finds the file of certificates anew, so that installing it needs no restart. Returns an error
+ * message if the rule needs one and there is none, else NULL. *ret_chosen: by SSL_CERT_FILE. */
 static const char *find_certificates(const struct rule *rule, const char **ret, bool *ret_chosen)
 {
     bool https = rule->action <= ACTION_SLACK && strncasecmp(rule->target, "https:", 6) == 0;

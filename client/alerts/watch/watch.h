@@ -64,8 +64,7 @@ struct watch {
 int watch_init(struct watch *w, const struct rule *rule, size_t broker_count,
                uint64_t now_ms) MUSTER_MUSTCHECK;
 void watch_fini(struct watch *w);
-/* Goes on with a new version of its rule, which has the same trigger. The old one must still exist.
- */
+/* Switches to a new version of its rule, with the same trigger. The old one must still exist. */
 void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms);
 
 /* A broker has told its time, and a counter that usually changes when there is an event. */
