@@ -151,8 +151,8 @@ static const char *judge_list(const struct client *c)
     if (!lowest->welcomed)
         return NULL;
     if (lowest->broker.shard != 0)
-        return "the list of brokers lacks shard 0, so it may lead to other groups, batches and "
-               "schedules than the lists of other clients; name all brokers, shard 0 first";
+        return "the list of brokers lacks shard 0, so groups, batches and schedules may be split "
+               "between brokers; name all brokers, shard 0 first";
     return first->welcomed ? "the list of brokers does not begin with its lowest shard, so "
                              "schedules may be missing or run twice; name shard 0 first"
                            : NULL;
@@ -167,7 +167,7 @@ const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms)
     while (wait_ms && !judge_list(c) && !*c->routes[0].why && client_wait_until(c, until_ms))
         ;
     const char *verdict = c->list_judged ? "" : judge_list(c);
-    c->list_judged = verdict;
+    c->list_judged = verdict != NULL;
     client_leave(c);
     return verdict && *verdict ? verdict : NULL;
 }

@@ -33,8 +33,8 @@ const char *brokers_first(muster_client_t *handle, struct muster_broker_info *re
 /* Whether two have the same shard, so that the IDs of their jobs do not show which one has them.
  * Waits up to a second for all to answer. */
 bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32_t *ret_shard);
-/* Returns what is wrong with their list, only once, and otherwise NULL. Waits up to wait_ms for the
- * shards to be known; if they are not, a later call may tell. */
+/* Returns a warning about their list at most once per handle, and otherwise NULL. Waits up to
+ * wait_ms to learn their shards; if that is too short, a later call may return the warning. */
 const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms);
 
 #endif

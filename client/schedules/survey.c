@@ -35,7 +35,7 @@ static int note_name(void *user, const struct schedule_status *seen)
         return 0;
     if (other && json_integer_value(other) != s->shard)
         s->sentence =
-            json_sprintf("schedule %s exists at the shards %d and %d, so it may run twice; "
+            json_sprintf("schedule %s exists at shards %d and %d, so it may run twice; "
                          "name the same broker first everywhere, and delete the other copy",
                          name, (int)s->shard, (int)json_integer_value(other));
     return json_object_set_new(s->shards, name, json_integer(s->shard)) ? MUSTER_ENOMEM : 0;

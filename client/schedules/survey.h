@@ -1,5 +1,5 @@
-/* survey.h: reads all schedules of brokers for a warning. Errors and the time limit (monotonic ms)
- * end that in silence, since a warning must not fail or delay its command. */
+/* survey.h: reads the brokers' schedules in order to warn about them. It stops silently at an error
+ * or at until_ms (monotonic), since a warning must not fail or delay its command. */
 #ifndef CLIENT_SCHEDULES_SURVEY_H
 #define CLIENT_SCHEDULES_SURVEY_H
 

@@ -144,7 +144,7 @@ class Lists(ShardsCase):
             self.assertEqual(program.log().count("lowest shard"), 1)
 
     def test_a_schedule_at_two_shards(self):
-        told = "schedule nightly exists at the shards 0 and 2"
+        told = "schedule nightly exists at shards 0 and 2"
         first = self.scheduler("first", 0, 1, 2)
         self.muster(*self.at(1), "schedule", "put", "other", "--every=1h", "--kind=k")
         self.assertEqual(self.muster(*self.at(), "health").err, "")
