@@ -12,6 +12,7 @@
 
 #define SAMPLE_RECORDS 100
 #define TITLES_MAX     20
+#define MANY_DIGITS    9    /* more than a date in the name of a column has */
 #define COLUMN_BYTES   1024 /* of a name */
 #define SHOWN_COLUMNS  5    /* in a message */
 #define SHOWN_BYTES    40   /* of each of those */
@@ -30,6 +31,7 @@ struct sample {
         size_t filled; /* cells that are not blank */
         bool spaced;   /* an empty row follows */
         bool data;     /* a cell looks like data */
+        bool prose;    /* a space follows its first delimiter, as in "Berg, Hans" */
         bool label;    /* its first cell ends with a colon, and its last does not */
     } records[SAMPLE_RECORDS];
     size_t count;
@@ -39,16 +41,17 @@ struct sample {
     uint64_t json_line;  /* the first that looks like JSON, or 0 */
 };
 
-/* A number, a date or a mail address. */
+/* A number, a date, a mail or web address, or anything with many digits, such as a UUID. */
 static bool is_data(struct slice text)
 {
     size_t digits = 0, signs = 0;
     for (size_t i = 0; i < text.len; i++) {
         digits += text.data[i] >= '0' && text.data[i] <= '9';
-        signs += strchr("+-.,:/ ", text.data[i]) != NULL;
+        signs += strchr("+-.,:/ $", text.data[i]) != NULL;
     }
     const uint8_t *at = text.len ? memchr(text.data + 1, '@', text.len - 1) : NULL;
-    return (digits && digits + signs == text.len) ||
+    return (digits && digits + signs == text.len) || digits >= MANY_DIGITS ||
+           text_contains(text, "://") ||
            (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
 }
 
@@ -56,6 +59,7 @@ static struct shape shape_of(const struct csv_record *c, uint64_t line, size_t a
 {
     struct shape s = {.line = line, .at = at, .count = c->count, .used = c->used};
     bool first_colon = false;
+    s.prose = c->count > 1 && c->fields[1].text.len && *c->fields[1].text.data == ' ';
     for (size_t i = 0; i < c->used && i < CSV_FIELDS_MAX; i++) {
         struct slice cell = blanks_trim(c->fields[i].text);
         if (!cell.len)
@@ -177,7 +181,8 @@ static int refuse_title(struct rows *r, const struct shape *at)
 {
     return decoder_fail(&r->in, MUSTER_EPROTO,
                         "line %" PRIu64 " could be a title or the header; say how many lines "
-                        "precede the header with --skip (%" PRIu64 " if this is the header)",
+                        "precede the header with --skip (%" PRIu64 " if this is the header), or "
+                        "give --columns if there is none",
                         at->line, at->line - 1);
 }
 
@@ -204,8 +209,8 @@ static bool may_be_title(const struct sample *s, const struct shape *at)
     return at->label || (rival && (!s->split || (at->spaced && !next->spaced)));
 }
 
-/* A title is narrower than the table, and has one cell or an empty row below it. Lines without a
- * delimiter that was only guessed may also begin a single column. */
+/* A title is narrower than the table, and has one cell or an empty row below it. It could also be a
+ * row, or begin a single column, so it is skipped only if the header stands out or apart. */
 static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
 {
     const struct shape *first = s->records, *at = first;
@@ -220,17 +225,20 @@ static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
     }
     if (s->split && (s->split < 2 || 2 * s->split < s->count))
         return 0;
-    if (at > first && guessed && first->count == 1 && !apart && !heads_data(s, at))
+    bool unsure = at > first && !heads_data(s, at) && (!apart || at->prose);
+    if (unsure && guessed && first->count == 1)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 " could be the header of a single column, or a title; "
                             "add --delimiter none, or --skip %" PRIu64 " if line %" PRIu64
-                            " is the header",
+                            " is the header (with --columns if it is a row)",
                             first->line, at->line - 1, at->line);
     if (may_be_title(s, at))
         return refuse_title(r, at);
-    if (at > first)
+    if (unsure && first->count > 1)
+        return refuse_title(r, first);
+    for (const struct shape *title = first; title < at; title++)
         rows_say(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
-                 first->line, at->line);
+                 title->line, at->line);
     r->in.at += at->at;
     r->line = at->line;
     return 0;
@@ -240,7 +248,7 @@ static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
 static void detect_dialect(struct rows *r)
 {
     struct slice text = r->record.text;
-    if (*text.data == '"' && !r->options.quoting)
+    if (*text.data == '"' && text.data[text.len - 1] == '"' && !r->options.quoting)
         r->options.quoting = QUOTING_ON;
     r->dialect.padded = r->record.used > 1;
     for (size_t i = 0; i + 1 < text.len; i++)
@@ -294,6 +302,7 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
     const struct csv_record *c = &r->record;
     struct row header;
     char why[DECODER_WHY_BYTES];
+    bool warned = false;
     int error = rows_record(r, &header);
     if (error == MUSTER_EINVAL) {
         memcpy(why, r->in.why, sizeof why);
@@ -308,6 +317,11 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
             name = blanks_trim(csv_value(&c->fields[i], &r->scratch));
         else if (spare)
             break;
+        if (r->options.skip && is_data(name) && !warned) {
+            rows_say(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
+                     header.line);
+            warned = true;
+        }
         if (!r->options.skips && is_data(name))
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "

@@ -251,6 +251,15 @@ static const char *likely_encoding(struct slice text)
                            : "CP932";
 }
 
+/* Whether the text has a Western letter in UTF-8, which another encoding would spoil. */
+static bool has_utf8_letter(struct slice text)
+{
+    for (size_t i = 0; i + 1 < text.len; i++)
+        if (text.data[i] == 0xc3 && (text.data[i + 1] & 0xc0) == 0x80)
+            return true;
+    return false;
+}
+
 int decoder_refuse(struct decoder *d, struct slice line)
 {
     char part[SHOWN_BYTES], shown[SHOWN_BYTES * UTF8_GROWTH + 1] = "", *from = part, *to = shown;
@@ -266,6 +275,8 @@ int decoder_refuse(struct decoder *d, struct slice line)
     size_t left = line.len < sizeof part ? line.len : sizeof part;
     memcpy(part, line.data, left);
     const char *likely = likely_encoding(line);
+    if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_letter(buf_slice(&d->text)))
+        return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
     iconv_t converter;
     if (open_converter(likely, &converter)) {
         (void)iconv(converter, &from, &left, &to, &room); /* as far as it goes */

@@ -11,6 +11,8 @@
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
+#define JOINS_SHOWN 10
+
 void rows_say(const struct rows *r, const char *format, ...)
 {
     char text[300];
@@ -102,7 +104,8 @@ int rows_record(struct rows *r, struct row *ret)
     }
 }
 
-/* Whether the record's first and last line would each be a row if quotes were plain text. */
+/* Whether the record's first and last line would each be a row if quotes were plain text. A
+ * comma before a space, as in an address, does not count. */
 static bool joins_rows(const struct rows *r)
 {
     struct slice text = r->record.text;
@@ -110,7 +113,9 @@ static bool joins_rows(const struct rows *r)
     for (size_t i = 0, lines = 0; i < text.len; i++) {
         bool ends = text.data[i] == '\n' || text.data[i] == '\r';
         lines += ends;
-        last = ends ? 0 : last + (text.data[i] == r->dialect.delimiter);
+        bool prose = text.data[i] == ',' && i + 1 < text.len && text.data[i + 1] == ' ';
+        bool splits = text.data[i] == r->dialect.delimiter && (r->dialect.padded || !prose);
+        last = ends ? 0 : last + splits;
         first = lines ? first : last;
     }
     return first == last && first + 1 >= r->columns;
@@ -119,7 +124,7 @@ static bool joins_rows(const struct rows *r)
 /* Files with tabs or bars are often written without quoting. For others, RFC 4180 decides. */
 static int check_joined(struct rows *r, uint64_t line)
 {
-    if (r->record.lines == 1 || r->options.quoting || r->said_joined || !joins_rows(r))
+    if (r->record.lines == 1 || r->options.quoting || r->joins == JOINS_SHOWN || !joins_rows(r))
         return 0;
     int error = decoder_fail(&r->in, MUSTER_EPROTO,
                              "line %" PRIu64 ": a quote joins lines %" PRIu64 " to %" PRIu64
@@ -128,7 +133,7 @@ static int check_joined(struct rows *r, uint64_t line)
                              line, line, r->line - 1);
     if (r->options.delimiter == '\t' || r->options.delimiter == '|')
         return error;
-    r->said_joined = true;
+    r->joins++;
     rows_say(r, "%s", r->in.why);
     return 0;
 }
@@ -306,7 +311,8 @@ static int check_single_object(struct rows *r)
     if (key.data)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is a single JSON object; if that is the only row, add --skip 0. "
-                            "Otherwise import just the array under \"%.*s\", which jq can extract",
+                            "Otherwise extract the rows with jq; the first candidate, at any "
+                            "depth, is the array under \"%.*s\"",
                             SLICE_FMT(key));
     rows_say(r, "it is a single JSON object, so it has one row");
     return 0;
@@ -350,6 +356,8 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
     if (!options->skips && is_markup(blanks_trim(decoder_ahead(&r->in))))
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
+    if (!options->skips && slice_is(blanks_trim(decoder_ahead(&r->in)), "null"))
+        return decoder_fail(&r->in, MUSTER_EPROTO, "it is only null, as jq prints for a wrong key");
     r->format = format_of(r);
     if (r->format == ROWS_CSV)
         return rows_header(r);

@@ -37,10 +37,11 @@ struct rows {
     bool closed;              /* the array has ended */
     struct buf value, scratch;
     struct csv_dialect dialect;
-    bool said_joined, said_spare; /* each remark is made once */
-    size_t columns;               /* that every row has */
-    size_t all_columns;           /* with the spare ones: unnamed, and empty in the first rows */
-    struct buf names;             /* msgpack strings */
+    unsigned joins;     /* how many remarks on joined lines were made */
+    bool said_spare;    /* that remark is made once */
+    size_t columns;     /* that every row has */
+    size_t all_columns; /* with the spare ones: unnamed, and empty in the first rows */
+    struct buf names;   /* msgpack strings */
     size_t name_ends[CSV_FIELDS_MAX]; /* in `names` */
     struct csv_record record;
 };

@@ -168,8 +168,11 @@ int batch_wait(struct cli *cli, const char *name, bool print)
     struct waiting w = {.cli = cli, .name = name};
     muster_reply_t *reply = NULL;
     progress_begin(&w.line, !cli->json, 0, clock_ms());
-    if (w.line.shown)
+    if (w.line.shown && print)
         interrupt_say("the batch continues; to wait again: muster wait --batch %s", name);
+    else if (w.line.shown) /* only an import collects the rejected rows */
+        interrupt_say("the batch continues; to wait again, repeat the import with --batch %s",
+                      name);
     int error = look_until_idle(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)

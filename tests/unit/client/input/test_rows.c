@@ -324,6 +324,7 @@ static const struct {
     {"a,b\n\"1\n\",\"2\n3,4\n", "! line 3: the quote that opens field 2 is not closed", "", {0}},
     {"a,b\n1,\"2\n3,\"x\"\n", "! line 2: the quote that opens field 2 is not closed", "", {0}},
     {"a,b\nJ\xf6rg,1", "2? not UTF-8; in WINDOWS-1252 it reads \"J\xc3\xb6rg,1\"", "", {0}},
+    {"a,b\nJ\xc3\xb6rg,1\nRen\xe9,2", "3? not UTF-8, though other lines are", "", {0}},
     {"a,b\n\xc8\xe2\xe0\xed,1", "add --encoding WINDOWS-1251", "", {0}},
     {"a,b\nJ\xf6rg,1\n\x81,2",
      "J\xc3\xb6rg\",\"b\":\"1\"}\n3? bytes that are not CP1252",
@@ -356,7 +357,16 @@ static const struct {
     {"Who,,Sum\nname,mail,net", "2 {\"Who\":\"name\"", "Who, column_2, Sum", {.skips = true}},
     {"Users\nmail\na@b.org\nc@d.org", "! line 1 could be a title", "", {0}},
     {"# May\n# Sales\nid\n1\n2", "! line 1 could be a title", "", {0}},
+    {"Ada,,\nBob,London,vip\nCy,York,new", "! line 1 could be a title", "", {0}},
+    {"Name\n\nBerg, Hans\nKoch, Uwe", "! line 1 could be the header of a single", "", {0}},
+    {"Users\nMay\n\na,b\nx,1\ny,2", "5 {\"a\":\"x\"", "title in line 2", {0}},
+    /* rows in place of a header */
+    {"a,https://a.org\nb,x", "looks like data", "", {0}},
+    {"a,$120.00\nb,x", "looks like data", "", {0}},
+    {"a,2026-01-02T10:00:00Z\nb,x", "looks like data", "", {0}},
+    {"News\na@b.org,A\nc@d.org,C", "3 {", "add --columns", {.skips = true, .skip = 1}},
     /* headers that are */
+    {"name,week 2026-01-02\nx,1", "2 {\"name\":\"x\"", "", {0}},
     {"mail\na@b.org\nnone\nc@d.org\ne@f.org", "2 {\"mail\":\"a@b.org\"}", "", {0}},
     {",a,b\n0,x,y\n1,z,w", "2 {\"column_1\":\"0\",\"a\":\"x\"", "", {0}},
     {",a\n0,x\n1,z", "2 {\"column_1\":\"0\",\"a\":\"x\"", "", {0}},
@@ -388,6 +398,8 @@ static const struct {
      {.quoting = QUOTING_OFF}},
     {"a\tb\n1\t\"x\n2\t12\"", "\"b\":\"x\\n2\\t12\"}", "", {.quoting = QUOTING_ON}},
     {"\"a\"\t\"b\"\n1\t\"x\n2\t12\"", "\"b\":\"x\\n2\\t12\"}", "", {0}},
+    {"\"ID\"\tb\n1\t\"x\n2\t12\"", "! line 2: a quote joins", "", {0}},
+    {"a,b\n1,\"x\n2,y\"\n3,\"x\n4,y\"", "", "joins lines 4 to 5", {0}},
     {"a\tb\tc\n1\t\"x\ny\"\t2", "\"b\":\"x\\ny\"", "", {0}},
     {"a\tb\n1\t\"x\n2\ty", "is not closed (if quotes are plain text: --quoting off)", "", {0}},
 
@@ -414,6 +426,7 @@ static const struct {
     {"{\"tags\":[\"a\"]}", "1 {\"tags\":[\"a\"]}", "a single JSON object", {0}},
     {"\n<table>\n<tr><td>a</td></tr>", "! it is HTML or XML", "", {0}},
     {"<?xml version=\"1.0\"?>\n<row a=\"1\"/>", "! it is HTML or XML", "", {.delimiter = ';'}},
+    {"null\n", "! it is only null", "", {0}},
     {"MIME-Version: 1.0\nX-Document-Type: Workbook", "! it is a web archive", "", {0}},
     {"<a>,<b>\nx,y", "2 {\"<a>\":\"x\"", "", {0}},
     {"<a>,<b>\nx,</p>", "2 {\"<a>\":\"x\"", "", {.skips = true}},
@@ -436,6 +449,13 @@ static void test_cases(void **state)
         wrong++;
     }
     assert_int_equal(wrong, 0);
+}
+
+static void test_an_address_in_quotes_needs_no_remark(void **state)
+{
+    (void)state;
+    read_all(slice_str("a,b\nAda,\"1 Main St\nLondon, UK\""), (struct rows_options){0});
+    assert_string_equal(text_of(&said), "2 columns, separated by commas: a, b\n");
 }
 
 static void test_late_values_in_unnamed_columns(void **state)
@@ -492,6 +512,7 @@ int main(void)
         cmocka_unit_test(test_damaged_files),
         cmocka_unit_test(test_each_byte_at_the_end_of_a_read),
         cmocka_unit_test(test_cases),
+        cmocka_unit_test(test_an_address_in_quotes_needs_no_remark),
         cmocka_unit_test(test_late_values_in_unnamed_columns),
         cmocka_unit_test(test_wrapped_array_of_any_size),
         cmocka_unit_test(test_what_never_ends),
