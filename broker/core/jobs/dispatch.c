@@ -61,6 +61,8 @@ void ungrant(struct core *core, struct job *job)
     if (job->place == PLACE_OUT)
         lane->queue->out--;
     limiters_count(core, lane, LIMITED_FREES_SLOT);
+    if (job->unsent)
+        start_failures_withdrawn(core, job->session, job);
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)

@@ -205,6 +205,8 @@ bool start_failures_shuns(const struct session *s, struct slice kind);
 bool start_failures_allows(const struct core *core, const struct session *s,
                            const struct band *band, bool prefetch);
 void start_failures_granted(struct core *core, struct session *s, const struct job *job);
+/* A trial that was never sent has shown nothing, so the next job may go at once. */
+void start_failures_withdrawn(struct core *core, struct session *s, const struct job *job);
 void start_failures_forget(struct core *core, struct session *s);
 void start_failures_tick(struct core *core);
 uint64_t start_failures_deadline(const struct core *core);

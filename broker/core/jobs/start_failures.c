@@ -189,6 +189,13 @@ void start_failures_granted(struct core *core, struct session *s, const struct j
     pause_for(core, f, f->pause_ms); /* in case it runs for long or is lost */
 }
 
+void start_failures_withdrawn(struct core *core, struct session *s, const struct job *job)
+{
+    struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
+    if (f && is_shunned(f) && f->trial == job->head.id)
+        pause_for(core, f, 0);
+}
+
 void start_failures_tick(struct core *core)
 {
     uint64_t now = core_serving_ms(core), next = 0;

@@ -207,7 +207,9 @@ int mixed_file(struct store *s, const struct group *g, enum group_obstacle obsta
         list_push_back(&s->mixed.opening, &m->opening);
     bool ready_jobs_hinder =
         (obstacle == GROUP_FULL && state->active) || (obstacle == GROUP_RATE && state->reserved);
-    plan_count(s, g, m, ready_jobs_hinder);
+    /* An idle job's start would be refused for a ready one that has not been counted yet. */
+    bool partly_idle = state->idle && state->idle < state->active;
+    plan_count(s, g, m, ready_jobs_hinder || partly_idle);
     if (list_empty(&m->sublines) && !m->idle)
         free_group(strmap_remove(&s->mixed.by_key, m->key));
     return error;

@@ -122,6 +122,25 @@ static void test_a_ready_call_reserves_no_start_of_the_groups_rate(void **state)
         assert_int_equal(crowd.held_count, started);
 }
 
+/* If each job's start is refused for the sake of the other, which has just become ready, both wait
+ * for ever. */
+static void test_ready_jobs_do_not_keep_each_other_from_starting(void **state)
+{
+    (void)state;
+    set_limit("g", at_most(1));
+    restrict_to(LIMIT_OF_KIND, "mail", at_most(1), 0);
+    serve("mail", 8);
+    submit((struct jobs){.kind = "mail"});
+    uint64_t call = calls(1);
+    pass(1000);
+    mails(1);
+    pass(1000);
+    crowd.held_count = 0;
+    restrict_to(LIMIT_OF_KIND, "mail", at_most(0), 0);
+    serve("call", 8);
+    assert_int_equal(held_from(call), 1);
+}
+
 /* The kind that frees a slot of the group must not keep it. */
 static void test_kinds_that_can_start_share_a_slot_by_priority_and_age(void **state)
 {
@@ -201,6 +220,7 @@ int main(void)
         TEST(test_ready_calls_take_no_slot_of_the_group_and_then_do_not_exceed_it),
         TEST(test_calls_whose_worker_has_left_give_their_slots_back),
         TEST(test_a_ready_call_reserves_no_start_of_the_groups_rate),
+        TEST(test_ready_jobs_do_not_keep_each_other_from_starting),
         TEST(test_kinds_that_can_start_share_a_slot_by_priority_and_age),
         TEST(test_a_tenant_with_calls_gets_its_share_beside_one_without),
         TEST(test_a_backlog_of_calls_is_not_read_for_each_mail),
