@@ -23,7 +23,7 @@ static uint64_t raised_id(const struct raise *r)
 {
     uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
     uint64_t since = (passed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
-    counter = min_u64((counter > clock ? counter : clock) + since, UINT64_MAX >> SHARD_BITS);
+    counter = min_u64((counter > clock ? counter : clock) + since, ID_MAX >> SHARD_BITS);
     return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
 }
 

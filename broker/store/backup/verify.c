@@ -128,6 +128,8 @@ static void compare_counters(struct verify *v)
     verify_batch_counts(v);
     if (v->format && !v->has_store_id)
         verify_problem(v, TABLE_META, slice_str(META_ID), "it is not there");
+    if (v->id_high > ID_MAX)
+        verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "no broker has come that far");
     if (v->id_seen > v->id_high)
         verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "there are higher ids");
     if (v->schedule_seen > v->schedule_high)

@@ -246,9 +246,9 @@ static int fill(struct rebuild *r)
         copy_settings, rebuild_lanes, rebuild_batches, rebuild_jobs, losses_find_jobs, copy_rest};
     struct verify old = {.engine = r->from->engine}; /* for the numbers that it collects */
     int error = verify_records(&old);
-    if (!error && old.format > STORE_FORMAT)
-        return MUSTER_ENEWER;
     r->id_high = old.id_high > old.id_seen ? old.id_high : old.id_seen;
+    if (!error && (old.format > STORE_FORMAT || r->id_high > ID_MAX))
+        return MUSTER_ENEWER; /* the checksums are right, but this version writes no such rows */
     if (!r->id_high)
         r->id_high = r->settings->shard;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
