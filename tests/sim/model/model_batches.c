@@ -120,21 +120,12 @@ static int counts_for(const struct job_spec *spec)
     return first(set_of(spec->batch.len ? spec->batch : spec->after));
 }
 
-/* A bit for each outcome that the job may have, unless it is a duplicate by its key. */
-static unsigned outcomes_allowed(const struct model *m, const struct op *op, uint32_t at)
+/* A bit for each reason for which the batches must refuse new jobs. */
+static unsigned refusals(const struct model *m, const struct op *op)
 {
-    const struct job_spec *spec = op->submit.spec;
-    uint64_t after = set_of(spec->after), source = op->submit.terms.source;
-    int own = number_of(spec->batch);
-    unsigned must = 0, may = 0;
-    if (source) {
-        const struct known_batch *b = &m->batches[counts_for(spec)];
-        uint64_t position = op->submit.terms.position + at;
-        if ((b->age && b->source != source) || position > b->position)
-            must = 1u << SUBMIT_BATCH_CONFLICT;
-        else if (position < b->position)
-            return 1u << SUBMIT_DUPLICATE;
-    }
+    uint64_t after = set_of(op->submit.spec->after);
+    int own = number_of(op->submit.spec->batch);
+    unsigned must = 0;
     for (uint64_t rest = after; rest; rest &= rest - 1)
         if (m->batches[first(rest)].members < op->submit.terms.expect)
             must |= 1u << SUBMIT_TOO_FEW_MEMBERS;
@@ -142,7 +133,25 @@ static unsigned outcomes_allowed(const struct model *m, const struct op *op, uin
         must |= 1u << SUBMIT_BATCH_ENDED;
     if (own != NO_NAME && set_has(reach(m, after, true), own))
         must |= 1u << SUBMIT_BATCH_CYCLE;
-    if (own != NO_NAME && waits_for_older(m, own, after))
+    return must;
+}
+
+/* A bit for each outcome that the job may have, unless it is a duplicate by its key. */
+static unsigned outcomes_allowed(const struct model *m, const struct op *op, uint32_t at)
+{
+    const struct job_spec *spec = op->submit.spec;
+    uint64_t source = op->submit.terms.source;
+    int own = number_of(spec->batch);
+    unsigned must = refusals(m, op), may = 0;
+    if (source) {
+        const struct known_batch *b = &m->batches[counts_for(spec)];
+        uint64_t position = op->submit.terms.position + at;
+        if ((b->age && b->source != source) || position > b->position)
+            must |= 1u << SUBMIT_BATCH_CONFLICT;
+        else if (position < b->position)
+            return 1u << SUBMIT_DUPLICATE;
+    }
+    if (own != NO_NAME && waits_for_older(m, own, set_of(spec->after)))
         may = 1u << SUBMIT_BATCH_CYCLE;
     return may | (must ? must : 1u << SUBMIT_NEW);
 }
@@ -154,7 +163,7 @@ static struct known_batch *begin(struct model *m, int n)
     return &m->batches[n];
 }
 
-static void accept(struct model *m, const struct op *op, bool last)
+static void accept(struct model *m, const struct op *op)
 {
     const struct job_spec *spec = op->submit.spec;
     uint64_t after = set_of(spec->after);
@@ -162,7 +171,6 @@ static void accept(struct model *m, const struct op *op, bool last)
         struct known_batch *own = begin(m, number_of(spec->batch));
         own->members++;
         own->ever_awaited |= after;
-        own->sealed |= last && op->submit.terms.seal;
     }
     for (uint64_t rest = after; rest; rest &= rest - 1)
         begin(m, first(rest))->sealed = true;
@@ -188,7 +196,11 @@ void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uin
                      at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
                      outcome, ull(id), allowed);
     if (outcome == SUBMIT_NEW)
-        accept(m, op, at + 1 == op->submit.count);
+        accept(m, op);
+    /* An input that is repeated seals its batch, too. */
+    bool accepted = outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !refusals(m, op));
+    if (accepted && spec->batch.len && op->submit.terms.seal && at + 1 == op->submit.count)
+        m->batches[number_of(spec->batch)].sealed = true;
 }
 
 void model_batches_add(struct known_job *j, const struct job_spec *spec)
