@@ -190,17 +190,16 @@ int mixed_file(struct store *s, const struct group *g, enum group_obstacle obsta
     if (!m)
         return 0;
     int error = turns_note(s, 0);
+    m->active = state->active - state->idle;
+    m->idle = state->idle;
     LIST_FOREACH_SAFE (it, &m->sublines) {
         struct subline *sub = CONTAINER_OF(it, struct subline, link);
         if (!error && !state->blocked)
             error = subline_drop(s, sub);
         else if (!error && obstacle != GROUP_FREE)
             error = dequeue(s, sub);
-    }
-    m->active = state->active - state->idle;
-    m->idle = state->idle;
-    LIST_FOREACH (it, &m->sublines) {
-        reorder(s, CONTAINER_OF(it, struct subline, link));
+        else
+            reorder(s, sub);
     }
     list_remove(&m->opening);
     if (obstacle == GROUP_FREE)

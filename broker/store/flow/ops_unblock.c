@@ -290,7 +290,9 @@ static int feed_bands(struct unblocking *u)
     bool compete = count > 1 && u->s->mixed.by_key.count > 0;
     struct ranked_band *all = page_alloc(u->page, (count + 1) * sizeof *all);
     struct next_turn turn;
-    int error = all ? 0 : store_nomem(u->s);
+    int error = 0;
+    if (!all)
+        return store_nomem(u->s);
     for (uint32_t i = 0; i < count && !error; i++) {
         all[i] = (struct ranked_band){&op->unblock.bands[i], 0};
         error = compete ? find_turn(u, all[i].band, &turn) : MUSTER_ENOTFOUND;

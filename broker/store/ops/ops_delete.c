@@ -65,12 +65,12 @@ static int delete_job(struct store *s, const struct op *op, struct job_view *vie
     enum job_state state = view->head.state;
     if (view->error)
         return 0;
-    if (!access_covers(op->access, view->queue))
-        view->error = MUSTER_EGONE; /* any other answer would reveal the job */
-    else if (state != JOB_COMPLETED && state != JOB_CANCELLED && state != JOB_EXPIRED)
+    bool finished = state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED;
+    bool visible = access_covers(op->access, view->queue);
+    if (visible && !finished)
         view->error = MUSTER_ESTATE;
-    else if (!history_find(s, view->id, &entry))
-        view->error = MUSTER_EGONE; /* it was named twice */
+    else if (!visible || !history_find(s, view->id, &entry))
+        view->error = MUSTER_EGONE; /* also if another answer would reveal it, or for a repeat */
     return view->error ? 0 : history_erase(s, &entry);
 }
 

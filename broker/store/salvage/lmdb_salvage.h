@@ -22,10 +22,10 @@ void lmdb_salvage_close(struct lmdb_salvage **file);
 
 /* Reads the current rows, once. `on_damaged` gets those whose checksum is wrong, if their table is
  * known. These functions return 0, MUSTER_ENOMEM, or an error of a reader. */
-int lmdb_salvage_current(struct lmdb_salvage *file, row_reader *on_row, row_reader *on_damaged,
+int lmdb_salvage_current(struct lmdb_salvage *x, row_reader *on_current, row_reader *on_damaged,
                          void *user) MUSTER_MUSTCHECK;
 /* Afterwards: reads the intact strays of the tables whose bits are set. */
-int lmdb_salvage_strays(struct lmdb_salvage *file, uint64_t tables, row_reader *on_row,
+int lmdb_salvage_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
                         void *user) MUSTER_MUSTCHECK;
 
 /* ---- after lmdb_salvage_current() ---- */
