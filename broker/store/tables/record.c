@@ -254,9 +254,10 @@ void lane_encode(struct enc *e, const struct lane_record *r)
     enc_var(e, r->rows);
 }
 
+/* In the keys of groups, a NUL ends the queue's name. */
 static bool fits_name(struct slice name)
 {
-    return name.len > 0 && name.len <= NAME_MAX_BYTES;
+    return name.len > 0 && name.len <= NAME_MAX_BYTES && !memchr(name.data, 0, name.len);
 }
 
 bool lane_decode(struct dec *d, struct lane_record *ret)
