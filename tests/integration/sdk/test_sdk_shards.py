@@ -107,6 +107,46 @@ class ShardAway(ShardsCase):
             self.assertEqual({shard_of(one["id"]) for one in client.answer(many)}, {0, 1, 2})
             self.assertEqual(self.all_stored(language), list(range(90)), language)
 
+    def begin_at_a_hung_shard(self, shard, begin):
+        """Calls `begin` for each library, before muster web knows that the broker is away."""
+        self.start_web("--timeout=300ms")
+        job = {"kind": "probe", "idempotency_key": self.key_of(shard)}
+        wait_for(lambda: self.ask("POST", "/v1/jobs", job).status < 300, "the broker is found")
+        clients = self.clients("3s")
+        for client in clients.values():
+            client.submit("echo", {})
+        self.brokers[shard].signal(signal.SIGSTOP)
+        return {language: (client, begin(language, client)) for language, client in clients.items()}
+
+    def test_jobs_in_doubt_stop_no_later_request(self):
+        calls = self.begin_at_a_hung_shard(1, lambda language, client: client.begin(
+            "submit_many", kind="echo", args=[[language, n] for n in range(2100)]))
+        told = {language: client.answer(call) for language, (client, call) in calls.items()}
+        self.brokers[1].signal(signal.SIGCONT)
+        for language, results in told.items():
+            with self.subTest(language):
+                confirmed = {n for n, one in enumerate(results) if "id" in one}
+                self.assertGreater(len(confirmed & set(range(2000, 2100))), 30)
+                stored = self.all_stored(language)
+                self.assertEqual(len(stored), len(set(stored)))
+                self.assertEqual(confirmed - set(stored), set())
+                self.assertEqual([n for n in set(stored) - confirmed
+                                  if not results[n]["thrown"]["may_exist"]], [])
+
+    def test_no_job_of_a_group_overtakes_one_in_doubt(self):
+        """Their broker is back while the rest of the call is sent."""
+        calls = self.begin_at_a_hung_shard(0, lambda language, client: client.begin(
+            "submit_mixed", kind="echo",
+            args=[[[language, n], {"group_key": language} if n % 10 == 0 else {}]
+                  for n in range(1200)]))
+        wait_for(lambda: {args[0] for args in self.stored(1) if args and args[1] > 1000}
+                 == set(calls), "the second request of each")
+        self.brokers[0].signal(signal.SIGCONT)
+        for language, (client, call) in calls.items():
+            later = client.answer(call)[1000::10]
+            self.assertEqual({one.get("thrown", {}).get("may_exist") for one in later}, {False})
+            self.assertEqual(set(self.all_stored(language)) & set(range(1000, 1200, 10)), set())
+
 
 if __name__ == "__main__":
     main()

@@ -30,11 +30,13 @@ class Entry:
         self.can_merge = not self.temporary or "unique_key" in job
         self.grouped = any(map(job.get, _GROUPING))  # it belongs to the lowest of several shards
         self.may_exist = False
+        self.given_up = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
 
     def is_open(self) -> bool:
         outcome = self.outcome
-        return outcome is _INTERRUPTED or (isinstance(outcome, Failure) and outcome.temporary)
+        return outcome is _INTERRUPTED or (
+            isinstance(outcome, Failure) and outcome.temporary and not self.given_up)
 
     def waits_for_shard(self) -> bool:
         """Whether its broker is away, and has never been sent it."""
@@ -123,19 +125,37 @@ def _deliver(entries: list[Entry], keys: Iterator[str], patient: bool) -> None:
                 count = 1  # one job is refused at once; many would wait, and end in doubt
 
 
+def _give_up(entries: list[Entry], reason: MusterError) -> None:
+    for entry in entries:
+        entry.given_up = True
+        if entry.outcome is _INTERRUPTED:
+            entry.outcome = reason
+
+
+def _others_are_up(part: list[Entry], trouble: MusterError) -> bool:
+    """Whether a request has run out of time although other brokers take jobs."""
+    return trouble.code == "shard_away" or (
+        trouble.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
+
+
 def _deliver_all(posts: list[Post], keys: Iterator[str], patient: bool) -> list[Post]:
     """Returns the posts with entries that wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_open()]
-    held = False  # later jobs of groups must not overtake one that waits
-    try:
-        for part in _requests(entries):
-            _deliver([entry for entry in part if not (held and entry.grouped)], keys, patient)
-            held = held or any(entry.grouped and entry.is_open() for entry in part)
-    except MusterError as error:
-        for entry in entries:
-            if entry.outcome is _INTERRUPTED:
-                entry.outcome = error
-        return []
+    held = False  # later jobs of groups must not overtake one that waits or is in doubt
+    for request in _requests(entries):
+        part = [entry for entry in request if not (held and entry.grouped)]
+        trouble = None
+        try:
+            _deliver(part, keys, patient)
+        except MusterError as error:
+            trouble = error
+        holds = any(entry.grouped and entry.is_open() for entry in part)
+        held = held or holds
+        if trouble and (patient or not _others_are_up(part, trouble)):
+            _give_up(entries, trouble)
+            break
+        if trouble:
+            _give_up(part + [entry for entry in entries if holds and entry.grouped], trouble)
     return [post for post in posts if any(map(Entry.is_open, post[0]))]
 
 

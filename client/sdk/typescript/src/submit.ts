@@ -32,6 +32,7 @@ interface Entry {
   /** With several brokers, it belongs to the lowest shard, whatever its key. */
   grouped: boolean;
   settled: boolean;
+  stored: boolean;
   settle(outcome: Stored | SubmitError): void;
 }
 
@@ -91,6 +92,7 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
     const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
     if ("id" in answer) {
       if (temporary && !entry.unique) answer.duplicate = false; // it repeats our own earlier try
+      entry.stored = true;
       entry.settle(answer);
       continue;
     }
@@ -132,6 +134,11 @@ function fail(entries: readonly Entry[], error: MusterError): void {
     if (!entry.settled) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
+/** Whether a request has run out of time although other brokers take jobs. */
+function othersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
+  return code === "shard_away" || (code !== "no_broker" && part.some(({ stored }) => stored));
+}
+
 /**
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
@@ -146,9 +153,12 @@ async function deliverAll(entries: Entry[], temporary: boolean, patient = false)
     const trouble = await deliver(part, temporary, patient).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
-    if (trouble) return fail(entries, trouble);
-    if (part.some(({ grouped, settled }) => grouped && !settled))
-      open = open.filter(({ grouped }, i) => i < end || !grouped);
+    if (trouble && (patient || !othersAreUp(part, trouble))) return fail(entries, trouble);
+    const held = part.some(({ grouped, settled }) => grouped && !settled);
+    // Later jobs of groups must not overtake one that waits or is in doubt.
+    if (held) open = open.filter(({ grouped }, i) => i < end || !grouped);
+    if (trouble)
+      fail(held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part, trouble);
   }
   const waiting = entries.filter(({ settled }) => !settled);
   if (waiting.length) await deliverAll(waiting, temporary, true);
@@ -222,6 +232,7 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
         unique: "uniqueKey" in options,
         grouped,
         settled: false,
+        stored: false,
         settle(outcome) {
           this.settled = true;
           outcomes[i] = outcome;

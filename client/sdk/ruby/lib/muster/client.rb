@@ -87,17 +87,26 @@ module Muster
     end
 
     # Sends one request after the other, which keeps the jobs in order. If the timeout passes, it
-    # stops and returns the reason.
+    # stops and returns the reason, unless this is the first pass and only one shard is to blame.
     def deliver(entries, patient:)
       until entries.empty?
         temporary = entries.first.temporary
         part = Outbox.one_request(entries).take_while { _1.temporary == temporary }
         failure = @outboxes[temporary].deliver(part, HTTP::Deadline.new(@config.timeout), patient:)
-        return failure if failure
+        return failure if failure && (patient || !others_up?(part, failure))
 
-        entries = entries.drop(part.size)
-        entries = entries.reject(&:grouped) if part.any? { _1.grouped && !_1.outcome }
+        held, entries = hold_groups(part, entries.drop(part.size))
+        (part + held).each { _1.give_up(failure) } if failure
       end
+    end
+
+    def others_up?(part, failure)
+      failure.away? || (failure.code != "no_broker" && part.map(&:outcome).any?(Submitted))
+    end
+
+    # Later jobs of groups must not overtake one that waits or is in doubt.
+    def hold_groups(part, rest)
+      part.any? { _1.grouped && !_1.outcome } ? rest.partition(&:grouped) : [[], rest]
     end
 
     def entry_for(submission)

@@ -156,6 +156,9 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None):
             key = options.pop("idempotency_key", None)
             jobs = [muster.prepare(kind, one, **options) for one in args]
             return [*map(told, muster.submit_many(jobs, idempotency_key=key))]
+        if do == "submit_mixed":
+            jobs = [muster.prepare(kind, one, **own) for one, own in args]
+            return [*map(told, muster.submit_many(jobs))]
         if do == "batch":
             results = [result for _, result in muster.batch_results(name)]
             return {**told(muster.get_batch(name)), "results": results}

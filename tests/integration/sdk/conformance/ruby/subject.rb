@@ -90,6 +90,12 @@ def told(outcome)
   { thrown: { code: outcome.code, message: outcome.message, may_exist: } }
 end
 
+def submit_mixed(kind, jobs)
+  Muster.bulk do
+    jobs.each { |args, options| Muster.submit(kind, args, **options.transform_keys(&:to_sym)) }
+  end
+end
+
 def obey(command)
   kind, args, id, name = command.values_at("kind", "args", "id", "name")
   options = command["options"].transform_keys(&:to_sym)
@@ -97,6 +103,7 @@ def obey(command)
   when "submit" then told(Muster.submit(kind, args, **options))
   when "result" then { result: Muster.submit(kind, args, **options).result }
   when "submit_many" then Muster.submit_many(kind, args, **options).map { told(_1) }
+  when "submit_mixed" then submit_mixed(kind, args).map { told(_1) }
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h
   else Muster.public_send(command["do"], id).to_h

@@ -114,6 +114,10 @@ const commands = {
       throw error;
     }
   },
+  submit_mixed: ({ kind, args }) =>
+    Promise.all(
+      args.map(([one, options]) => job(kind).submit(one, camelCase(options)).then(told, told)),
+    ),
   async result({ kind, args, options }) {
     const sent = await job(kind).submit(args, camelCase(options));
     return { result: await sent.result() };
