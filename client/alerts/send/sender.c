@@ -2,15 +2,20 @@
  * rare, so this costs less than watching their sockets, pipes and processes would. */
 #include "client/alerts/send/sender.h"
 
+#include <stdio.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "client/alerts/send/delivery.h"
+#include "client/lib/brokers_status.h"
+#include "client/lib/client.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 #include "proto/base/text/duration.h"
 
 #define STEP_NS     10000000
 #define SMALL_BYTES 19999 /* Standard Webhooks recommends less than 20 kB */
+#define KEYS_MAX    4096  /* tried for one job: enough to find the last of 256 shards */
 
 struct sender {
     muster_client_t *client;
@@ -80,8 +85,32 @@ static void on_job_ack(void *user, const struct muster_ack *ack)
     d->ended = true;
 }
 
+static bool is_shard_away(const struct sender *s, const struct muster_job *job)
+{
+    struct new_job own;
+    return !new_job_of(job, &own) && client_check_shard(s->client, &own) == MUSTER_ESHARD_AWAY;
+}
+
+static void log_missing_shards(const struct sender *s, const struct delivery *d, const char *id)
+{
+    const char *endpoint;
+    for (size_t i = 0; (endpoint = brokers_at(s->client, i)); i++) {
+        char name[32] = "the broker";
+        int shard;
+        if (!brokers_missing(s->client, i, &shard))
+            continue;
+        if (shard >= 0)
+            (void)snprintf(name, sizeof name, "shard %d", shard);
+        log_line("warn", "rule %s: %s goes to another broker; %s at %s is missing", d->rule->name,
+                 id, name, endpoint);
+    }
+}
+
+/* The job's key ties it to one broker. While that is away, it takes the first of ID/1, ID/2 and so
+ * on that leads to another, so that a retry finds the same job again. */
 static void job_start(const struct sender *s, struct delivery *d, const char *id)
 {
+    char key[MESSAGE_ID_BYTES + 16];
     struct muster_job job = MUSTER_JOB(d->rule->target);
     job.queue = d->rule->job_queue;
     job.args = d->body.data;
@@ -91,6 +120,12 @@ static void job_start(const struct sender *s, struct delivery *d, const char *id
     job.idempotency_key = id;
     job.on_ack = on_job_ack;
     job.user = d;
+    for (int n = 1; n < KEYS_MAX && is_shard_away(s, &job); n++) {
+        (void)snprintf(key, sizeof key, "%s/%d", id, n);
+        job.idempotency_key = key;
+    }
+    if (job.idempotency_key != id)
+        log_missing_shards(s, d, id);
     int error = muster_submit(s->client, &job);
     d->submitted = !error;
     if (error == MUSTER_ETOOBIG)
@@ -147,6 +182,8 @@ static void advance(const struct sender *s, struct delivery *d)
         return;
     webhook_stop(s->webhooks, d);
     command_kill(d);
+    if (d->submitted && client_take_back(s->client, on_job_ack, d))
+        d->submitted = false; /* the next attempt may go to another broker */
     buf_clear(&d->body, 0);
     duration_format(d->timeout_ms, time);
     delivery_fail(d, "no answer within %s", time);
