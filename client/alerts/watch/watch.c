@@ -38,8 +38,10 @@ void watch_fini(struct watch *w)
 
 void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
 {
-    if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0)
+    if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0) {
         w->retry_ms = w->backoff_ms = w->message.max_bytes = 0; /* they were for another receiver */
+        w->receiver_changed = true;
+    }
     for (int over = 0; over < 2; over++)
         w->quiet_ms[over] = min_u64(w->quiet_ms[over], now_ms + rule->every_ms);
     if (w->message.rule)
@@ -206,6 +208,7 @@ const struct message *watch_message(struct watch *w, uint64_t now_ms)
     if (!w->message.rule || w->sending || now_ms < w->retry_ms)
         return NULL;
     w->sending = true;
+    w->receiver_changed = false;
     return &w->message;
 }
 
@@ -247,7 +250,10 @@ void watch_delivered(struct watch *w, const struct delivery_result *result, uint
 {
     w->sending = false;
     if (result->why) {
-        plan_retry(w, result, now_ms);
+        if (w->receiver_changed)
+            w->retry_ms = now_ms;
+        else
+            plan_retry(w, result, now_ms);
         return;
     }
     advance(w);

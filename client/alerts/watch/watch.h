@@ -54,6 +54,7 @@ struct watch {
     struct message message; /* to be delivered, if it has a rule */
     char id[MESSAGE_ID_BYTES];
     bool sending;
+    bool receiver_changed;                  /* since the last attempt began */
     uint64_t made_ms, retry_ms, backoff_ms; /* of the message */
     uint64_t quiet_ms[2];                   /* no message before this; by message.over */
     bool unsaved;                           /* something has changed that must survive a restart */

@@ -274,6 +274,24 @@ class Actions(UpCase):
         reload(rule % "again")
         wait_for(lambda: self.part(up, "muster-alerts "), "its start")
 
+    def test_a_corrected_url_does_not_inherit_the_old_answer(self) -> None:
+        reloaded = threading.Event()
+        self.addCleanup(reloaded.set)
+        self.server.answer = lambda path, body: (
+            reloaded.wait() and (None, {"Retry-After": "3600"}, ""))
+        self.cluster.start_broker()
+        rule = {"on": "job.parked", "timeout": "10m"}
+        alerts = Alerts(self.cluster, busy={**rule, "webhook": self.hook("429")},
+                        small={**rule, "webhook": self.hook("413")})
+        alerts.start()
+        park(self.cluster)
+        wait_for(lambda: len(self.got) == 2, "both requests")
+        alerts.write(busy=rule, small=rule)
+        alerts.reload()
+        reloaded.set()
+        self.assertEqual([alerts.wait(name)["shortened"] for name in ("busy", "small")],
+                         [False, False])
+
 
 if __name__ == "__main__":
     main()
