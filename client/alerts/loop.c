@@ -21,6 +21,7 @@
 #define REST_FACTOR  4    /* a rule rests this many times as long as it has kept brokers busy */
 #define REST_MAX_MS  10000
 #define METRICS_MS   10000
+#define DRAIN_MS     5000 /* for deliveries at a stop; `muster up` kills us after 10 s */
 
 /* Unix time at the start, and monotonic from then on. */
 static uint64_t alerts_now(const struct alerts *a)
@@ -317,6 +318,29 @@ static bool handle_signal(struct alerts *a, int signal_fd)
     return info.ssi_signo == SIGHUP;
 }
 
+static bool is_sending(const struct alerts *a)
+{
+    for (size_t i = 0; i < a->rules->count; i++)
+        if (a->runners[i]->watch.sending)
+            return true;
+    return false;
+}
+
+/* Lets deliveries finish, because a restart would send their events again under another ID. */
+static void drain(struct alerts *a, struct pollfd *fds, nfds_t count)
+{
+    uint64_t until_ms = clock_ms() + DRAIN_MS;
+    if (is_sending(a))
+        log_line("info", "stopping: deliveries have %d s to finish", DRAIN_MS / 1000);
+    while (is_sending(a) && clock_ms() < until_ms) {
+        (void)poll(fds, count, TICK_MS);
+        if (fds[0].revents && !handle_signal(a, fds[0].fd))
+            return;
+        (void)muster_client_process(a->client);
+        sender_process(a->sender);
+    }
+}
+
 static void run(struct alerts *a, int signal_fd)
 {
     struct pollfd fds[] = {{signal_fd, POLLIN, 0},
@@ -339,6 +363,7 @@ static void run(struct alerts *a, int signal_fd)
         (void)poll(fds, sizeof fds / sizeof fds[0], TICK_MS);
     }
     notify_state("STOPPING=1");
+    drain(a, fds, sizeof fds / sizeof fds[0]);
     state_save(a);
 }
 

@@ -1,5 +1,6 @@
-"""SIGHUP changes the rules of muster-alerts, and neither loses nor repeats a message."""
+"""SIGHUP changes the rules of muster-alerts, SIGTERM stops it; neither repeats a message."""
 import json
+import signal
 from typing import Any
 
 from lib.alerts import Alerts, park
@@ -91,6 +92,38 @@ class Reload(Case):
         wait_for(lambda: "last" in kinds(alerts.messages("parked")), alerts.program.log)
         self.assertEqual(sum(one["count"] for one in alerts.messages("parked")), count + 1)
         self.assertEqual(kinds(alerts.messages("none")), ["absent"])
+
+
+class Stop(Case):
+    def stop_during_a_delivery(self) -> Alerts:
+        got = self.cluster.folder / "got"
+        got.touch()
+        alerts = Alerts(self.cluster, gated={**PARKED, "command": GATED, "timeout": "10m"})
+        program = alerts.start()
+        park(self.cluster, kind="first")
+        wait_for(got.read_text, program.log)
+        park(self.cluster, kind="second")
+        program.signal(signal.SIGTERM)
+        wait_for(lambda: "stopping" in program.log(), program.log)
+        return alerts
+
+    def kinds_after_restart(self, alerts: Alerts) -> list[str]:
+        self.assertEqual(alerts.program.wait(), 0)
+        (self.cluster.folder / "open").touch()
+        got = self.cluster.folder / "got"
+        self.assertNotIn("second", got.read_text())
+        alerts.start()
+        wait_for(lambda: "second" in got.read_text(), alerts.program.log)
+        return sorted(kinds([json.loads(line)["data"] for line in got.read_text().splitlines()]))
+
+    def test_a_delivery_finishes(self) -> None:
+        alerts = self.stop_during_a_delivery()
+        (self.cluster.folder / "open").touch()
+        self.assertEqual(self.kinds_after_restart(alerts), ["first", "second"])
+
+    def test_one_that_takes_too_long_is_repeated(self) -> None:
+        alerts = self.stop_during_a_delivery()
+        self.assertEqual(self.kinds_after_restart(alerts), ["first", "first", "second"])
 
 
 if __name__ == "__main__":
