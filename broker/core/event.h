@@ -150,7 +150,7 @@ struct event {
         } parked;
         struct {
             struct slice queue;
-            bool paused;
+            bool paused, create;
         } pause;
         struct {
             struct slice who; /* as for session_meant() */

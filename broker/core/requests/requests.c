@@ -374,6 +374,11 @@ void core_on_pause(struct core *core, const struct event *e)
     if (!request_greeted(core, e))
         return;
     struct queue *q = queue_find(core, e->pause.queue);
+    if (e->pause.create && (q || core->queues.count < LANES_MAX)) {
+        if (!(q = queue_get(core, e->pause.queue)))
+            return;
+        q->exists = true; /* stored below, since a new queue is not paused yet */
+    }
     if (!q || !q->exists) {
         request_refuse(core, e, MUSTER_ENOTFOUND, WHY_NO_QUEUE);
         return;

@@ -220,6 +220,7 @@ int take_pause(struct request *r)
 {
     r->event->pause.queue = r->msg->pause.queue;
     r->event->pause.paused = r->msg->pause.paused != 0;
+    r->event->pause.create = r->msg->pause.paused && r->msg->pause.create;
     about(r, "%s %.*s", r->event->pause.paused ? "pause" : "resume",
           SLICE_FMT(r->msg->pause.queue));
     int error = check_name(r, "queue", r->msg->pause.queue);
