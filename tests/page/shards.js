@@ -22,6 +22,14 @@ await browse(address, async (page, more) => {
     await heading("Nothing needs attention");
     await page.getByText("1 worker, 3 jobs running, 3 free slots.").waitFor();
 
+    await ask("pause at shard 1");
+    await row(/^mail .*partly paused/).waitFor();
+    await visit("queue?name=mail");
+    await heading("mail is paused at some shards only");
+    await page.getByRole("button", { name: "Resume mail" }).click();
+    await heading("6 jobs are scheduled in mail");
+    await visit("");
+
     // A page that is open notices it, and every view says it.
     await ask("kill 1");
     await heading("1 thing needs attention");

@@ -94,6 +94,7 @@ export function outlook(queue, items) {
     const stuck = !queue.completed_per_s && items.some(item => item.state === "no_worker" &&
         item.queues?.includes(queue.queue));
     if (queue.paused) return { state: "paused", text: "paused" };
+    if (queue.partly_paused) return { state: "paused", text: "partly paused" };
     if (stuck) return { state: "no_worker", text: "no worker" };
     if (!queued(queue) && queue.failing) return { state: "failing", text: "failing" };
     if (!queued(queue)) return { text: "empty", dim: true, ms: 0 };

@@ -57,6 +57,7 @@ function title(queue, groups) {
     const name = queue.queue, stuck = groups.find(group => group.reason === "no_worker");
     const { ms } = outlook(queue, []);
     if (queue.paused) return `${name} is paused`;
+    if (queue.partly_paused) return `${name} is paused at some shards only`;
     if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
     if (isGrowing(queue)) return `${name} is growing by ${rate(growth(queue))} a second`;
     if (!queued(queue) && queue.failing)
@@ -194,7 +195,9 @@ export function QueuePage() {
     const act = queue.paused ? "resume" : "pause";
     return html`<${Head} title=${title(queue, groups)}><${Act} key=${act}
             class=${queue.paused ? "go" : ""} label=${queue.paused ? `Resume ${name}`
-                : `Pause ${name}`} run=${() => post(path("queues", name, act))} /><//>
+                : `Pause ${name}`} run=${() => post(path("queues", name, act))} />
+            ${queue.partly_paused && html`<${Act} label="Resume ${name}"
+                run=${() => post(path("queues", name, "resume"))} />`}<//>
         <${Facts} queue=${queue} />
         ${groups.length > 0 && html`<${WhatWaits} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}

@@ -99,6 +99,8 @@ interface Times {
 interface Queue {
     queue: string;
     paused: boolean;
+    /** Added by the page: paused at some shards only. */
+    partly_paused?: boolean;
     ready: number;
     running: number;
     scheduled: number;

@@ -90,7 +90,9 @@ class Shards(WebCase):
         need_browser()
         self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", "concurrency": 2}))
         steps = {"fill a queue of shard 2": lambda: self.muster(
-            "limit", "set", "--queue=mail", "--max-waiting=1", "--broker", self.frontends[2])}
+            "limit", "set", "--queue=mail", "--max-waiting=1", "--broker", self.frontends[2]),
+                 "pause at shard 1": lambda: self.muster(
+                     "pause", "mail", "--broker", self.frontends[1])}
         for number, shard in enumerate(self.shards):
             steps |= {f"kill {number}": lambda one=shard: one.broker.kill(),
                       f"start {number}": shard.start_broker}
