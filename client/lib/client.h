@@ -38,6 +38,8 @@ struct muster_reply {
     char after_name[KEY_MAX_BYTES + 1];
     size_t route;      /* the one that answered */
     size_t next_route; /* for muster_cancel_all(): the one to ask for the next slice */
+    int skipped;       /* the same: why an earlier broker was left out, or 0 */
+    bool partial;      /* some of the brokers that were asked have no part in it */
 };
 
 enum call_state {
@@ -58,6 +60,7 @@ struct call {
     enum call_to to;
     size_t where;        /* the shard, or the index of the route */
     struct route *taken; /* the route that has it */
+    _Atomic bool sent;   /* at least once, so the broker may carry it out */
     int error;
     struct muster_reply *reply;
     struct buf frame;    /* the encoded request */

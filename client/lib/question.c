@@ -251,6 +251,22 @@ static int collect(struct question *q, uint64_t until_ms)
     return unknown && unknown == q->count ? MUSTER_ENOTFOUND : first;
 }
 
+static bool is_unanswered(int error)
+{
+    return error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE || error == MUSTER_EDENIED ||
+           error == MUSTER_ETIMEOUT;
+}
+
+bool ask_next_broker(muster_client_t *client, struct ask *a, int error, const muster_reply_t *reply)
+{
+    size_t next = a->whom == ASK_FROM ? question_next_route(client, a->route) : SIZE_MAX;
+    if (reply || !is_unanswered(error) || next == SIZE_MAX)
+        return false;
+    a->route = next;
+    a->request.cancel.cursor = SLICE_EMPTY;
+    return true;
+}
+
 /* Whether a partial answer can be returned. */
 static bool is_part(const struct question *q, int error)
 {
@@ -259,8 +275,9 @@ static bool is_part(const struct question *q, int error)
         answered = answered || q->replies[i];
         refused = refused || (q->replies[i] && q->replies[i]->code[0]);
     }
-    return (error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE || error == MUSTER_EDENIED) &&
-           q->how.part && answered && !refused;
+    /* muster_wait() times out as a whole */
+    return is_unanswered(error) && (error != MUSTER_ETIMEOUT || !q->how.ids) && q->how.part &&
+           answered && !refused;
 }
 
 /* Makes one reply of several, which end here; of a failure, what the first that failed said. */
@@ -269,9 +286,11 @@ static int merge(struct question *q, int error, muster_reply_t **ret_reply)
     bool part = is_part(q, error);
     if (!error || part) {
         int merged = q->how.by(&q->how, q->replies, q->count, ret_reply);
-        error = part ? MUSTER_ENOBROKER : merged;
+        error = !part ? merged : error == MUSTER_ETIMEOUT ? error : MUSTER_ENOBROKER;
     }
     for (size_t i = 0; i < q->count; i++) {
+        if (*ret_reply && !q->replies[i] && !(*ret_reply)->code[0])
+            (*ret_reply)->partial = true;
         if (error && !*ret_reply && q->replies[i] && q->replies[i]->code[0]) {
             *ret_reply = q->replies[i];
             q->replies[i] = NULL;
@@ -332,7 +351,17 @@ int client_question(muster_client_t *client, const struct ask *a, question_fn *o
     return error ? error : client_finish(c, question_new(c, a, on_answer, user, ret));
 }
 
-int client_stop_asking(muster_client_t *client, struct question *q)
+bool question_in_doubt(const struct question *q)
+{
+    bool sent = false;
+    client_lock(q->client);
+    for (size_t i = 0; i < q->count; i++)
+        sent = sent || (q->calls[i]->state == CALL_WAITING && q->calls[i]->sent);
+    client_unlock(q->client);
+    return sent;
+}
+
+int client_take_part(muster_client_t *client, struct question *q, muster_reply_t **ret_part)
 {
     struct client *c;
     muster_reply_t *reply;
@@ -340,6 +369,14 @@ int client_stop_asking(muster_client_t *client, struct question *q)
     if (error)
         return error;
     error = question_take(q, 0, &reply);
-    muster_reply_destroy(&reply);
+    if (ret_part && reply && reply->partial)
+        *ret_part = reply;
+    else
+        muster_reply_destroy(&reply);
     return client_finish(c, error ? error : MUSTER_ETIMEOUT);
+}
+
+int client_stop_asking(muster_client_t *client, struct question *q)
+{
+    return client_take_part(client, q, NULL);
 }

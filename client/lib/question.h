@@ -46,6 +46,9 @@ struct ask ask_parked_all(enum muster_parked_action action, const struct muster_
  */
 struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply_t *before);
 void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply);
+/* If the broker of an ask_cancel_all() has not answered, redirects it to the next one, if any. */
+bool ask_next_broker(muster_client_t *client, struct ask *a, int error,
+                     const muster_reply_t *reply);
 /* Limits a LIST, or a CANCEL or PARKED by filter, to the members of a batch; a * at the end of the
  * name matches any rest. NULL changes nothing. */
 void ask_only_batch(struct ask *a, const char *name);
@@ -56,6 +59,9 @@ struct ask ask_batch_results(const char *name, uint64_t after, uint32_t limit);
 size_t question_next_route(muster_client_t *handle, size_t asked);
 struct ask ask_log(const struct log_place *place);
 struct ask ask_pause(const char *queue, bool paused);
+/* Follows an ask_pause() whose reply is `partial`, for the brokers that do not know the queue yet.
+ * `error` is that of the first. */
+struct ask ask_pause_rest(const char *queue, int error);
 struct ask ask_queues(void);
 struct ask ask_workers(void);
 /* As `muster workers drain` and `resume`. */
@@ -90,5 +96,9 @@ bool question_tell(struct client *c);
 int client_question(muster_client_t *client, const struct ask *a, question_fn *on_answer,
                     void *user, struct question **ret) MUSTER_MUSTCHECK;
 int client_stop_asking(muster_client_t *client, struct question *q);
+/* The same, but sets *ret_part if it is wanted and there is a `partial` reply. */
+int client_take_part(muster_client_t *client, struct question *q, muster_reply_t **ret_part);
+/* Whether it was sent to a broker that has not answered, and so may yet be carried out. */
+bool question_in_doubt(const struct question *q);
 
 #endif

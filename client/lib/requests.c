@@ -241,7 +241,8 @@ int client_list(muster_client_t *client, const struct muster_filter *filter,
 struct ask ask_parked_all(enum muster_parked_action action, const struct muster_filter *filter)
 {
     const struct muster_filter *f = filter ? filter : &no_filter;
-    struct ask a = {.request.type = MSG_PARKED, .whom = ASK_EVERYBODY, .how.by = merge_lists};
+    struct ask a = {.request.type = MSG_PARKED, .whom = ASK_EVERYBODY};
+    a.how = (struct merge){.by = merge_lists, .part = true};
     struct msg_parked *m = &a.request.parked;
     m->action = (uint64_t)action;
     m->all = 1;
@@ -294,10 +295,15 @@ int client_cancel_all(muster_client_t *client, const struct muster_filter *filte
     struct ask a = ask_cancel_all(filter, before);
     a.request.cancel.group_key = slice_str(search->group_key);
     ask_only_batch(&a, search->batch);
-    int error = question_ask(client, &a, timeout_ms, ret_reply);
-    if (!error && *ret_reply)
-        ask_cancelled(client, &a, *ret_reply);
-    return error;
+    int error, skipped = before ? before->skipped : 0;
+    while ((error = question_ask(client, &a, timeout_ms, ret_reply)) && ret_reply &&
+           ask_next_broker(client, &a, error, *ret_reply))
+        skipped = error;
+    if (error || !*ret_reply)
+        return error;
+    ask_cancelled(client, &a, *ret_reply);
+    (*ret_reply)->skipped = skipped;
+    return (*ret_reply)->more ? 0 : skipped;
 }
 
 int muster_cancel_all(muster_client_t *client, const struct muster_filter *filter,
@@ -341,10 +347,18 @@ int muster_batch_results(muster_client_t *client, const char *name, uint64_t aft
 
 struct ask ask_pause(const char *queue, bool paused)
 {
-    struct ask a = {
-        .request.type = MSG_PAUSE, .whom = ASK_EVERYBODY, .how = {.by = merge_first, .any = true}};
+    struct ask a = {.request.type = MSG_PAUSE, .whom = ASK_EVERYBODY};
+    a.how = (struct merge){.by = merge_first, .any = true, .part = true};
     a.request.pause.queue = slice_str(queue);
     a.request.pause.paused = paused;
+    return a;
+}
+
+struct ask ask_pause_rest(const char *queue, int error)
+{
+    struct ask a = ask_pause(queue, true);
+    a.request.pause.create = 1;
+    a.whom = error ? ASK_CONNECTED : ASK_EVERYBODY; /* not to wait twice for one that is away */
     return a;
 }
 
@@ -352,7 +366,13 @@ int muster_pause(muster_client_t *client, const char *queue, bool paused, uint64
                  muster_reply_t **ret_reply)
 {
     struct ask a = ask_pause(queue, paused);
-    return question_ask(client, &a, timeout_ms, ret_reply);
+    int error = question_ask(client, &a, timeout_ms, ret_reply);
+    if (!paused || !ret_reply || !*ret_reply || !(*ret_reply)->partial)
+        return error;
+    muster_reply_destroy(ret_reply);
+    a = ask_pause_rest(queue, error);
+    int again = question_ask(client, &a, timeout_ms, ret_reply);
+    return again ? again : error;
 }
 
 struct ask ask_drain(const char *worker, bool drained)

@@ -263,6 +263,7 @@ static void apply(struct route *r, const struct client_action *a, uint64_t now_m
         send_submit(r, batch_of(a->submit), a->confirmed);
         break;
     case CLIENT_DO_REQUEST:
+        call_of(a->request)->sent = true;
         send_bytes(r, &call_of(a->request)->frame);
         break;
     case CLIENT_DO_WELCOMED:

@@ -41,6 +41,7 @@ struct web {
         size_t shares_bytes, texts_bytes;
     } bulks;
     struct ndjson_line line;  /* temporary, for parsing a job */
+    char absence[160];        /* temporary, for pending_error_text() */
     struct events *events;    /* events.h */
     void *samplers[SAMPLERS]; /* their states: sampler.h */
     int turn_timer;           /* runs the server again immediately; -1: not set */

@@ -251,7 +251,8 @@ static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct 
             client_cancel_all(cli->client, &filter, &search, before, cli_timeout_ms(cli), &reply);
         if (error)
             progress_clear(&c->progress);
-        status = error ? cli_reply_error(cli, error, reply, "") : add_slice(cli, c, reply);
+        status = !error || reply_body(reply).len ? add_slice(cli, c, reply) : 0;
+        status = error ? cli_reply_error(cli, error, reply, "") : status;
         more = !error && muster_reply_more(reply, NULL);
         muster_reply_destroy(&before);
         before = reply;

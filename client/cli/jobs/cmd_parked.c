@@ -58,13 +58,18 @@ static int retry_all(struct cli *cli, const struct order *order, struct jobs_out
                      const struct parked_values *v)
 {
     struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
-    for (;;) {
+    for (int skipped = 0;;) {
         muster_reply_t *reply;
         struct ask a = ask_parked_all(order->action, &filter);
+        a.whom = skipped ? ASK_CONNECTED : a.whom;
         ask_only_batch(&a, v->found.batch);
         int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply);
-        int status = error ? cli_reply_error(cli, error, reply, "") : jobs_add(out, reply, NULL, 0);
-        bool more = !error && muster_reply_more(reply, &filter.after);
+        bool done = !error || (reply && reply->partial);
+        int status = done ? jobs_add(out, reply, NULL, 0) : 0;
+        bool more = done && muster_reply_more(reply, &filter.after);
+        skipped = error ? error : skipped;
+        if (skipped && !more)
+            status = cli_reply_error(cli, skipped, reply, "");
         muster_reply_destroy(&reply);
         if (status || !more)
             return status;

@@ -251,9 +251,11 @@ MUSTER_API int muster_client_process(muster_client_t *client);
  * connected ones (a new handle gives them a second to connect) and merges the jobs in order.
  * muster_queues() and muster_workers() return the entries of one broker after the other, so the
  * same queue or worker may occur once per broker. muster_parked_all(), muster_cancel_all() and
- * muster_pause() go to all brokers and fail if one does not answer; it is safe to repeat them, and
- * a queue need not exist at every broker. muster_stats() and muster_snapshot() ask the first
- * connected one. */
+ * muster_pause() go to all brokers and fail if one does not answer, though the others carry them
+ * out: muster_cancel_all() fails only with its last slice, and a reply that comes with the error
+ * has the others' part. They may then take longer than the timeout. It is safe to repeat them.
+ * muster_pause() creates the queue at the brokers that lack it, if one has it. muster_stats() and
+ * muster_snapshot() ask the first connected one. */
 
 /* Returns an array of jobs in the order of `ids` (1 to 1000), with nil for those not found. If some
  * of several brokers do not answer, the result is MUSTER_ENOBROKER, but there is a reply, in which

@@ -440,7 +440,7 @@ static void late(struct pending *p, int error)
         /* a timeout would mean that it may have been stored */
         refuse_rest(b, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, problem_text(error));
     }
-    (void)snprintf(why, sizeof why, "%s; " SUBMIT_UNSURE, problem_text(error));
+    (void)snprintf(why, sizeof why, "%s; " SUBMIT_UNSURE, pending_error_text(b->request, error));
     answer(b, &b->lost, MUSTER_ETIMEOUT, why);
     list_remove(&b->queued.link);
     buf_reset(&b->line);

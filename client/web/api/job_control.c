@@ -161,23 +161,18 @@ static void tell_count(struct request *r)
     http_answer(r, 200, "application/json", &text);
 }
 
-/* Completed parts are not undone; repeating the order does the rest. */
-static void tell_stopped(struct request *r, int error, const muster_reply_t *reply)
-{
-    char about[128];
-    const struct order *o = r->state;
-    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", o->count,
-                   order_count_name(o->action));
-    pending_problem(r, error, reply, about);
-}
-
 static void ask_slice(struct request *r, const muster_reply_t *before);
 
 static void on_slice(struct request *r, int error, muster_reply_t *reply)
 {
     struct order *o = r->state;
-    if (error) {
-        tell_stopped(r, error, reply);
+    r->skipped = error ? error : r->skipped;
+    if (ask_next_broker(r->web->client, &o->slice, error, reply)) {
+        pending_ask(r, &o->slice, on_slice);
+        return;
+    }
+    if (error && !(reply && reply->partial)) {
+        order_stopped(r, error, reply, o->count, o->action);
         return;
     }
     if (o->action) {
@@ -192,6 +187,8 @@ static void on_slice(struct request *r, int error, muster_reply_t *reply)
     }
     if (muster_reply_more(reply, o->action ? &o->filter.after : NULL))
         ask_slice(r, reply);
+    else if (r->skipped)
+        order_stopped(r, r->skipped, NULL, o->count, o->action);
     else
         tell_count(r);
 }
@@ -205,6 +202,8 @@ static void ask_slice(struct request *r, const muster_reply_t *before)
         o->slice.request.parked.group_key = slice_str(o->group_key);
     else
         o->slice.request.cancel.group_key = slice_str(o->group_key);
+    if (o->action && r->skipped) /* not to wait for it at every slice */
+        o->slice.whom = ASK_CONNECTED;
     ask_only_batch(&o->slice, o->batch);
     pending_ask(r, &o->slice, on_slice);
 }
@@ -282,9 +281,19 @@ static void tell_queue(struct request *r, int error, const muster_reply_t *reply
     http_answer(r, 200, "application/json", &text);
 }
 
+static void paused_rest(struct request *r, int error, muster_reply_t *reply)
+{
+    tell_queue(r, error ? error : r->skipped, reply, true);
+}
+
 static void paused(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_queue(r, error, reply, true);
+    struct ask rest = ask_pause_rest(r->name, error);
+    r->skipped = error;
+    if (reply && reply->partial)
+        pending_ask(r, &rest, paused_rest);
+    else
+        tell_queue(r, error, reply, true);
 }
 
 static void resumed(struct request *r, int error, muster_reply_t *reply)

@@ -151,6 +151,24 @@ static void tell(struct request *r)
     buf_fini(&map);
 }
 
+void order_stopped(struct request *r, int error, const muster_reply_t *reply, uint64_t count,
+                   enum muster_parked_action action)
+{
+    char about[128];
+    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", count,
+                   order_count_name(action));
+    pending_problem(r, error, reply, about);
+}
+
+static void finish(struct request *r, int error)
+{
+    const struct chosen *c = r->state;
+    if (error)
+        order_stopped(r, error, NULL, c->done, c->action);
+    else
+        tell(r);
+}
+
 /* Deleted jobs are reported as no longer existing. */
 static void count(struct chosen *c, uint64_t id, struct slice job, const muster_reply_t *reply)
 {
@@ -181,7 +199,7 @@ static void ordered(struct request *r, int error, muster_reply_t *reply)
     }
     for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++)
         count(c, c->ids[i], job, reply);
-    tell(r);
+    finish(r, error);
 }
 
 static void order(struct request *r)
@@ -269,14 +287,14 @@ static void finished_deleted(struct request *r, int error, muster_reply_t *reply
         pending_problem(r, error, reply, "");
         return;
     }
-    while (field_list_next(&jobs, &job)) {
+    for (int why; field_list_next(&jobs, &job);) {
         if (field_bool(job, "deleted", false))
             c->done++;
-        else if (!field_job_check(job, reply, &error))
-            refuse(c, field_id(job), error,
-                   error == MUSTER_ESTATE ? "it has not finished" : problem_text(error));
+        else if (!field_job_check(job, reply, &why))
+            refuse(c, field_id(job), why,
+                   why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
     }
-    tell(r);
+    finish(r, error);
 }
 
 void web_delete_finished(struct request *r)

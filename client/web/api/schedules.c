@@ -291,7 +291,7 @@ static void fired(struct request *r, int error, muster_reply_t *reply)
         (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
         problem(r, MUSTER_ETIMEOUT,
                 "%s: %s; it may run all the same: look at its runs before you trigger it again",
-                r->name, problem_text(error));
+                r->name, pending_error_text(r, error));
     else if (error)
         pending_problem(r, error, reply, r->name);
     else

@@ -100,12 +100,12 @@ static void late(struct pending *p, int error)
     error = error ? error : submit_trouble(r->web);
     p->request = NULL;
     if (s->handed_over && !client_take_back(r->web->client, on_ack, s)) {
-        problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, problem_text(error));
+        problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, pending_error_text(r, error));
         return;
     }
     /* 504 would mean that it may have been stored */
     problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
-            problem_text(error));
+            pending_error_text(r, error));
     submit_free(s);
 }
 

@@ -1,12 +1,15 @@
 /* connections.c: finds clients that are too slow. */
 #include "client/web/http/connections.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "proto/base/os/clock.h"
 
 #define LEAST_PER_MS 1      /* minimum speed for sending a body; slower clients are disconnected */
 #define SEND_MS      120000 /* for reading an answer, except streams */
+#define STALE_MS     1000   /* some clients close their direction at once, and still wait */
 
 void connection_enter(struct list *peers, struct connection *p, enum connection_phase phase)
 {
@@ -20,6 +23,14 @@ void connection_enter(struct list *peers, struct connection *p, enum connection_
 void connection_hang_up(const struct connection *p)
 {
     (void)shutdown(p->fd, SHUT_RDWR);
+}
+
+bool connection_abandoned(const struct connection *p)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof info;
+    return !getsockopt(p->fd, IPPROTO_TCP, TCP_INFO, &info, &size) &&
+           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv >= STALE_MS;
 }
 
 void connections_make_room(struct list *peers)

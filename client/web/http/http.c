@@ -404,6 +404,9 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *connection,
     (void)version;
     if (!e || h->ending)
         return MHD_NO;
+    /* Its sender may have gone on through another server, and this would come out of order. */
+    if (!e->begun && strcmp(method, "GET") != 0 && connection_abandoned(e->peer))
+        return MHD_NO;
     if (!e->begun)
         return begin(e, method);
     if (*size)

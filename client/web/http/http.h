@@ -31,6 +31,8 @@ struct request {
     const char *name;              /* the {ID} or {NAME} in the path, decoded; or "" */
     struct grant grant;            /* whose token it uses, and what that reaches */
     bool any_origin;               /* pages of other sites may read the answer */
+    bool in_doubt;                 /* a broker was sent its order, and has not answered */
+    int skipped;                   /* why a broker has no part in its order, or 0 */
     struct buf missing_shards;     /* a header's value, with its NUL; or empty */
     struct http_param params[HTTP_PARAMS_MAX];
     size_t param_count;

@@ -2,6 +2,7 @@
 #include "client/web/request/pending.h"
 #include "client/web/auth/origin.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/lib/brokers_status.h"
@@ -77,7 +78,15 @@ struct asked {
     struct ask ask;      /* to ask when its turn comes */
     uint64_t id;
     int error;
+    bool is_order;
 };
+
+/* Whether it changes something at the broker. */
+static bool is_order(unsigned type)
+{
+    return type == MSG_CANCEL || type == MSG_PARKED || type == MSG_DELETE || type == MSG_PAUSE ||
+           type == MSG_LIMIT_SET || type == MSG_SCHEDULE_PUT || type == MSG_SCHEDULE_ACT;
+}
 
 static struct turns *turns_for(struct web *w, const struct ask *a)
 {
@@ -160,10 +169,13 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 static void late(struct pending *p, int error)
 {
     struct asked *a = CONTAINER_OF(p, struct asked, pending);
-    int why = a->question ? client_stop_asking(p->request->web->client, a->question)
+    muster_reply_t *part = NULL;
+    muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
+    p->request->in_doubt |= a->is_order && a->question && question_in_doubt(a->question);
+    int why = a->question ? client_take_part(p->request->web->client, a->question, wanted)
               : a->error  ? a->error
                           : MUSTER_EBUSY;
-    end(a, error ? error : why, NULL);
+    end(a, error ? error : why, part);
 }
 
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then)
@@ -175,6 +187,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
     int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
     if (a) {
         a->then = then;
+        a->is_order = is_order(question->request.type);
         a->pending.late = late;
         a->pending.request = r;
         a->turns = turns_for(r->web, question);
@@ -197,17 +210,39 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
 
 /* ---- answers ---- */
 
+const char *pending_error_text(struct request *r, int error)
+{
+    struct muster_client_status status;
+    char *text = r->web->absence;
+    const char *endpoint;
+    int shard, used = 0, size = sizeof r->web->absence;
+    if (error != MUSTER_ENOBROKER || muster_client_status(r->web->client, &status) ||
+        !status.connected)
+        return problem_text(error);
+    pending_note_missing(r);
+    for (size_t i = 0; used < size && (endpoint = brokers_at(r->web->client, i)); i++) {
+        const char *lead = used ? "," : "no answer from";
+        size_t room = (size_t)(size - used);
+        if (brokers_missing(r->web->client, i, &shard))
+            used += shard < 0
+                        ? snprintf(text + used, room, "%s %s", lead, endpoint)
+                        : snprintf(text + used, room, "%s shard %d (%s)", lead, shard, endpoint);
+    }
+    return used ? text : "no answer from the shard that this request needs";
+}
+
 void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about)
 {
     char why[512] = "";
     const char *text = muster_reply_text(reply);
-    if (!reply && (error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE))
+    if (!*text && (error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE))
         (void)client_trouble(r->web->client, why, sizeof why);
-    if (!*text && *why && client_put_off(r->web->client))
+    if (!*text)
+        text = pending_error_text(r, error);
+    if (*why && !r->missing_shards.len && client_put_off(r->web->client))
         text = "the broker cannot serve now";
-    else if (!*text)
-        text = problem_text(error);
-    problem(r, error, "%s%s%s%s%s", about, *about ? ": " : "", text, *why ? ": " : "", why);
+    problem(r, r->in_doubt ? MUSTER_ETIMEOUT : error, "%s%s%s%s%s%s", about, *about ? ": " : "",
+            text, *why ? ": " : "", why, r->in_doubt ? "; it may have been done" : "");
 }
 
 void tell_no_job(struct request *r, int error)

@@ -31,12 +31,15 @@ void pending_review(struct web *w);
 
 /* Asks, and calls `then` with the answer; that function answers the request or asks again. The
  * reply is destroyed afterwards. An error may come with or without a reply; pass both to
- * pending_problem(). A request can only ask one question at a time. What a LIST or BATCH_RESULTS
- * borrows must stay valid until the answer, since the question may have to wait. */
+ * pending_problem(). That of an order is `partial` if some brokers have carried it out. A request
+ * can only ask one question at a time. What a LIST or BATCH_RESULTS borrows must stay valid until
+ * the answer, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
 /* Makes the answer name the shards that are away now, unless it names some already. */
 void pending_note_missing(struct request *r);
+/* Like problem_text(), but names the missing shards if others answer. Valid until the next call. */
+const char *pending_error_text(struct request *r, int error);
 /* Answers with the error of a question. `about` says what it referred to, or is "". */
 void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about);
 /* Answers that the job in the path does not exist, and why. */
