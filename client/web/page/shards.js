@@ -24,7 +24,8 @@ function mergeQueues(a, b) {
         p99: Math.max(x.p99, y.p99), p50: y.p50 + (x.p50 - y.p50) * (isNaN(share) ? 0.5 : share) };
     for (const [key, value] of Object.entries(a))
         if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
-    return { ...sum, paused: a.paused && b.paused, partly_paused: a.partly_paused || a.paused !== b.paused,
+    return { ...sum, paused: a.paused && b.paused,
+        partly_paused: a.partly_paused || a.paused !== b.paused,
         oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
         oldest_waiting_s: Math.max(waited(a), waited(b)),
         wait_ms: times(a.wait_ms, b.wait_ms), run_ms: times(a.run_ms, b.run_ms) };
