@@ -75,7 +75,7 @@ static int end_plain(struct store *s, struct ending *x)
         struct record job;
         bool ref;
         error = ready_decode(s, key, value, &job, &ref);
-        if (!error)
+        if (!error && kind != ROW_JOB)
             error = keep_spec(s, x, &job.spec);
         if (!error)
             error = keep_args(s, x, job.args);

@@ -136,7 +136,7 @@ static bool fits_gate(const struct job_head *head, const struct job_spec *spec)
            (!spec->after.len || batch_names_check(spec->after, why) == 0);
 }
 
-static bool job_read(struct dec *d, struct record *ret)
+static inline bool job_read(struct dec *d, struct record *ret)
 {
     const struct job_spec *spec = &ret->spec;
     if (!job_decode(d, ret))
