@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 
 #define SHARD_BITS 8 /* the lowest bits of an id: the broker that created it */
-#define ID_MAX     (UINT64_MAX - (1ull << 56)) /* of the year 2108; far enough from wrapping around */
+#define ID_MAX     (UINT64_MAX - (1ull << 56)) /* of the year 2108, well before they wrap */
 
 struct engine;
 struct store;
