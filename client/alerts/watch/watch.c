@@ -39,7 +39,8 @@ void watch_fini(struct watch *w)
 void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
 {
     if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0) {
-        w->retry_ms = w->backoff_ms = w->message.max_bytes = 0; /* they were for another receiver */
+        w->backoff_ms = w->message.max_bytes = 0; /* they were for another receiver */
+        w->retry_ms = now_ms;
         w->receiver_changed = true;
     }
     for (int over = 0; over < 2; over++)
@@ -250,9 +251,7 @@ void watch_delivered(struct watch *w, const struct delivery_result *result, uint
 {
     w->sending = false;
     if (result->why) {
-        if (w->receiver_changed)
-            w->retry_ms = now_ms;
-        else
+        if (!w->receiver_changed) /* else the new one gets it at once */
             plan_retry(w, result, now_ms);
         return;
     }

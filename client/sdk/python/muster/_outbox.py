@@ -125,13 +125,6 @@ def _deliver(entries: list[Entry], keys: Iterator[str], patient: bool) -> None:
                 count = 1  # one job is refused at once; many would wait, and end in doubt
 
 
-def _give_up(entries: list[Entry], reason: MusterError) -> None:
-    for entry in entries:
-        entry.given_up = True
-        if entry.outcome is _INTERRUPTED:
-            entry.outcome = reason
-
-
 def _others_are_up(part: list[Entry], trouble: MusterError) -> bool:
     """Whether a request has run out of time although other brokers take jobs."""
     return trouble.code == "shard_away" or (
@@ -143,19 +136,20 @@ def _deliver_all(posts: list[Post], keys: Iterator[str], patient: bool) -> list[
     entries = [entry for own, _ in posts for entry in own if entry.is_open()]
     held = False  # later jobs of groups must not overtake one that waits or is in doubt
     for request in _requests(entries):
-        part = [entry for entry in request if not (held and entry.grouped)]
-        trouble = None
+        part = [entry for entry in request if entry.is_open() and not (held and entry.grouped)]
         try:
             _deliver(part, keys, patient)
         except MusterError as error:
-            trouble = error
-        holds = any(entry.grouped and entry.is_open() for entry in part)
-        held = held or holds
-        if trouble and (patient or not _others_are_up(part, trouble)):
-            _give_up(entries, trouble)
-            break
-        if trouble:
-            _give_up(part + [entry for entry in entries if holds and entry.grouped], trouble)
+            ends_all = patient or not _others_are_up(part, error)
+            if any(entry.grouped and entry.is_open() for entry in part):
+                part += [entry for entry in entries if entry.grouped]
+            for entry in entries if ends_all else part:
+                entry.given_up = True
+                if entry.outcome is _INTERRUPTED:
+                    entry.outcome = error
+            if ends_all:
+                break
+        held = held or any(entry.grouped and entry.is_open() for entry in part)
     return [post for post in posts if any(map(Entry.is_open, post[0]))]
 
 

@@ -31,8 +31,7 @@ interface Entry {
   unique: boolean;
   /** With several brokers, it belongs to the lowest shard, whatever its key. */
   grouped: boolean;
-  settled: boolean;
-  stored: boolean;
+  settled: false | "stored" | "failed";
   settle(outcome: Stored | SubmitError): void;
 }
 
@@ -92,7 +91,6 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
     const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
     if ("id" in answer) {
       if (temporary && !entry.unique) answer.duplicate = false; // it repeats our own earlier try
-      entry.stored = true;
       entry.settle(answer);
       continue;
     }
@@ -136,7 +134,8 @@ function fail(entries: readonly Entry[], error: MusterError): void {
 
 /** Whether a request has run out of time although other brokers take jobs. */
 function othersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
-  return code === "shard_away" || (code !== "no_broker" && part.some(({ stored }) => stored));
+  const someStored = part.some(({ settled }) => settled === "stored");
+  return code === "shard_away" || (code !== "no_broker" && someStored);
 }
 
 /**
@@ -232,9 +231,8 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
         unique: "uniqueKey" in options,
         grouped,
         settled: false,
-        stored: false,
         settle(outcome) {
-          this.settled = true;
+          this.settled = outcome instanceof SubmitError ? "failed" : "stored";
           outcomes[i] = outcome;
           if (--open === 0) resolve(outcomes);
         },
