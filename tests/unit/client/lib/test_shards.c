@@ -155,8 +155,9 @@ static void test_one_that_never_answers_stops_nobody(void **state)
     assert_int_equal(muster_client_new(&options, &client, NULL, 0), 0);
     assert_int_equal(muster_list(client, NULL, 1000, &reply), 0);
     muster_reply_destroy(&reply);
-    /* Orders go to everybody, or fail. */
+    /* An order fails without it, but has a reply if the others have answered by then. */
     assert_int_equal(muster_pause(client, "q", true, 50, &reply), MUSTER_ENOBROKER);
+    muster_reply_destroy(&reply);
 }
 
 /* The id in entry `index` of the body; 0 for nil. */
