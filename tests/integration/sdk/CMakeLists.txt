@@ -1,2 +1,2 @@
-muster_integration(conformance django nextjs python rails readme ruby sdk_command sdk_page sdk_unit sidekiq)
+muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit sidekiq)
 muster_integration(released_conformance released_libraries sdk_shards typescript)

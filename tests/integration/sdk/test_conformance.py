@@ -19,13 +19,14 @@ from lib.programs import free_ports, marked, wait_for
 from lib.web import WebCase
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
+LANGUAGE = os.environ.get("MUSTER_LANGUAGE") or "*"
 SUBJECTS = {}  # language: its executable
 
 
 def setUpModule():
     folder = tempfile.TemporaryDirectory(prefix="muster-subjects-")
     unittest.addModuleCleanup(folder.cleanup)
-    for prepare in sorted(pathlib.Path(cases.__file__).parent.glob("*/prepare")):
+    for prepare in sorted(pathlib.Path(cases.__file__).parent.glob(f"{LANGUAGE}/prepare")):
         language = prepare.parent.name
         place = pathlib.Path(folder.name, language)
         place.mkdir()

@@ -232,3 +232,91 @@ BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "orde
           "debounce_max": {"unique_key": "max", "debounce": "1m"},
           "run_if": {"after": "full"}, "expect": {"after": "full"},
           "keep_result": {"batch": "kept"}}
+
+# ---- failure handlers ----
+# The args and options of a `guarded` job, its state in the end, and the failure that its one
+# handler gets, or None if it has no handler job. The fake has only the first list.
+
+FAILURES = [
+    ({"how": "error"}, {**SOON, "max_attempts": 2}, "parked", {"message": "last attempt 2"}),
+    ({"how": "park"}, {}, "parked", {"code": "parked", "message": "parked on purpose"}),
+    ({"how": "error"}, {**ONCE, "discard_failed": True}, "cancelled",
+     {"message": "last attempt 1"}),
+    ({"how": "discard"}, {}, "cancelled", None),
+]
+SUPERVISED_FAILURES = [
+    ({"how": "sleep"}, {**ONCE, "run_timeout": "50ms"}, "parked", {"code": "timeout"}),
+    ({"how": "crash"}, ONCE, "parked", {"code": "process_died"}),
+]
+
+# ---- start and stop hooks ----
+# What each hook does at its start and its stop, what they write, and whether there is a hello.
+
+HOOKS = {
+    "in order, and back": (["return return"] * 2, "start 1,start 2,stop 2,stop 1", True),
+    "a stop that throws skips no other": (
+        ["return return", "return throw"], "start 1,start 2,stop 2,stop 1", True),
+    "a start that throws stops those before it": (
+        ["return return", "throw return", "return return"], "start 1,start 2,stop 1", False),
+}
+
+# ---- schedules ----
+
+NIGHTLY = {"job": "report", "cron": "0 3 1 1 *", "timezone": "Europe/Berlin", "args": {"days": 14}}
+YEARLY = {"job": "report", "cron": "0 0 1 1 *", "args": {}, "priority": 7}
+STORED_NIGHTLY = {"kind": "report", "queue": "reports", "priority": 2, "max_attempts": 3,
+                  "cron": "0 3 1 1 *", "timezone": "Europe/Berlin", "args": {"days": 14}}
+# An entry that muster refuses, and a word of the message.
+WRONG_ENTRIES = [({**NIGHTLY, "cron": "61 * * * *"}, "cron"),
+                 ({**NIGHTLY, "timezone": "Mars/Olympus"}, "timezone")]
+
+# ---- the page's proxy, and a muster web that records ----
+# A request is a GET by USER unless it says otherwise. "sent" is what muster web gets; without it,
+# nothing may arrive. "reply" is what muster web answers, and "status" what the browser gets.
+
+USER = "Zoë 山\r\n100%"
+OWN = {"sec-fetch-site": "same-origin", "origin": "http://shop.example"}
+PAUSE = {"method": "POST", "path": "/v1/queues/a~b/pause"}
+EVENTS = f"/v1/jobs/{A[:13]}/events"
+
+
+def passes(**request):
+    return {**request, "status": 200,
+            "sent": {key: request[key] for key in request.keys() & {"method", "path", "body"}}}
+
+
+PAGE = {
+    "a query": passes(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
+    "a file": passes(path="/page/1a2b/main.js"),
+    "the session": passes(path="/v1/session"),
+    "a command": passes(**PAUSE, headers=OWN),
+    "a body": passes(method="PUT", path="/v1/limits", body='{"group_key":"é"}', headers=OWN),
+    "a browser without Sec-Fetch-Site": passes(**PAUSE, headers={"origin": OWN["origin"]}),
+    "a page that keeps its address secret": passes(**PAUSE, headers={**OWN, "origin": "null"}),
+    "a link from another site": passes(path="/home", headers={"sec-fetch-site": "cross-site"}),
+    "a submit's key": {"method": "POST", "path": "/v1/jobs", "body": "{}", "status": 200,
+                       "headers": {**OWN, "idempotency-key": "k"},
+                       "sent": {"headers": {"idempotency-key": "k"}}},
+    "a job's events are brief": {
+        "path": f"{EVENTS}?log=true", "headers": {"last-event-id": "7"}, "status": 200,
+        "sent": {"path": f"{EVENTS}?log=true&brief=true", "headers": {"last-event-id": "7"}}},
+    "all events": {"path": "/v1/events?topic=job", "status": 204},
+    "a refusal": {"path": "/v1/jobs", "reply": (403, {}), "sent": {}, "status": 403},
+    "a wrong token": {"path": "/v1/session", "reply": (401, {}), "sent": {}, "status": 502},
+    "a lost answer": {**PAUSE, "headers": OWN, "reply": None, "sent": {}, "status": 502},
+    **{f"{user!r} at {path}": {"user": user, "path": path, "status": 404}
+       for user in (None, "") for path in ("/home", "/v1/events")},
+    **{f"from {headers}": {**PAUSE, "headers": headers, "status": 403} for headers in (
+        {}, {"origin": "null"}, {"origin": "http://other.example"},
+        {"origin": "http://shop.example:81"}, {**OWN, "sec-fetch-site": "same-site"},
+        {"sec-fetch-site": "cross-site"})},
+    # A plain ".." is left to each library's tests, because a URL object resolves it.
+    **{path: {"path": path, "status": 400} for path in (
+        "/v1/..%2Fmetrics", "/v1/%2e%2E%2fmetrics", "/v1/..%5Cmetrics",
+        f"/v1/jobs/{A[:13]}?wait=1h", "/v1/batches/a?token=1&w%61it=1h")},
+    **{path: {"method": "POST", "path": path, "headers": OWN, "body": "{}", "status": 400}
+       for path in ("/v1/jobs/bulk", "/v1/jobs/%62ulk")},
+    "signing in": {"method": "POST", "path": "/v1/session", "headers": OWN, "status": 403},
+    "a large body": {"method": "POST", "path": "/v1/jobs", "headers": OWN,
+                     "body": "x" * (2**21 + 1), "status": 413},
+}

@@ -1,5 +1,6 @@
 """The driver's ends of a subject: its commands, a scripted worker, and a scripted muster web."""
 import contextlib
+import functools
 import http.server
 import json
 import socket
@@ -10,6 +11,9 @@ from lib.programs import PATIENCE
 
 ANSWERS = {"ok", "error", "park", "snooze", "hold", "discard", "release"}
 SMALL_BULK_BYTES = 1 << 20
+REPLY_HEADERS = {"content-type": "application/json", "cache-control": "no-store",
+                 "content-security-policy": "default-src 'none'", "referrer-policy": "no-referrer",
+                 "x-content-type-options": "nosniff", "muster-missing-shards": "2"}
 
 
 class Lines:
@@ -74,10 +78,14 @@ class Client(Lines):
 class Worker(Lines):
     """Plays muster-worker for `subject work`. `said` has all about each token, up to its answer."""
 
-    def __init__(self, cluster, command):
-        super().__init__(cluster, command, "3<&0 </dev/null", {"MUSTER_CHANNEL": "3"})
+    def __init__(self, cluster, command, **environment):
+        super().__init__(cluster, command, "3<&0 </dev/null",
+                         {"MUSTER_CHANNEL": "3", **environment})
         self.said = {}
-        self.hello = self.receive()
+
+    @functools.cached_property
+    def hello(self):
+        return self.receive()
 
     def take(self, line):
         said = self.said.setdefault(line["token"], {})
@@ -97,12 +105,12 @@ class Web(http.server.ThreadingHTTPServer):
     """Stores jobs by their keys, as muster does, and refuses the args "invalid". A reply is the
     name of a method of Request. Without replies, nobody listens at its address."""
 
-    def __init__(self, replies):
-        super().__init__(("127.0.0.1", 0), Request, bind_and_activate=False)
+    def __init__(self, replies, handler=None):
+        super().__init__(("127.0.0.1", 0), handler or Request, bind_and_activate=False)
         self.server_bind()
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.replies = list(replies)
-        self.lines, self.stored, self.faults = {}, {}, []
+        self.lines, self.stored, self.faults, self.seen = {}, {}, [], []
         self.requests = self.connections = 0
         self.lock = threading.Lock()
         if replies:
@@ -255,3 +263,24 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.store()
         self.rfile.read(1)
         self.drop()
+
+
+class Recorded(Request):
+    """Any route: notes the request in `seen`. The reply is (status, JSON), or None to hang up."""
+
+    def record(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        self.server.seen.append({"method": self.command, "path": self.path, "body": body,
+                                 "headers": {k.lower(): v for k, v in self.headers.items()}})
+        if not (reply := self.server.replies[0]):
+            self.drop()
+            return
+        body = json.dumps(reply[1]).encode()
+        self.send_response(reply[0])
+        for name, value in {**REPLY_HEADERS, "content-length": len(body), "set-cookie": "muster=1",
+                            "www-authenticate": "Bearer"}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_GET = do_POST = do_PUT = do_DELETE = record
