@@ -77,7 +77,7 @@ bool core_delays_ends(const struct core *core);
 /* One job of an ACT_JOBS. */
 struct job_grant {
     uint64_t id;
-    uint32_t run, attempt, run_timeout_ms, stall_ms, lane;
+    uint32_t run, attempt, max_attempts, run_timeout_ms, stall_ms, lane;
     struct slice queue, kind, args, checkpoint, meta, traceparent, group_key, batch, after;
     struct slice schedule; /* the schedule that created it, otherwise empty */
     uint64_t nominal_ms;

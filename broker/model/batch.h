@@ -135,6 +135,7 @@ struct end_row {
     struct slice worker;        /* name of who ran it last; may be empty */
     struct slice code, message; /* why it did not complete */
     uint64_t done_number; /* with JOB_NOTIFY: out, number given to this end in its client session */
+    uint8_t cause;        /* enum update_cause, if it is discarded because it has failed */
     bool by_hand;         /* a person cancelled or deleted it: its idempotency key is free again */
     bool ran;             /* it ended a run; by hand: one that goes on until OP_STOPPED */
     bool doubt;           /* it may be running at a worker that has not reported since the start */
@@ -272,6 +273,11 @@ struct op {
                 rows; /* COL64, in the arena: from the store's inbox; empty: not from there */
             /* for a run of a schedule (count 1, JOB_SCHEDULE): both row and job, or neither */
             const struct verdict_op *verdict;
+            /* for a failure handler (count 1): the job whose args it gets, at the same priority */
+            struct failed_job {
+                uint64_t id, seq; /* ID 0: it is no handler */
+                uint32_t lane;
+            } failed;
         } submit;
         struct {
             struct job_head head;          /* the new head */

@@ -178,6 +178,10 @@ int job_put(struct store *s, const struct job_head *head, const struct job_spec 
             struct slice args) MUSTER_MUSTCHECK;
 /* Copies the record's slices to s->gather, so that they outlast writes. */
 int job_hold(struct store *s, struct record *r) MUSTER_MUSTCHECK;
+/* Reads and holds a job by its ID or, if it has no row by ID (*ret_row), by its lane, priority and
+ * seq. Returns 0, MUSTER_ENOTFOUND, or a fatal error. */
+int job_fetch(struct store *s, const struct job_head *h, struct record *ret,
+              bool *ret_row) MUSTER_MUSTCHECK;
 /* Stores the whole job in its lane's row, without a row by id. */
 int ready_put_inline(struct store *s, const struct job_head *head, const struct job_spec *spec,
                      struct slice args) MUSTER_MUSTCHECK;

@@ -19,6 +19,20 @@ static bool searches(const struct msg_list *list)
     return list->text.len || list->since || list->until || list->ended || list->queues.count;
 }
 
+/* Whether a schedule has an option that an older broker would store, but ignore. */
+static bool handles_failures(const struct msg_schedule_put *put)
+{
+    const uint8_t *at = put->schedules.data;
+    for (uint32_t i = 0; i < put->count; i++) {
+        struct msg_schedule s;
+        struct slice one = slice_of(at, slice_u32_at(put->lengths, i));
+        if (!wire_decode_schedule(one, &s, NULL, 0) && (s.on_failure.len || s.discard_failed))
+            return true;
+        at += one.len;
+    }
+    return false;
+}
+
 /* Returns the capabilities that a request needs beyond the first release. */
 static uint64_t needs(const struct msg *request)
 {
@@ -53,7 +67,12 @@ static uint64_t needs(const struct msg *request)
         return CAN_SCHEDULE_FILE;
     case MSG_DRAIN:
         return CAN_DRAIN;
+    case MSG_SCHEDULE_PUT:
+        return handles_failures(&request->schedule_put) ? CAN_ON_FAILURE : 0;
     case MSG_DEFAULTS_SET:
+        return request->defaults_set.on_failure.len || request->defaults_set.discard_failed
+                   ? CAN_ON_FAILURE
+                   : CAN_DEFAULTS;
     case MSG_DEFAULTS:
         return CAN_DEFAULTS;
     case MSG_DELETE:

@@ -35,6 +35,7 @@
 #define UNSAID_RUN_IF   UNSAID_VALUE
 #define UNSAID_BATCH    UNSAID_VALUE
 #define UNSAID_BATCHES  UNSAID_VALUE
+#define UNSAID_HANDLER  UNSAID_VALUE
 
 const struct job_options job_options_unsaid = {.values = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
@@ -124,6 +125,7 @@ static int read_value(const struct job_option_row *row, const char *text, struct
         *ret = (struct job_value){text, strlen(text)};
     switch (row->kind) {
     case JOB_OPTION_IS_NAME:
+    case JOB_OPTION_IS_HANDLER:
         return read_name(text, why);
     case JOB_OPTION_IS_NUMBER:
         return read_number(row, text, &ret->number, why);
@@ -166,7 +168,7 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
     options->values[option] = value;
     if (job_option_is_own(option, value.number))
         options->own |= JOB_OPTION_BIT(option);
-    else if (option >= JOB_OPTION_FLOW)
+    else if (option >= JOB_OPTION_FLOW && option < JOB_OPTION_FLOW_END)
         options->flow |= JOB_OPTION_BIT(option);
     return 0;
 }
@@ -212,6 +214,10 @@ const char *job_options_too_new(const struct job_options *options, uint64_t capa
         return "the broker is too old for batches; upgrade it";
     if (of_groups && !(capabilities & CAN_FLOW))
         return "the broker is too old for groups and unique jobs; upgrade it";
+    bool of_failures = options->values[JOB_OPTION_on_failure].number ||
+                       options->values[JOB_OPTION_discard_failed].number;
+    if (of_failures && !(capabilities & CAN_ON_FAILURE))
+        return "the broker is too old for on_failure and discard_failed; upgrade it";
     return NULL;
 }
 
@@ -236,6 +242,7 @@ static int check(const struct job_value *value, const struct job_option_row *row
     case JOB_OPTION_IS_RUN_IF:
     case JOB_OPTION_IS_BATCH:
     case JOB_OPTION_IS_BATCHES:
+    case JOB_OPTION_IS_HANDLER:
         break;
     }
     return 0;

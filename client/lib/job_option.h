@@ -12,10 +12,11 @@
 #define JOB_OPTION_TEXT_BYTES (AFTER_MAX_BYTES + 1) /* the longest text */
 #define JOB_OPTION_WHY_SIZE   BATCH_WHY_SIZE
 
-/* The first option of groups and unique jobs, and the first of batches, which follow them. Jobs
- * with any of these go to the lowest shard. */
+/* The first option of groups and unique jobs, the first of batches, which follow them, and the
+ * first after those. Jobs with any of these go to the lowest shard. */
 #define JOB_OPTION_FLOW    JOB_OPTION_group_key
 #define JOB_OPTION_BATCHES JOB_OPTION_batch
+#define JOB_OPTION_FLOW_END JOB_OPTION_on_failure
 
 struct job_value {
     const char *text; /* NULL: it is a number, or not set */
@@ -26,7 +27,7 @@ struct job_options {
     struct job_value values[JOB_OPTIONS];
     /* JOB_OPTION_BIT() of options that should have muster's own value instead of a default */
     uint32_t own;
-    /* JOB_OPTION_BIT() of those from JOB_OPTION_FLOW on that are set; 0 for a plain job */
+    /* JOB_OPTION_BIT() of those from JOB_OPTION_FLOW to its end that are set; 0 for a plain job */
     uint32_t flow;
 };
 

@@ -30,7 +30,10 @@ enum entry_kind {
     ENTRY_KIND_TIME,
     ENTRY_KIND_SWITCH,
     ENTRY_KIND_TEXT,
-    ENTRY_KIND_META = ENTRY_KIND_TEXT /* its name in job_options.def */
+    /* their names in job_options.def */
+    ENTRY_KIND_META = ENTRY_KIND_TEXT,
+    ENTRY_KIND_HANDLER = ENTRY_KIND_NAME,
+    ENTRY_KIND_FLAG = ENTRY_KIND_SWITCH
 };
 
 /* A row of entry.def. */

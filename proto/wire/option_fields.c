@@ -12,6 +12,7 @@
     }
 
 #define NAME_AT(message, member)     PLACE(message, member)
+#define HANDLER_AT(message, member)  PLACE(message, member)
 #define NUMBER_AT(message, member)   PLACE(message, member)
 #define DURATION_AT(message, member) PLACE(message, member)
 #define TIME_AT(message, member)     PLACE(message, member)
@@ -44,6 +45,8 @@
 #define DURATION_DEFAULTED(member)    DURATION_AT(defaults_set, member)
 #define BACKOFF_DEFAULTED(member)     BACKOFF_AT(defaults_set, member)
 #define META_DEFAULTED(member)        META_AT(defaults_set, member)
+#define FLAG_DEFAULTED(member)        FLAG_AT(defaults_set, member)
+#define HANDLER_DEFAULTED(member)     HANDLER_AT(defaults_set, member)
 #define DEFAULTS_KEPT(KIND, member)   KIND##_DEFAULTED(member)
 #define DEFAULTS_BOTH(KIND, member)   KIND##_DEFAULTED(member)
 #define DEFAULTS_SUBMIT(KIND, member) NOWHERE

@@ -27,7 +27,8 @@ enum job_option_kind {
     JOB_OPTION_IS_TRACE,
     JOB_OPTION_IS_RUN_IF,
     JOB_OPTION_IS_BATCH,
-    JOB_OPTION_IS_BATCHES
+    JOB_OPTION_IS_BATCHES,
+    JOB_OPTION_IS_HANDLER
 };
 /* All others are numbers. */
 #define JOB_OPTION_HAS_TEXT(kind)                                                                  \

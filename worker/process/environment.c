@@ -29,6 +29,7 @@ static const struct {
     ROW("MUSTER_BATCH", batch),
     ROW("MUSTER_AFTER", after),
     ROW("MUSTER_ATTEMPT", attempt),
+    ROW("MUSTER_MAX_ATTEMPTS", max_attempts),
     ROW("MUSTER_RUN_TIMEOUT_MS", run_timeout_ms),
     ROW("MUSTER_TOKEN", token),
     ROW("MUSTER_SCHEDULE", schedule),

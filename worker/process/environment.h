@@ -27,6 +27,7 @@ struct job_env {
     char batch[NAME_MAX_BYTES + 1];
     char after[AFTER_MAX_BYTES + 1];
     char attempt[12];
+    char max_attempts[12];
     char run_timeout_ms[12];
     char token[32];
     char schedule[NAME_MAX_BYTES + 1]; /* with nominal_time, if a schedule created the job */

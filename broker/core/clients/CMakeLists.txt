@@ -1,4 +1,5 @@
 # What submitters say.
 target_sources(
   muster_core PRIVATE
-  clients.c defaults.c dones.c limit_requests.c request_checks.c submits.c waiters.c)
+  clients.c defaults.c dones.c failure_handlers.c limit_requests.c request_checks.c submits.c
+  waiters.c)

@@ -30,17 +30,18 @@ void defaults_fill(const struct core *core, struct slice queue, struct slice kin
 /* ---- submits.c, dones.c ---- */
 /* Finds the lane, or creates it, its row and the queue's. NULL: LANES_MAX is reached. */
 struct lane *lane_for(struct core *core, struct slice queue, struct slice kind);
-/* A job that no client submits, created by a schedule. */
+/* A job that no client submits: the run of a schedule, or the handler of a failure. */
 struct own_job {
     uint64_t id; /* already drawn */
     struct lane *lane;
     uint8_t priority;
-    bool replaces;         /* a run that was cancelled for it, so max_waiting does not apply */
+    bool replaces;         /* a job that ends for it, so max_waiting does not apply */
     uint64_t due_ms;       /* Unix ms; in the past: ready at once */
     struct job_spec *spec; /* takes over the reference */
     struct slice args;     /* in the blob, or static */
     struct blob *blob;
-    const struct verdict_op *verdict; /* in memory of the open batch */
+    const struct verdict_op *verdict; /* for a run, in memory of the open batch */
+    const struct job_head *failed;    /* for a handler, instead of args and verdict */
 };
 void submit_own(struct core *core, const struct own_job *job);
 /* Repeats the acknowledgement of everything that is stored and not confirmed. */

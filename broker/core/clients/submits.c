@@ -247,7 +247,8 @@ void submit_own(struct core *core, const struct own_job *job)
     uint8_t *length = batch_alloc(core_batch(core), 4);
     struct band *band = band_get(core, job->lane, job->priority);
     struct op *op = core_op(core, OP_SUBMIT);
-    if (!note || !length || core->failed || batch_hold(core_batch(core), job->blob) != 0) {
+    if (!note || !length || core->failed ||
+        (job->blob && batch_hold(core_batch(core), job->blob) != 0)) {
         spec_release(job->spec);
         core_fail(core, "out of memory for a job");
         return;
@@ -259,7 +260,7 @@ void submit_own(struct core *core, const struct own_job *job)
     op->submit.lane = job->lane->number;
     op->submit.count = 1;
     op->submit.priority = job->priority;
-    op->submit.flags = JOB_SCHEDULE;
+    op->submit.flags = job->verdict ? JOB_SCHEDULE : 0;
     op->submit.first_id = job->id;
     op->submit.created_ms = op->submit.due_ms = core->wall_ms;
     op->submit.state = JOB_READY;
@@ -271,6 +272,9 @@ void submit_own(struct core *core, const struct own_job *job)
     op->submit.arg_lengths = slice_of(length, 4);
     op->submit.args = job->args;
     op->submit.verdict = job->verdict;
+    if (job->failed)
+        op->submit.failed =
+            (struct failed_job){job->failed->id, job->failed->seq, job->failed->lane};
     op->submit.max_waiting = job->replaces ? 0 : max_waiting(job->lane->queue);
     op->owner = note;
     core->uncommitted += submit_bytes(op);
@@ -360,7 +364,7 @@ static void place_one(struct core *core, struct band *band, const struct op *op,
         return;
     if (head.state == JOB_SCHEDULED) {
         due_place(core, job);
-    } else {
+    } else { /* a handler has no frame, so the window reads it from the store */
         job_set_args(job, note->frame, args, SLICE_EMPTY);
         window_place(core, job);
     }
@@ -479,7 +483,7 @@ void on_stored_submit(struct core *core, struct op *op)
         fire_submitted(core, op);
     else if (op->submit.rows.len)
         answer_inbox(core, op);
-    else
+    else if (!op->submit.failed.id)
         answer(core, op);
     spec_release(note->spec);
     op->submit.spec = NULL;

@@ -125,6 +125,76 @@ static void revived(struct core *core, const struct job *job)
         run_revived(core, job->spec->schedule, job->head.id);
 }
 
+/* Never NULL, like core_op(): a job that has ended must leave its place. */
+static struct end_row *end_op(struct core *core)
+{
+    static struct end_row lost;
+    struct end_row *row = batch_alloc(core_batch(core), sizeof *row);
+    if (!row) {
+        core_fail(core, "out of memory for the end of a job");
+        return &lost;
+    }
+    struct op *op = core_op(core, OP_END);
+    op->end.rows = row;
+    op->end.count = 1;
+    return row;
+}
+
+static void fill_row(struct core *core, struct job *job, struct end_row *row)
+{
+    row->id = job->head.id;
+    row->seq = job->head.seq;
+    row->lane = job->head.lane;
+    row->run = job->head.run;
+    row->created_ms = job->head.created_ms;
+    row->started_ms = job->started_wall_ms;
+    row->finished_ms = core->wall_ms;
+    row->flags = job->head.flags;
+    row->priority = job->head.priority;
+    row->state = job->head.state;
+    row->ran = runs(job);
+    if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec)) {
+        row->batches = job_batches_named(job->spec);
+        row->keeps_result = job->spec->keep_result;
+        row->doubt = job->place == PLACE_DOUBT;
+        unblock_after(core, job);
+    }
+    lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
+    row->job = job;
+    job->changes++;
+    job->batch = core->batch_last;
+}
+
+/* Ends a job that would be parked. */
+static void discard(struct core *core, struct job *job, enum attempt_outcome outcome,
+                    const struct run_end *end, enum update_cause cause)
+{
+    if (!job_move(core, job, JOB_EV_DISCARD))
+        return;
+    struct end_row *row = end_op(core);
+    row->worker = worker_of(core, job, end);
+    row->attempt = attempt_of(core, job, outcome, end);
+    row->code = core_keep(core, end->code);
+    row->message = core_keep(core, end->message);
+    row->cause = (uint8_t)cause;
+    fill_row(core, job, row);
+    (void)leave(core, job);
+}
+
+/* Every job that fails for good comes here before it is parked, and gets its handler. Returns true
+ * if it was discarded instead. A late result for one that is parked already is no new failure. */
+static bool give_up(struct core *core, struct job *job, enum attempt_outcome outcome,
+                    const struct run_end *end, enum update_cause cause)
+{
+    if (job->head.state == JOB_PARKED)
+        return false;
+    if (job->spec->on_failure.len && !handler_submit(core, job, end->code, end->message))
+        return false;
+    if (job->spec->discard_failed)
+        discard(core, job, outcome, end, cause);
+    return job->spec->discard_failed;
+}
+
 void change_fail(struct core *core, struct job *job, const struct run_end *end,
                  enum attempt_outcome outcome, bool park)
 {
@@ -132,11 +202,16 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     struct job_head told = job->head; /* events name the attempt that failed */
     forgive(job);
     park = park || job->head.failures + 1 >= job->spec->max_attempts;
+    struct slice worker = worker_of(core, job, end);
+    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
+    if (park && give_up(core, job, outcome, end, CAUSE_FAILED)) {
+        publish_job(core, TOPIC_JOB_FAILED, job->batch, &told, worker, end->code);
+        return;
+    }
     if (!job_move(core, job, park ? JOB_EV_PARK : JOB_EV_RETRY))
         return;
     job->head.failures++;
     struct attempt *a = attempt_of(core, job, outcome, end);
-    struct slice worker = a ? a->worker : SLICE_EMPTY;
     new_run(job);
     if (park)
         job->head.due_ms = core->wall_ms;
@@ -149,7 +224,6 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;
     op->update.cause = CAUSE_FAILED;
-    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
     publish_job(core, TOPIC_JOB_FAILED, job->batch, &told, worker, end->code);
     if (park)
         publish_job(core, TOPIC_JOB_PARKED, job->batch, &told, worker, end->code);
@@ -199,13 +273,17 @@ void change_give_back(struct core *core, struct job *job, const struct run_end *
 
 static void park_lost(struct core *core, struct job *job)
 {
-    if (!job_move(core, job, JOB_EV_PARK))
-        return;
     struct run_end end = {.code = slice_str("lost"),
                           .message = slice_str("its worker was lost every time it ran this job"),
                           .exit_status = -1};
+    struct slice worker = worker_of(core, job, &end);
+    if (give_up(core, job, ATTEMPT_LOST, &end, CAUSE_LOST)) {
+        publish_job(core, TOPIC_JOB_LOST, job->batch, &job->head, worker, end.code);
+        return;
+    }
+    if (!job_move(core, job, JOB_EV_PARK))
+        return;
     struct attempt *a = attempt_of(core, job, ATTEMPT_LOST, &end);
-    struct slice worker = a ? a->worker : SLICE_EMPTY;
     job->head.flags |= JOB_SPENT | JOB_LOSS_PARKED;
     job->head.due_ms = core->wall_ms;
     bool ran = leave(core, job);
@@ -303,12 +381,12 @@ void change_overdue(struct core *core, struct job *job)
         change_end(core, job, JOB_EV_EXPIRE, NULL);
         return;
     }
-    if (!job_move(core, job, JOB_EV_PARK))
-        return;
     struct run_end end = {.code = slice_str("total_timeout"),
                           .message = slice_str("its total timeout expired before the next attempt"),
                           .exit_status = -1};
     job->started_wall_ms = 0; /* no run ended; the attempt says why there is none */
+    if (give_up(core, job, ATTEMPT_TIMEOUT, &end, CAUSE_NONE) || !job_move(core, job, JOB_EV_PARK))
+        return;
     struct attempt *a = attempt_of(core, job, ATTEMPT_TIMEOUT, &end);
     new_run(job);
     job->head.due_ms = core->wall_ms;
@@ -382,46 +460,6 @@ void change_requeue(struct core *core, struct job *job)
         new_run(job);
     (void)leave(core, job);
     update(core, job, job->head.seq, false)->update.requeue = true;
-}
-
-/* Never NULL, like core_op(): a job that has ended must leave its place. */
-static struct end_row *end_op(struct core *core)
-{
-    static struct end_row lost;
-    struct end_row *row = batch_alloc(core_batch(core), sizeof *row);
-    if (!row) {
-        core_fail(core, "out of memory for the end of a job");
-        return &lost;
-    }
-    struct op *op = core_op(core, OP_END);
-    op->end.rows = row;
-    op->end.count = 1;
-    return row;
-}
-
-static void fill_row(struct core *core, struct job *job, struct end_row *row)
-{
-    row->id = job->head.id;
-    row->seq = job->head.seq;
-    row->lane = job->head.lane;
-    row->run = job->head.run;
-    row->created_ms = job->head.created_ms;
-    row->started_ms = job->started_wall_ms;
-    row->finished_ms = core->wall_ms;
-    row->flags = job->head.flags;
-    row->priority = job->head.priority;
-    row->state = job->head.state;
-    row->ran = runs(job);
-    if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec)) {
-        row->batches = job_batches_named(job->spec);
-        row->keeps_result = job->spec->keep_result;
-        row->doubt = job->place == PLACE_DOUBT;
-        unblock_after(core, job);
-    }
-    lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
-    row->job = job;
-    job->changes++;
-    job->batch = core->batch_last;
 }
 
 void change_complete_row(struct core *core, struct job *job, struct end_row *row,

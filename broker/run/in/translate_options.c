@@ -57,6 +57,13 @@ static int take_trace(struct request *r, enum job_option option, const struct sl
     return fault ? refuse(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault) : 0;
 }
 
+static int take_handler(struct request *r, enum job_option option, const struct slice *from,
+                        void *ret)
+{
+    memcpy(ret, from, sizeof *from);
+    return from->len ? check_name(r, job_option_rows[option].key, *from) : 0;
+}
+
 /* Reads the four members, starting with the first. Absent ones have their usual values. */
 static void take_backoff(const uint64_t *from, uint64_t has, uint64_t first, struct backoff *ret)
 {
@@ -79,9 +86,11 @@ static uint64_t bits_of(enum job_option option, const struct job_option_place *p
 static bool is_said(enum job_option option, const void *from)
 {
     const struct job_option_row *row = &job_option_rows[option];
-    if (row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_TRACE)
+    if (row->kind == JOB_OPTION_IS_BACKOFF)
+        return true;
+    if (JOB_OPTION_HAS_TEXT(row->kind))
         return ((const struct slice *)from)->len > 0;
-    return row->kind == JOB_OPTION_IS_BACKOFF || *(const uint64_t *)from || row->unsaid;
+    return *(const uint64_t *)from || row->unsaid;
 }
 
 static int take_option(struct request *r, enum job_option option, const struct asking *a,
@@ -99,10 +108,13 @@ static int take_option(struct request *r, enum job_option option, const struct a
     switch (job_option_rows[option].kind) {
     case JOB_OPTION_IS_NUMBER:
     case JOB_OPTION_IS_DURATION:
+    case JOB_OPTION_IS_FLAG:
         return take_number(r, option, *(const uint64_t *)from, to);
     case JOB_OPTION_IS_META:
         memcpy(to, from, members[option].bytes);
         break;
+    case JOB_OPTION_IS_HANDLER:
+        return take_handler(r, option, from, to);
     case JOB_OPTION_IS_TRACE:
         return take_trace(r, option, from, to);
     case JOB_OPTION_IS_BACKOFF:
@@ -110,7 +122,6 @@ static int take_option(struct request *r, enum job_option option, const struct a
         break;
     case JOB_OPTION_IS_NAME:
     case JOB_OPTION_IS_TIME:
-    case JOB_OPTION_IS_FLAG:
     case JOB_OPTION_IS_UNTIL:
     case JOB_OPTION_IS_KEY:
     case JOB_OPTION_IS_RUN_IF:

@@ -499,6 +499,16 @@ void apply_ignored(void *user, const struct ignored *ignored)
     log_write(LEVEL_DEBUG, "ignored", fields);
 }
 
+void apply_unhandled(struct broker *b, const struct action *a)
+{
+    char id[JOB_ID_TEXT_BYTES];
+    (void)b;
+    job_id_format(a->number, id);
+    log_write(
+        LEVEL_WARN, "a job is parked without its failure handler; retry it later",
+        LOG_FIELDS(log_text("job", id), log_text("reason", ignore_reason_text(WHY_LANES_FULL))));
+}
+
 void apply_fatal(struct broker *b, const struct action *a)
 {
     log_write(LEVEL_ERROR, "the broker cannot continue",

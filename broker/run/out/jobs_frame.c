@@ -123,6 +123,7 @@ static void add(struct jobs_frame *f, const struct job_grant *grant)
     put_u32(f->runs, at, grant->run);
     put_u32(f->lanes, at, lane_index(f, grant));
     put_u32(f->attempts, at, grant->attempt);
+    put_u32(f->max_attempts, at, grant->max_attempts);
     put_u32(f->timeouts, at, grant->run_timeout_ms);
     put_u32(f->arg_lengths, at, (uint32_t)grant->args.len);
     put_u32(f->meta_lengths, at, (uint32_t)grant->meta.len);
@@ -172,6 +173,7 @@ int jobs_frame_fill(struct jobs_frame *f, const struct core *core, struct job *c
     ret->kinds = (struct strs){.items = f->kinds, .count = f->lane_count};
     ret->lanes = column(f->lanes, f->lane_count > 1, words);
     ret->attempts = column(f->attempts, f->has_attempts, words);
+    ret->max_attempts = slice_of(f->max_attempts, words);
     ret->run_timeouts_ms = column(f->timeouts, f->has_timeouts, words);
     ret->stalls_ms = column(f->stalls, f->has_stalls, words);
     ret->arg_lengths = slice_of(f->arg_lengths, words);

@@ -22,7 +22,7 @@ struct jobs_frame {
     uint8_t arg_lengths[BATCH_JOBS_MAX * 4], meta_lengths[BATCH_JOBS_MAX * 4];
     uint8_t checkpoint_lengths[BATCH_JOBS_MAX * 4], traceparent_lengths[BATCH_JOBS_MAX * 4];
     uint8_t group_lengths[BATCH_JOBS_MAX * 4], batch_lengths[BATCH_JOBS_MAX * 4];
-    uint8_t after_lengths[BATCH_JOBS_MAX * 4];
+    uint8_t after_lengths[BATCH_JOBS_MAX * 4], max_attempts[BATCH_JOBS_MAX * 4];
     struct slice schedules[BATCH_JOBS_MAX];
     uint8_t schedule_of[BATCH_JOBS_MAX * 4], nominals[BATCH_JOBS_MAX * 8];
     struct buf args, metas, checkpoints, traceparents, group_keys, batches, afters;

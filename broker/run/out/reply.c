@@ -191,6 +191,8 @@ static void put_backoff(struct map_writer *map, const char *key, struct backoff 
 #define PUT_BACKOFF  put_backoff
 #define PUT_META     put_meta
 #define PUT_TRACE    put_text
+#define PUT_HANDLER  put_text
+#define PUT_FLAG     put_bool
 
 /* Where each option comes from that has an unusual value or a default. */
 static void put_set_by(struct map_writer *map, const struct job_view *view)

@@ -20,6 +20,8 @@ static struct history_job history_of(const struct end_row *r, struct lane *lane)
                                 .started_ms = r->started_ms,
                                 .finished_ms = r->finished_ms,
                                 .run = r->run,
+                                .failures = r->cause == CAUSE_FAILED,
+                                .losses = r->cause == CAUSE_LOST,
                                 .priority = r->priority,
                                 .state = r->state,
                                 .lane = lane,
@@ -130,8 +132,8 @@ static int end_row_by_id(struct store *s, struct ending *x)
     struct job_head head = job.head;
     x->has_row = true;
     x->tell = head.flags & JOB_NOTIFY;
-    x->history.failures = head.failures;
-    x->history.losses = head.losses;
+    x->history.failures += head.failures;
+    x->history.losses += head.losses;
     x->history.attempts = head.attempts;
     error = keep_spec(s, x, &job.spec);
     if (!error)
@@ -166,6 +168,8 @@ static void count_end(struct store *s, struct ending *x)
     c->completed += x->row->state == JOB_COMPLETED;
     c->cancelled += x->row->state == JOB_CANCELLED;
     c->expired += x->row->state == JOB_EXPIRED;
+    c->failed += x->row->cause == CAUSE_FAILED;
+    c->lost += x->row->cause == CAUSE_LOST;
     if (!x->has_row)
         queue_count_down(s, x->lane->queue, &c->ready, 1, "ready jobs");
 }

@@ -312,6 +312,8 @@ static int refusal(const struct store *s, const struct op *op, const struct lane
         !keys_fit(own->group_lengths, own->group_keys, count) ||
         !keys_fit(own->unique_lengths, own->unique_keys, count))
         return MUSTER_EINVAL;
+    if (op->submit.failed.id) /* its failure is stored, too, however little room there is */
+        return 0;
     if (s->refuse)
         return s->refuse;
     return queue_is_full(s, lane->queue) ? MUSTER_EPARKED_FULL : 0;
@@ -372,6 +374,28 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
     return error || !batched ? error : job_batches_join(s, op, lane, &col.admission, col.fresh);
 }
 
+/* The core no longer has the args of a job that has run. */
+static int carry_out_handler(struct store *s, struct batch *b, struct op *op, struct lane *lane)
+{
+    const struct job_head failed = {.id = op->submit.failed.id,
+                                    .seq = op->submit.failed.seq,
+                                    .lane = op->submit.failed.lane,
+                                    .priority = op->submit.priority};
+    struct record job;
+    uint8_t length[4];
+    bool has_row;
+    int error = job_fetch(s, &failed, &job, &has_row);
+    if (error == MUSTER_ENOTFOUND)
+        return store_misuse(s, "a failure handler names a job that is not there", failed.id);
+    if (error)
+        return error;
+    struct op with_args = *op;
+    column_put_u32(length, 0, (uint32_t)job.args.len);
+    with_args.submit.arg_lengths = slice_of(length, sizeof length);
+    with_args.submit.args = job.args;
+    return carry_out(s, b, &with_args, lane);
+}
+
 /* Refused jobs stay in the inbox. */
 static int take_rows(struct store *s, const struct op *op)
 {
@@ -409,9 +433,11 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     if (error || op->result)
         return error;
     bool grouped = job_keys_any(&op->submit.job_keys);
-    error = format_need(s, grouped ? STORE_FORMAT_FLOW : spec_format(op->submit.spec));
+    error = grouped ? format_need(s, STORE_FORMAT_FLOW) : 0;
     if (!error)
-        error = carry_out(s, b, op, lane);
+        error = format_need(s, spec_format(op->submit.spec));
+    if (!error)
+        error = (op->submit.failed.id ? carry_out_handler : carry_out)(s, b, op, lane);
     if (!error && op->submit.spec->expires_ms)
         error = deadlines_add_submit(s, op);
     if (!error)

@@ -2,17 +2,15 @@
  * index of its new state. */
 #include "broker/store/flow/flow.h"
 
-/* Reads the stored job and keeps its slices in s->gather. */
-static int take_present(struct store *s, const struct op *op, struct record *ret, bool *ret_row)
+int job_fetch(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
 {
     struct key k;
     struct slice value;
-    const struct job_head *h = &op->update.head;
     bool ref = false;
     int error = job_get(s, h->id, ret);
     *ret_row = error == 0;
     if (error == MUSTER_ENOTFOUND) {
-        struct slice key = key_ready(&k, h->lane, h->priority, op->update.old_seq);
+        struct slice key = key_ready(&k, h->lane, h->priority, h->seq);
         error = engine_get(s->engine, TABLE_READY, key, &value);
         if (error)
             return error == MUSTER_ENOTFOUND ? error : store_failed(s, error);
@@ -120,13 +118,14 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     struct record present;
     struct lane *lane;
     struct key k;
-    struct job_head head = op->update.head;
+    struct job_head head = op->update.head, old = head;
     bool had_row;
     uint64_t bytes;
     op->update.record = NULL;
     op->update.stored.id = 0;
     op->update.done_number = 0;
-    int error = take_present(s, op, &present, &had_row);
+    old.seq = op->update.old_seq;
+    int error = job_fetch(s, &old, &present, &had_row);
     if (error == MUSTER_ENOTFOUND) {
         op->result = MUSTER_ENOTFOUND;
         return 0;

@@ -11,18 +11,23 @@
 #define POLL_MS   50
 
 static const struct {
-    const char *table, *sql;
+    const char *object, *sql;
 } migrations[] = {
-#define MIGRATION(number, table, sql) [(number)-1] = {(table), (sql)},
+#define MIGRATION(number, object, sql) [(number)-1] = {(object), (sql)},
 #include "broker/store/pg/schema.def"
 };
 #define VERSION (sizeof migrations / sizeof migrations[0])
+/* Later steps only add arguments to muster.submit(). Brokers run without them, and while they are
+ * taken. */
+#define VERSION_SERVED 5
 
 /* ---- the version ---- */
 
-static int has_table(struct db *db, const char *name, uint64_t *ret)
+static int has_object(struct db *db, const char *name, uint64_t *ret)
 {
-    return db_ask(db, ret, 1, "SELECT (to_regclass('muster.%s') IS NOT NULL)::int", name);
+    return db_ask(db, ret, 1,
+                  "SELECT num_nonnulls(to_regclass('muster.%s'), to_regproc('muster.%s'))", name,
+                  name);
 }
 
 /* *ret is 0 if there are no tables. */
@@ -30,11 +35,11 @@ static int read_version(struct db *db, uint64_t *ret)
 {
     uint64_t found;
     *ret = 0;
-    int error = has_table(db, "version", &found);
+    int error = has_object(db, "version", &found);
     if (!error && found)
         error = db_ask(db, ret, 1, "SELECT max(version) FROM muster.version");
     while (!error && found && *ret < VERSION) { /* muster.version may have lost its rows */
-        error = has_table(db, migrations[*ret].table, &found);
+        error = has_object(db, migrations[*ret].object, &found);
         *ret += !error && found;
     }
     return error;
@@ -53,10 +58,8 @@ int schema_check(struct db *db)
 {
     uint64_t version;
     int error = read_version(db, &version);
-    if (error || version == VERSION)
-        return error;
-    if (version > VERSION)
-        return is_newer(db, version);
+    if (error || version >= VERSION_SERVED)
+        return !error && version > VERSION ? is_newer(db, version) : error;
     snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
              version ? "the database is as an older musterd needs it"
                      : "the database has nothing of muster yet");
@@ -153,7 +156,7 @@ static int migrate(struct db *db, struct buf *ret_text)
         return error ? error : is_newer(db, from);
     if (from == 0)
         error = begin_schema(db, ret_text);
-    else if (from < VERSION)
+    else if (from < VERSION_SERVED)
         error = exclude_brokers(db);
     for (uint64_t i = from; i < VERSION && !error; i++)
         error = db_script(db, migrations[i].sql);
@@ -211,8 +214,8 @@ static const char submitting_readers[] =
     "  FROM views, aclexplode(relacl)) g LEFT JOIN pg_roles ON oid = grantee)"
     " SELECT r.quoted, string_agg(DISTINCT 'muster_views.' || relname, ', '),"
     "  string_agg(DISTINCT u.quoted, ', ') FROM roles r, views v, roles u"
-    " WHERE has_table_privilege(r.name, v.oid, 'SELECT')"
-    "  AND NOT has_table_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
+    " WHERE has_object_privilege(r.name, v.oid, 'SELECT')"
+    "  AND NOT has_object_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
     "  AND (u.id = 0 OR r.id <> 0 AND pg_has_role(r.id, u.id, 'USAGE')) GROUP BY 1 ORDER BY 1";
 
 static int name_submitting_readers(struct db *db, struct buf *ret_text)

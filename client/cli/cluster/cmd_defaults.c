@@ -24,10 +24,11 @@ static const struct table_column columns[] = {
 #define ROW_NAME(...)
 #define ROW_NUMBER(...)   __VA_ARGS__
 #define ROW_DURATION(...) __VA_ARGS__
+#define IS_FLAG(KIND)     (JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG)
 
 struct set_values {
     const char *kind, *queue, *file;
-    bool replace;
+    bool replace, flagged[JOB_OPTIONS];
     const char *asked[JOB_OPTIONS];
 };
 
@@ -42,8 +43,10 @@ static const struct option_row set_rows[] = {
      offsetof(struct set_values, replace), 0, 0},
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     ROW_##place(KIND,                                                                              \
-                {flag, OPTION_TEXT, argument, about,                                               \
-                 offsetof(struct set_values, asked[JOB_OPTION_##key]), 0, 0}, )
+                {flag, IS_FLAG(KIND) ? OPTION_FLAG : OPTION_TEXT, argument, about,                 \
+                 IS_FLAG(KIND) ? offsetof(struct set_values, flagged[JOB_OPTION_##key])            \
+                               : offsetof(struct set_values, asked[JOB_OPTION_##key]),             \
+                 0, 0}, )
 #include "proto/model/job_options.def"
     {0},
 };
@@ -226,9 +229,11 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
     char why[DEFAULTS_WHY_SIZE];
     (void)args;
     (void)count;
-    for (enum job_option i = 0; i < JOB_OPTIONS; i++)
-        if (v->asked[i] && defaults_read(&set, i, v->asked[i], true, why))
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
+        const char *text = v->flagged[i] ? "true" : v->asked[i];
+        if (text && defaults_read(&set, i, text, true, why))
             return cli_usage(cli, "defaults set", "%s", why);
+    }
     if (v->file && (v->kind || v->queue || set.has))
         return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
     if (v->file)

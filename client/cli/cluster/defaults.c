@@ -27,7 +27,8 @@ static unsigned members_of(const struct job_option_row *row)
 static void copy_option(struct msg_defaults_set *to, const struct msg_schedule *from,
                         const struct job_option_row *row)
 {
-    size_t bytes = row->kind == JOB_OPTION_IS_META ? sizeof(struct slice) : sizeof(uint64_t);
+    bool text = row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_HANDLER;
+    size_t bytes = text ? sizeof(struct slice) : sizeof(uint64_t);
     for (unsigned i = 0; i < members_of(row); i++) {
         if (!(from->has & row->schedule.bit << i))
             continue;

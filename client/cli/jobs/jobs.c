@@ -132,13 +132,18 @@ static void print_progress(const struct cli *cli, const json_t *job)
     json_decref(value);
 }
 
+static void print_unless_false(const struct cli *cli, const json_t *job, const char *key)
+{
+    if (!json_is_false(json_object_get(job, key)))
+        table_print_field(cli, TABLE_FIELD_WIDTH, key, json_object_get(job, key));
+}
+
 /* Most jobs have none of these. */
 static void print_group(const struct cli *cli, const json_t *job)
 {
-    for (enum job_option i = JOB_OPTION_FLOW; i <= JOB_OPTIONS; i++) {
-        const char *key = i < JOB_OPTIONS ? job_option_rows[i].key : "blocked";
-        if (!json_is_false(json_object_get(job, key)))
-            table_print_field(cli, TABLE_FIELD_WIDTH, key, json_object_get(job, key));
+    for (enum job_option i = JOB_OPTION_FLOW; i <= JOB_OPTION_FLOW_END; i++) {
+        const char *key = i < JOB_OPTION_FLOW_END ? job_option_rows[i].key : "blocked";
+        print_unless_false(cli, job, key);
     }
 }
 
@@ -160,7 +165,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     if (!job)
         return false;
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
-        table_print_field(cli, TABLE_FIELD_WIDTH, plain[i], json_object_get(job, plain[i]));
+        print_unless_false(cli, job, plain[i]);
     if (json_is_string(json_object_get(job, "unwatched")))
         printf("%-*s its worker is older and does not watch %s\n", TABLE_FIELD_WIDTH, "",
                json_string_value(json_object_get(job, "unwatched")));

@@ -8,8 +8,10 @@ import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** What a new job takes over from an old one, if it was said at the submit; the rest comes from the
  * defaults of its kind and queue again. */
-const OPTIONS = /** @type {const} */ (
-    ["priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta"]);
+const OPTIONS = /** @type {const} */ ([
+    "priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta",
+    "on_failure", "discard_failed"
+]);
 
 /** These have no defaults: a job has them only if they were given. */
 const FLOW = /** @type {const} */ (["group_key", "ordered", "skip_parked", "unique_key",

@@ -13,6 +13,8 @@ from lib.web import WebCase
 # KIND: as text, and as members of a message.
 SAMPLES = {
     "NAME": ("other", lambda member: {member: "other"}),
+    "HANDLER": ("other", lambda member: {member: "other"}),
+    "FLAG": ("true", lambda member: {member: 1}),
     "NUMBER": ("7", lambda member: {member: 7}),
     "DURATION": ("90s", lambda member: {member: 90_000}),
     "TIME": ("2030-01-31T09:00:00Z", lambda member: {member: 1_896_080_400_000}),
@@ -31,6 +33,10 @@ OF_EACH_JOB = {"id", "created_at", "run_at", "state", "waits", "schedule", "nomi
                "set_by"}
 
 
+def words_of(option, text):
+    return [option["flag"]] if option["kind"] == "FLAG" else [option["flag"], text]
+
+
 class JobOptions(Case):
     def setUp(self):
         super().setUp()
@@ -40,7 +46,7 @@ class JobOptions(Case):
     # ---- the ways: the job's id ----
 
     def by_flag(self, option, text):
-        return self.submit("k", option["flag"], text)
+        return self.submit("k", *words_of(option, text))
 
     def by_line(self, option, text):
         line = json.dumps({"kind": "k", option["key"]: text})
@@ -59,7 +65,7 @@ class JobOptions(Case):
         return wire.id_text(self.client.submit("k", **fields)[0])
 
     def by_schedule(self, option, text):
-        self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", option["flag"], text)
+        self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", *words_of(option, text))
         return self.triggered("flag")
 
     def by_schedules_file(self, option, text):
@@ -118,8 +124,9 @@ class JobOptions(Case):
                         self.assertLessEqual(set(changed), {TIMES[key]})
                     else:
                         self.assertEqual(list(changed), [key])
+                        printed = "yes" if changed[key] is True else changed[key]
                         self.assertRegex(self.muster("show", shown["id"]).out,
-                                         rf"(?m)^{key} +{changed[key]}$")
+                                         rf"(?m)^{key} +{printed}$")
                         found.add(str(changed[key]))
             self.assertLessEqual(len(found), 1, f"{key} differs by the way: {found}")
 

@@ -158,7 +158,7 @@ class Arguments(FromSql):
                 own = self.sql(f"SELECT muster.submit('k', {key} => '{text}')")
                 self.wait_empty()
                 ours = self.by_key(own)
-                theirs = self.show(self.submit("k", f"--{flag}", text))
+                theirs = self.show(self.submit("k", f"--{flag}" + f"={text}" * (kind != "FLAG")))
                 for name in theirs.keys() - OF_EACH_JOB - {TIMES.get(key)}:
                     self.assertEqual(ours[name], theirs[name], name)
                 if key in TIMES:

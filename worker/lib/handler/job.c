@@ -49,6 +49,7 @@ static bool jobs_fill(struct job_bundle *b, const struct msg_jobs *m)
         job->id = job_ref_id(m->ids, m->first_id, i);
         job->run = column_or(m->runs, i, 1);
         job->attempt = column_or(m->attempts, i, 1);
+        job->max_attempts = column_or(m->max_attempts, i, 0);
         job->run_timeout_ms = column_or(m->run_timeouts_ms, i, RUN_TIMEOUT_DEFAULT_MS);
         job->stall_ms = column_or(m->stalls_ms, i, 0);
         job->lane = &b->lanes[lane];

@@ -59,6 +59,7 @@ struct job_lane {
 struct job {
     uint64_t id;
     uint32_t run, attempt, run_timeout_ms;
+    uint32_t max_attempts;       /* 0: an older broker has not said */
     uint32_t stall_ms;           /* longest time without a sign of life; 0: no limit */
     uint8_t fate;                /* enum job_fate; only for the I/O thread */
     _Atomic uint8_t stage;       /* enum job_stage */

@@ -138,6 +138,12 @@ uint32_t muster_run_attempt(const muster_run_t *run)
     return job ? job->attempt : 0;
 }
 
+uint32_t muster_run_max_attempts(const muster_run_t *run)
+{
+    const struct job *job = own_job(run);
+    return job ? job->max_attempts : 0;
+}
+
 uint64_t muster_run_timeout_ms(const muster_run_t *run)
 {
     const struct job *job = own_job(run);

@@ -435,6 +435,7 @@ static void test_each_option_parts_batches(void **state)
     (void)state;
     static const char *const texts[][2] = {
         [JOB_OPTION_IS_NAME] = {"a", "b"},
+        [JOB_OPTION_IS_HANDLER] = {"a", "none"},
         [JOB_OPTION_IS_NUMBER] = {"3", "none"},
         [JOB_OPTION_IS_DURATION] = {"3s", "none"},
         [JOB_OPTION_IS_TIME] = {"none", NULL},

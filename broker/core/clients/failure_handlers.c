@@ -1,0 +1,79 @@
+/* failure_handlers.c: the job that handles another one's failure. It is stored in the same commit
+ * as that failure, so there is exactly one, whatever crashes. */
+#include <stdio.h>
+
+#include "broker/core/clients/inner.h"
+#include "broker/core/hooks.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+
+#define ESCAPE_BYTES 6   /* \u001b */
+#define CODE_BYTES   256 /* of a meta, which leaves most of it to the message */
+
+/* Escapes as much of the text for JSON as fits into `room` bytes, and returns how many it used. */
+static size_t escape(struct slice text, char *out, size_t room)
+{
+    size_t used = 0;
+    for (size_t len; text.len > 0; text = slice_of(text.data + len, text.len - len)) {
+        char one[ESCAPE_BYTES + 1] = "\\ufffd";
+        uint8_t c = text.data[0];
+        len = utf8_sequence(text);
+        if (c == '"' || c == '\\' || c == '\n')
+            (void)snprintf(one, sizeof one, "\\%c", c == '\n' ? 'n' : c);
+        else if (c < ' ')
+            (void)snprintf(one, sizeof one, "\\u%04x", c);
+        else if (len)
+            (void)snprintf(one, sizeof one, "%.*s", (int)len, (const char *)text.data);
+        len += !len;
+        size_t bytes = strlen(one);
+        if (used + bytes > room)
+            break;
+        memcpy(out + used, one, bytes);
+        used += bytes;
+    }
+    return used;
+}
+
+/* `out` has room for META_MAX_BYTES and a NUL. */
+static struct slice print_failure(uint64_t id, struct slice code, struct slice message, char *out)
+{
+    static const char between[] = "\",\"message\":\"", end[] = "\"}";
+    char id_text[JOB_ID_TEXT_BYTES];
+    job_id_format(id, id_text);
+    size_t used = (size_t)snprintf(out, META_MAX_BYTES, "{\"id\":\"%s\",\"code\":\"", id_text);
+    used += escape(code, out + used, CODE_BYTES);
+    used += (size_t)snprintf(out + used, sizeof between, "%s", between);
+    used += escape(message, out + used, META_MAX_BYTES - used - strlen(end));
+    used += (size_t)snprintf(out + used, sizeof end, "%s", end);
+    return slice_of(out, used);
+}
+
+bool handler_submit(struct core *core, const struct job *failed, struct slice code,
+                    struct slice message)
+{
+    char meta[META_MAX_BYTES + 1];
+    struct slice queue = lane_at(core, failed->head.lane)->queue->name;
+    struct lane *lane = lane_for(core, queue, failed->spec->on_failure);
+    if (!lane) {
+        core_emit(core, ACT_UNHANDLED, 0, 0)->number = failed->head.id;
+        return false;
+    }
+    struct job_request asked = job_request_nothing();
+    asked.said = JOB_OPTION_BIT(JOB_OPTION_priority) | JOB_OPTION_BIT(JOB_OPTION_meta) |
+                 JOB_OPTION_BIT(JOB_OPTION_on_failure);
+    asked.spec.meta = print_failure(failed->head.id, code, message, meta);
+    asked.spec.traceparent = failed->spec->traceparent;
+    defaults_fill(core, queue, lane->kind, &asked);
+    if (asked.expires_in_ms)
+        asked.spec.expires_ms = core->wall_ms + asked.expires_in_ms;
+    struct own_job job = {.id = core_draw_ids(core, 1),
+                          .lane = lane,
+                          .priority = failed->head.priority,
+                          .replaces = true,
+                          .due_ms = core->wall_ms + asked.delay_ms,
+                          .spec = spec_take(core, &asked.spec),
+                          .failed = &failed->head};
+    if (job.spec)
+        submit_own(core, &job);
+    return true;
+}
