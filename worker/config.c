@@ -30,6 +30,8 @@ void config_fini(struct config *c)
     endpoints_fini(&c->brokers);
     for (size_t i = 0; i < c->queue_count; i++)
         free((void *)(uintptr_t)c->queues[i].name);
+    for (uint32_t i = 0; i < c->queue_slots.count; i++)
+        free((void *)(uintptr_t)c->queue_slots.names[i].data);
     for (size_t i = 0; i < c->exec_count; i++) {
         free(c->execs[i].kind);
         free(c->execs[i].command);
@@ -90,7 +92,7 @@ static int take_queue(struct config *c, const char *value, char *why, size_t why
         if (slice_is(slice_of(value, len), c->queues[i].name))
             return refuse(why, why_size, value, "the queue is listed twice");
     if (c->queue_count == QUEUES_PER_WORKER)
-        return refuse(why, why_size, value, "a worker serves 256 queues at most");
+        return refuse(why, why_size, value, TOO_MANY_QUEUES);
     grown = grow(c->queues, c->queue_count, sizeof *grown);
     if (grown)
         c->queues = grown;
@@ -99,6 +101,42 @@ static int take_queue(struct config *c, const char *value, char *why, size_t why
         return MUSTER_ENOMEM;
     grown[c->queue_count++] = (struct muster_worker_queue){name, weight};
     return 0;
+}
+
+/* Adds QUEUE=N, and returns NULL or the rule that it breaks. Writes a NUL over the =. */
+static const char *add_queue_slots(struct queue_list *l, char *pair)
+{
+    char *equals = strchr(pair, '='), *end;
+
+    if (!equals)
+        return "this is not QUEUE=N, for instance video=1,mail=5";
+    *equals = 0;
+    long slots = strtol(equals + 1, &end, 10);
+    if (!name_valid(slice_str(pair)))
+        return "a name is " NAME_RULE;
+    if (*end || slots < 1 || slots > SLOTS_MAX)
+        return "a queue's slots are a number from 1 to 65536";
+    if (queue_list_find(l, slice_str(pair)) < l->count)
+        return "a queue is listed twice";
+    return queue_list_put(l, slice_str(pair), (uint32_t)slots) ? NULL : TOO_MANY_QUEUES;
+}
+
+static int take_queue_slots(struct config *c, const char *value, char *why, size_t why_size)
+{
+    for (const char *at = value;; at++) {
+        size_t len = strcspn(at, ",");
+        char *pair = strndup(at, len);
+        if (!pair)
+            return MUSTER_ENOMEM;
+        const char *wrong = add_queue_slots(&c->queue_slots, pair);
+        if (wrong) {
+            free(pair);
+            return refuse(why, why_size, value, wrong);
+        }
+        at += len;
+        if (!*at)
+            return 0;
+    }
 }
 
 static int take_command(struct config *c, bool serve, const char *value, char *why, size_t why_size)
@@ -134,6 +172,18 @@ static int take_command(struct config *c, bool serve, const char *value, char *w
     return wrong ? MUSTER_EINVAL : MUSTER_ENOMEM;
 }
 
+bool config_queues(const struct config *c, struct queue_list *ret)
+{
+    *ret = (struct queue_list){0};
+    for (size_t i = 0; i < c->queue_count; i++) {
+        (void)queue_list_put(ret, slice_str(c->queues[i].name), 0);
+        ret->weights[i] = c->queues[i].weight;
+    }
+    if (!ret->count && c->exec_count)
+        (void)queue_list_put(ret, slice_str("default"), 0);
+    return !ret->count || queue_list_merge(ret, &c->queue_slots);
+}
+
 /* ---- all ---- */
 
 int config_take(void *config, const struct setting *row, const char *value, char *why,
@@ -145,6 +195,8 @@ int config_take(void *config, const struct setting *row, const char *value, char
         return endpoints_add(&c->brokers, value, why, why_size);
     case SETTING_QUEUES:
         return take_queue(c, value, why, why_size);
+    case SETTING_QUEUE_SLOTS:
+        return take_queue_slots(c, value, why, why_size);
     case SETTING_COMMANDS:
         return take_command(c, strcmp(row->key, "serve") == 0, value, why, why_size);
     default:

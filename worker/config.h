@@ -6,6 +6,7 @@
 
 #include "proto/conn/endpoints.h"
 #include "proto/settings/setting_table.h"
+#include "worker/lib/queue_list.h"
 
 /* A kind and its command. */
 struct exec_setting {
@@ -19,7 +20,8 @@ struct config {
     struct muster_worker_queue *queues;
     struct exec_setting *execs;
     size_t queue_count, exec_count;
-    uint64_t strict;
+    struct queue_list queue_slots; /* owns its names */
+    uint64_t strict, with_default_queue;
     uint64_t slots; /* 0: the number of usable cores */
     uint64_t drain_ms;
     char *app, *app_listen; /* NULL: none */
@@ -37,5 +39,8 @@ void config_fini(struct config *c);
 /* Stores one value: setting_take_fn for a struct config. Lists get another entry. */
 int config_take(void *config, const struct setting *row, const char *value, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
+/* The queues of --queue and --queue-slots, which borrow their names. Without --queue, there are
+ * none for an application, which names them. Returns false if they are too many. */
+bool config_queues(const struct config *c, struct queue_list *ret);
 
 #endif

@@ -29,6 +29,7 @@ struct runners {
     struct command_host host;
     struct handlers handlers;
     struct app *app;
+    struct queue_list queues;
 };
 
 static bool has_terminal;                     /* then SIGHUP means that it was closed */
@@ -153,6 +154,17 @@ static void on_orphaned(void *user)
     muster_worker_stop(w);
 }
 
+static void set_queue_slots_variable(const struct queue_list *l)
+{
+    char text[QUEUES_PER_WORKER * (NAME_MAX_BYTES + sizeof ",=65536")];
+    size_t len = 0;
+
+    for (uint32_t i = 0; i < l->count; i++)
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s%.*s=%u", i ? "," : "",
+                                SLICE_FMT(l->names[i]), l->slots[i]);
+    (void)(len ? setenv("MUSTER_QUEUE_SLOTS", text, 1) : unsetenv("MUSTER_QUEUE_SLOTS"));
+}
+
 /* An application needs to know if its slots were replaced. In a command, MUSTER_TOKEN is the run's
  * token, so the API token that it would have inherited moves to its other name. */
 static void set_variables(const struct config *config)
@@ -161,6 +173,8 @@ static void set_variables(const struct config *config)
     char slots[24];
 
     snprintf(slots, sizeof slots, "%u", (unsigned)config->slots);
+    if (config->app)
+        set_queue_slots_variable(&config->queue_slots);
     if (config->app && config->slots)
         (void)setenv("MUSTER_SLOTS", slots, 1);
     else if (config->app)
@@ -223,24 +237,25 @@ static void check_descriptors(unsigned slots, size_t served)
     log_out_line("warn", text);
 }
 
-static int start_app(const struct config *config, const struct command_host *host, struct app **ret,
-                     char *why, size_t why_size)
+static int start_app(const struct config *config, struct runners *r, char *why, size_t why_size)
 {
     struct app_options options = {
-        .host = host,
+        .host = &r->host,
         .command = config->app,
         .listen = config->app_listen,
         .token = getenv(APP_TOKEN_VARIABLE),
         .processes = config->processes ? (uint32_t)config->processes : 1,
         .slots = (uint32_t)config->slots,
-        .has_queues = config->queue_count > 0,
+        .queues = &r->queues,
+        .queue_slots = &config->queue_slots,
+        .with_default_queue = config->with_default_queue,
         .max_memory = config->max_memory,
         .drain_ms = config->drain_ms,
     };
-    int err = app_new(&options, ret, why, why_size);
+    int err = app_new(&options, &r->app, why, why_size);
 
     if (!err && config->app_listen) {
-        printf("muster-worker: listening channel=%s\n", app_address(*ret));
+        printf("muster-worker: listening channel=%s\n", app_address(r->app));
         fflush(stdout);
         notify_state("READY=1");
     }
@@ -250,10 +265,11 @@ static int start_app(const struct config *config, const struct command_host *hos
 static int start_runners(struct runners *r, const struct config *config, muster_worker_t *worker,
                          char *why, size_t why_size)
 {
-    struct worker_extras extras = {on_drain, on_reload, NULL};
+    struct worker_extras extras = {on_drain, on_reload, NULL,
+                                   config->exec_count ? &r->queues : NULL};
     uint32_t slots = (uint32_t)muster_worker_slots(worker);
     int err = config->exec_count ? handlers_init(&r->handlers, config, &r->host, slots, worker)
-                                 : start_app(config, &r->host, &r->app, why, why_size);
+                                 : start_app(config, r, why, why_size);
 
     if (err)
         return err;
@@ -283,13 +299,12 @@ static int run(const struct config *config, const struct supervisor *supervisor)
 {
     struct runners runners = {
         .host = {supervisor, COMMAND_GRACE_DEFAULT, on_log, on_orphaned, NULL}};
+    (void)config_queues(config, &runners.queues); /* options_read() has checked them */
     struct muster_worker_options options = {
         .brokers = (const char *const *)config->brokers.list,
         .broker_count = config->brokers.count,
-        .queues = config->queues,
-        .queue_count = config->queue_count,
         .strict = config->strict,
-        .slots = (uint32_t)config->slots,
+        .slots = queue_list_slots(&runners.queues, (uint32_t)config->slots),
         .name = config->name,
         .drain_ms = config->drain_ms ? config->drain_ms : 1, /* there, 0 means the default */
         .key = config->key,

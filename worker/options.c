@@ -9,6 +9,7 @@
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
 #include "worker/app/app.h"
+#include "worker/lib/cpu_count.h"
 
 /* libc looks for this name. */
 __attribute__((visibility("default"))) const char *argp_program_version =
@@ -84,6 +85,19 @@ static void check_app(const struct config *c)
                                  ", such as the output of `openssl rand -hex 16`");
 }
 
+/* An application's hello may add to both, and is checked when it comes. */
+static void check_queues(struct config *c)
+{
+    struct queue_list queues;
+
+    if (!config_queues(c, &queues))
+        program_refuse(&program, "--queue-slots: " TOO_MANY_QUEUES);
+    if (c->exec_count && !c->slots)
+        c->slots = cpu_count_usable();
+    if (queue_list_slots(queues.count ? &queues : &c->queue_slots, (uint32_t)c->slots) > SLOTS_MAX)
+        program_refuse(&program, "--queue-slots: " TOO_MANY_SLOTS);
+}
+
 void options_read(int argc, char **argv, struct config *ret)
 {
     struct config checked = {0};
@@ -93,6 +107,7 @@ void options_read(int argc, char **argv, struct config *ret)
     config_fini(&checked);
     check_keys(ret);
     check_app(ret);
+    check_queues(ret);
     if (!ret->exec_count && !ret->app && !ret->app_listen)
         complain_of_no_command(file);
 }

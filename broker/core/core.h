@@ -95,12 +95,18 @@ enum session_state {
     SESSION_STATE_COUNT
 };
 
+/* Some of a worker's slots, and how many jobs have them. */
+struct slot_count {
+    uint32_t slots, out;
+};
+
 struct worker_view {
     struct slice session, name, host;
     enum session_state state;
     bool drained; /* drained by a person, whatever its state */
     uint32_t pid, slots, credit, out;
     const struct slice *queues, *kinds;
+    const struct slot_count *queue_slots; /* one per queue, or NULL */
     uint32_t queue_count, kind_count;
 };
 /* Iterates over the sessions that match `who`, a name or the first digits of a session (empty:

@@ -55,7 +55,7 @@ struct event {
             bool watches_stall;
             const struct slice *queues, *kinds;
             uint32_t queue_count, kind_count;
-            struct slice weights; /* COL32, one per queue, or empty */
+            struct slice weights, queue_slots; /* COL32, one per queue, or empty */
             struct job_refs held;
             struct slice held_ms; /* COL32 */
         } worker_hello;

@@ -76,7 +76,10 @@ static int take_map(struct reader *r, const struct setting *row, const struct ya
         const char *key = yaml_cstr(r->tree, pair.key);
         char *joined = NULL;
         if (pair.value->kind != YAML_TEXT || strchr(key, '='))
-            return refuse(r, pair.key, "a kind and its command must be plain values");
+            return refuse(r, pair.key,
+                          row->kind == SETTING_COMMANDS
+                              ? "a kind and its command must be plain values"
+                              : "a queue and its slots must be plain values");
         if (asprintf(&joined, "%s=%s", key, yaml_cstr(r->tree, pair.value)) < 0)
             return MUSTER_ENOMEM;
         warn_of_lookalike(r, pair.value);
@@ -98,7 +101,7 @@ static int take_pair(struct reader *r, const struct yaml_pair *pair)
     }
     if (pair->value->kind == YAML_LIST && row->kind >= SETTING_ENDPOINTS)
         return take_list(r, row, pair->value);
-    if (pair->value->kind == YAML_MAP && row->kind == SETTING_COMMANDS)
+    if (pair->value->kind == YAML_MAP && row->kind >= SETTING_COMMANDS)
         return take_map(r, row, pair->value);
     return take_text(r, row, pair->value);
 }

@@ -74,6 +74,7 @@ static const struct value_kind kinds[] = {
     [SETTING_QUEUES] = {.name = "NAME[:WEIGHT]"},
     [SETTING_KEYS] = {.name = "KEY,..."},
     [SETTING_COMMANDS] = {.name = "KIND=COMMAND"},
+    [SETTING_QUEUE_SLOTS] = {.name = "QUEUE=N,..."},
 };
 
 const char *setting_kind_name(enum setting_kind kind)

@@ -28,7 +28,9 @@ enum setting_kind {
     SETTING_ENDPOINTS,
     SETTING_QUEUES,
     SETTING_KEYS,
-    SETTING_COMMANDS /* KIND=COMMAND, in a file also as a map */
+    /* NAME=VALUE, in a file also as a map */
+    SETTING_COMMANDS,
+    SETTING_QUEUE_SLOTS
 };
 
 struct setting {

@@ -246,6 +246,7 @@ static const struct rule hello_rules[] = {
     RULE(at_least, hello, role, role, 1),
     RULE(exact, hello, session, session, SESSION_ID_BYTES),
     RULE(beside_strs, hello, queues, weights, 4),
+    RULE(beside_strs, hello, queues, queue_slots, 4),
     RULE(part_of, hello, part, parts, 0),
     RULE(beside, hello, held_ids, held_runs, 4),
     RULE(beside, hello, held_ids, held_ms, 4),

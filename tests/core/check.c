@@ -220,6 +220,27 @@ static bool lanes_check(const struct core *core, struct totals *t, char *why)
 
 /* ---- sessions ---- */
 
+static bool slots_check(const struct core *core, const struct session *s, char *why)
+{
+    uint32_t shared_out = s->out, shared_slots = s->slots;
+    for (uint32_t i = 0; i < s->queue_count; i++) {
+        const struct slot_count *own = &s->queue_slots[i];
+        uint32_t out = 0;
+        LIST_FOREACH (it, &s->jobs) {
+            const struct job *job = CONTAINER_OF(it, const struct job, link);
+            out += own->slots && lane_at(core, job->head.lane)->queue == s->queues[i].queue;
+        }
+        MUST(out == own->out, "session %.*s: %u in the slots of %.*s, not %u", SLICE_FMT(s->name),
+             out, SLICE_FMT(s->queue_names[i]), own->out);
+        shared_out -= out;
+        shared_slots -= own->slots;
+    }
+    MUST(shared_out == s->shared_slots.out && shared_slots == s->shared_slots.slots,
+         "session %.*s: %u in %u shared slots, not %u in %u", SLICE_FMT(s->name), shared_out,
+         shared_slots, s->shared_slots.out, s->shared_slots.slots);
+    return true;
+}
+
 static bool session_check(const struct core *core, const struct session *s, char *why)
 {
     uint32_t out = list_length(&s->jobs);
@@ -245,7 +266,7 @@ static bool session_check(const struct core *core, const struct session *s, char
         const struct job *job = CONTAINER_OF(it, const struct job, link);
         MUST(job->session == s, "job %llu is listed at another session", ull(job->head.id));
     }
-    return true;
+    return !s->queue_slots || slots_check(core, s, why);
 }
 
 static bool sessions_check(const struct core *core, char *why)

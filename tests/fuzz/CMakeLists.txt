@@ -27,7 +27,8 @@ muster_fuzzer(wire muster_run muster_schedules)
 muster_fuzzer(zone muster_cron)
 if(MUSTER_ALERTS)
   # The broker and the worker give the functions for their settings the same names.
-  add_library(worker_settings OBJECT worker_settings.c ${PROJECT_SOURCE_DIR}/worker/config.c)
+  add_library(worker_settings OBJECT worker_settings.c ${PROJECT_SOURCE_DIR}/worker/config.c
+                                     ${PROJECT_SOURCE_DIR}/worker/lib/queue_list.c)
   target_link_libraries(worker_settings PUBLIC muster_client muster_settings)
   foreach(name config_init config_fini config_take config_settings)
     target_compile_definitions(worker_settings PRIVATE ${name}=worker_${name})

@@ -58,10 +58,14 @@ static void read_answer(struct slice line, bool on_channel)
 
 static void read_hello(struct slice line)
 {
+    static const struct queue_list none;
+    const struct app_options options = {
+        .token = "secret", .processes = 2, .queues = &none, .queue_slots = &none};
     struct app_hello hello;
-    if (app_hello_read(line, "secret", &hello))
+    if (app_hello_read(line, &options, &hello))
         return;
-    CHECK(hello.slots && hello.kind_count && hello.queue_count);
+    CHECK(hello.slots && hello.kind_count && hello.queues.count);
+    CHECK(queue_list_slots(&hello.queues, 1) <= SLOTS_MAX);
     for (uint32_t i = 0; i < hello.kind_count; i++)
         CHECK(app_hello_has_kind(&hello, hello.kinds[i]));
     app_hello_fini(&hello);

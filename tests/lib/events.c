@@ -196,7 +196,7 @@ struct event event_checkpoint(route_t route, const struct report_text *t)
 
 struct event event_hello(route_t route, const struct hello_text *t)
 {
-    static uint8_t room[HELLO_HELD_MAX * 16 + 1024];
+    static uint8_t room[HELLO_HELD_MAX * 16 + QUEUES_PER_WORKER * 8];
     struct event e = {.type = EV_WORKER_HELLO, .route = route, .request = t->number};
     struct buf bytes = {.data = room, .cap = sizeof room, .max = sizeof room};
     uint32_t n = t->held_count;
@@ -222,6 +222,10 @@ struct event event_hello(route_t route, const struct hello_text *t)
         buf_u32(&bytes, t->held[i].ms);
     for (uint32_t i = 0; t->weights && i < t->queue_count; i++)
         buf_u32(&bytes, t->weights[i]);
+    if (t->queue_slots)
+        e.worker_hello.queue_slots = slice_of(room + bytes.len, t->queue_count * 4);
+    for (uint32_t i = 0; t->queue_slots && i < t->queue_count; i++)
+        buf_u32(&bytes, t->queue_slots[i]);
     e.worker_hello.held.count = n;
     e.worker_hello.held.ids = slice_of(room, n * 8);
     e.worker_hello.held.runs = slice_of(room + n * 8, n * 4);

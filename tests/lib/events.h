@@ -60,7 +60,7 @@ struct hello_text {
     const char *name;
     const struct slice *queues, *kinds;
     uint32_t queue_count, kind_count;
-    const uint32_t *weights; /* one per queue, or NULL */
+    const uint32_t *weights, *queue_slots; /* one per queue, or NULL */
     const struct held_text *held;
     uint32_t held_count;
 };

@@ -13,7 +13,9 @@
 #include "worker/lib/handler/run.h"
 #include "worker/lib/worker.h"
 
-#define SLOTS_MOST    3
+#define SHARED_MOST   3
+#define OWN_MOST      2 /* slots of one queue */
+#define SLOTS_MOST    (SHARED_MOST + (NAMES - 1) * OWN_MOST)
 #define DELAY_MOST_MS 3000  /* that a handler asks for */
 #define GIVE_UP_MS    30000 /* of a drain whose handlers have ended */
 
@@ -30,7 +32,8 @@ struct host {
     struct pool_place place;
     struct slot slots[SLOTS_MOST];
     struct job *waiting; /* linked by `next`, oldest first */
-    struct slice queues[NAMES], kinds[NAMES];
+    struct queue_list queues;
+    struct slice kinds[NAMES];
     uint64_t broken_until_ms; /* the world's time */
     uint64_t give_up_ms;
 };
@@ -104,11 +107,12 @@ static void write_checkpoint(struct job *job)
         violated("simulator", "out of memory");
 }
 
-static void count_run(const struct job *job)
+static void count_run(const struct host *h, const struct job *job)
 {
     uint64_t *seen = world.tally.features, nominal_ms;
     world.tally.runs++;
     seen[FEATURE_retries] += job->attempt > 1;
+    seen[FEATURE_queue_slots] += h->link.who.queue_slots != NULL;
     seen[FEATURE_groups] += job_group(job).len > 0;
     seen[FEATURE_batches] += job_after(job).len > 0;
     seen[FEATURE_checkpoints] += job_checkpoint(job).len > 0;
@@ -124,7 +128,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
         slot->checkpoint_ms = now_ms + below(ms);
     job->started_us = job->alive_us = now_ms * 1000;
     job->place = &h->place;
-    count_run(job);
+    count_run(h, job);
     TRACE(&h->process, "begins %s run %" PRIu32, trace_job(job->id), job->run);
     ORACLE(handler_began, run_for_oracle(h, job), job->args);
 }
@@ -264,15 +268,20 @@ static void on_log(void *user, bool trouble, const char *text)
     TRACE(user, "logs: %s", text);
 }
 
+static void choose_slots(struct host *h, struct worker_identity *who)
+{
+    bool divides = USES(queue_slots) && chance(70);
+    for (uint32_t i = 0; i < h->queues.count; i++)
+        h->queues.slots[i] = divides ? one_of(OWN_MOST + 1) : 0;
+    worker_serve(who, &h->queues, queue_list_slots(&h->queues, 1 + one_of(SHARED_MOST)));
+}
+
 /* The first worker takes everything. */
 static void choose_identity(struct host *h, struct worker_identity *who, struct known_worker *known)
 {
     unsigned own_queue = one_of(world.plan.names), own_kind = one_of(world.plan.names);
-    *who = (struct worker_identity){.name = slice_str(h->process.name),
-                                    .slots = 1 + one_of(SLOTS_MOST),
-                                    .strict = chance(20),
-                                    .queues = h->queues,
-                                    .kinds = h->kinds};
+    *who = (struct worker_identity){
+        .name = slice_str(h->process.name), .strict = chance(20), .kinds = h->kinds};
     known->runs = true;
     for (size_t i = 0; i < sizeof who->session; i++)
         known->session[i] = who->session[i] = (uint8_t)below(256);
@@ -280,10 +289,11 @@ static void choose_identity(struct host *h, struct worker_identity *who, struct 
         known->queues[i] = h == hosts || i == own_queue || chance(50);
         known->kinds[i] = h == hosts || i == own_kind || chance(50);
         if (known->queues[i])
-            h->queues[who->queue_count++] = slice_str(queue_names[i]);
+            (void)queue_list_put(&h->queues, slice_str(queue_names[i]), 0);
         if (known->kinds[i])
             h->kinds[who->kind_count++] = slice_str(kind_names[i]);
     }
+    choose_slots(h, who);
 }
 
 static void start(struct process *p)
@@ -354,9 +364,13 @@ void worker_drain(struct process *p)
 void worker_resize(struct process *p)
 {
     struct link *l = &host_of(p)->link;
+    bool reloads = chance(50);
+    if (reloads && USES(queue_slots))
+        choose_slots(host_of(p), &l->who);
+    l->core.share = l->who.slots;
     l->core.usable = p == world.workers[0] || chance(50) ? UINT32_MAX : one_of(l->who.slots + 1);
     TRACE(p, "changes what it offers");
-    if (chance(50))
+    if (reloads)
         worker_core_changed(&l->core, process_now_ms(p));
     process_wake(p, world.now_ms);
 }

@@ -5,17 +5,19 @@
 
 #include "worker/exec/command.h"
 #include "worker/lib/handler/pool.h"
+#include "worker/lib/queue_list.h"
 
 #define APP_TOKEN_VARIABLE "MUSTER_CHANNEL_TOKEN"
 
-/* Texts and host are borrowed as long as the pool exists. */
+/* Texts, lists and host are borrowed as long as the pool exists. */
 struct app_options {
     const struct command_host *host;
     const char *command;        /* the supervisor's first one; NULL: processes connect instead */
     const char *listen, *token; /* HOST:PORT where they do, and their secret */
     uint32_t processes;
-    uint32_t slots;      /* of each process; 0: what it asks for */
-    bool has_queues;     /* the worker's queues replace those that it asks for */
+    uint32_t slots;                                /* of each process; 0: what it asks for */
+    const struct queue_list *queues, *queue_slots; /* unless empty, they replace its own */
+    bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
 };

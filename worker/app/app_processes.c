@@ -66,14 +66,13 @@ static void make_offer(struct app *a, struct app_hello *hello)
 {
     app_hello_fini(&a->hello);
     a->hello = *hello;
-    a->slots = a->options.slots ? a->options.slots : hello->slots;
+    a->slots = hello->slots;
     a->offer = (struct pool_offer){
         .version = a->offer.version + 1,
         .slots = (uint32_t)min_u64((uint64_t)a->slots * a->options.processes, SLOTS_MAX),
         .kinds = hello->kinds,
         .kind_count = hello->kind_count,
-        .queues = hello->queues,
-        .queue_count = a->options.has_queues ? 0 : hello->queue_count,
+        .queues = &a->hello.queues,
     };
 }
 
@@ -98,7 +97,7 @@ static void take_hello(struct app_process *p, struct slice line)
 {
     struct app *a = p->app;
     struct app_hello hello;
-    const char *rule = app_hello_read(line, a->options.command ? NULL : a->options.token, &hello);
+    const char *rule = app_hello_read(line, &a->options, &hello);
 
     if (rule) {
         channel_refuse(p, rule, line);

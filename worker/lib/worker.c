@@ -42,7 +42,7 @@ static int take_queues(struct worker *w, const struct muster_worker_options *o, 
     w->weights = calloc(count, sizeof *w->weights);
     if (!w->queues || !w->weights)
         return MUSTER_ENOMEM;
-    w->who.queue_count = (uint32_t)count;
+    w->queue_count = w->who.queue_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         if (!name_valid(slice_str(queues[i].name)))
             return refuse(why, why_bytes, "not a queue name",
@@ -129,7 +129,7 @@ static void free_inside(struct worker *w)
     for (size_t i = 0; i < w->handler_count; i++)
         free(w->handlers[i].kind);
     endpoints_fini(&w->brokers);
-    for (size_t i = 0; w->queues && i < w->who.queue_count; i++)
+    for (size_t i = 0; i < w->queue_count; i++)
         free((void *)(uintptr_t)w->queues[i].data);
     if (w->zmq)
         zmq_ctx_term(w->zmq);
@@ -215,6 +215,15 @@ void worker_end(struct worker *w)
     leave(w);
 }
 
+void worker_serve(struct worker_identity *who, const struct queue_list *queues, uint32_t slots)
+{
+    who->slots = slots;
+    who->queues = queues->names;
+    who->queue_count = queues->count;
+    who->weights = queues->weights;
+    who->queue_slots = queue_list_slots(queues, 0) ? queues->slots : NULL;
+}
+
 int worker_extend(muster_worker_t *worker, const struct worker_extras *extras)
 {
     struct worker *w;
@@ -225,6 +234,8 @@ int worker_extend(muster_worker_t *worker, const struct worker_extras *extras)
     w->on_drain = extras->on_drain;
     w->on_reload = extras->on_reload;
     w->pool = extras->pool;
+    if (extras->queues)
+        worker_serve(&w->who, extras->queues, w->who.slots);
     leave(w);
     return 0;
 }

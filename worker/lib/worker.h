@@ -10,6 +10,7 @@
 #include "proto/conn/endpoints.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/link.h"
+#include "worker/lib/queue_list.h"
 
 struct handler {
     char *kind;
@@ -41,6 +42,7 @@ struct worker {
     struct endpoints brokers;
     struct slice *queues;
     uint32_t *weights;
+    size_t queue_count;  /* of these two; `who` may have others */
     struct slice *kinds; /* of the handlers; created when it runs */
     struct handler *handlers;
     size_t handler_count;
@@ -80,12 +82,15 @@ struct worker_extras {
     /* When a drain begins, every DRAIN_TELL_MS during it, and when its time is over, but not after
      * an order to stop. */
     void (*on_drain)(void *user, const struct worker_wait *wait);
-    void (*on_reload)(void *user); /* after worker_reload(), unless the worker drains */
-    struct pool *pool;             /* instead of handlers, or NULL; the worker frees it */
+    void (*on_reload)(void *user);   /* after worker_reload(), unless the worker drains */
+    struct pool *pool;               /* instead of handlers, or NULL; the worker frees it */
+    const struct queue_list *queues; /* instead of those of its options, or NULL; borrowed */
 };
 
 /* Call this before muster_worker_run(). */
 int worker_extend(muster_worker_t *worker, const struct worker_extras *extras);
+/* Sets the queues, and the slots of all of them. */
+void worker_serve(struct worker_identity *who, const struct queue_list *queues, uint32_t slots);
 /* Has on_reload called. Safe in signal handlers. */
 int worker_reload(muster_worker_t *worker);
 

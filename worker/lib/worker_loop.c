@@ -170,14 +170,9 @@ static void take_finished(struct worker *w, bool readable)
 
 static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t now)
 {
-    l->who.slots = offer->slots;
+    worker_serve(&l->who, offer->queues, offer->slots);
     l->who.kinds = offer->kinds;
     l->who.kind_count = offer->kind_count;
-    if (offer->queue_count) {
-        l->who.queues = offer->queues;
-        l->who.queue_count = offer->queue_count;
-        l->who.weights = NULL;
-    }
     l->core.share = share_of(l->worker);
     worker_core_changed(&l->core, now);
 }

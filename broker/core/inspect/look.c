@@ -61,6 +61,7 @@ bool core_worker_next(const struct core *core, const void **cursor, struct slice
         .out = s->out,
         .queues = s->queue_names,
         .kinds = s->kinds,
+        .queue_slots = s->queue_slots,
         .queue_count = s->queue_count,
         .kind_count = s->kind_count,
     };

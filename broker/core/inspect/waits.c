@@ -118,6 +118,23 @@ static bool say_lane_limit(const struct telling *t, const struct lane *lane)
     return true;
 }
 
+/* ---- workers ---- */
+
+/* Without this, a worker with free slots would be called busy. */
+static void say_slots(const struct telling *t, const struct lane *lane)
+{
+    LIST_FOREACH (it, &t->core->hungry) {
+        const struct session *s = CONTAINER_OF(it, const struct session, hungry);
+        if (!session_handles(s, lane) || session_queue_room(s, lane->queue) > 0)
+            continue;
+        say(t, WAITS_NO_CREDIT, 0,
+            "the slots that queue %.*s may use are busy, and the free ones are for other queues; "
+            "muster workers shows them",
+            SLICE_FMT(lane->queue->name));
+        return;
+    }
+}
+
 /* ---- groups ---- */
 
 static bool has_workers(enum waits_reason reason)
@@ -256,6 +273,7 @@ void view_explain(struct core *core, struct job_view *view, bool whole)
         say_batch(&t);
     else if (lane && view->group)
         say_group(&t, lane);
-    else if (lane && has_workers(view->waits))
-        (void)say_lane_limit(&t, lane);
+    else if (lane && has_workers(view->waits) && !say_lane_limit(&t, lane) &&
+             view->waits == WAITS_NO_CREDIT)
+        say_slots(&t, lane);
 }

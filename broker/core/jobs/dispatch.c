@@ -18,6 +18,7 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     job->started_wall_ms = core->wall_ms;
     list_push_back(&s->jobs, &job->link);
     s->out++;
+    session_count_slot(s, lane->queue, 1);
     core->out++;
     lane->queue->out++;
     limiters_count(core, lane, LIMITED_TAKES_SLOT);
@@ -54,6 +55,7 @@ void ungrant(struct core *core, struct job *job)
     if (job->suspect)
         suspects_remove(job);
     job->session->out--;
+    session_count_slot(job->session, lane->queue, -1);
     core->out--;
     if (job->session->drained && job->session->out == 0 && job->session->route)
         drain_tell(core, job->session, job->session->batch);
@@ -91,7 +93,7 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
 {
     struct band *aside[ASIDE_MAX], *found = NULL;
     uint32_t count = 0;
-    if (limiter_closed(q->limiter))
+    if (!heap_top(&q->open) || !queue_open_at(s, q))
         return NULL;
     while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
         struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);
@@ -301,7 +303,7 @@ void send_regrants(struct core *core, struct batch *batch)
             continue;
         struct session *s = job->session;
         end_unsent(core, job, LIMITED_STARTS_AFTER_COMMIT);
-        if (session_takes(s)) {
+        if (session_takes(s) && session_queue_room(s, lane_at(core, job->head.lane)->queue) >= 0) {
             begin_now(core, job);
             gather(core, s, job);
         } else {

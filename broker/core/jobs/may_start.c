@@ -89,7 +89,8 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
         return WAITS_CANNOT_START;
     LIST_FOREACH (it, &core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
-        if (session_handles(s, lane) && !start_failures_shuns(s, lane->kind))
+        if (session_handles(s, lane) && !start_failures_shuns(s, lane->kind) &&
+            session_queue_room(s, lane->queue) > 0)
             return WAITS_BEHIND;
     }
     return suspects_occupy(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;

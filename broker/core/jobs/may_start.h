@@ -53,6 +53,12 @@ static inline bool session_hungers(const struct session *s)
            !session_is_reserved(s);
 }
 
+/* The queue, at this session: its limit, and the slots that it has there. Asked at each pick. */
+static inline bool queue_open_at(const struct session *s, const struct queue *q)
+{
+    return !limiter_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
+}
+
 /* The next job in the band, at this session: its kind, what the host fails to start, its suspects,
  * and what may wait there. This is checked before each job is handed out; set core->dispatch_wanted
  * to check again. */

@@ -67,10 +67,12 @@ void session_labels_free(struct core *core, struct session *s)
     free(s->kinds);
     free(s->queue_names);
     free(s->queues);
+    free(s->queue_slots);
     text_disown(s->name);
     text_disown(s->host);
     s->kinds = s->queue_names = NULL;
     s->queues = NULL;
+    s->queue_slots = NULL;
     s->kind_count = s->queue_count = 0;
     s->handled = s->apart_seen = 0;
     s->name = s->host = SLICE_EMPTY;
@@ -145,6 +147,31 @@ bool session_handles(const struct session *s, const struct lane *lane)
     return queue && (s->all_kinds || strmap_get(&s->kind_set, lane->kind));
 }
 
+/* The slots of the queue, or NULL if it has the shared ones. */
+static struct slot_count *own_slots(const struct session *s, const struct queue *q)
+{
+    for (uint32_t i = 0; i < s->queue_count; i++)
+        if (s->queues[i].queue == q && s->queue_slots[i].slots)
+            return &s->queue_slots[i];
+    return NULL;
+}
+
+void session_count_slot(struct session *s, const struct queue *q, int change)
+{
+    if (!s->queue_slots)
+        return;
+    struct slot_count *own = own_slots(s, q);
+    (own ? own : &s->shared_slots)->out += (uint32_t)change;
+}
+
+int32_t session_queue_room(const struct session *s, const struct queue *q)
+{
+    if (!s->queue_slots)
+        return INT32_MAX;
+    const struct slot_count *own = own_slots(s, q), *count = own ? own : &s->shared_slots;
+    return (int32_t)count->slots - (int32_t)count->out;
+}
+
 /* Its lanes gain or lose a server. */
 static void count_in_lanes(struct core *core, struct session *s, bool in)
 {
@@ -174,10 +201,11 @@ bool job_is_awaited(const struct core *core, const struct job *job)
 }
 
 /* A worker keeps further results until the last ones are acknowledged, and their jobs use up its
- * credit meanwhile. One that drains has no credit, and leaves after the acknowledgement. */
+ * credit, or the slots of their queue, meanwhile. One that drains has no credit, and leaves after
+ * the acknowledgement. */
 static bool awaits_ack(const struct core *core, const struct session *s)
 {
-    if (s->out >= s->credit || s->out > DELAYED_JOBS_MAX)
+    if (s->out >= s->credit || s->out > DELAYED_JOBS_MAX || s->queue_slots)
         return true;
     LIST_FOREACH (it, &s->jobs)
         if (job_is_awaited(core, CONTAINER_OF(it, const struct job, link)))

@@ -69,6 +69,8 @@ struct session {
     uint32_t lookups;      /* pending reads that its next RESULTS_ACK has to wait for */
     struct session_queue *queues;
     uint32_t queue_count;
+    struct slot_count *queue_slots;    /* one per queue; NULL unless some have slots of their own */
+    struct slot_count shared_slots;    /* the rest; only counted with `queue_slots` */
     struct slice *queue_names, *kinds; /* own memory */
     uint32_t kind_count;
     struct strmap kind_set;
@@ -122,6 +124,11 @@ void session_refresh(struct core *core, struct session *s);
 /* Whether a client or another job may be waiting for the end of this one. */
 bool job_is_awaited(const struct core *core, const struct job *job);
 bool session_handles(const struct session *s, const struct lane *lane);
+/* A job of the queue takes (1) or frees (-1) one of the session's slots. */
+void session_count_slot(struct session *s, const struct queue *q, int change);
+/* How many more jobs of the queue its slots allow: negative if a HELLO has taken some away, and
+ * INT32_MAX if only its credit counts. */
+int32_t session_queue_room(const struct session *s, const struct queue *q);
 /* Publishes that a person has drained or resumed it, and how many jobs are still running there,
  * when batch `after` is durable. */
 void drain_tell(struct core *core, const struct session *s, uint64_t after);

@@ -98,7 +98,8 @@ static uint64_t free_credit(const struct core *core, const struct lane *lane)
     uint64_t sum = 0;
     LIST_FOREACH (it, &core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
-        sum += session_handles(s, lane) ? s->offered : 0;
+        int32_t room = session_handles(s, lane) ? session_queue_room(s, lane->queue) : 0;
+        sum += room > 0 ? min_u64(s->offered, (uint64_t)room) : 0;
     }
     return sum;
 }

@@ -23,9 +23,12 @@ static bool serves(const struct session *s, const struct queue *q)
 static bool label_queues(struct core *core, struct session *s, const struct event *e)
 {
     uint32_t count = e->worker_hello.queue_count;
+    struct slice own = e->worker_hello.queue_slots;
     s->queues = calloc(count ? count : 1, sizeof *s->queues);
     s->queue_names = calloc(count ? count : 1, sizeof *s->queue_names);
-    if (!s->queues || !s->queue_names)
+    if (own.len)
+        s->queue_slots = calloc(count, sizeof *s->queue_slots);
+    if (!s->queues || !s->queue_names || (own.len && !s->queue_slots))
         return false;
     for (uint32_t i = 0; i < count; i++) {
         struct slice weights = e->worker_hello.weights;
@@ -36,6 +39,8 @@ static bool label_queues(struct core *core, struct session *s, const struct even
             continue; /* listed twice */
         struct slice name = core_own(core, e->worker_hello.queues[i]);
         struct session_queue *sq = &s->queues[s->queue_count];
+        if (own.len)
+            s->queue_slots[s->queue_count].slots = slice_u32_at(own, i);
         s->queue_names[s->queue_count++] = name;
         *sq = (struct session_queue){.queue = q, .weight = 1};
         queue_name(q);
@@ -43,6 +48,17 @@ static bool label_queues(struct core *core, struct session *s, const struct even
             sq->weight = slice_u32_at(weights, i);
     }
     return true;
+}
+
+/* Its jobs stay with it, although their queues may have other slots now. */
+static void recount_slots(const struct core *core, struct session *s)
+{
+    s->shared_slots = (struct slot_count){.slots = s->slots};
+    for (uint32_t i = 0; i < s->queue_count; i++)
+        s->shared_slots.slots -= s->queue_slots[i].slots;
+    LIST_FOREACH (it, &s->jobs)
+        session_count_slot(s, lane_at(core, CONTAINER_OF(it, struct job, link)->head.lane)->queue,
+                           1);
 }
 
 static bool label_kinds(struct session *s, const struct event *e)
@@ -75,7 +91,11 @@ static bool label(struct core *core, struct session *s, const struct event *e)
     s->strict = e->worker_hello.strict;
     s->shows_logs = e->worker_hello.shows_logs;
     s->watches_stall = e->worker_hello.watches_stall;
-    return label_queues(core, s, e) && label_kinds(s, e);
+    if (!label_queues(core, s, e))
+        return false;
+    if (s->queue_slots)
+        recount_slots(core, s);
+    return label_kinds(s, e);
 }
 
 static bool held_room(struct core *core, struct held *h, uint32_t more)

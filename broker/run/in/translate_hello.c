@@ -63,6 +63,21 @@ static int check_weights(struct request *r, struct slice weights)
     return 0;
 }
 
+static int check_queue_slots(struct request *r, struct slice queue_slots)
+{
+    uint64_t own = 0;
+    bool shares = false;
+    for (size_t i = 0; i < queue_slots.len / 4; i++) {
+        own += slice_u32_at(queue_slots, i);
+        shares = shares || slice_u32_at(queue_slots, i) == 0;
+    }
+    if (own + shares > r->event->worker_hello.slots)
+        return refuse(r, MUSTER_EINVAL,
+                      "queue_slots: `slots` must include them, and at least one "
+                      "more if a queue has none");
+    return 0;
+}
+
 static void take_held(struct event *event, const struct msg_hello *hello)
 {
     event->worker_hello.held = (struct job_refs){.count = (uint32_t)(hello->held_ids.len / 8),
@@ -81,11 +96,14 @@ static int take_queues_and_kinds(struct request *r, const struct msg_hello *hell
         error = take_names(r, "kinds", &hello->kinds, KINDS_PER_WORKER, true, t->kinds);
     if (!error)
         error = check_weights(r, hello->weights);
+    if (!error)
+        error = check_queue_slots(r, hello->queue_slots);
     r->event->worker_hello.queues = t->queues;
     r->event->worker_hello.queue_count = hello->queues.count;
     r->event->worker_hello.kinds = t->kinds;
     r->event->worker_hello.kind_count = hello->kinds.count;
     r->event->worker_hello.weights = hello->weights;
+    r->event->worker_hello.queue_slots = hello->queue_slots;
     return error;
 }
 

@@ -536,6 +536,21 @@ static void put_worker_progress(struct map_writer *map, const struct core *core,
     }
 }
 
+static void put_queue_slots(struct map_writer *map, const struct worker_view *view)
+{
+    struct buf *out = put_key(map, "queue_slots");
+    uint32_t count = 0;
+    for (uint32_t i = 0; view->queue_slots && i < view->queue_count; i++)
+        count += view->queue_slots[i].slots > 0;
+    wire_map(out, count);
+    for (uint32_t i = 0; count && i < view->queue_count; i++) {
+        if (view->queue_slots[i].slots) {
+            wire_str(out, view->queues[i]);
+            wire_uint(out, view->queue_slots[i].slots);
+        }
+    }
+}
+
 static void put_worker(struct buf *out, const struct core *core, const void *cursor,
                        const struct worker_view *view)
 {
@@ -550,6 +565,7 @@ static void put_worker(struct buf *out, const struct core *core, const void *cur
     put_names(&map, "queues", view->queues, view->queue_count);
     put_names(&map, "kinds", view->kinds, view->kind_count);
     put_number(&map, "slots", view->slots);
+    put_queue_slots(&map, view);
     put_number(&map, "running", view->out);
     put_bool(&map, "drained", view->drained);
     wire_array(put_key(&map, "jobs"), count);

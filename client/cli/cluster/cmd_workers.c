@@ -38,7 +38,8 @@ static const struct table_column failing_columns[] = {
 };
 
 /* What a worker says about itself is the same at all of its brokers. */
-static const char *const identity[] = {"session", "pid", "slots", "queues", "kinds", NULL};
+static const char *const identity[] = {"session", "pid",   "slots", "queue_slots",
+                                       "queues",  "kinds", NULL};
 
 /* ---- workers ---- */
 
@@ -48,6 +49,22 @@ static void join(json_t *worker, const char *key)
     char *text = table_cell(json_object_get(worker, key));
     (void)json_object_set_new(worker, key, json_string(text ? text : "?"));
     free(text);
+}
+
+/* Shows a queue with slots of its own as video=1. */
+static void add_queue_slots(json_t *worker)
+{
+    size_t i;
+    json_t *name, *queues = json_object_get(worker, "queues");
+    json_array_foreach(queues, i, name)
+    {
+        const char *queue = json_string_value(name);
+        json_t *own = json_object_get(json_object_get(worker, "queue_slots"), queue);
+        if (own)
+            (void)json_array_set_new(
+                queues, i,
+                json_sprintf("%s=%" JSON_INTEGER_FORMAT, queue, json_integer_value(own)));
+    }
 }
 
 /* Leaves out a column if the table is too wide. */
@@ -72,6 +89,7 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     json_array_foreach(workers, w, worker)
     {
         join(worker, "kinds");
+        add_queue_slots(worker);
         join(worker, "queues");
     }
     drop_if_wide(cli, shown, workers, "jobs");

@@ -25,6 +25,8 @@ static const struct option_row rows[] = {
         "address of the web page and HTTP API (127.0.0.1:7680); port 0 is any free one"),
     ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),
     ROW("slots", slots, TEXT, "N", "number of jobs that each process of COMMAND runs at once"),
+    ROW("queue-slots", queue_slots, TEXTS, "QUEUE=N,...",
+        "slots that queues have to themselves, beside --slots"),
     ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),
     ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more"),
     {0},

@@ -10,7 +10,7 @@
 #include "client/cli/up/job_lines.h"
 #include "client/cli/up/waiting_jobs.h"
 
-#define WORDS_MAX (OPTION_TEXTS_MAX + 20)
+#define WORDS_MAX (2 * OPTION_TEXTS_MAX + 20)
 
 struct words {
     char *list[WORDS_MAX];
@@ -87,6 +87,12 @@ static void worker_words(struct words *w, const struct up *up)
     add_option(w, "max-memory", o->max_memory);
     for (size_t i = 0; i < o->queues.count; i++)
         add_option(w, "queue", o->queues.list[i]);
+    for (size_t i = 0; i < o->queue_slots.count; i++)
+        add_option(w, "queue-slots", o->queue_slots.list[i]);
+    /* where jobs go that are submitted without their definition; a key may not reach it */
+    if (!is_set(up, SECTION_WORKER, "with-default-queue", NULL) &&
+        !is_set(up, SECTION_WORKER, "key", "MUSTER_KEY"))
+        add(w, "--with-default-queue");
     /* for handlers that submit jobs */
     (void)setenv("MUSTER_URL", up->url, 1);
     (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);

@@ -18,7 +18,7 @@
 
 struct up_options {
     const char *config, *data, *listen, *app_listen, *slots, *processes, *max_memory;
-    struct option_texts queues;
+    struct option_texts queues, queue_slots;
 };
 
 /* In the order in which they start. They stop in the opposite one. */

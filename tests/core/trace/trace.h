@@ -35,7 +35,7 @@ struct peer { /* a worker or a client */
     uint64_t hello, number; /* of the last HELLO; of the last RESULTS or SUBMIT */
     /* what a worker says of itself, until it says otherwise */
     uint32_t slots, checkpoints;
-    char queues[256], kinds[256], weights[64];
+    char queues[256], kinds[256], weights[64], queue_slots[64];
     bool strict, draining, full;
     /* what a scheduler knows of all schedules */
     uint64_t epoch, revision;

@@ -81,30 +81,37 @@ static uint32_t cut_held(struct trace *t, char *text, struct held_text *to)
     return count;
 }
 
+/* Returns `room`, or NULL for an empty list. */
+static const uint32_t *cut_numbers(struct trace *t, const char *list, uint32_t *room)
+{
+    char text[64], *items[ITEMS_MAX];
+    keep(t, text, sizeof text, list);
+    uint32_t count = trace_list(text, items, ITEMS_MAX);
+    for (uint32_t i = 0; i < count; i++)
+        room[i] = (uint32_t)trace_number(t, items[i]);
+    return count ? room : NULL;
+}
+
 static void hello(struct trace *t, const struct command *c)
 {
     static struct held_text held[ITEMS_MAX];
     static struct slice queues[ITEMS_MAX], kinds[ITEMS_MAX];
-    static uint32_t weights[ITEMS_MAX];
+    static uint32_t weights[ITEMS_MAX], queue_slots[ITEMS_MAX];
     struct peer *p = who(t, c);
     const char *part = command_option(c, "part"), *list = command_option(c, "held");
-    char text[4096] = "", queue_text[256], kind_text[256], weight_text[64],
-         *weight_items[ITEMS_MAX];
+    char text[4096] = "", queue_text[256], kind_text[256];
     keep(t, p->queues, sizeof p->queues, command_option(c, "queues"));
     keep(t, p->kinds, sizeof p->kinds, command_option(c, "kinds"));
     keep(t, p->weights, sizeof p->weights, command_option(c, "weights"));
+    keep(t, p->queue_slots, sizeof p->queue_slots, command_option(c, "queue_slots"));
     keep(t, text, sizeof text, list);
     memcpy(queue_text, p->queues, sizeof queue_text);
     memcpy(kind_text, p->kinds, sizeof kind_text);
-    memcpy(weight_text, p->weights, sizeof weight_text);
     p->slots = (uint32_t)command_number(t, c, "slots", p->slots);
     uint64_t number =
         command_number(t, c, "number", part && part[0] != '0' ? p->hello : p->hello + 1);
     if (number > p->hello)
         p->hello = number;
-    uint32_t weight_count = trace_list(weight_text, weight_items, ITEMS_MAX);
-    for (uint32_t i = 0; i < weight_count; i++)
-        weights[i] = (uint32_t)trace_number(t, weight_items[i]);
     struct hello_text h = {.session = p->session,
                            .number = number,
                            .results_next = command_number(t, c, "results_next", p->number + 1),
@@ -116,7 +123,8 @@ static void hello(struct trace *t, const struct command *c)
                            .name = p->name,
                            .queues = queues,
                            .kinds = kinds,
-                           .weights = weight_count ? weights : NULL,
+                           .weights = cut_numbers(t, p->weights, weights),
+                           .queue_slots = cut_numbers(t, p->queue_slots, queue_slots),
                            .held = held};
     h.queue_count = cut_slices(queue_text, queues, ITEMS_MAX);
     h.kind_count = cut_slices(kind_text, kinds, ITEMS_MAX);

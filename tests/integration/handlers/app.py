@@ -55,7 +55,8 @@ def run(job, args):
         write(b'{"ok":[' + b'["\\"]"], ' * args["rows"] + b'0],"token":"%s"}\n' % token.encode())
         return
     result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN"),
-              "slots": os.environ.get("MUSTER_SLOTS")}
+              "slots": os.environ.get("MUSTER_SLOTS"),
+              "queue_slots": os.environ.get("MUSTER_QUEUE_SLOTS")}
     send(token=token, **args.get("answer", {"ok": result}))
 
 

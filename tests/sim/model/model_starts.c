@@ -159,7 +159,9 @@ static void find_free_slots(const struct model *m, struct openings *o)
             continue;
         o->any = true;
         for (int lane = 0; lane < NAMES * NAMES; lane++) {
-            bool handles = k->queues[lane / NAMES] && k->kinds[lane % NAMES];
+            const struct queue *q = queue_find(m->core, slice_str(queue_names[lane / NAMES]));
+            bool handles =
+                k->queues[lane / NAMES] && k->kinds[lane % NAMES] && session_queue_room(s, q) > 0;
             o->lanes[lane / NAMES][lane % NAMES] |= handles;
             o->unsuspected[lane / NAMES][lane % NAMES] |= handles && s->suspects == 0;
         }

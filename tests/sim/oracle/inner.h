@@ -24,11 +24,12 @@ struct seen_session {
     uint64_t connection, hello; /* the current ones */
     uint64_t hello_begun;       /* the highest, of which parts may be missing */
     uint64_t lease_ends_ms;
-    uint64_t heard_ms;    /* when the broker last renewed the lease */
-    uint32_t lapses;      /* how often it had been silent for a whole lease by then */
-    uint64_t poll;        /* request number of its last SCHEDULES; 0 unless it is a scheduler */
-    uint64_t credit;      /* the highest */
-    struct idmap submits; /* number -> struct origin[] */
+    uint64_t heard_ms;        /* when the broker last renewed the lease */
+    uint32_t lapses;          /* how often it had been silent for a whole lease by then */
+    uint64_t poll;            /* request number of its last SCHEDULES; 0 unless it is a scheduler */
+    uint64_t credit;          /* the highest */
+    struct seen_slots *slots; /* by `hello`; NULL: all are shared */
+    struct idmap submits;     /* number -> struct origin[] */
 };
 
 /* One job of a SUBMIT. */
@@ -149,7 +150,7 @@ struct start {
     struct seen_session *worker;
     uint32_t run, attempt, timeout_ms;
     struct slice queue, kind, group, args, checkpoint, schedule;
-    uint64_t nominal_ms;
+    uint64_t nominal_ms, hello;
 };
 
 /* ---- submits.c ---- */
@@ -195,6 +196,9 @@ void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m);
 void saw_pause(struct oracle *o, uint64_t connection, const struct msg *m);
 void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m);
 void judge_limits(struct oracle *o, const struct start *start);
+
+void saw_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m);
+void judge_slots(const struct oracle *o, const struct start *start);
 
 void judge_order(const struct oracle *o, const struct seen_job *j);
 void judge_batches(const struct oracle *o, const struct seen_job *j);

@@ -119,6 +119,7 @@ void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
         return;
     s->hello = m->number;
     s->connection = connection;
+    saw_slots(o, s, m);
     need_memory(o, idmap_put(&o->connections, connection, s) == 0);
     lease_renew(o, s);
     release_unlisted(o, s);

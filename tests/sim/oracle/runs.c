@@ -58,6 +58,7 @@ static void judge_start(struct oracle *o, const struct start *start)
     judge_checkpoint(o, start);
     begin_run(o, start);
     judge_limits(o, start);
+    judge_slots(o, start);
     judge_order(o, start->job);
     judge_batches(o, start->job);
 }
@@ -78,6 +79,7 @@ void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m
         struct start start = {
             .job = job_for(o, id_at(m->ids, m->first_id, i)),
             .worker = s,
+            .hello = m->hello,
             .run = u32_or(m->runs, i, 1),
             .attempt = u32_or(m->attempts, i, 1),
             .timeout_ms = u32_or(m->run_timeouts_ms, i, (uint32_t)job_spec_default.run_timeout_ms),

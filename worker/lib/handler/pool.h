@@ -22,9 +22,10 @@ struct pool_place {
 struct pool_offer {
     uint32_t version; /* grows when slots, kinds or queues change; 0: they are not known yet */
     uint32_t slots;
-    const struct slice *kinds, *queues;
-    uint32_t kind_count, queue_count; /* no queues: those of the worker */
-    uint32_t usable;                  /* how many jobs it can hold now */
+    const struct slice *kinds;
+    uint32_t kind_count;
+    const struct queue_list *queues;
+    uint32_t usable; /* how many jobs it can hold now */
 };
 
 struct pool_ops {

@@ -326,11 +326,12 @@ void worker_core_finished(struct worker_core *c, struct job *job)
 
 /* ---- credit ---- */
 
+/* None with slots per queue, where a job that waits here would start in another queue's slot. */
 static uint64_t prefetch(const struct worker_core *c)
 {
     uint64_t jobs;
 
-    if (!c->measured || c->gave_back)
+    if (!c->measured || c->gave_back || c->who->queue_slots)
         return 0;
     jobs = (uint64_t)c->who->slots * PREFETCH_NS / (c->run_ns ? c->run_ns : 1);
     return jobs < PREFETCH_MAX ? jobs : PREFETCH_MAX;

@@ -83,6 +83,8 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
     h->queues = (struct strs){.items = who->queues, .count = who->queue_count};
     if (who->weights)
         h->weights = slice_of(who->weights, who->queue_count * 4u);
+    if (who->queue_slots)
+        h->queue_slots = slice_of(who->queue_slots, who->queue_count * 4u);
     h->strict = who->strict;
     h->kinds = (struct strs){.items = who->kinds, .count = who->kind_count};
     h->draining = c->draining;
@@ -244,6 +246,10 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     if (c->told_count)
         c->ops->note(c->ctx, false, "connected");
     c->told_count = 0;
+    if (c->who->queue_slots && !(w->capabilities & CAN_QUEUE_SLOTS))
+        c->ops->note(c->ctx, true,
+                     "this broker is too old for slots per queue, so all queues share all slots; "
+                     "upgrade it");
     c->ops->ready(c->ctx);
 }
 

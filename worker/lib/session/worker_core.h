@@ -26,7 +26,8 @@ struct worker_identity {
     uint32_t pid, slots;
     const struct slice *queues;
     uint32_t queue_count;
-    const uint32_t *weights; /* one per queue, or NULL: all 1 */
+    const uint32_t *weights;     /* one per queue, or NULL: all 1 */
+    const uint32_t *queue_slots; /* one per queue, as in HELLO, or NULL: all 0 */
     bool strict;
     const struct slice *kinds;
     uint32_t kind_count;

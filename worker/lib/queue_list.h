@@ -1,0 +1,28 @@
+/* queue_list.h: the queues that a worker serves, with their weights and the slots that some have to
+ * themselves, as HELLO lists them. */
+#ifndef WORKER_LIB_QUEUE_LIST_H
+#define WORKER_LIB_QUEUE_LIST_H
+
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
+
+#define TOO_MANY_QUEUES "a worker serves 256 queues at most"
+#define TOO_MANY_SLOTS  "the slots of all queues and processes add up to more than 65536"
+
+struct queue_list {
+    struct slice names[QUEUES_PER_WORKER]; /* borrowed */
+    uint32_t weights[QUEUES_PER_WORKER];
+    uint32_t slots[QUEUES_PER_WORKER]; /* 0: the queue has the shared ones */
+    uint32_t count;
+};
+
+/* Returns the queue's index, or `count`. */
+uint32_t queue_list_find(const struct queue_list *l, struct slice name);
+/* Gives the queue these slots; a new one is added with weight 1. Returns false without room. */
+bool queue_list_put(struct queue_list *l, struct slice name, uint32_t slots);
+/* The same for all queues of `more`. */
+bool queue_list_merge(struct queue_list *l, const struct queue_list *more);
+/* The slots of all queues; `shared` only count if a queue uses them. */
+uint32_t queue_list_slots(const struct queue_list *l, uint32_t shared);
+
+#endif
