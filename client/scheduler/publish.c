@@ -5,10 +5,7 @@
 #include <stdio.h>
 
 #include "client/lib/reply_fields.h"
-#include "proto/wire/wire.h"
-
-/* What a frame may contain in addition to args within the broker's limit. */
-#define BESIDE_BYTES ((size_t)2 * BATCH_BYTES_TARGET)
+#include "client/schedules/status.h"
 
 struct job {
     struct session *session;
@@ -18,13 +15,6 @@ struct job {
     const char *waiting; /* for session_ask() */
     char *why;
 };
-
-static struct slice name_at(const struct entries *entries, uint32_t i)
-{
-    struct msg_schedule schedule;
-    return wire_decode_schedule(entries_at(entries, i), &schedule, NULL, 0) ? SLICE_EMPTY
-                                                                            : schedule.name;
-}
 
 /* Asks, and writes an error to `why`. The caller frees *ret_reply. */
 static int ask(const struct job *job, struct msg *m, const char *what, muster_reply_t **ret_reply)
@@ -41,7 +31,7 @@ static int ask(const struct job *job, struct msg *m, const char *what, muster_re
 static int check_owners(const struct job *job)
 {
     for (uint32_t i = 0; i < job->entries->count; i++) {
-        struct slice name = name_at(job->entries, i);
+        struct slice name = entries_decode(job->entries, i).name;
         const char *owner = agenda_source_of(&job->session->agenda, name);
         if (!owner || strcmp(owner, job->source) == 0)
             continue;
@@ -81,40 +71,20 @@ int publish_claim(struct session *s, const char *source, uint64_t hash, char why
 
 /* ---- put ---- */
 
-static int put_some(const struct job *job, uint32_t from, uint32_t to)
+/* Puts as many as fit into a message, from the first that is not put yet. */
+static int put_some(const struct job *job, uint32_t max_payload)
 {
-    uint8_t lengths[4 * SCHEDULES_PER_PUT];
-    struct slice first = entries_at(job->entries, from), last = entries_at(job->entries, to - 1);
-    struct msg m = {.type = MSG_SCHEDULE_PUT};
+    uint8_t lengths[ENTRIES_LENGTHS_BYTES];
     muster_reply_t *reply;
-    for (uint32_t i = from; i < to; i++)
-        column_put_u32(lengths, i - from, (uint32_t)entries_at(job->entries, i).len);
-    m.schedule_put.source = slice_str(job->source);
-    m.schedule_put.count = to - from;
-    m.schedule_put.lengths = slice_of(lengths, (size_t)4 * (to - from));
-    m.schedule_put.schedules =
-        slice_of(first.data, (size_t)(last.data - first.data) + last.len); /* they are adjacent */
+    struct msg m =
+        entries_message(job->entries, job->source, (uint32_t)job->told->put, max_payload, lengths);
     int error = ask(job, &m, "the broker refuses the schedules", &reply);
     if (!error) {
-        job->told->put += to - from;
+        job->told->put += m.schedule_put.count;
         job->told->changed += field_number(buf_slice(&reply->body), "changed");
     }
     muster_reply_destroy(&reply);
     return error;
-}
-
-/* Returns how many fit into a message: at least one. */
-static uint32_t cut(const struct entries *entries, uint32_t from, size_t bytes_max)
-{
-    uint32_t to = from;
-    size_t bytes = 0;
-    while (to < entries->count && to - from < SCHEDULES_PER_PUT) {
-        bytes += entries_at(entries, to).len;
-        if (to > from && bytes > bytes_max)
-            break;
-        to++;
-    }
-    return to;
 }
 
 static int put_all(const struct job *job)
@@ -125,18 +95,19 @@ static int put_all(const struct job *job)
         (void)snprintf(job->why, PUBLISH_WHY_SIZE, "%s", err_text(error));
         return error;
     }
-    size_t bytes_max = info.max_payload + BESIDE_BYTES;
-    for (uint32_t from = 0, to; from < job->entries->count && !error; from = to) {
-        to = cut(job->entries, from, bytes_max);
+    size_t bytes_max = info.max_payload + ENTRIES_BESIDE_BYTES;
+    while (job->told->put < job->entries->count && !error) {
+        uint32_t from = (uint32_t)job->told->put;
         size_t bytes = entries_at(job->entries, from).len;
         if (bytes > bytes_max) { /* such a frame would cost the connection */
             (void)snprintf(job->why, PUBLISH_WHY_SIZE,
                            "schedule %.*s has %zu bytes, and the broker takes %" PRIu32
                            " bytes of args (its max-payload)",
-                           SLICE_FMT(name_at(job->entries, from)), bytes, info.max_payload);
+                           SLICE_FMT(entries_decode(job->entries, from).name), bytes,
+                           info.max_payload);
             return MUSTER_ETOOBIG;
         }
-        error = put_some(job, from, to);
+        error = put_some(job, info.max_payload);
     }
     return error;
 }
@@ -160,7 +131,7 @@ static int fill_names(struct strmap *names, const struct entries *entries)
 {
     int error = 0;
     for (uint32_t i = 0; i < entries->count && !error; i++)
-        error = strmap_put(names, name_at(entries, i), (void *)entries);
+        error = strmap_put(names, entries_decode(entries, i).name, (void *)entries);
     return error;
 }
 
@@ -224,7 +195,7 @@ int publish(struct session *s, const char *source, const struct entries *entries
         error = put_all(&job);
     if (!error && ret->changed)
         error = session_sync(s);
-    if (!error)
+    if (!error && !source_is_application(source))
         error = delete_former(&job);
     return error;
 }

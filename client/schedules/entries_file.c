@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include "client/cron/crontab_detect.h"
-#include "client/schedules/entry.h"
-#include "proto/base/limits.h"
 #include "proto/base/map.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/nearest.h"
@@ -84,21 +82,23 @@ static bool fault_lookalike(struct reader *r, const struct yaml_node *key)
     return true;
 }
 
-static void fault_unknown_field(struct reader *r, const struct yaml_node *key)
+void entries_note_first(void *why, const struct entry_fault *fault)
 {
-    char text[ENTRY_WHY_SIZE];
-    if (fault_lookalike(r, key))
-        return;
-    const char *nearest = entry_field_nearest(yaml_text(r->tree, key));
-    int used = snprintf(text, sizeof text, "unknown field \"%.64s\"; %s", yaml_cstr(r->tree, key),
-                        nearest ? "the nearest is \"" : "there are");
-    size_t len = (size_t)used;
+    if (!*(char *)why)
+        (void)snprintf(why, ENTRY_WHY_SIZE, "%s", fault->text);
+}
+
+void entries_unknown_field(struct slice key, char text[ENTRY_WHY_SIZE])
+{
+    const char *nearest = entry_field_nearest(key);
+    key.len = key.len < 64 ? key.len : 64;
+    size_t len = (size_t)snprintf(text, ENTRY_WHY_SIZE, "unknown field \"%.*s\"; %s",
+                                  SLICE_FMT(key), nearest ? "the nearest is \"" : "there are");
     if (nearest)
-        (void)snprintf(text + len, sizeof text - len, "%s\"", nearest);
-    for (unsigned i = 0; i < ENTRY_FIELDS && !nearest && len < sizeof text; i++)
-        len += (size_t)snprintf(text + len, sizeof text - len, "%s %s", i ? "," : "",
+        (void)snprintf(text + len, ENTRY_WHY_SIZE - len, "%s\"", nearest);
+    for (unsigned i = 0; i < ENTRY_FIELDS && !nearest && len < ENTRY_WHY_SIZE; i++)
+        len += (size_t)snprintf(text + len, ENTRY_WHY_SIZE - len, "%s %s", i ? "," : "",
                                 entry_rows[i].key);
-    fault(r, key, 0, text);
 }
 
 /* If schedules are not below the top key, as in sidekiq-cron, one error is enough. */
@@ -158,7 +158,9 @@ static void take_field(struct reader *r, struct entry *e, const struct yaml_pair
     struct entry_fault found;
     enum entry_field field = entry_field_of(yaml_text(r->tree, pair->key));
     if (field == ENTRY_FIELDS) {
-        fault_unknown_field(r, pair->key);
+        entries_unknown_field(yaml_text(r->tree, pair->key), found.text);
+        if (!fault_lookalike(r, pair->key))
+            fault(r, pair->key, 0, found.text);
         return;
     }
     r->values[field] = pair->value;
@@ -175,9 +177,8 @@ static void take_field(struct reader *r, struct entry *e, const struct yaml_pair
     }
 }
 
-static int keep(struct reader *r, const struct entry *e)
+int entries_add(struct entries *to, const struct entry *e)
 {
-    struct entries *to = r->entries;
     if (to->count == to->cap) {
         uint32_t cap = to->cap ? 2 * to->cap : FIRST_COUNT;
         uint32_t *ends = realloc(to->ends, cap * sizeof *ends);
@@ -218,7 +219,7 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
     /* after any error, nothing is kept, so no room is needed */
     if (yaml_faults_any(r->faults))
         return 0;
-    int error = keep(r, &e);
+    int error = entries_add(r->entries, &e);
     if (error == MUSTER_EFULL) {
         fault(r, r->key, 0, "more than 256 MiB of schedules");
         error = MUSTER_ETOOBIG;
@@ -357,6 +358,32 @@ struct slice entries_at(const struct entries *e, uint32_t index)
 {
     uint32_t start = index ? e->ends[index - 1] : 0;
     return slice_of(e->bytes.data + start, e->ends[index] - start);
+}
+
+struct msg_schedule entries_decode(const struct entries *e, uint32_t index)
+{
+    struct msg_schedule s;
+    return wire_decode_schedule(entries_at(e, index), &s, NULL, 0) ? (struct msg_schedule){0} : s;
+}
+
+struct msg entries_message(const struct entries *e, const char *source, uint32_t from,
+                           uint32_t max_payload, uint8_t lengths[ENTRIES_LENGTHS_BYTES])
+{
+    struct msg m = {.type = MSG_SCHEDULE_PUT};
+    uint32_t count = 0;
+    size_t bytes = 0;
+    for (; from + count < e->count && count < SCHEDULES_PER_PUT; count++) {
+        size_t len = entries_at(e, from + count).len;
+        if (count && bytes + len > max_payload + ENTRIES_BESIDE_BYTES)
+            break;
+        column_put_u32(lengths, count, (uint32_t)len);
+        bytes += len;
+    }
+    m.schedule_put.source = slice_str(source);
+    m.schedule_put.count = count;
+    m.schedule_put.lengths = slice_of(lengths, (size_t)4 * count);
+    m.schedule_put.schedules = slice_of(entries_at(e, from).data, bytes); /* they are adjacent */
+    return m;
 }
 
 uint64_t entries_hash(const struct entries *e)

@@ -3,11 +3,14 @@
 #ifndef CLIENT_SCHEDULES_ENTRIES_FILE_H
 #define CLIENT_SCHEDULES_ENTRIES_FILE_H
 
-#include "client/cron/zone/zones.h"
-#include "proto/base/buf.h"
+#include "client/schedules/entry.h"
+#include "proto/base/limits.h"
 #include "proto/settings/yaml/yaml_fault.h"
 
-#define ENTRIES_FAULTS_MAX 20 /* as many as people read at once */
+#define ENTRIES_FAULTS_MAX    20 /* as many as people read at once */
+#define ENTRIES_LENGTHS_BYTES (4 * SCHEDULES_PER_PUT)
+/* What a frame may contain in addition to args within the broker's limit. */
+#define ENTRIES_BESIDE_BYTES ((size_t)2 * BATCH_BYTES_TARGET)
 
 /* In the file's order. */
 struct entries {
@@ -28,8 +31,21 @@ int entries_read_optional(struct entries *ret, const char *path, struct zones *z
                           struct yaml_faults *warnings) MUSTER_MUSTCHECK;
 /* Returns one of them: a SCHEDULE map, for wire_decode_schedule(). */
 struct slice entries_at(const struct entries *e, uint32_t index);
+/* The same, decoded. */
+struct msg_schedule entries_decode(const struct entries *e, uint32_t index);
+/* Appends a schedule that entry_check() has accepted. */
+int entries_add(struct entries *to, const struct entry *e) MUSTER_MUSTCHECK;
+/* Returns a SCHEDULE_PUT with as many of them as fit, and at least that at `from`. It borrows from
+ * the arguments. */
+struct msg entries_message(const struct entries *e, const char *source, uint32_t from,
+                           uint32_t max_payload, uint8_t lengths[ENTRIES_LENGTHS_BYTES]);
 /* The hash does not depend on the order or on comments. */
 uint64_t entries_hash(const struct entries *e);
 void entries_fini(struct entries *e);
+
+/* Describes a key that is no field, and suggests the right ones. */
+void entries_unknown_field(struct slice key, char text[ENTRY_WHY_SIZE]);
+/* An entry_tell_fn that copies the first fault to `why`: ENTRY_WHY_SIZE bytes, empty at first. */
+void entries_note_first(void *why, const struct entry_fault *fault);
 
 #endif

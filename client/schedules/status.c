@@ -12,6 +12,13 @@
 
 #define SECOND_MS 1000
 
+bool source_is_application(const char *source)
+{
+    static const char prefix[] = SOURCE_OF_APPLICATIONS "/";
+    return strcmp(source, SOURCE_OF_APPLICATIONS) == 0 ||
+           strncmp(source, prefix, sizeof prefix - 1) == 0;
+}
+
 /* Reads the definition, which may come from a newer program, with a time zone of another
  * machine. */
 static void read_definition(struct schedule_status *seen, struct zones *zones)

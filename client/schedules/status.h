@@ -11,6 +11,10 @@
 
 #define SCHEDULE_WHY_SIZE (ZONE_WHY_SIZE + ENTRY_WHY_SIZE)
 
+#define SOURCE_OF_APPLICATIONS "app" /* the default over HTTP; the others there are app/NAME */
+
+bool source_is_application(const char *source);
+
 /* A schedule. Everything is borrowed from the answer and the time zones. */
 struct schedule_status {
     uint64_t now_ms, epoch; /* of that answer */

@@ -245,7 +245,8 @@ void routes_handle(struct request *r)
             return;
         struct ask a = ask_get(&id, 1);
         pending_ask(r, &a, on_job);
-    } else if (limited && route_begins(r, "/v1/schedules/")) {
+    } else if (limited && route_begins(r, "/v1/schedules/") &&
+               r->route->right != RIGHT_SCHEDULE) { /* that one may be new */
         if (param_path_name(r, "a schedule's name"))
             schedule_ask(r, on_schedule);
     } else {

@@ -11,6 +11,7 @@
 
 struct token_values {
     const char *role, *queues, *schedules, *file;
+    bool manage;
 };
 
 static const struct option_row rows[] = {
@@ -21,6 +22,8 @@ static const struct option_row rows[] = {
      offsetof(struct token_values, queues), 0, 0},
     {"schedule", OPTION_TEXT, "PATTERNS", "schedules it may use, and nothing else",
      offsetof(struct token_values, schedules), 0, 0},
+    {"manage-schedules", OPTION_FLAG, NULL, "with the role submit: it may put and delete schedules",
+     offsetof(struct token_values, manage), 0, 0},
     {"tokens", OPTION_TEXT, "FILE", "the file that muster web reads; created if missing",
      offsetof(struct token_values, file), 0, 0},
     {0},
@@ -47,6 +50,9 @@ static int run_token(struct cli *cli, const void *values, char **args, int count
         status = patterns_option(cli, COMMAND, "schedule", v->schedules, &schedules);
     if (status)
         return status;
+    if (v->manage && (role == WEB_ROLE_READ || v->schedules))
+        return cli_usage(cli, COMMAND, "--manage-schedules needs --role submit, and no --schedule");
+    token.manages_schedules = v->manage;
     (void)snprintf(token.name, sizeof token.name, "%s", args[0]);
     token.role = (enum web_role)role;
     token.queues = (struct access){.patterns = queues.each, .count = queues.count};

@@ -84,7 +84,9 @@ static void tell_done(struct acting *a, const char *name, const struct before *b
     }
     a->told++;
     printf("%s %s", name, idle ? a->act->idle : a->act->done);
-    if (of_file && !a->source) { /* if a whole source is deleted, this is reported once */
+    if (of_file && source_is_application(source)) {
+        printf("%s", a->source ? "" : "; the application that put it may put it again");
+    } else if (of_file && !a->source) { /* if a whole source is deleted, this is reported once */
         printf("; if it is still in the file of source ");
         cli_put(stdout, source, "");
         printf(", a scheduler will create it again when it reads the file");
@@ -170,7 +172,7 @@ static int run_act(struct cli *cli, const struct act *act, char **names, int cou
 
 static int no_schedules(struct cli *cli, const char *source)
 {
-    const char *slash = strrchr(source, '/');
+    const char *slash = source_is_application(source) ? NULL : strrchr(source, '/');
     return cli_error(cli, MUSTER_ENOTFOUND, "the source %s has no schedules%s%s", source,
                      slash ? "; the source of a file is its name without directories: " : "",
                      slash ? slash + 1 : "");
@@ -185,7 +187,9 @@ static int delete_source(struct cli *cli, const char *source)
         return status;
     struct acting a = {.cli = cli, .act = &acts[2], .source = source, .names = names.list};
     status = names.count ? act_on_all(&a, names.count) : no_schedules(cli, source);
-    if (a.told && strcmp(source, SOURCE_OF_PEOPLE) != 0)
+    if (a.told && source_is_application(source))
+        cli_remark(cli, "the application that put them may put them again");
+    else if (a.told && strcmp(source, SOURCE_OF_PEOPLE) != 0)
         cli_remark(cli,
                    "a scheduler that reads the file of %s will create them again; stop it, or "
                    "remove them from the file",

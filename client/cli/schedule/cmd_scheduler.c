@@ -39,6 +39,11 @@ static int check_source(struct cli *cli, const struct scheduler_options *o, bool
         return cli_usage(cli, "scheduler",
                          "a file with the name cli would replace the schedules made with muster "
                          "schedule put; set another source with --source");
+    if (o->file && source_is_application(o->source))
+        cli_remark(cli,
+                   "warning: applications use the source %s, so schedules that you remove from "
+                   "the file are not deleted; set another source with --source",
+                   o->source);
     if (!o->file || name_valid(slice_str(o->source)))
         return 0;
     return cli_usage(cli, "scheduler",

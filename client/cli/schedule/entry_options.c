@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "client/schedules/entries_file.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
@@ -41,14 +42,6 @@ static int take_fields(struct entry *e, const struct entry_options *options, str
     return error;
 }
 
-/* Keeps the first. */
-static void note(void *user, const struct entry_fault *fault)
-{
-    char *why = user;
-    if (!*why)
-        (void)snprintf(why, ENTRY_WHY_SIZE, "%s", fault->text);
-}
-
 int entry_options_read(const struct entry_options *options, const char *name, struct zones *zones,
                        int64_t now, struct buf *out, char why[ENTRY_WHY_SIZE], entry_tell_fn *warn,
                        void *user)
@@ -60,7 +53,7 @@ int entry_options_read(const struct entry_options *options, const char *name, st
     entry_init(&e, slice_str(name), true);
     int error = take_fields(&e, options, &args, why);
     if (!error)
-        error = entry_check(&e, zones, now, note, why);
+        error = entry_check(&e, zones, now, entries_note_first, why);
     if (!error)
         entry_doubts(&e, zones, now, warn, user);
     if (!error && wire_encode_schedule(out, &e.schedule))

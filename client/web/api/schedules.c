@@ -31,7 +31,7 @@ static void no_schedule(struct request *r, int error, const muster_reply_t *repl
 
 /* ---- one ---- */
 
-static bool is_reached(const struct request *r, const struct schedule_status *seen)
+bool schedule_is_reached(const struct request *r, const struct schedule_status *seen)
 {
     return grant_is_whole(&r->grant) ||
            grant_reaches_schedule(&r->grant, seen->told.name,
@@ -47,7 +47,7 @@ bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
         pending_problem(r, MUSTER_EPROTO, NULL, "");
         return false;
     }
-    if (!error && (ret->told.deleted || !is_reached(r, ret)))
+    if (!error && (ret->told.deleted || !schedule_is_reached(r, ret)))
         error = MUSTER_ENOTFOUND;
     if (error)
         no_schedule(r, error, reply);
@@ -133,7 +133,7 @@ static int take(void *request, const struct schedule_status *seen)
     char name[NAME_MAX_BYTES + 1];
     (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
     (void)json_object_del(l->object, name);
-    if (seen->told.deleted || !is_reached(r, seen) ||
+    if (seen->told.deleted || !schedule_is_reached(r, seen) ||
         (source && !slice_is(seen->told.source, source)))
         return 0;
     return json_object_set_new(l->object, name, shown(seen, 1)) ? MUSTER_ENOMEM : 0;

@@ -10,5 +10,7 @@ void schedule_ask(struct request *r, pending_reply_fn *then);
 /* Returns false after answering with an error. *ret borrows from the reply. */
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
                    struct schedule_status *ret);
+/* Whether the request's token is for this schedule and its queue. */
+bool schedule_is_reached(const struct request *r, const struct schedule_status *seen);
 
 #endif

@@ -204,8 +204,18 @@ static bool check_role(const struct access_request *r, struct access_verdict *v)
         return refuse(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
-    if (rights[r->right].roles[token->role])
+    if (r->right == RIGHT_SCHEDULE && !access_is_whole(&token->schedules))
+        return refuse(v, 403,
+                      "the token %s is limited by --schedule, so it cannot change schedules",
+                      token->name);
+    if (rights[r->right].roles[token->role] ||
+        (r->right == RIGHT_SCHEDULE && token->manages_schedules))
         return true;
+    if (r->right == RIGHT_SCHEDULE)
+        return refuse(v, 403,
+                      "the token %s has the role %s, and this needs operate, or a token from "
+                      "`muster web token NAME --role submit --manage-schedules`",
+                      token->name, web_role_names[token->role]);
     return refuse(v, 403, "the token %s has the role %s, and this needs %s", token->name,
                   web_role_names[token->role], least_role(r->right));
 }

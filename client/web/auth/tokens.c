@@ -56,8 +56,9 @@ static struct slice name_of(const struct token *token)
 
 static bool same(const struct token *a, const struct token *b)
 {
-    return a->role == b->role && memcmp(a->hash, b->hash, sizeof a->hash) == 0 &&
-           access_same(&a->queues, &b->queues) && access_same(&a->schedules, &b->schedules);
+    return a->role == b->role && a->manages_schedules == b->manages_schedules &&
+           memcmp(a->hash, b->hash, sizeof a->hash) == 0 && access_same(&a->queues, &b->queues) &&
+           access_same(&a->schedules, &b->schedules);
 }
 
 /* Derives the signing key from the token's hash. So it is valid as long as the token, is the same
@@ -105,6 +106,13 @@ static int take_limits(struct access_file *f, struct slice line, struct token *t
     struct patterns queues = {.count = 0}, schedules = {.count = 0};
     const size_t before = strlen(SCHEDULE);
     for (struct slice word; (word = word_take(&line)).len;) {
+        if (slice_is(word, TOKEN_MANAGES)) {
+            if (token->role == WEB_ROLE_READ)
+                return access_file_refuse(f, "%s: " TOKEN_MANAGES " needs the role submit",
+                                          token->name);
+            token->manages_schedules = true;
+            continue;
+        }
         bool schedule = word.len > before && memcmp(word.data, SCHEDULE, before) == 0;
         int error = schedule ? access_file_pattern(f, "schedule",
                                                    slice_of(word.data + before, word.len - before),

@@ -64,7 +64,7 @@ static int make_text(const struct adding *a, const struct token *token, struct b
     (void)buf_printf(text, "%s %s %s", token->name, web_role_names[token->role], hash);
     append_patterns(text, "", &token->queues);
     append_patterns(text, "schedule=", &token->schedules);
-    (void)buf_append(text, "\n", 1);
+    (void)buf_printf(text, "%s\n", token->manages_schedules ? " " TOKEN_MANAGES : "");
     return error ? error : text->error;
 }
 

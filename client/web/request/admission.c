@@ -124,9 +124,8 @@ static void log_order(struct request *r)
     struct token *token = r->grant.token;
     char order[ORDER_BYTES];
     bool one = *r->name != '\0';
-    if (!token || (r->route->right != RIGHT_ORDER && r->route->right != RIGHT_OPERATE) ||
-        strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0 ||
-        (one && !may_log(&token->orders, grant_name(&r->grant))))
+    if (!token || r->route->right < RIGHT_ORDER || strcmp(r->method, "GET") == 0 ||
+        strcmp(r->method, "HEAD") == 0 || (one && !may_log(&token->orders, grant_name(&r->grant))))
         return;
     write_order(r, order);
     audit_add(r);

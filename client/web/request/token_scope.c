@@ -11,8 +11,7 @@
 
 #define SECOND_MS 1000
 
-/* If not, logs it with `why`. */
-static bool check_queue(const struct request *r, struct slice queue, char *why, size_t why_size)
+bool token_scope_check(const struct request *r, struct slice queue, char *why, size_t why_size)
 {
     if (grant_reaches(&r->grant, queue))
         return true;
@@ -27,7 +26,7 @@ bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *
     char why[ACCESS_WHY_BYTES];
     int error = 0;
     if (field_job_check(job, reply, &error)) {
-        if (check_queue(r, field_text(job, "queue"), why, sizeof why))
+        if (token_scope_check(r, field_text(job, "queue"), why, sizeof why))
             return true;
         error = MUSTER_EGONE; /* as the broker answers for keys of other queues */
     }
@@ -54,7 +53,7 @@ bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply
 bool token_scope_queue(struct request *r, const char *queue)
 {
     char why[ACCESS_WHY_BYTES];
-    if (check_queue(r, slice_str(queue), why, sizeof why))
+    if (token_scope_check(r, slice_str(queue), why, sizeof why))
         return true;
     problem(r, MUSTER_EDENIED, "%s", why);
     return false;
@@ -78,7 +77,7 @@ bool token_scope_submit(const struct request *r, const struct new_job *job, char
                         size_t why_size)
 {
     const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
-    return check_queue(r, slice_of(queue->text, queue->number), why, why_size);
+    return token_scope_check(r, slice_of(queue->text, queue->number), why, why_size);
 }
 
 /* ---- lists ---- */

@@ -16,7 +16,9 @@ bool token_scope_queue(struct request *r, const char *queue);
 /* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
  * are". */
 bool token_scope_all(struct request *r, const char *what);
-/* Whether a job may be submitted to its queue. If not, sets `why`, but does not answer. */
+/* Whether the token is for a queue. If not, logs that and sets `why`, but does not answer. */
+bool token_scope_check(const struct request *r, struct slice queue, char *why, size_t why_size);
+/* The same for the queue of a new job. */
 bool token_scope_submit(const struct request *r, const struct new_job *job, char *why,
                         size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */

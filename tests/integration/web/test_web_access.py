@@ -50,7 +50,7 @@ class Roles(TokenCase):
     def test_orders_are_logged(self):
         """By whom; and no token is."""
         for method, path, right, _ in calls():
-            if right in ("ORDER", "OPERATE"):
+            if right in ("ORDER", "SCHEDULE", "OPERATE"):
                 self.first(method, path, self.by("operate"))
                 self.assertIn(f'audit: order token=operate order="{method} {path}"', self.web.log())
         self.first("GET", f"/v1/stats?token={self.tokens['read']}")

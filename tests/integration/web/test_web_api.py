@@ -202,6 +202,10 @@ class Api(WebCase):
         self.call("calendar", 200, query="?timezone=UTC")
         self.assertTrue(self.call("schedule_pause", 200, NAME="a%2Fb")["paused"])
         self.assertFalse(self.call("schedule_resume", 200, NAME="a%2Fb")["paused"])
+        entry = {"every": "1h", "kind": "good"}
+        self.assertEqual(self.call("schedule_put", 200, NAME="c", body=entry)["source"], "app")
+        self.call("schedule_delete", 200, NAME="c")
+        self.call("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
         self.assertIn("event: end\n", self.call("job_events", 200, ID=job).body)
         self.assertIn("retry: ", self.call("events", 200, endless=True).body)
         self.assertEqual(self.called, {row[0] for row in routes()}, "each call has its line here")

@@ -295,16 +295,17 @@ static void what_a_role_may(void **state)
     (void)state;
     static const char *const names[] = {"looker", "shop", "root"};
     static const bool may[RIGHT_COUNT][3] = {
-        [RIGHT_ANYONE] = {true, true, true}, [RIGHT_WATCH] = {true, true, true},
-        [RIGHT_READ] = {true, true, true},   [RIGHT_SUBMIT] = {false, true, true},
-        [RIGHT_ORDER] = {false, true, true}, [RIGHT_OPERATE] = {false, false, true},
+        [RIGHT_ANYONE] = {true, true, true},     [RIGHT_WATCH] = {true, true, true},
+        [RIGHT_READ] = {true, true, true},       [RIGHT_SUBMIT] = {false, true, true},
+        [RIGHT_ORDER] = {false, true, true},     [RIGHT_OPERATE] = {false, false, true},
+        [RIGHT_SCHEDULE] = {false, false, true},
     };
     for (enum right right = RIGHT_WATCH; right < RIGHT_COUNT; right++) {
         for (size_t who = 0; who < 3; who++) {
             char header[40], needs[60];
             (void)snprintf(header, sizeof header, "Bearer <%s>", names[who]);
             (void)snprintf(needs, sizeof needs, "and this needs %s",
-                           right != RIGHT_OPERATE ? "submit" : "operate");
+                           right < RIGHT_SCHEDULE ? "submit" : "operate");
             const struct row row = {.right = right,
                                     .changes = true,
                                     .authorization = header,

@@ -1,0 +1,81 @@
+/* entry_json.c: converts each value to the text that it would have on the command line. */
+#include "client/schedules/entry_json.h"
+
+#include <stdio.h>
+
+#include "client/lib/reply_fields.h"
+#include "proto/json/json.h"
+#include "proto/wire/option_fields.h"
+
+static int refuse(char *why, struct slice key, const char *what)
+{
+    (void)snprintf(why, ENTRY_WHY_SIZE, "%.*s %s", SLICE_FMT(key), what);
+    return MUSTER_EINVAL;
+}
+
+/* Whether the field would mistake the JSON of another value, such as true, for its text. */
+static bool needs_string(enum entry_field field)
+{
+    enum entry_kind kind = entry_rows[field].kind;
+    return field != ENTRY_meta && (kind == ENTRY_KIND_NAME || kind == ENTRY_KIND_TEXT);
+}
+
+/* The entry borrows from `value` and `texts`. null is as if the key were absent. */
+static int read_pair(struct entry *e, struct slice key, struct slice value, struct buf *texts,
+                     char *why)
+{
+    enum entry_field field = entry_field_of(key);
+    struct wire_reader r = {value};
+    struct wire_token token;
+    struct entry_fault fault;
+    if (field == ENTRY_args) {
+        entry_set_args(e, value);
+        return 0;
+    }
+    if (field == ENTRY_FIELDS && job_option_of(key) == JOB_OPTIONS) {
+        entries_unknown_field(key, why);
+        return MUSTER_EINVAL;
+    }
+    if (wire_read(&r, &token) || token.kind == WIRE_NIL)
+        return 0;
+    if (field == ENTRY_FIELDS)
+        return refuse(why, key, "is not possible in a schedule; leave it out, or set it to null");
+    if (token.kind != WIRE_STR && needs_string(field))
+        return refuse(why, key, "must be a string");
+    struct buf *text = &texts[field];
+    buf_init(text, value.len * JSON_GROWTH + 32);
+    int error = token.kind == WIRE_STR ? buf_append(text, token.bytes.data, token.bytes.len)
+                                       : msgpack_to_json(value, text);
+    if (error || buf_append(text, "", 1))
+        return MUSTER_ENOMEM;
+    if (strlen((const char *)text->data) < text->len - 1)
+        return refuse(why, key, "has a NUL character");
+    error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);
+    if (error)
+        entries_note_first(why, &fault);
+    return error;
+}
+
+int entries_add_json(struct entries *to, struct slice name, struct slice object,
+                     struct zones *zones, char why[ENTRY_WHY_SIZE])
+{
+    struct buf texts[ENTRY_FIELDS] = {0};
+    struct field_list pairs = field_pairs_of(object);
+    struct entry e;
+    int error = 0;
+    why[0] = '\0';
+    if (!pairs.left.data)
+        return refuse(why, slice_str("a schedule"),
+                      "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
+    entry_init(&e, name, false);
+    for (struct slice key, value; !error && field_pair_next(&pairs, &key, &value);)
+        error = read_pair(&e, key, value, texts, why);
+    /* As in a file, a schedule that has had its last run stays valid, for the next deploy. */
+    error = error ? error : entry_check(&e, zones, 0, entries_note_first, why);
+    error = error ? error : entries_add(to, &e);
+    if (error && !*why)
+        (void)snprintf(why, ENTRY_WHY_SIZE, "%s", err_text(error));
+    for (unsigned i = 0; i < ENTRY_FIELDS; i++)
+        buf_fini(&texts[i]);
+    return error;
+}

@@ -1,0 +1,13 @@
+/* entry_json.h: reads a schedule from a JSON object, with the keys of a file and values that are
+ * spelled as for a job in JSON. */
+#ifndef CLIENT_SCHEDULES_ENTRY_JSON_H
+#define CLIENT_SCHEDULES_ENTRY_JSON_H
+
+#include "client/schedules/entries_file.h"
+
+/* Checks a schedule, and adds it. `object` is from json_to_msgpack(). Returns 0, or an error with
+ * the first fault in `why`, which names the key but not the schedule. */
+int entries_add_json(struct entries *to, struct slice name, struct slice object,
+                     struct zones *zones, char why[ENTRY_WHY_SIZE]) MUSTER_MUSTCHECK;
+
+#endif

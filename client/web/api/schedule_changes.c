@@ -1,0 +1,275 @@
+/* schedule_changes.c: puts, deletes and syncs the schedules of applications.
+ *
+ * All three calls take the same steps: check the entries, read what the broker has, put the
+ * entries, and delete the others. So a refusal changes nothing, even if the set needs several
+ * messages, and a call that is cut short can be repeated. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/input/ndjson.h"
+#include "client/lib/brokers_status.h"
+#include "client/schedules/entry_json.h"
+#include "client/web/api/schedules.h"
+#include "client/web/http/params.h"
+#include "client/web/request/admission.h"
+#include "client/web/request/token_scope.h"
+#include "client/web/routes.h"
+#include "client/web/web.h"
+
+struct change {
+    const char *source;
+    bool allow_empty;
+    struct entries entries;
+    json_t *names, *former; /* sets, as the keys of objects: the entries; what is to be deleted */
+    struct schedules_cursor cursor;
+    uint32_t sent;              /* number of entries */
+    void *undeleted;            /* iterator of `former` */
+    char why[ACCESS_WHY_BYTES]; /* a stored schedule is in the way */
+};
+
+static void change_free(struct request *r)
+{
+    struct change *c = r->state;
+    entries_fini(&c->entries);
+    json_decref(c->names);
+    json_decref(c->former);
+    free(c);
+}
+
+/* ---- writing ---- */
+
+static json_t *keys_of(json_t *set)
+{
+    json_t *list = json_array();
+    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
+        (void)json_array_append_new(list, json_string(json_object_iter_key(at)));
+    return list;
+}
+
+static void reply_done(struct request *r)
+{
+    const struct change *c = r->state;
+    if (!*r->name)
+        answer_tree(r, json_pack("{s:o, s:o}", "schedules", keys_of(c->names), "deleted",
+                                 keys_of(c->former)));
+    else if (c->entries.count)
+        web_schedule(r);
+    else if (json_object_size(c->former))
+        answer_tree(r, json_pack("{s:s, s:b}", "name", r->name, "deleted", true));
+    else
+        problem(r, MUSTER_ENOTFOUND, "no such schedule: %s", r->name);
+}
+
+/* Returns the limit of the broker that has the schedules, and has answered already. */
+static uint32_t max_payload(const struct request *r)
+{
+    struct muster_broker_info broker;
+    bool known = brokers_info(r->web->client, 0, &broker) ||
+                 !muster_client_ready(r->web->client, 0, &broker);
+    return known ? broker.max_payload : 0;
+}
+
+/* Sends the next message after the answer to the previous one. */
+static void write_next(struct request *r, int error, muster_reply_t *reply)
+{
+    struct change *c = r->state;
+    uint8_t lengths[ENTRIES_LENGTHS_BYTES];
+    struct slice names[SCHEDULES_PER_PUT];
+    struct msg m = {.type = MSG_SCHEDULE_ACT};
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return;
+    }
+    if (c->sent < c->entries.count) {
+        m = entries_message(&c->entries, c->source, c->sent, max_payload(r), lengths);
+        c->sent += (uint32_t)m.schedule_put.count;
+    } else if (c->undeleted) {
+        uint32_t count = 0;
+        for (; c->undeleted && count < SCHEDULES_PER_PUT; count++) {
+            names[count] = slice_str(json_object_iter_key(c->undeleted));
+            c->undeleted = json_object_iter_next(c->former, c->undeleted);
+        }
+        m.schedule_act.action = SCHEDULE_DELETE;
+        m.schedule_act.names = (struct strs){.items = names, .count = count};
+        m.schedule_act.source = slice_str(c->source);
+    } else {
+        reply_done(r);
+        return;
+    }
+    struct ask a = ask_first(&m);
+    pending_ask(r, &a, write_next);
+}
+
+/* Makes the last checks before anything changes. */
+static void write_all(struct request *r)
+{
+    struct change *c = r->state;
+    uint32_t most = max_payload(r);
+    for (uint32_t i = 0; i < c->entries.count; i++) {
+        struct msg_schedule s = entries_decode(&c->entries, i);
+        if (s.args.len > most) {
+            problem(r, MUSTER_ETOOBIG, "schedule %.*s: args: " ARGS_TOO_BIG, SLICE_FMT(s.name),
+                    s.args.len, most);
+            return;
+        }
+    }
+    c->undeleted = json_object_iter(c->former);
+    if (!*r->name && !c->entries.count && c->undeleted && !c->allow_empty)
+        problem(r, MUSTER_EINVAL,
+                "the set is empty, which would delete all schedules of the source %s (%zu); if you "
+                "mean that, set allow_empty",
+                c->source, json_object_size(c->former));
+    else
+        write_next(r, 0, NULL);
+}
+
+/* ---- what the broker has ---- */
+
+/* For a token that is limited to some queues, schedules of other queues do not exist, except that
+ * their names are taken. */
+static int check_stored(void *request, const struct schedule_status *seen)
+{
+    struct request *r = request;
+    struct change *c = r->state;
+    char name[NAME_MAX_BYTES + 1];
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
+    bool put = json_object_get(c->names, name), reached = schedule_is_reached(r, seen);
+    (void)json_object_del(c->former, name);
+    if (seen->told.deleted || (!reached && !put))
+        return 0;
+    if (!reached) {
+        (void)snprintf(c->why, sizeof c->why,
+                       "schedule %s is in a queue that this token is not for", name);
+        admission_refused(r, c->why);
+        return MUSTER_EDENIED;
+    }
+    if (slice_is(seen->told.source, c->source))
+        return !put && json_object_set_new(c->former, name, json_true()) ? MUSTER_ENOMEM : 0;
+    if (!put && !*r->name)
+        return 0;
+    (void)snprintf(c->why, sizeof c->why, "schedule %s belongs to the source %.*s", name,
+                   SLICE_FMT(seen->told.source));
+    return MUSTER_EOWNED;
+}
+
+static void forget_stored(void *request)
+{
+    const struct change *c = ((struct request *)request)->state;
+    (void)json_object_clear(c->former);
+}
+
+static void read_stored(struct request *r);
+
+static void on_stored(struct request *r, int error, muster_reply_t *reply)
+{
+    struct change *c = r->state;
+    const struct schedules_reader reader = {check_stored, forget_stored, r};
+    bool is_new = error == MUSTER_ENOTFOUND;
+    error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
+    if (error == MUSTER_EOWNED)
+        problem(r, error, "%s, not %s; change it there, or use another name", c->why, c->source);
+    else if (*c->why)
+        problem(r, error, "%s", c->why);
+    else if (error && !is_new)
+        pending_problem(r, error, reply, "");
+    else if (!is_new && muster_reply_more(reply, NULL))
+        read_stored(r);
+    else
+        write_all(r);
+}
+
+/* Asks for the schedule in the path, or for the next page of all. */
+static void read_stored(struct request *r)
+{
+    const struct change *c = r->state;
+    struct msg m = {.type = MSG_SCHEDULES, .schedules = c->cursor.at};
+    m.schedules.name = slice_str(r->name);
+    struct ask a = ask_first(&m);
+    pending_ask(r, &a, on_stored);
+}
+
+/* ---- the request; a function that returns false has answered it ---- */
+
+static bool add_entry(struct request *r, struct slice name, struct slice object)
+{
+    struct change *c = r->state;
+    char why[ENTRY_WHY_SIZE] = "";
+    int error = entries_add_json(&c->entries, name, object, r->web->zones, why);
+    struct slice queue =
+        error ? SLICE_EMPTY : entries_decode(&c->entries, c->entries.count - 1).queue;
+    if (!error && !token_scope_check(r, queue, why, sizeof why))
+        error = MUSTER_EDENIED;
+    if (!error && json_object_setn_new(c->names, (const char *)name.data, name.len, json_true()))
+        error = MUSTER_ENOMEM;
+    name.len = name.len < NAME_MAX_BYTES ? name.len : NAME_MAX_BYTES;
+    if (error)
+        problem(r, error, "schedule %.*s: %s", SLICE_FMT(name), *why ? why : err_text(error));
+    return !error;
+}
+
+static bool add_entries(struct request *r, struct slice set)
+{
+    struct field_list pairs = field_pairs_of(set);
+    bool valid = pairs.left.data;
+    if (!valid)
+        problem(r, MUSTER_EINVAL, "the body must be an object of names and their schedules");
+    for (struct slice name, object; valid && field_pair_next(&pairs, &name, &object);)
+        valid = add_entry(r, name, object);
+    return valid;
+}
+
+/* Converts the body as that of a submit, so that the args become the same bytes. */
+static bool read_body(struct request *r)
+{
+    char why[256] = "";
+    struct buf packed;
+    buf_init(&packed, r->body.len * 3 + 64);
+    int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
+    if (error)
+        problem(r, error, "the body is not JSON: %s", r->body.len ? why : "it is empty");
+    bool valid = !error && (*r->name ? add_entry(r, slice_str(r->name), buf_slice(&packed))
+                                     : add_entries(r, buf_slice(&packed)));
+    buf_fini(&packed);
+    return valid;
+}
+
+/* A sync has no default source, since it would delete the schedules that were put one by one. */
+static bool begin(struct request *r)
+{
+    const char *source;
+    if ((*r->name && !param_path_name(r, "a schedule's name")) || !param_name(r, "source", &source))
+        return false;
+    if (source ? !source_is_application(source) : !*r->name) {
+        problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
+        return false;
+    }
+    struct change *c = r->state = calloc(1, sizeof *c);
+    if (c) {
+        r->on_end = change_free;
+        c->source = source ? source : SOURCE_OF_APPLICATIONS;
+        buf_init(&c->entries.bytes, SCHEDULES_BYTES_MAX);
+        c->names = json_object();
+        c->former = json_object();
+    }
+    if (c && c->names && c->former)
+        return param_flag(r, "allow_empty", &c->allow_empty);
+    problem(r, MUSTER_ENOMEM, "%s", "");
+    return false;
+}
+
+void web_schedule_put(struct request *r)
+{
+    if (begin(r) && read_body(r))
+        read_stored(r);
+}
+
+void web_schedules_sync(struct request *r)
+{
+    web_schedule_put(r);
+}
+
+void web_schedule_delete(struct request *r)
+{
+    if (begin(r))
+        read_stored(r);
+}

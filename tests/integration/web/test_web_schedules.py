@@ -1,0 +1,151 @@
+"""Applications put, delete and sync their schedules over HTTP."""
+import json
+import signal
+
+from lib.main import main
+from lib.programs import wait_for
+from lib.shards import ShardsCase
+from lib.web import WebCase
+from lib.web_access import TokenCase
+
+DAILY = {"cron": "0 3 * * *", "kind": "good"}
+SHOP = "/v1/schedules?source=app/shop"
+ARGS = ('{"b":[1.0,1e300,0.1,-0.0,9223372036854775807,-9007199254740993],'
+        '"a":{"é\\"":"\\u0000\\ud83d\\ude00","null":null}}')
+
+
+class Changes:
+    def put(self, path, body, status=200, **headers):
+        return self.expect(status, self.ask("PUT", path, body, **headers))
+
+    def sources(self, **headers):
+        return {one["name"]: one["source"] for one in self.get("/v1/schedules", **headers)}
+
+
+class Schedules(Changes, WebCase):
+    kinds = {"good": "cat >> args; echo >> args"}
+
+    def test_one(self):
+        path = "/v1/schedules/digest%2Facme"
+        entry = {**DAILY, "timezone": "Asia/Tokyo", "queue": "mail", "max_attempts": 3,
+                 "meta": {"a": 1}, "paused": False, "group_key": None, "jitter": None}
+        stored = self.put(path, entry)
+        self.assertEqual(stored, self.get(path))
+        self.assertEqual([stored["entry"][key] for key in ("queue", "max_attempts", "meta")],
+                         ["mail", 3, '{"a":1}'])
+        self.post(f"{path}/pause")
+        changed = self.put(path, {**entry, "cron": "0 4 * * *"})
+        self.assertEqual((changed["paused"], changed["entry"]["cron"]), (True, "0 4 * * *"))
+        self.refused(self.ask("DELETE", f"{path}?source=app/shop"), 409, "owned", "source app,")
+        self.assertEqual(self.expect(200, self.ask("DELETE", path)),
+                         {"name": "digest/acme", "deleted": True})
+        self.refused(self.ask("DELETE", path), 404, "not_found", "digest/acme")
+        self.assertEqual([(one["what"], one["status"]) for one in self.get("/v1/orders?limit=4")],
+                         [("DELETE", 404), ("DELETE", 200), ("DELETE", 409), ("PUT", 200)])
+
+    def test_args_are_those_of_a_submit(self):
+        for args in (ARGS, "null", '"text"', "[]"):
+            self.put(SHOP, f'{{"a":{{"every":"24h","kind":"good","args":{args}}}}}'.encode())
+            for job in (self.post("/v1/jobs", f'{{"kind":"good","args":{args}}}'.encode(),
+                                  201)["id"],
+                        self.post("/v1/schedules/a/trigger", status=201)["job"]):
+                self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["state"], "completed")
+            submitted, fired = (self.cluster.folder / "args").read_text().split()[-2:]
+            self.assertEqual(fired, submitted)
+            self.assertEqual(json.loads(fired), json.loads(args))
+
+    def test_wrong_input_changes_nothing(self):
+        self.muster("schedule", "put", "manual", "--every", "1h", "--kind", "good")
+        self.put(SHOP, {"old": DAILY})
+        for change, said in (
+                ({"cron": "0 25 * * *"}, "cron: "), ({"timezone": "Mars/Olympus"}, "timezone: "),
+                ({"every": "1h"}, "use either every or cron"), ({"kind": None}, "kind is required"),
+                ({"tz": "UTC"}, 'unknown field "tz"; the nearest is "timezone"'),
+                ({"unique_key": "k"}, "unique_key is not possible"),
+                ({"queue": True}, "queue must be a string"), ({"priority": [1]}, "priority is"),
+                ({"jitter": "1s\0"}, "jitter has a NUL"), ({"cron": ""}, "cron: ")):
+            entry = {**DAILY, **change}
+            for path, body in (SHOP, {"new": DAILY, "bad": entry}), ("/v1/schedules/bad", entry):
+                self.refused(self.ask("PUT", path, body), 400, "invalid", f"schedule bad: {said}")
+        for path, body, said in (
+                (SHOP, {"a b": DAILY}, "a name is"), (SHOP, {"": DAILY}, "a name is"),
+                (SHOP, {"a": 1}, "is an object"), (SHOP, [], "must be an object"),
+                (SHOP, None, "it is empty"), (SHOP, "{", "not JSON"), (SHOP, {}, "allow_empty"),
+                ("/v1/schedules", {"new": DAILY}, "source must be"),
+                ("/v1/schedules/manual?source=cli", DAILY, "source must be"),
+                ("/v1/schedules/new?source=apple", DAILY, "source must be")):
+            self.refused(self.ask("PUT", path, body), 400, "invalid", said)
+        large = {"new": DAILY, "large": {**DAILY, "args": "x" * 300000}}
+        self.refused(self.ask("PUT", SHOP, large), 413, "too_big", "schedule large: args: ")
+        many = {**{f"s{i}": DAILY for i in range(600)}, "manual": DAILY}
+        self.refused(self.ask("PUT", SHOP, many), 409, "owned", "manual belongs to the source cli")
+        self.assertEqual(self.sources(), {"manual": "cli", "old": "app/shop"})
+
+    def test_sets_larger_than_a_message(self):
+        self.put("/v1/schedules/single", DAILY)
+        many = {f"s{i}": DAILY for i in range(1100)}
+        self.assertEqual(self.put(SHOP, many), {"schedules": list(many), "deleted": []})
+        large = {f"l{i}": {**DAILY, "args": "x" * 250000} for i in range(12)}
+        self.assertEqual(self.put(SHOP, large), {"schedules": list(large), "deleted": list(many)})
+        self.assertEqual(self.sources(), {"single": "app", **dict.fromkeys(large, "app/shop")})
+        self.assertEqual(self.put(f"{SHOP}&allow_empty=true", {})["deleted"], list(large))
+        self.assertEqual(self.put(SHOP, {}), {"schedules": [], "deleted": []})
+        self.assertEqual(self.sources(), {"single": "app"})
+
+    def test_files_and_commands(self):
+        self.put(SHOP, {"a": DAILY, "b": DAILY})
+        file = self.cluster.folder / "schedules.yaml"
+        file.write_text("schedules: {}\n")
+        for flags in (), ("--source", "app/shop"):
+            scheduler = self.cluster.start_muster("scheduler", "scheduler", file, *flags)
+            scheduler.wait_ready("^muster scheduler: ready entries=2$")
+            self.assertEqual("applications use the source" in scheduler.log(), bool(flags))
+            scheduler.stop()
+        self.assertIn("the application that put it", self.muster("schedule", "delete", "a").out)
+        self.assertIn("the application that put them",
+                      self.muster("schedule", "delete", "--source", "app/shop").err)
+
+
+class Rights(Changes, TokenCase):
+    def test_tokens(self):
+        self.make_token("deploy", "--role", "submit", "--manage-schedules")
+        self.make_token("mail", "--role", "submit", "--manage-schedules", "--queue", "mail")
+        self.make_token("cron", "--role", "operate", "--schedule", "a")
+        for flags in ("--role", "read"), ("--role", "submit", "--schedule", "a"):
+            self.muster("web", "token", "no", "--manage-schedules", *flags, "--tokens", self.file,
+                        status=2)
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded" in self.web.log(), "the new tokens")
+        for who, said in ("submit", "--manage-schedules"), ("cron", "limited by --schedule"):
+            for method, path in ("PUT", SHOP), ("PUT", "/v1/schedules/a"), ("DELETE",
+                                                                            "/v1/schedules/a"):
+                self.refused(self.ask(method, path, DAILY, **self.by(who)), 403, "denied", said)
+        deploy, mail, in_mail = self.by("deploy"), self.by("mail"), {**DAILY, "queue": "mail"}
+        self.put(SHOP, {"other": DAILY, "old": in_mail}, **deploy)
+        self.assertIn(f'audit: order token=deploy order="PUT {SHOP}"', self.web.log())
+        self.post("/v1/schedules/other/pause", status=403, **deploy)
+
+        self.put("/v1/schedules/new", in_mail, **mail)
+        self.refused(self.ask("PUT", "/v1/schedules/new", DAILY, **mail), 403, "denied", "default")
+        self.refused(self.ask("PUT", SHOP, {"other": in_mail}, **mail), 403, "denied", "other")
+        self.expect(404, self.ask("DELETE", "/v1/schedules/other?source=app/shop", **mail))
+        self.assertEqual(self.put(SHOP, {"own": in_mail}, **mail)["deleted"], ["old"])
+        self.assertEqual(self.sources(**deploy).keys(), {"new", "other", "own"})
+
+        self.file.write_text(self.file.read_text().replace(" +manage-schedules", ""))
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: self.web.log().count("tokens reloaded") == 2, "the change")
+        self.put("/v1/schedules/new", DAILY, 403, **deploy)
+
+
+class Shards(Changes, ShardsCase):
+    def test_the_first_broker_has_them(self):
+        self.start_web()
+        self.put(SHOP, {"a": DAILY, "b": DAILY})
+        self.assertEqual(self.put(SHOP, {"a": DAILY})["deleted"], ["b"])
+        self.assertEqual([len(self.json(*self.at(shard), "schedule", "list"))
+                          for shard in self.brokers], [1, 0, 0])
+
+
+if __name__ == "__main__":
+    main()
