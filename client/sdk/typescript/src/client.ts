@@ -33,6 +33,7 @@ export interface WaitOptions {
 
 const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
+const STARVED_MS = 10_000;
 
 function camelCase(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
@@ -42,7 +43,7 @@ function camelCase(object: object): object {
 /** Converts an answer. If that is not muster's, it throws or returns false. */
 type Reader<Value> = (json: Value) => Value | false;
 
-const readJob: Reader<JobInfo> = (job) => {
+export const readJob: Reader<JobInfo> = (job) => {
   const progress = job.progress && camelCase(job.progress);
   return { ...camelCase(job), progress, attempts: job.attempts.map(camelCase) } as JobInfo;
 };
@@ -58,20 +59,31 @@ function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {
   }
 }
 
-async function request<Value>(
+interface RequestOptions {
+  wait?: Wait | undefined;
+  body?: string | undefined;
+  token?: string | undefined;
+  /** It is repeated only if it has not been sent. */
+  once?: boolean;
+}
+
+export async function request<Value>(
   read: Reader<Value>,
   method: Request["method"],
   path: string,
-  wait?: Wait,
+  { wait, body, token, once }: RequestOptions = {},
 ): Promise<Value> {
   const call = new Call(wait);
   // A retry does not wait again: the call would run out of time although muster is back.
   for (let query = wait?.ms ? `?wait=${wait.ms}ms` : ""; ; query = "") {
-    const reply = await call.send(method, path + query);
+    let reply = await call.send(method, path + query, body, token);
+    if (typeof reply === "string" && path === "/v1/jobs/export")
+      reply = `[${reply.trim().split("\n")}]`; // it has a job on each line
     const value = typeof reply === "string" && tryToRead(read, reply);
     if (value) return value;
     const failure = typeof reply === "string" ? foreignFailure(call.url, 200) : reply;
-    if (!failure.temporary || !(await call.retry())) throw failure.error;
+    const wasSent = failure.unsure || failure.error.code !== "unreachable";
+    if (!failure.temporary || (once && wasSent) || !(await call.retry())) throw failure.error;
   }
 }
 
@@ -88,7 +100,7 @@ function batchPathOf(name: string): string {
 
 const overHttp: Backend = {
   submit: submitOverHttp,
-  get: (id, wait) => request(readJob, "GET", pathOf(id), wait),
+  get: (id, wait) => request(readJob, "GET", pathOf(id), { wait }),
   cancel: (id) => request(readJob, "POST", `${pathOf(id)}/cancel`),
   batch: (name) => request(readBatch, "GET", batchPathOf(name)),
   results: (name, after) =>
@@ -104,6 +116,13 @@ export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Resu
   return (await backend().get(id)) as JobInfo<Result>;
 }
 
+function warnOfStarvation({ id, kind, queue }: JobInfo): void {
+  console.warn(
+    `muster: a handler waits for job ${id} (${kind}), which has been ready in the queue ${queue} ` +
+      "for 10 s. If waiting handlers hold all slots, give it a queue of its own in queueSlots",
+  );
+}
+
 /** Returns the job when it has ended or is parked. Throws with the code `timeout`. */
 export async function waitFor<Result = unknown>(
   id: string,
@@ -111,12 +130,18 @@ export async function waitFor<Result = unknown>(
 ): Promise<JobInfo<Result>> {
   const limitMs = timeout === undefined ? Infinity : parseDuration(timeout, "timeout");
   const end = performance.now() + limitMs;
-  for (;;) {
+  let mayStarve = Boolean(state.runningJob?.());
+  for (let readySince = performance.now(); ; ) {
     signal?.throwIfAborted();
     const leftMs = Math.max(0, Math.ceil(end - performance.now()));
-    const wait = { ms: Math.min(leftMs, POLL_MS), limitMs: leftMs + LAST_ANSWER_MS, signal };
-    const job = await backend().get(id, wait);
+    const ms = Math.min(leftMs, mayStarve ? STARVED_MS / 4 : POLL_MS);
+    const job = await backend().get(id, { ms, limitMs: leftMs + LAST_ANSWER_MS, signal });
     if (hasEnded(job.state)) return job as JobInfo<Result>;
+    if (job.state !== "ready") readySince = performance.now();
+    if (mayStarve && performance.now() - readySince >= STARVED_MS) {
+      warnOfStarvation(job);
+      mayStarve = false;
+    }
     if (performance.now() >= end)
       throw new MusterError("timeout", `job ${id} is still ${job.state} after ${timeout}`);
   }

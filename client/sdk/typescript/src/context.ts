@@ -10,7 +10,7 @@ import type { JobRun } from "./run.js";
 export const currentRun = new AsyncLocalStorage<JobRun>();
 
 /** Timers and connections may outlive the job that made them. */
-function runningJob(): JobRun | undefined {
+export function runningJob(): JobRun | undefined {
   const run = currentRun.getStore();
   return run?.ended ? undefined : run;
 }

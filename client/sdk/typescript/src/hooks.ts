@@ -1,4 +1,4 @@
-// Code that runs around every submit and every run, and after every failure.
+// Code that runs around every submit and every run, after every failure, and at start and stop.
 import type { Run } from "./job.js";
 import type { SubmitOptions } from "./options.js";
 import { state } from "./state.js";
@@ -19,6 +19,10 @@ export interface Hooks {
   run?: Around<Run>;
   /** For error trackers: once for each attempt that failed or parked, in the handler's context. */
   failure?: (run: Run, error: Error) => unknown;
+  /** Awaited before a process of handlers takes jobs. If it throws, the process ends. */
+  start?: () => unknown;
+  /** Awaited after the process's last job, in reverse order. All together have five seconds. */
+  stop?: () => unknown;
 }
 
 /** Runs `action` inside the configured hooks of this name. */

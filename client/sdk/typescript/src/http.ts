@@ -3,7 +3,7 @@ import { invalid, MusterError } from "./errors.js";
 import { environment, state, timeoutMs } from "./state.js";
 
 export interface Request {
-  method: "GET" | "POST";
+  method: "GET" | "POST" | "PUT" | "DELETE";
   url: string;
   headers: Record<string, string>;
   body?: string | undefined;
@@ -87,9 +87,8 @@ function baseUrls(): readonly string[] {
   return checked.urls;
 }
 
-function headers(body: string | undefined): Record<string, string> {
-  const token =
-    state.config.token ?? environment("MUSTER_API_TOKEN") ?? environment("MUSTER_TOKEN");
+export function headers(body: string | undefined, token?: string): Record<string, string> {
+  token ??= state.config.token ?? environment("MUSTER_API_TOKEN") ?? environment("MUSTER_TOKEN");
   if (token && !/^[!-~]+$/.test(token))
     throw invalid(
       "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
@@ -159,7 +158,12 @@ export class Call {
   }
 
   /** Returns the text of a successful answer. */
-  async send(method: Request["method"], path: string, body?: string): Promise<string | Failure> {
+  async send(
+    method: Request["method"],
+    path: string,
+    body?: string,
+    token?: string,
+  ): Promise<string | Failure> {
     // A silent server must leave time for the others.
     const shareMs = this.#waitMs + (this.#limitMs - this.#waitMs) / this.#urls.length;
     const leftMs = this.#leftMs;
@@ -167,7 +171,7 @@ export class Call {
     const response = await (state.transport ?? fetchTransport)({
       method,
       url: this.url + path,
-      headers: headers(body),
+      headers: headers(body, token),
       body,
       timeoutMs,
       keptTimeoutMs: Math.min(timeoutMs, this.#waitMs + (leftMs - this.#waitMs) / 2),

@@ -1,4 +1,5 @@
 // Defining and submitting jobs. It imports nothing of Node's, so it runs wherever fetch does.
+export { api, type JobFilter, listJobs, listQueues } from "./api.js";
 export {
   batchResults,
   cancel,
@@ -20,17 +21,29 @@ export {
   SubmitManyError,
 } from "./errors.js";
 export type { Hooks, Submission } from "./hooks.js";
-export type { Attempt, BatchInfo, BatchResult, JobInfo, JobState, Progress } from "./info.js";
+export type {
+  Attempt,
+  BatchInfo,
+  BatchResult,
+  JobInfo,
+  JobState,
+  Progress,
+  QueueInfo,
+} from "./info.js";
 export {
   type AnyJob,
+  type FailureHandler,
   type Handler,
   type Job,
+  type JobFailure,
   type JobSpec,
   job,
   type ProgressReport,
   type Run,
 } from "./job.js";
 export type { JobOptions, Key, SubmitOptions } from "./options.js";
+export { type PageOptions, page } from "./page.js";
+export { deleteSchedule, putSchedule, type Schedule, syncSchedules } from "./schedules.js";
 export type { Schema } from "./schema.js";
 export type { Sql, SubmittedInSql } from "./sql.js";
 export { type Config, configure } from "./state.js";

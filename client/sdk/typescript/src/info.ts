@@ -43,6 +43,12 @@ export interface JobInfo<Result = unknown> {
   finishedAt: string | null;
 }
 
+/** The numbers of a queue's jobs in each state. */
+export interface QueueInfo extends Record<JobState, number> {
+  queue: string;
+  paused: boolean;
+}
+
 export interface BatchInfo {
   name: string;
   /** "open" until a job waits for the batch; "parked" while only parked members are left. */

@@ -29,6 +29,8 @@ export interface Run {
   readonly after: readonly string[];
   /** Failures so far + 1. */
   readonly attempt: number;
+  /** If this attempt fails, the job has failed for good, unless it saves a new checkpoint. */
+  readonly lastAttempt: boolean;
   /** ID.RUN, where RUN grows with each run: for systems that must refuse outdated runs. */
   readonly token: string;
   readonly meta: string | undefined;
@@ -56,11 +58,23 @@ export type ProgressReport = (
 
 export type Handler<Args, Result> = (args: Args, run: Run) => Result | PromiseLike<Result>;
 
-export interface JobSpec<Args, Result, Input> extends JobOptions<Input> {
+/** The ID and the last error of a job that has failed for good. */
+export interface JobFailure {
+  id: string;
+  code: string;
+  message: string;
+}
+
+/** It runs as a job of its own, which `run` describes. */
+export type FailureHandler<Args> = (args: Args, failure: JobFailure, run: Run) => unknown;
+
+export interface JobSpec<Args, Result, Input> extends Omit<JobOptions<Input>, "onFailure"> {
   /** Checks the args at the submit, and again before the run. */
   args?: Schema<Input, Args> | Schema<unknown, Args>;
   /** Or set it later with `handle()`, in a file that only the worker imports. */
   run?: Handler<Args, Result>;
+  /** Runs when the job has failed for good. `true`: `handleFailure()` sets it. Or another kind. */
+  onFailure?: FailureHandler<Args> | boolean | string | undefined;
 }
 
 /** A handler that returns nothing has the result null. */
@@ -77,10 +91,15 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   readonly schema: Schema<unknown, Args> | undefined;
   /** Undefined until `run` or `handle()` sets it. */
   handler: Handler<Args, Result> | undefined;
+  /** The job KIND:failed, which runs the failure handler. */
+  readonly failureJob: Job<Args, unknown, unknown> | undefined;
 
-  constructor(kind: string, { args, run, ...rest }: JobSpec<Args, Result, Input>) {
+  constructor(kind: string, { args, run, onFailure, ...rest }: JobSpec<Args, Result, Input>) {
     const options = rest as JobOptions;
     checkName(kind, "the kind");
+    if (onFailure === true || typeof onFailure === "function")
+      this.failureJob = new Job(`${kind}:failed`, { args, queue: options.queue });
+    if (onFailure) options.onFailure = this.failureJob?.kind ?? (onFailure as string);
     const checked = checkOptions(kind, options);
     for (const name of OF_SUBMIT)
       if (name in checked) throw invalid(`${kind}: ${name} is an option of a submit, not of job()`);
@@ -90,6 +109,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     this.options = options;
     this.schema = args;
     if (run !== undefined) this.handle(run);
+    if (typeof onFailure === "function") this.handleFailure(onFailure);
     Object.defineProperty(this, BRAND, { value: true });
   }
 
@@ -102,6 +122,15 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   handle(handler: Handler<Args, Result>): this {
     if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
     this.handler = handler;
+    return this;
+  }
+
+  /** Sets the failure handler of a definition with `onFailure: true`, and returns this job. */
+  handleFailure(handler: FailureHandler<Args>): this {
+    // The submit asks for the handler, and the process that submits may know only the definition.
+    if (!this.failureJob) throw invalid(`${this.kind}: add \`onFailure: true\` to its definition`);
+    if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
+    this.failureJob.handle((args, run) => handler(args, JSON.parse(run.meta ?? "{}"), run));
     return this;
   }
 
@@ -172,6 +201,7 @@ export interface AnyJob {
   readonly options: Readonly<JobOptions>;
   readonly schema: Schema | undefined;
   readonly handler: Handler<never, unknown> | undefined;
+  readonly failureJob?: AnyJob | undefined;
 }
 
 export function isJob(value: unknown): value is AnyJob {

@@ -32,6 +32,13 @@ export function formatPath(root: string, path: Path): string {
   }, root);
 }
 
+export function isPlainObject(value: unknown): boolean {
+  if (typeof value !== "object" || !value) return false;
+  // Not compared with Object.prototype: test runners and edge runtimes have several.
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
 class Encoder {
   readonly #path: PropertyKey[] = [];
   readonly #root: string;
@@ -66,10 +73,7 @@ class Encoder {
     if (this.#path.length === DEPTH_MAX)
       return this.#refuse(`is circular, or nested more than ${DEPTH_MAX} deep`);
     if (Array.isArray(value)) return this.#array(value);
-    // Not compared with Object.prototype: test runners and edge runtimes have several.
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === null || Object.getPrototypeOf(prototype) === null) return this.#object(value);
-    return this.#instance(value);
+    return isPlainObject(value) ? this.#object(value) : this.#instance(value);
   }
 
   #string(text: string): string {

@@ -41,6 +41,10 @@ export interface JobOptions<Input = unknown> {
   debounce?: Duration | undefined;
   /** But at most this long after the first. Default: 10 times `debounce`. */
   debounceMax?: Duration | undefined;
+  /** The kind of the job that muster submits when this one has failed for good. */
+  onFailure?: string | undefined;
+  /** End as cancelled instead of parked. */
+  discardFailed?: boolean | undefined;
 }
 
 export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
@@ -89,6 +93,8 @@ export const OPTIONS = {
   runIf: ["run_if", "text"],
   expect: ["expect", "int8"],
   keepResult: ["keep_result", "boolean"],
+  onFailure: ["on_failure", "text"],
+  discardFailed: ["discard_failed", "boolean"],
 } as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
 
 /** The options that a definition cannot have. */
@@ -120,7 +126,7 @@ function isKey(name: string): boolean {
   return (KEYS as readonly string[]).includes(name);
 }
 
-function checkKey(value: unknown, what: string): string {
+export function checkKey(value: unknown, what: string): string {
   if (value === "") throw invalid(`${what} is empty`);
   if (typeof value === "string" || typeof value === "bigint" || Number.isFinite(value))
     return String(value);
@@ -140,7 +146,7 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): u
     for (const one of names) checkName(one, what);
     return names;
   }
-  if (name === "queue" || name === "batch") checkName(value, what);
+  if (name === "queue" || name === "batch" || name === "onFailure") checkName(value, what);
   if (name === "idempotencyKey" && value === "") throw invalid(`${what} is empty`);
   if (type === "interval") parseDuration(value, what);
   if (type === "int4" || type === "int8") {
@@ -195,4 +201,9 @@ export function mergeOptions(defaults: JobOptions, own: SubmitOptions): SubmitOp
   if (own.at != null) delete merged.delay;
   for (const [name, value] of Object.entries(own)) if (value != null) merged[name] = value;
   return merged;
+}
+
+export function snakeCase<Value>(object: Record<string, Value>): Record<string, Value> {
+  const rename = (key: string) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }

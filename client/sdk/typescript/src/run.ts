@@ -17,6 +17,7 @@ export interface JobLine {
   kind: string;
   queue: string;
   attempt: number;
+  max_attempts?: number;
   token: string;
   args: unknown;
   group_key?: string | undefined;
@@ -101,6 +102,7 @@ export class JobRun implements Run {
   readonly batch: string | undefined;
   readonly after: readonly string[];
   readonly attempt: number;
+  readonly lastAttempt: boolean;
   readonly token: string;
   readonly meta: string | undefined;
   readonly traceparent: string | undefined;
@@ -132,6 +134,7 @@ export class JobRun implements Run {
     this.batch = line.batch;
     this.after = line.after ?? [];
     this.attempt = line.attempt;
+    this.lastAttempt = line.attempt >= (line.max_attempts ?? Infinity);
     this.token = line.token;
     this.meta = line.meta;
     this.traceparent = line.traceparent;
@@ -294,11 +297,11 @@ export class JobRun implements Run {
   }
 }
 
-/** The jobs that have a handler, by kind. */
-export function byKind(jobs: Iterable<AnyJob>): Map<string, AnyJob> {
+/** The jobs that have a handler, and their failure jobs, by kind. */
+export function byKind(jobs: readonly AnyJob[]): Map<string, AnyJob> {
   const kinds = new Map<string, AnyJob>();
-  for (const job of jobs) {
-    if (!job.handler) continue;
+  for (const job of jobs.flatMap((job) => [job, job.failureJob])) {
+    if (!job?.handler) continue;
     const other = kinds.get(job.kind);
     if (other && other.handler !== job.handler) throw invalid(`${job.kind} has two handlers`);
     kinds.set(job.kind, job);

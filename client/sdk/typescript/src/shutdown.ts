@@ -1,5 +1,8 @@
-// The end of a process of handlers. Heroku and systemd send SIGTERM to every process, while Docker
-// sends it to none but the first. Either way, the application shuts down after its last job.
+// The start and the end of a process of handlers. Heroku and systemd send SIGTERM to every process,
+// and Docker only to the first. Either way, the application shuts down after its last job.
+import { bare } from "./bare-error.js";
+import type { Hooks } from "./hooks.js";
+import { state } from "./state.js";
 
 const SHUTDOWN_MS = 5000;
 let deferred: NodeJS.SignalsListener[] = [];
@@ -14,7 +17,38 @@ export function deferSigterm(drain: () => void): void {
   });
 }
 
-export function shutDown(): void {
+export async function runStartHooks(): Promise<void> {
+  const started: Hooks[] = [];
+  try {
+    for (const hooks of state.config.hooks ?? []) {
+      await hooks.start?.();
+      started.push(hooks);
+    }
+  } catch (error) {
+    console.error("muster: a start hook failed:", bare(error));
+    await runStopHooks(started);
+    process.exit(1);
+  }
+}
+
+async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
+  // The worker kills the process at that time, unless it is gone or on another host.
+  const timer = setTimeout(() => {
+    console.error("muster: a stop hook has not ended within 5 s");
+    process.exit(1);
+  }, SHUTDOWN_MS + 250);
+  for (const hooks of all.toReversed()) {
+    try {
+      await hooks.stop?.();
+    } catch (error) {
+      console.error("muster: a stop hook failed:", bare(error));
+    }
+  }
+  clearTimeout(timer);
+}
+
+export async function shutDown(): Promise<void> {
+  await runStopHooks(state.config.hooks);
   if (deferred.length === 0) process.exit();
   setTimeout(() => process.exit(), SHUTDOWN_MS).unref();
   for (const listener of deferred) listener.call(process, "SIGTERM");

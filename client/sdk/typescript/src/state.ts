@@ -1,10 +1,14 @@
 // Settings and other state. It is kept on globalThis, because an application may load the package
 // several times: as an ES module and as CommonJS, or once in each bundle.
+import type { Filter } from "./api.js";
+import type { Backend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid } from "./errors.js";
+import type { FakeSchedules } from "./fake-schedules.js";
 import type { Hooks } from "./hooks.js";
 import type { Transport } from "./http.js";
-import type { Backend } from "./client.js";
+import type { JobInfo } from "./info.js";
+import type { Run } from "./job.js";
 
 export interface Config {
   /** Of `muster web`; several are tried in turn. Default: MUSTER_URL, or http://127.0.0.1:7680. */
@@ -17,10 +21,17 @@ export interface Config {
   hooks?: readonly Hooks[] | undefined;
 }
 
+export interface FakeBackend extends Backend {
+  readonly schedules: FakeSchedules;
+  list(filter: Filter): JobInfo[];
+}
+
 interface State {
   config: Config;
   transport?: Transport;
-  fake?: Backend | undefined;
+  fake?: FakeBackend | undefined;
+  /** In a process of handlers: the job whose code is calling. */
+  runningJob?: () => Run | undefined;
   /** The number of times that a URL has failed, which selects the one in use. */
   failovers: number;
 }

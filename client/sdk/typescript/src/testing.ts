@@ -1,15 +1,18 @@
 // A fake for unit tests: jobs stay in memory, and run when the test says so.
 import { isDeepStrictEqual } from "node:util";
-import type { Backend, ResultPage } from "./client.js";
+import type { Filter } from "./api.js";
+import type { ResultPage } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
 import { FakeBatch, judge } from "./fake-batch.js";
+import { FakeSchedules } from "./fake-schedules.js";
 import type { Wait } from "./http.js";
 import { type Attempt, type BatchInfo, hasEnded, type JobInfo, type JobState } from "./info.js";
-import type { AnyJob } from "./job.js";
+import { type AnyJob, Job } from "./job.js";
 import { decode, encode } from "./json.js";
 import type { CheckedOptions } from "./options.js";
 import { type Answer, byKind, JobRun, type Report } from "./run.js";
-import { state } from "./state.js";
+import type { ScheduleEntry } from "./schedules.js";
+import { type FakeBackend, state } from "./state.js";
 import { keyOf, type NewJobs, type Stored } from "./submit.js";
 
 export interface FakeJob extends JobInfo {
@@ -28,6 +31,12 @@ export interface FakeJobs extends Disposable {
    * the jobs that wait for them, in an ordered group or with `after`.
    */
   run(): Promise<FakeJob[]>;
+  /** While this is true, a submit gives its job one attempt, and throws what the handler throws. */
+  inline: boolean;
+  /** The schedules by name, each with its `source`. They never run. */
+  readonly schedules: Record<string, ScheduleEntry>;
+  /** Forgets all jobs, batches and schedules. */
+  clear(): void;
   /** Sends submits to muster again. `using` does this by itself. */
   restore(): void;
 }
@@ -39,6 +48,9 @@ interface Entry {
   /** If it is ordered: all ordered jobs of its group. */
   line?: Entry[];
   running?: { run: JobRun; ended: Promise<void>; cancelled?: true } | undefined;
+  /** What its handler threw last, and the job that its failure for good has made. */
+  error?: Error;
+  failureEntry?: Entry;
 }
 
 const MAX_ATTEMPTS = 25;
@@ -52,6 +64,8 @@ const OUTCOMES: Record<Answer[0], [Attempt["outcome"], JobState]> = {
   discard: ["cancelled", "cancelled"],
   release: ["released", "ready"],
 };
+
+const maxAttempts = ({ options }: FakeJob) => Number(options.maxAttempts ?? MAX_ATTEMPTS);
 
 function newJob(id: string, kind: string, args: string, options: CheckedOptions): FakeJob {
   const {
@@ -101,14 +115,15 @@ function takeAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void 
   if (type === "error" || type === "park") {
     job.error = JSON.parse(json);
     Object.assign(attempt, job.error);
-    if (++job.failures >= Number(job.options.maxAttempts ?? MAX_ATTEMPTS)) job.state = "parked";
+    if (++job.failures >= maxAttempts(job)) job.state = "parked";
   }
   job.attempts = [...job.attempts, attempt];
   if (hasEnded(job.state)) job.finishedAt = new Date().toISOString();
 }
 
-class Fake implements Backend {
+class Fake implements FakeBackend {
   readonly entries = new Map<string, Entry>();
+  readonly schedules = new FakeSchedules();
   readonly #byKey = new Map<string, { job: FakeJob; args: unknown }>();
   readonly #byUniqueKey = new Map<string, Entry>();
   readonly #lines = new Map<string, Entry[]>();
@@ -116,15 +131,45 @@ class Fake implements Backend {
   /** Those that wait for batches. */
   readonly #waiters = new Set<Entry>();
   readonly #handlers: Map<string, AnyJob>;
+  inline = false;
+  #inlineRuns = 0;
 
   constructor(handlers: readonly AnyJob[]) {
     this.#handlers = byKind(handlers);
   }
 
+  clear(): void {
+    for (const part of [this.entries, this.schedules, this.#byKey, this.#byUniqueKey]) part.clear();
+    for (const part of [this.#lines, this.#batches, this.#waiters]) part.clear();
+  }
+
+  get #nextId(): string {
+    return String(this.entries.size + 1).padStart(13, "0");
+  }
+
   async submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
+    const outcomes = this.#store(jobs);
+    for (const outcome of this.inline ? outcomes : [])
+      if ("id" in outcome && !outcome.duplicate) await this.#runInline(this.#find(outcome.id));
+    return outcomes;
+  }
+
+  async #runInline(entry: Entry): Promise<void> {
+    this.settle();
+    if (!this.canRun(entry)) return;
+    if (this.#inlineRuns === RUNS_MAX) throw new Error("the jobs submit more jobs without end");
+    const attempt = this.attempt(entry);
+    this.#inlineRuns++;
+    await attempt;
+    this.#inlineRuns--;
+    if (entry.failureEntry) await this.#runInline(entry.failureEntry);
+    if (entry.error) throw entry.error;
+  }
+
+  #store(jobs: NewJobs): (Stored | SubmitError)[] {
     const { definition } = jobs;
     return jobs.args.map((args, i) => {
-      const id = String(this.entries.size + 1).padStart(13, "0");
+      const id = this.#nextId;
       const own = newJob(id, definition.kind, args, { ...jobs.options, ...jobs.keys?.[i] });
       const key = keyOf(jobs, i);
       const place = `${own.queue} ${key}`;
@@ -248,6 +293,19 @@ class Fake implements Backend {
     return { ...entry.job };
   }
 
+  /** Newest first. */
+  list({ uniqueKey, idempotencyKey, before, ...fields }: Filter): JobInfo[] {
+    this.settle();
+    const hasKey = (job: FakeJob) => this.#byKey.get(`${job.queue} ${idempotencyKey}`)?.job === job;
+    const jobs = Array.from(this.entries.values(), ({ job }) => job)
+      .filter((job) => Object.entries(fields).every(([name, is]) => Object(job)[name] === is))
+      .filter((job) => (!before || job.id < before) && (!idempotencyKey || hasKey(job)))
+      .reverse()
+      .map((job) => ({ ...job }));
+    if (!uniqueKey) return jobs;
+    return jobs.filter((job) => job.uniqueKey === uniqueKey && !hasEnded(job.state)).slice(0, 1);
+  }
+
   async batch(name: string): Promise<BatchInfo> {
     this.settle();
     return this.#findBatch(name).info;
@@ -287,6 +345,22 @@ class Fake implements Backend {
     return entry;
   }
 
+  #failForGood(entry: Entry): void {
+    const { job, args } = entry;
+    const { onFailure, discardFailed, queue, priority, traceparent } = job.options;
+    if (discardFailed) job.state = "cancelled";
+    if (!onFailure) return;
+    const kind = String(onFailure);
+    const meta = JSON.stringify({ id: job.id, ...job.error });
+    const own = entry.definition.failureJob;
+    entry.failureEntry = {
+      job: newJob(this.#nextId, kind, args, { queue, priority, traceparent, meta }),
+      definition: own?.kind === kind ? own : new Job(kind, {}),
+      args,
+    };
+    this.#add(entry.failureEntry);
+  }
+
   /** Returns when the job's current or next attempt has ended. */
   attempt(entry: Entry): Promise<void> {
     if (entry.running) return entry.running.ended;
@@ -304,7 +378,7 @@ class Fake implements Backend {
     };
     const line = {
       ...{ id: job.id, kind: job.kind, queue: job.queue, token: `${job.id}.${number}` },
-      ...{ attempt: job.failures + 1, args: decode(entry.args) },
+      ...{ attempt: job.failures + 1, max_attempts: maxAttempts(job), args: decode(entry.args) },
       ...(job.options as { meta?: string; traceparent?: string }),
       ...{ group_key: job.groupKey ?? undefined, batch: job.batch ?? undefined },
       after: job.after ?? undefined,
@@ -315,8 +389,9 @@ class Fake implements Backend {
       report: (_token, report) => takeReport(job, attempt, report),
     });
     const ended = Promise.resolve().then(async () => {
-      const answer = await run.perform(definition);
+      const answer = await run.perform(definition, (_, error) => (entry.error = error));
       takeAnswer(job, attempt, entry.running?.cancelled ? ["discard", "true"] : answer);
+      if (job.state === "parked") this.#failForGood(entry);
       entry.running = undefined;
     });
     job.state = "running";
@@ -361,6 +436,16 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
       }
       return [...ran];
     },
+    get inline() {
+      return fake.inline;
+    },
+    set inline(value) {
+      fake.inline = value;
+    },
+    get schedules() {
+      return Object.fromEntries(fake.schedules);
+    },
+    clear: () => fake.clear(),
     restore,
     [Symbol.dispose]: restore,
   };

@@ -1,31 +1,52 @@
 // Runs jobs as a child of muster-worker, which takes care of leases, time limits and reconnects.
 import { AsyncResource } from "node:async_hooks";
 import { Channel } from "./channel.js";
-import { catchStrayErrors, currentRun, printFailure, teeConsole } from "./context.js";
+import { catchStrayErrors, currentRun, printFailure, runningJob, teeConsole } from "./context.js";
 import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
+import { isPlainObject } from "./json.js";
 import { checkName } from "./options.js";
 import { byKind, type JobLine, JobRun } from "./run.js";
-import { shutDown } from "./shutdown.js";
+import { runStartHooks, shutDown } from "./shutdown.js";
+import { state } from "./state.js";
 
 export { isJob };
 
 export interface WorkOptions {
   /** How many jobs this process runs at once. Default: 10. The worker's `--slots` wins. */
   slots?: number | undefined;
+  /** Queues with slots of their own; the others share `slots`. `--queue-slots` wins. */
+  queueSlots?: Readonly<Record<string, number>> | undefined;
   /** Default: the queues of the definitions. The worker's `--queue` wins. */
   queues?: readonly string[] | undefined;
 }
 
 type Message = Partial<JobLine> & { stop?: string };
 
-function hello(kinds: Map<string, AnyJob>, { slots = 10, queues }: WorkOptions): object {
+function checkSlots(slots: number, what: string): void {
+  if (!Number.isInteger(slots) || slots < 1) throw invalid(`${what} must be a whole number from 1`);
+}
+
+function hello(
+  kinds: Map<string, AnyJob>,
+  { slots = 10, queueSlots, queues }: WorkOptions,
+): object {
   if (!kinds.size) throw invalid("no job has a handler; give it `run`, or call its handle()");
-  if (!Number.isInteger(slots) || slots < 1) throw invalid("slots must be a whole number from 1");
+  for (const { kind, failureJob } of kinds.values())
+    if (failureJob && !kinds.has(failureJob.kind))
+      throw invalid(`${kind} has \`onFailure: true\`, but no handler; call its handleFailure()`);
+  checkSlots(slots, "slots");
+  if (queueSlots !== undefined && !isPlainObject(queueSlots))
+    throw invalid("queueSlots must be an object such as { video: 1 }");
+  for (const [queue, own] of Object.entries(queueSlots ?? {})) {
+    checkName(queue, "queueSlots: the queue");
+    checkSlots(own, `queueSlots.${queue}`);
+  }
   queues ??= Array.from(kinds.values(), (job) => job.options.queue ?? "default");
   if (!Array.isArray(queues) || !queues.length) throw invalid("queues must be an array of names");
   for (const queue of queues) checkName(queue, "the queue");
-  return { hello: 1, slots, kinds: [...kinds.keys()], queues: [...new Set(queues)] };
+  queues = [...new Set(queues)];
+  return { hello: 1, slots, queue_slots: queueSlots, kinds: [...kinds.keys()], queues };
 }
 
 /** Without a resource of its own, a value of `enterWith()` would stick to the channel's socket. */
@@ -33,14 +54,7 @@ function within<T>(run: JobRun, action: () => T): T {
   return new AsyncResource("muster.job").runInAsyncScope(() => currentRun.run(run, action));
 }
 
-/**
- * Runs those of the jobs that have a handler. Call it once. It returns at once, and the process
- * exits when the worker is done with it.
- */
-export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
-  if (!Array.isArray(jobs) || !jobs.every(isJob))
-    throw invalid("work() needs an array of jobs that were made by job()");
-  const kinds = byKind(jobs);
+function serve(kinds: Map<string, AnyJob>, greeting: object): void {
   const running = new Map<string, JobRun>();
 
   function start(line: JobLine): void {
@@ -63,7 +77,21 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
 
   // Jobs that have lost their channel run again elsewhere, so they must end at once.
   const onClose = () => (running.size > 0 ? process.exit() : shutDown());
-  const channel = new Channel(hello(kinds, options), receive, onClose);
+  const channel = new Channel(greeting, receive, onClose);
   teeConsole();
   catchStrayErrors();
+  state.runningJob = runningJob;
+}
+
+/**
+ * Runs those of the jobs that have a handler. Call it once. It returns at once, and the process
+ * exits when the worker is done with it.
+ */
+export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
+  if (!Array.isArray(jobs) || !jobs.every(isJob))
+    throw invalid("work() needs an array of jobs that were made by job()");
+  const kinds = byKind(jobs);
+  const greeting = hello(kinds, options);
+  if (!state.config.hooks?.some(({ start }) => start)) serve(kinds, greeting);
+  else void runStartHooks().then(() => serve(kinds, greeting));
 }

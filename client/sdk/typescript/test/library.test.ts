@@ -3,3 +3,4 @@ import "./library/values.js";
 import "./library/submit.js";
 import "./library/fake.js";
 import "./library/worker.js";
+import "./library/applications.js";

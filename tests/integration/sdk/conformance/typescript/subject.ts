@@ -1,19 +1,26 @@
 // The subject of the TypeScript library: see ../README.md.
-import { existsSync, writeSync } from "node:fs";
+import { appendFileSync, existsSync, writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  api,
   batchResults,
   cancel,
   configure,
   Discard,
+  deleteSchedule,
   getBatch,
   getJob,
   Hold,
   job,
+  listJobs,
+  listQueues,
   Park,
+  page,
+  putSchedule,
   Snooze,
   SubmitManyError,
+  syncSchedules,
   waitFor,
 } from "muster-jobs";
 import { fakeJobs } from "muster-jobs/testing";
@@ -23,7 +30,7 @@ async function awaitFile(file, signal) {
   while (!existsSync(file)) await sleep(20, null, { signal });
 }
 
-const [role, value] = process.argv.slice(2);
+const [role, value, settings = "{}"] = process.argv.slice(2);
 const met = [];
 
 const handlers = {
@@ -92,10 +99,51 @@ const handlers = {
   crash: () => process.kill(process.pid, "SIGKILL"),
 };
 const jobs = Object.entries(handlers).map(([kind, run]) => job(kind, { run }));
+jobs.push(
+  job("guarded", {
+    run({ how }, run) {
+      if (how !== "error") return handlers[how]({ ms: 60_000 }, run);
+      throw new Error(`${run.lastAttempt ? "last " : ""}attempt ${run.attempt}`);
+    },
+    onFailure: (args, failure) => (args.handler === "park" ? handlers.park() : { args, failure }),
+  }),
+  job("report", { queue: "reports", priority: 2, maxAttempts: 3, run: handlers.echo }),
+  job("remind", {
+    queue: "reports",
+    uniqueKey: ({ order }) => order,
+    uniqueUntil: "ended",
+    run() {},
+  }),
+);
+const fake = role === "fake" ? fakeJobs(jobs) : undefined;
 
 function camelCase(options) {
   const rename = (key) => key.replace(/_(.)/g, (_, next) => next.toUpperCase());
   return Object.fromEntries(Object.entries(options).map(([key, value]) => [rename(key), value]));
+}
+
+function snakeCase(entry) {
+  const rename = (key) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(entry).map(([key, value]) => [rename(key), value]));
+}
+
+function mapValues(object, change) {
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(value)]));
+}
+
+/** An entry or a filter, with the definition in place of its kind. */
+const withJob = (options) => ({
+  ...camelCase(options),
+  job: jobs.find(({ kind }) => kind === options.job),
+});
+
+function hook(file, number, name, action) {
+  return async () => {
+    await sleep(1); // a hook that is not awaited writes its line too late
+    appendFileSync(file, `${name} ${number}\n`);
+    if (action === "throw") throw new Error("failed on purpose");
+    if (action === "hang") await new Promise(() => {});
+  };
 }
 
 function told(outcome) {
@@ -130,6 +178,23 @@ const commands = {
     for await (const { result } of batchResults(name)) results.push(result);
     return { ...(await getBatch(name)), results };
   },
+  put_schedule: ({ name, entry }) => putSchedule(name, withJob(entry)).then(() => null),
+  sync_schedules: ({ name, entries, options }) =>
+    syncSchedules(name, mapValues(entries, withJob), camelCase(options)),
+  delete_schedule: ({ name }) => deleteSchedule(name),
+  list_jobs: ({ options }) => listJobs(withJob(options)),
+  list_queues: () => listQueues(),
+  api: ({ method, path, body, options }) => api(method, path, body, options),
+  async page({ method, path, headers, body, user }) {
+    const routes = page({ base: "/admin/jobs", user: () => user, token: "page-secret" });
+    const url = `http://shop.example/admin/jobs${path}`;
+    const reply = await routes[method](new Request(url, { method, headers, body }));
+    const { status } = reply;
+    return { status, headers: Object.fromEntries(reply.headers), body: await reply.text() };
+  },
+  schedules: () => mapValues(fake.schedules, snakeCase),
+  inline: () => (fake.inline = true),
+  clear: () => fake.clear() ?? null,
 };
 
 async function obey(line) {
@@ -145,9 +210,15 @@ async function obey(line) {
 
 if (role === "work") {
   process.on("SIGTERM", () => process.exit());
-  work(jobs, { slots: Number(value) });
+  const { queue_slots: queueSlots, hooks = [], file } = JSON.parse(settings);
+  configure({
+    hooks: hooks.map(({ start, stop }, i) => ({
+      start: hook(file, i + 1, "start", start),
+      stop: hook(file, i + 1, "stop", stop),
+    })),
+  });
+  work(jobs, { slots: Number(value), queueSlots });
 } else {
-  if (role === "fake") fakeJobs(jobs);
-  else configure({ timeout: value });
+  if (!fake) configure({ timeout: value });
   createInterface({ input: process.stdin }).on("line", obey).on("close", process.exit);
 }

@@ -1,0 +1,98 @@
+// Lists of jobs and queues, and one call for all other routes of `muster web`.
+import { readJob, request } from "./client.js";
+import { invalid } from "./errors.js";
+import type { Request } from "./http.js";
+import type { JobInfo, JobState, QueueInfo } from "./info.js";
+import type { AnyJob } from "./job.js";
+import { encode } from "./json.js";
+import { checkKey, snakeCase } from "./options.js";
+import { state } from "./state.js";
+
+export interface JobFilter {
+  /** Stands for its kind and its queue. */
+  job?: AnyJob | undefined;
+  kind?: string | undefined;
+  queue?: string | undefined;
+  state?: JobState | undefined;
+  groupKey?: string | number;
+  batch?: string;
+  /** Finds the newest job with this key, until it ends. Needs `job`, or `kind` and `queue`. */
+  uniqueKey?: string | number;
+  idempotencyKey?: string;
+  /** Only jobs that are older than the one with this ID: the next page. */
+  before?: string | undefined;
+  /** Default: 100. */
+  limit?: number | undefined;
+}
+
+export type Filter = Record<string, string>;
+
+const OPTIONAL = ["kind", "queue", "state", "before"];
+// A key that is undefined by mistake must not select every job.
+const KEYS = ["groupKey", "batch", "uniqueKey", "idempotencyKey"];
+const PAGE_MAX = 1000;
+const STATES = "scheduled ready running parked completed cancelled expired".split(
+  " ",
+) as JobState[];
+
+/**
+ * Calls a route below /v1/, such as `api("POST", "queues/mail/pause")`, and returns its JSON as it
+ * is. A POST that may have arrived is not repeated.
+ */
+export async function api<Reply = unknown>(
+  method: Request["method"],
+  path: string,
+  body?: unknown,
+  { token }: { token?: string | undefined } = {},
+): Promise<Reply> {
+  if (state.fake) throw invalid(`the fake cannot answer api("${method}", "${path}")`);
+  const json = body == null ? undefined : encode(body, "body");
+  const options = { body: json, token, once: method.toUpperCase() === "POST" };
+  return request((reply: Reply) => reply, method, path.replace(/^\/?(v1\/)?/, "/v1/"), options);
+}
+
+function checkFilter(given: JobFilter, job: AnyJob | undefined): Filter {
+  const filter: Filter = job ? { kind: job.kind, queue: job.options.queue ?? "default" } : {};
+  for (const [name, value] of Object.entries(given)) {
+    if (!KEYS.includes(name) && !OPTIONAL.includes(name))
+      throw invalid(`unknown filter "${name}"; use job, ${[...OPTIONAL, ...KEYS].join(", ")}`);
+    if (value != null || KEYS.includes(name)) filter[name] = checkKey(value, `the filter ${name}`);
+  }
+  if (filter.uniqueKey && !(filter.kind && filter.queue))
+    throw invalid("the filter uniqueKey needs job, or kind and queue");
+  return filter;
+}
+
+/** The jobs that match, newest first. */
+export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): Promise<JobInfo[]> {
+  const filter = checkFilter(rest, job);
+  if (!Number.isInteger(limit) || limit < 1) throw invalid("limit must be a whole number from 1");
+  if (state.fake) return state.fake.list(filter).slice(0, limit);
+  const query = new URLSearchParams(snakeCase(filter));
+  const read = (page: { jobs: JobInfo[]; next: string | null }) => ({
+    jobs: page.jobs.map(readJob) as JobInfo[],
+    next: page.next,
+  });
+  // A request searches only so many jobs, so even an empty page may have a next one.
+  for (const jobs: JobInfo[] = []; ; ) {
+    query.set("limit", String(Math.min(limit - jobs.length, PAGE_MAX)));
+    const page = await request(read, "GET", `/v1/jobs?${query}`);
+    if (jobs.push(...page.jobs) >= limit || !page.next) return jobs;
+    query.set("before", page.next);
+  }
+}
+
+/** One entry for each queue. With several brokers, it is `paused` if all of them have paused it. */
+export async function listQueues(): Promise<QueueInfo[]> {
+  const rows =
+    state.fake?.list({}).map((job) => ({ queue: job.queue, paused: false, [job.state]: 1 })) ??
+    (await request((rows: QueueInfo[]) => Array.isArray(rows) && rows, "GET", "/v1/queues"));
+  const queues = new Map<string, QueueInfo>();
+  for (const row of rows as QueueInfo[]) {
+    const sum = queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as QueueInfo);
+    for (const name of STATES) sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
+    sum.paused &&= row.paused;
+    queues.set(row.queue, sum);
+  }
+  return [...queues.values()].sort((a, b) => (a.queue < b.queue ? -1 : 1));
+}

@@ -1,0 +1,32 @@
+// The fake's schedules, by name. Like muster, it lets no source change those of another.
+import { invalid, MusterError } from "./errors.js";
+import type { ScheduleEntry, Synced } from "./schedules.js";
+
+export class FakeSchedules extends Map<string, ScheduleEntry> {
+  #checkOwner(source: string, name: string): void {
+    const owner = this.get(name)?.source ?? source;
+    if (owner !== source)
+      throw new MusterError("wrong_state", `schedule ${name} belongs to the source ${owner}`);
+  }
+
+  put(source: string, entries: Record<string, ScheduleEntry>): void {
+    for (const name of Object.keys(entries)) this.#checkOwner(source, name);
+    for (const [name, entry] of Object.entries(entries)) this.set(name, { ...entry, source });
+  }
+
+  remove(source: string, name: string): boolean {
+    this.#checkOwner(source, name);
+    return this.delete(name);
+  }
+
+  sync(source: string, entries: Record<string, ScheduleEntry>, allowEmpty: boolean): Synced {
+    const schedules = Object.keys(entries);
+    const own = [...this.keys()].filter((name) => this.get(name)?.source === source);
+    const deleted = own.filter((name) => !schedules.includes(name));
+    if (deleted.length && !schedules.length && !allowEmpty)
+      throw invalid(`an empty set would delete all schedules of ${source}; pass allowEmpty`);
+    this.put(source, entries);
+    for (const name of deleted) this.delete(name);
+    return { schedules, deleted };
+  }
+}

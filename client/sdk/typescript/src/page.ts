@@ -1,0 +1,120 @@
+// muster's web page at a path of the application, behind its login: a proxy to `muster web`.
+import { invalid } from "./errors.js";
+import { Call, headers } from "./http.js";
+import { state } from "./state.js";
+
+type User = string | null | undefined | false;
+
+export interface PageOptions<In extends Request = Request> {
+  /** The path at which the page is mounted: "/admin/jobs". */
+  base: string;
+  /** Asked on every request: a name for the audit log, or nothing to answer 404. */
+  user: (request: In) => User | PromiseLike<User>;
+  /** Default: the library's token. Pausing and retrying need the role `operate`. */
+  token?: string | undefined;
+}
+
+const BODY_MAX_BYTES = 2 << 20;
+const ANSWER_MS = 65_000; // muster web gives up after a minute at most
+const REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "last-event-id"];
+const RESPONSE_HEADERS =
+  /^(content-(type|security-policy)|cache-control|referrer-policy|x-content-type-options|retry-after|muster-missing-shards)$/;
+const DOTS = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
+
+function problem(status: number, code: string, detail: string): Response {
+  const headers = { "content-type": "application/problem+json", "cache-control": "no-store" };
+  return new Response(JSON.stringify({ status, code, detail }), { status, headers });
+}
+
+/** Browsers say which site makes a request, and its pages cannot forge that. */
+function isSameOrigin({ headers, url }: Request): boolean {
+  const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
+  if (site && site !== "same-origin" && site !== "none") return false;
+  if (!origin || origin === "null") return Boolean(site);
+  // The scheme is left out, since a proxy in front of the application may have ended TLS.
+  const hosts = [headers.get("host") ?? new URL(url).host, headers.get("x-forwarded-host")];
+  const bare = (host: string) => host.toLowerCase().replace(/^https?:\/\/|:(80|443)$|,.*/g, "");
+  return hosts.some((host) => host && bare(host) === bare(origin));
+}
+
+/** The answer to a request that is not passed on. `route` is its decoded path below the base. */
+function intercept(request: Request, route: string, query: URLSearchParams): Response | undefined {
+  const changes = request.method !== "GET" && request.method !== "HEAD";
+  if (changes && !isSameOrigin(request))
+    return problem(403, "denied", "pages of other sites cannot change anything here");
+  if (DOTS.test(route)) return problem(400, "invalid", "a path cannot contain ..");
+  if (query.has("wait") || route === "/v1/jobs/bulk")
+    return problem(400, "invalid", "waits and bulk submits must go to muster web itself");
+  if (changes && route === "/v1/session")
+    return problem(403, "denied", "sign in and out through the application");
+  // Without this stream the page polls, and holds no connection of the application.
+  return route === "/v1/events" ? new Response(null, { status: 204 }) : undefined;
+}
+
+/** Undefined if it is too large. */
+async function readBody({ body }: Request): Promise<Blob | undefined> {
+  const parts: BlobPart[] = [];
+  for (let reader = body?.getReader(), bytes = 0; ; ) {
+    const part = (await reader?.read())?.value;
+    if (!part) return new Blob(parts);
+    bytes += part.length;
+    if (bytes > BODY_MAX_BYTES) return undefined;
+    parts.push(part);
+  }
+}
+
+async function forward(request: Request, path: string, own: object): Promise<Response> {
+  const body = await readBody(request);
+  if (!body) return problem(413, "too_big", "the body is larger than 2 MiB");
+  const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
+  const reply = await fetch(new Call().url + path, {
+    method: request.method,
+    headers: { ...Object.fromEntries(sent), ...own },
+    body: body.size ? body : null,
+    ...{ cache: "no-store", redirect: "manual", signal: AbortSignal.timeout(ANSWER_MS) },
+  }).catch(() => void state.failovers++); // the next request goes to the next URL
+  if (!reply) return problem(502, "unreachable", "muster web does not answer; check MUSTER_URL");
+  if (reply.status === 401 || reply.status === 421) {
+    await reply.body?.cancel();
+    return problem(502, "denied", "muster web refuses the application; give page() a valid token");
+  }
+  const passed = new Headers([...reply.headers].filter(([name]) => RESPONSE_HEADERS.test(name)));
+  // A shared cache would serve the page's files without the login.
+  if (passed.get("cache-control")?.includes("public"))
+    passed.set("cache-control", "private, max-age=31536000, immutable");
+  return new Response(reply.body, { status: reply.status, headers: passed });
+}
+
+/** Only ASCII matters for routes, and decodeURIComponent() would throw at wrong UTF-8. */
+function decodePath(path: string): string {
+  return path.replace(/%([0-7][\da-f])/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
+}
+
+/** Returns the handlers of a route for `base` and all paths below it. All four are the same. */
+export function page<In extends Request = Request>(
+  options: PageOptions<In>,
+): Record<"GET" | "POST" | "PUT" | "DELETE", (request: In) => Promise<Response>> {
+  if (typeof options?.user !== "function" || !options.base?.startsWith?.("/"))
+    throw invalid('write page({ base: "/admin/jobs", user: (request) => NAME_OR_NOTHING })');
+  const base = options.base.replace(/\/+$/, "");
+
+  async function handle(request: In): Promise<Response> {
+    const user = await options.user(request);
+    if (typeof user !== "string" || !user) return problem(404, "not_found", "not found");
+    const { pathname, search, searchParams } = new URL(request.url);
+    if (!`${pathname}/`.startsWith(`${base}/`))
+      return problem(400, "invalid", `the path is not below ${base}, the base of page()`);
+    const path = pathname.slice(base.length);
+    const route = decodePath(path);
+    const own = intercept(request, route, searchParams);
+    if (own) return own;
+    // The page's links are relative, and Next.js drops a final slash.
+    if (!path)
+      return new Response(null, { status: 302, headers: { location: `${base}/home${search}` } });
+    const isStream = /^\/v1\/jobs\/[^/]+\/events$/.test(route);
+    const query = isStream ? `${search ? `${search}&` : "?"}brief=true` : search;
+    const token = headers(undefined, options.token);
+    return forward(request, path + query, { ...token, "muster-user": encodeURIComponent(user) });
+  }
+  return { GET: handle, POST: handle, PUT: handle, DELETE: handle };
+}

@@ -1,0 +1,109 @@
+// Schedules from code. Each is stored with its job's options, so the scheduler needs no definition.
+import { request } from "./client.js";
+import type { Duration } from "./duration.js";
+import { invalid, type MusterError } from "./errors.js";
+import { type AnyJob, isJob, type Job } from "./job.js";
+import { decode, encode, isPlainObject } from "./json.js";
+import { checkName, checkOptions, type JobOptions, KEYS, OPTIONS, snakeCase } from "./options.js";
+import { encodeChecked } from "./schema.js";
+import { state } from "./state.js";
+
+/** These options only say how `groupKey` and `uniqueKey` work, which a schedule cannot have. */
+const OF_KEYS = ["ordered", "skipParked", "uniqueUntil", "debounce", "debounceMax"] as const;
+
+interface Fields extends Omit<JobOptions, (typeof KEYS | typeof OF_KEYS)[number]> {
+  /** IANA time zone of `cron`. Default: "UTC". */
+  timezone?: string | undefined;
+  /** What happens if an earlier run has not ended. Default: "skip". */
+  overlap?: "skip" | "queue_one" | "allow" | "cancel_old" | undefined;
+  /** Which runs are made up for after an outage. Default: "latest", within "1h". */
+  catchUp?: "latest" | "none" | "all" | undefined;
+  catchUpWindow?: Duration | undefined;
+  jitter?: Duration | undefined;
+  start?: Date | string | undefined;
+  end?: Date | string | undefined;
+  paused?: boolean | undefined;
+  description?: string | undefined;
+  /** `null` leaves out the key of the definition. */
+  groupKey?: null;
+  uniqueKey?: null;
+}
+
+type InputOf<J> = J extends Job<infer _Args, infer _Result, infer Input> ? Input : unknown;
+type ArgsField<Input> = undefined extends Input ? { args?: Input } : { args: Input };
+
+export type Schedule<J = AnyJob> = { job: J & AnyJob } & ArgsField<InputOf<J>> &
+  ({ cron: string; every?: undefined } | { every: Duration; cron?: undefined }) &
+  Fields;
+
+/** A schedule as it is stored: with its job's kind and options, and its args as after JSON. */
+export type ScheduleEntry = Record<string, unknown>;
+
+export interface Synced {
+  /** The names of the set's schedules, and of those that are no longer in it. */
+  schedules: string[];
+  deleted: string[];
+}
+
+/** Fields that are not options of a job are left to muster to check. */
+async function entryOf(name: string, schedule: Schedule): Promise<ScheduleEntry> {
+  checkName(name, "the schedule");
+  const what = `schedule ${name}`;
+  if (!isJob(schedule?.job)) throw invalid(`${what}: job must be a job that was made by job()`);
+  const { job, args = {}, ...own } = schedule;
+  const entry: ScheduleEntry = { ...job.options };
+  for (const option of OF_KEYS) delete entry[option];
+  for (const [key, value] of Object.entries(own) as [string, unknown][]) {
+    const time = value instanceof Date && value.toJSON()?.replace(/\.\d+/, ""); // whole seconds
+    if (value !== undefined) entry[key] = time || (value ?? undefined);
+  }
+  for (const key of KEYS)
+    if (entry[key] != null) throw invalid(`${what} cannot have a ${key}; set \`${key}: null\``);
+  const given = Object.entries(entry).filter(([, value]) => value != null);
+  checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
+  const root = `${what}: args`;
+  const json = job.schema ? await encodeChecked(job.schema, args, root, false) : encode(args, root);
+  return { ...Object.fromEntries(given), kind: job.kind, args: decode(json) };
+}
+
+const pathOf = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;
+const toJson = (name: string, entry: ScheduleEntry) => encode(snakeCase(entry), `schedule ${name}`);
+const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
+
+/** Creates or replaces one schedule. If it was paused, it stays so. */
+export async function putSchedule<J>(name: string, schedule: Schedule<J>): Promise<void> {
+  const entry = await entryOf(name, schedule as Schedule);
+  if (state.fake) state.fake.schedules.put("app", { [name]: entry });
+  else await request(isObject, "PUT", pathOf(name), { body: toJson(name, entry) });
+}
+
+/** Deletes a schedule of `putSchedule()`. Returns whether it existed. */
+export async function deleteSchedule(name: string): Promise<boolean> {
+  checkName(name, "the schedule");
+  if (state.fake) return state.fake.schedules.remove("app", name);
+  return request(isObject, "DELETE", pathOf(name)).then(Boolean, (error: MusterError) => {
+    if (error.code === "not_found") return false;
+    throw error;
+  });
+}
+
+/**
+ * Stores a named set of schedules, and deletes those that are no longer in it. If one is wrong,
+ * nothing changes. An empty set deletes only with `allowEmpty`.
+ */
+export async function syncSchedules<Jobs>(
+  set: string,
+  schedules: { [Name in keyof Jobs]: Schedule<Jobs[Name]> },
+  { allowEmpty = false }: { allowEmpty?: boolean | undefined } = {},
+): Promise<Synced> {
+  checkName(set, "the set of schedules");
+  if (!isPlainObject(schedules))
+    throw invalid("syncSchedules() needs an object with a schedule for each name");
+  const entries: Record<string, ScheduleEntry> = {};
+  for (const [name, schedule] of Object.entries<Schedule>(schedules as never))
+    entries[name] = await entryOf(name, schedule);
+  if (state.fake) return state.fake.schedules.sync(`app/${set}`, entries, allowEmpty);
+  const members = Object.entries(entries).map(([name, one]) => `"${name}":${toJson(name, one)}`);
+  const path = `/v1/schedules?source=app/${set}&allow_empty=${allowEmpty}`;
+  return request(isObject<Synced>, "PUT", path, { body: `{${members}}` });
+}

@@ -1,0 +1,160 @@
+// Failure handlers, schedules, lists and the page: what the conformance suite cannot ask for.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { z } from "zod";
+import {
+  api,
+  configure,
+  job,
+  listJobs,
+  page,
+  putSchedule,
+  type Run,
+  syncSchedules,
+  waitFor,
+} from "../../src/index.js";
+import { state } from "../../src/state.js";
+import { fakeJobs } from "../../src/testing.js";
+import { work } from "../../src/worker.js";
+
+const ID = "6h09ty3a00000";
+const fail = () => Promise.reject(new RangeError("no"));
+
+/** Plays muster web: `reply` gets the number of the request, and returns the body. */
+async function serve(t: TestContext, reply: (n: number, out: http.ServerResponse) => unknown) {
+  const requests: string[] = [];
+  const server = http.createServer(async (request, response) => {
+    requests.push(`${request.method} ${request.url} ${await text(request)}`.trim());
+    const body = reply(requests.length, response);
+    response.end(typeof body === "string" ? body : JSON.stringify(body));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  configure({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+  t.after(() => {
+    server.close().closeAllConnections();
+    configure({ url: undefined });
+  });
+  return requests;
+}
+
+test("a definition asks for the failure handler that the worker sets", async () => {
+  using jobs = fakeJobs();
+  const args = z.object({ at: z.coerce.date() });
+  const late = job("late", { args, queue: "q", maxAttempts: 1, onFailure: true }).handle(fail);
+  assert.throws(() => work([late]), /late has `onFailure: true`, but no handler/);
+  assert.throws(() => job("other").handleFailure(() => {}), /add `onFailure: true`/);
+  late.handleFailure(({ at }, { id, code }, { queue }) => [at.getTime(), id, code, queue]);
+  const { id } = await late.submit({ at: new Date(5) });
+  const [, handler] = await jobs.run();
+  assert.deepEqual(handler?.result, [5, id, "RangeError", "q"]);
+});
+
+test("wrong slots are refused before the worker is asked", () => {
+  const jobs = [job("a", { run() {} })];
+  for (const queueSlots of [{ a: 0 }, { a: -1 }, { a: "1" }, { "a b": 1 }, new Map(), 3, null])
+    assert.throws(() => work(jobs, { queueSlots: queueSlots as never }), /queueSlots/);
+});
+
+test("an inline submit runs nested jobs and the failure handler, and throws", async () => {
+  using jobs = fakeJobs();
+  jobs.inline = true;
+  const seen: string[] = [];
+  const inner = job("inner", { maxAttempts: 1, run: fail, onFailure: () => seen.push("failed") });
+  const outer = job("outer", { run: () => inner.submit() });
+  await assert.rejects(outer.submit(), RangeError);
+  assert.deepEqual(seen, ["failed"]);
+  const again = job("again");
+  await assert.rejects(again.handle(() => again.submit()).submit(), /without end/);
+});
+
+test("a schedule is sent with its definition's options, or not at all", async (t) => {
+  const requests = await serve(t, () => ({}));
+  const args = z.object({ n: z.bigint() });
+  const sync = job("sync", { args, groupKey: "g", ordered: true, priority: 1, onFailure() {} });
+  const entry = { job: sync, every: "1h", groupKey: null, args: { n: 2n ** 60n } };
+  const wrong: [object, RegExp][] = [
+    [{ groupKey: undefined }, /schedule b cannot have a groupKey; set `groupKey: null`/],
+    [{ args: {} }, /schedule b: args.n/],
+    [{ job: "sync" }, /schedule b: job must be/],
+    [{ runTimeout: 5 }, /schedule b: runTimeout is 5/],
+    [{ end: new Date(Number.NaN) }, /schedule b.end is an instance of Date without a valid/],
+  ];
+  for (const [change, message] of wrong)
+    await assert.rejects(syncSchedules("s", { a: entry, b: { ...entry, ...change } }), message);
+  for (const set of [undefined, [], new Map([["a", entry]]), Promise.resolve({ a: entry })])
+    await assert.rejects(syncSchedules("s", set as never, { allowEmpty: true }), /needs an object/);
+  await putSchedule("a/b", { ...entry, catchUp: "all", start: new Date(1500) });
+  assert.deepEqual(requests, [
+    'PUT /v1/schedules/a%2Fb {"priority":1,"on_failure":"sync:failed","every":"1h","catch_up":"all",' +
+      '"start":"1970-01-01T00:00:01Z","kind":"sync","args":{"n":1152921504606846976}}',
+  ]);
+});
+
+test("a list goes on after an empty page, and a missing key selects nothing", async (t) => {
+  const found = [{ id: ID, attempts: [] }];
+  const requests = await serve(t, (n) => ({ jobs: n === 2 ? [] : found, next: `n${n}` }));
+  for (const filter of [{ uniqueKey: undefined }, { groupKey: "" }, { key: 1 }, { limit: 0 }])
+    await assert.rejects(listJobs({ job: job("a"), ...filter } as never), { code: "invalid" });
+  assert.equal((await listJobs({ groupKey: 7, limit: 2 })).length, 2);
+  assert.deepEqual(requests, [
+    "GET /v1/jobs?group_key=7&limit=2",
+    "GET /v1/jobs?group_key=7&limit=1&before=n1",
+    "GET /v1/jobs?group_key=7&limit=1&before=n2",
+  ]);
+});
+
+test("api() repeats a PUT but no POST, and reads an export", async (t) => {
+  const requests = await serve(t, (n, response) => {
+    if (n > 2) return n === 3 ? { set: true } : '{"kind":"a"}\n{"kind":"b"}\n';
+    response.statusCode = 503;
+    return { code: "busy", detail: "busy" };
+  });
+  await assert.rejects(api("POST", "jobs/retry?all=true"), { code: "busy" });
+  assert.deepEqual(await api("PUT", "/v1/limits", { queue: "q" }), { set: true });
+  assert.deepEqual(await api("POST", "jobs/export", {}), [{ kind: "a" }, { kind: "b" }]);
+  assert.deepEqual(requests.slice(1, 3), Array(2).fill('PUT /v1/limits {"queue":"q"}'));
+});
+
+test("only a handler that waits for a job that stays ready warns, once", async (t) => {
+  let [states, now] = [[] as string[], 0];
+  t.mock.method(performance, "now", () => now);
+  const warn = t.mock.method(console, "warn", () => {});
+  await serve(t, () => {
+    now += 3000;
+    return { id: ID, kind: "k", queue: "q", state: states.shift() ?? "completed", attempts: [] };
+  });
+  async function countWarnings(...given: string[]): Promise<number> {
+    states = given;
+    await waitFor(ID);
+    return warn.mock.callCount();
+  }
+  const ready = (count: number) => Array(count).fill("ready");
+  assert.equal(await countWarnings(...ready(9)), 0);
+  state.runningJob = () => ({}) as Run;
+  t.after(() => delete state.runningJob);
+  assert.equal(await countWarnings(...ready(3), "running", ...ready(3)), 0);
+  assert.equal(await countWarnings(...ready(9)), 1);
+  assert.match(warn.mock.calls[0]?.arguments[0], /job 6h09ty3a00000 \(k\).* queue q .*queueSlots/);
+});
+
+test("the page stays below its base, and works behind a proxy", async (t) => {
+  const requests = await serve(t, (_, response) => {
+    response.setHeader("cache-control", "public, max-age=31536000, immutable");
+    return {};
+  });
+  assert.throws(() => page({ base: "/jobs" } as never), /write page\(\{ base/);
+  const { GET, POST } = page({ base: "/admin/jobs/", user: async () => "ada" });
+  const get = (path: string) => GET(new Request(`http://localhost/admin/jobs${path}`));
+  for (const path of ["/../x", "/%2e%2e/x", "x", "/v1/%252e%252e/x", "/v1/queues/..~x/groups"])
+    assert.equal((await get(path)).status, 400, path);
+  assert.equal((await get("?a=1")).headers.get("location"), "/admin/jobs/home?a=1");
+  assert.match((await get("/page/1/a.js")).headers.get("cache-control") ?? "", /^private, max/);
+  const headers = { origin: "https://shop.example", "x-forwarded-host": "shop.example" };
+  const url = "http://localhost/admin/jobs/v1/queues/a..b/pause";
+  await POST(new Request(url, { method: "POST", headers }));
+  assert.deepEqual(requests, ["GET /page/1/a.js", "POST /v1/queues/a..b/pause"]);
+});
