@@ -214,8 +214,8 @@ static const char submitting_readers[] =
     "  FROM views, aclexplode(relacl)) g LEFT JOIN pg_roles ON oid = grantee)"
     " SELECT r.quoted, string_agg(DISTINCT 'muster_views.' || relname, ', '),"
     "  string_agg(DISTINCT u.quoted, ', ') FROM roles r, views v, roles u"
-    " WHERE has_object_privilege(r.name, v.oid, 'SELECT')"
-    "  AND NOT has_object_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
+    " WHERE has_table_privilege(r.name, v.oid, 'SELECT')"
+    "  AND NOT has_table_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
     "  AND (u.id = 0 OR r.id <> 0 AND pg_has_role(r.id, u.id, 'USAGE')) GROUP BY 1 ORDER BY 1";
 
 static int name_submitting_readers(struct db *db, struct buf *ret_text)
