@@ -18,9 +18,14 @@ GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "pum
         "sentry-rails")
 PAGE = (rails.TOP / "docs/rails.md").read_text(encoding="utf-8")
 # The page's files, what it leaves to the reader, and a reader.
-FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]} | {
+FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
+FILES |= {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
-    "config/routes.rb": "Rails.application.routes.draw { resource :export }",
+    "config/routes.rb": FILES["config/routes.rb"].replace("\nend", """
+  resource :export
+  get "/in" => ->(env) { [200, {}, [env["rack.session"]["admin_email"] = "ada@example.org"]] }
+end"""),
+    "app/jobs/purge_job.rb": "class PurgeJob < ApplicationJob; def perform(days:) = days; end",
     "app/controllers/application_controller.rb":
         "class ApplicationController < ActionController::Base; skip_forgery_protection; end",
     "app/jobs/application_job.rb": "class ApplicationJob < ActiveJob::Base; end",
@@ -41,6 +46,11 @@ p Muster.wait(browser.session[:export]).progress[:percent].to_i
 browser.follow_redirect!
 browser.get browser.response.body[/href="(.*?)"/, 1]
 puts browser.response.body
+load "config/schedules.rb"
+p %w[sync purge].map { Muster.wait(Muster.api("POST", "schedules/#{_1}/trigger")["job"]).state }
+p %w[/admin/jobs/home /in /admin/jobs /admin/jobs/ /admin/jobs/home].map { browser.get(_1) }
+p browser.post("/admin/jobs/v1/queues/a~b/pause", headers: { "Origin" => "http://localhost" })
+p Muster.list_queues.select(&:paused).map(&:queue)
 """}
 
 
@@ -148,8 +158,13 @@ class Rails(Case):
                                          "--listen=127.0.0.1:0"], environment, cwd=app)
         environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         reader = self.cluster.start("reader", ["ruby", "reader.rb"], environment, cwd=app)
-        self.assertEqual((reader.wait(), reader.out()), (0, "100\nAda,ada@example.org\n"),
-                         reader.log())
+        self.assertEqual((reader.wait(), reader.out()), (0, """100
+Ada,ada@example.org
+["completed", "completed"]
+[404, 200, 302, 200, 200]
+200
+["a/b"]
+"""), reader.log())
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         mails = app / "tmp/mails/admin@example.org"
         wait_for(lambda: '[{"line":3,"error":"Email is invalid"}]' in mails.read_text(),

@@ -23,7 +23,7 @@ READY = r"^muster dev: ready url=(\S+)"
 OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "all.rb": "".join(f'require_relative "{name}"\n'
-                      for name in ("jobs", "import", "export", "hooks")),
+                      for name in ("jobs", "import", "export", "hooks", "encode")),
     "reader.rb": """require_relative "all"
 id = GreetJob.perform_in(300, "Ada")
 p [Muster.find(id).state, Muster.cancel(id).state, GreetJob.submit("Alan").duplicate?]
@@ -40,9 +40,17 @@ submit = -> { Array.new(20) { Muster.submit("forked", Process.pid).id } }
 threads = Array.new(4) { Thread.new(&submit) }
 children = Array.new(3) { sleep(0.005) && fork { exit!(submit.call.uniq.size == 20) } }
 p [threads.flat_map(&:value).uniq.size, children.map { Process.wait2(_1).last.success? }]
+require_relative "schedules"
+p Muster.api("GET", "schedules").map { _1["name"] }.sort
+id = EncodeJob.perform_async(7)
+p Muster.wait(id).state
+p Muster.wait(Muster.list_jobs(kind: "EncodeJob:failed").first.id).attempts[0][:log][/marking.*/]
+require_relative "admin"
+p Muster.list_queues.select(&:paused).map(&:queue)
 require_relative "jobs_test"
 """,
     "children.rb": """require "muster"
+Muster.config.hooks << Class.new { def stop = warn("the stop hook") }.new
 Muster.register("children") do |_args, run|
   started, signal = IO.pipe
   sleeper = fork { signal.close || sleep }
@@ -89,7 +97,7 @@ def setUpModule():
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        for test in "library", "http", "open_telemetry":
+        for test in "library", "application", "page", "http", "open_telemetry":
             self.assertRegex(sdk.run(*RUBY, LIBRARY / f"test/{test}_test.rb"),
                              r"(?m)^[1-9]\d* runs")
 
@@ -162,9 +170,14 @@ class Page(Case):
         self.assertEqual(out.splitlines()[:6], [
             '["scheduled", "cancelled", false]', '["/exports/2.csv", 12, "submitted at 20", Time]',
             "5252", "1", '"timeout"', "[80, [true, true, true]]"])
+        self.assertEqual(out.splitlines()[6:9], [
+            '["greeting", "morning-greeting"]', '"cancelled"',
+            '"marking video 7 as broken: video 7 has no sound"'])
+        self.assertRegex(out, r'\ndefault: \d+ ready, 0 parked\n\["mail"\]\n')
         self.assertIn("1 runs, 3 assertions, 0 failures, 0 errors", out)
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         dev.stop()
+        self.assertIn("worked for ", dev.out() + dev.log())
 
     def test_a_file_outside_of_the_folder_is_watched(self):
         shared = self.cluster.folder / "shared.rb"
@@ -190,6 +203,7 @@ class Page(Case):
         self.assertNotIn("from a child", str(job))
         self.assertIn("from a child", worker.log())
         self.assertEqual(worker.stop(), 0)
+        self.assertEqual(worker.log().count("the stop hook"), 1)
 
     def test_work(self):
         self.cluster.start_broker()

@@ -151,10 +151,11 @@ class Leaving(WebCase):
         self.save("config/environment.rb", settings)
         self.save("app/jobs/welcome_job.rb", block("include Muster::Job"))
         self.save("app/jobs/sync_job.rb", block("class SyncJob"))
-        self.save("muster.yaml", block("schedules:"))
+        self.save("config/schedule.yml", block("class: ReportJob"))
         dev = self.start(*shlex.split(block("muster dev")), "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         self.assertIn("3 moved, 0 dead", self.finish(*shlex.split(block("muster-from-sidekiq"))))
+        self.ruby(block("YAML.load_file"))
         self.ruby(block("perform_async(42)") + block("Muster.bulk do") + "".join(
             f'Net::HTTP.post(URI("{url}/v1/schedules/{name}/trigger"), "").value\n'
             for name in ("weekly", "report")))

@@ -9,7 +9,9 @@ require_relative "muster/config"
 require_relative "muster/client"
 require_relative "muster/sql"
 require_relative "muster/run"
+require_relative "muster/on_failure"
 require_relative "muster/job"
+require_relative "muster/management"
 require_relative "muster/dev_sources"
 
 # Submits and runs jobs. All methods may be called from any thread, and after a fork.
@@ -17,8 +19,12 @@ module Muster
   autoload :Fake, "#{__dir__}/muster/fake"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
   autoload :OptionRules, "#{__dir__}/muster/option_rules"
+  autoload :Page, "#{__dir__}/muster/page"
+  autoload :ScheduleEntry, "#{__dir__}/muster/schedule_entry"
   autoload :Sentry, "#{__dir__}/muster/sentry"
   autoload :Worker, "#{__dir__}/muster/worker"
+
+  extend Management
 
   Handler = Struct.new(:queues, :block)
 
@@ -124,9 +130,9 @@ module Muster
     end
 
     # Keeps submits in memory: during the block, or without one until Fake#restore.
-    def fake
+    def fake(inline: false)
       previous = @fake
-      @fake = fake = Fake.new { @fake = previous }
+      @fake = fake = Fake.new(inline:) { @fake = previous }
       block_given? ? yield(fake) : fake
     ensure
       fake&.restore if block_given?

@@ -27,4 +27,25 @@ class HTTPTest < Minitest::Test
     refute_match "secret", error.message
     proxy.value.close
   end
+
+  def test_a_job_that_awaits_a_ready_job_warns_once
+    ENV.replace("MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}")
+    Muster::Client.send(:remove_const, :PATIENCE)
+    Muster::Client.const_set(:PATIENCE, 0)
+    Muster.register("outer") { Muster.result("0" * 13) }
+    { %w[scheduled running] => 0, %w[scheduled ready ready] => 1 }.each do |states, warnings|
+      web = Thread.new { [*states, "completed"].each { reply(state: _1, attempts: []) } }
+      logs = []
+      _, said = capture_io { Muster::Run.new({ "kind" => "outer" }) { logs << _1 }.perform }
+      assert_equal [warnings] * 2, [said, logs.join].map { _1.scan("queue_slots").size }
+      web.join
+    end
+  end
+
+  def reply(job)
+    socket = @server.accept
+    socket.gets("\r\n\r\n")
+    socket.write("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n#{JSON.generate(job)}")
+    socket.close
+  end
 end

@@ -14,6 +14,7 @@ module OpenTelemetry
     def spans = @spans ||= []
     def tracer_provider = self
     def tracer(*) = self
+    def force_flush = spans.clear
     def text_map_propagator = self
     def inject(_carrier) = nil
     def extract(_carrier) = nil
@@ -37,6 +38,13 @@ class OpenTelemetryTest < Minitest::Test
     @jobs = Muster.fake
     Muster.config.hooks = [Muster::OpenTelemetry.new]
     OpenTelemetry.spans.clear
+  end
+
+  def test_stop_sends_the_spans
+    Muster.submit("any")
+    refute_empty OpenTelemetry.spans
+    Muster.config.hooks.first.stop
+    assert_empty OpenTelemetry.spans
   end
 
   def teardown = @jobs.restore

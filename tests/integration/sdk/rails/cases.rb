@@ -357,3 +357,43 @@ class RetryTest < MusterTest
     assert_equal [2, 2], [Muster.batch("moved").members, tries("moved")]
   end
 end
+
+# Failure handlers and schedules.
+class HandlerTest < MusterTest
+  def handlers(job) = Muster.list_jobs(kind: "#{job}:failed")
+  def trigger(name) = Muster.wait(Muster.api("POST", "schedules/#{name}/trigger")["job"])
+
+  test "on_failure follows retry_on, and not discard_on or a block" do
+    user = User.create!(name: "Grace")
+    %w[KeyError RangeError].each { ended(GuardedJob.perform_later(user, error: _1)) }
+    assert_empty handlers(GuardedJob)
+    %w[TypeError IOError ZeroDivisionError].each.with_index(1) do |error, count|
+      I18n.with_locale(:de) { Time.use_zone("Hawaii") { GuardedJob.perform_later(user, error:) } }
+      await { handlers(GuardedJob).size == count }
+      locale = error == "ZeroDivisionError" ? "en" : "de" # Rails drops it from a job's retry
+      assert_equal [GuardedJob.name, error, "Grace", error, locale, "Hawaii", true],
+                   Muster.wait(handlers(GuardedJob).first.id, timeout: 30).checkpoint
+    end
+  end
+
+  test "a schedule has the prefix, records, keywords and the inherited handler" do
+    user = User.create!(name: "Alan")
+    heir = { job: HeirJob, cron: "@yearly", args: [user, { error: "IOError" }] }
+    Muster.put_schedule("heir", heir)
+    assert_equal %w[shop_heirs IOError], trigger("heir").then { [_1.queue, _1.error[:code]] }
+    assert_equal [HeirJob.name, "IOError", "Alan", "IOError"],
+                 Muster.wait(handlers(HeirJob).first.id, timeout: 30).checkpoint.first(4)
+    stored = Muster.put_schedule("heir", { **heir, queue: :other, priority: 1 })["entry"]
+    assert_equal ["shop_other", 1], stored.values_at("queue", "priority")
+  end
+
+  test "each run of a schedule has its own job_id" do
+    Muster.put_schedule("ids", job: IdJob, every: 1000.days, overlap: :allow)
+    assert_equal 2, Array.new(2) { trigger("ids").error[:message] }.uniq.size
+  end
+
+  test "a key is looked up in the queue with the prefix" do
+    job = HeirJob.set(unique_key: "mine", wait: 1.hour).perform_later
+    assert_equal [job.provider_job_id], Muster.list_jobs(job: HeirJob, unique_key: "mine").map(&:id)
+  end
+end

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "active_job"
+require "active_support/time"
 require "muster"
 require_relative "active_job/autoloads"
 require_relative "active_job/literals"
@@ -15,11 +16,28 @@ module Muster
 
     # The methods of a job's class.
     module ClassMethods
+      include OnFailure
+
       # Sets options for this class and its subclasses.
       def muster_options(queue: nil, priority: nil, **options)
         queue_as(queue) if queue
         queue_with_priority(priority) if priority
         self.muster_defaults = muster_defaults.merge(Options.check(options))
+      end
+
+      def muster_kind = name
+      def muster_queue(queue = nil) = queue ? queue_name_from_part(queue) : new.queue_name
+
+      # For a schedule: the job without the ID and the time of a single run. A last argument whose
+      # keys are symbols becomes keywords.
+      def muster_submission(args, queue: nil, priority: nil, **options)
+        args = [args] unless args.is_a?(Array)
+        keywords = args.last.is_a?(Hash) && args.last.any? && args.last.keys.all?(Symbol)
+        job = keywords ? new(*args[...-1], **args.last) : new(*args)
+        job.queue_name = muster_queue(queue) if queue
+        job.priority = priority if priority
+        data = job.serialize.except(*Envelope::ONE_OF_A_KIND)
+        Envelope.submission(data, **job.muster_options, **options)
       end
 
       # Only a job's class can opt out. Rails and the application set their default on the base.
@@ -85,13 +103,27 @@ module Muster
         mail_queues = mailers.flat_map { queues_of(_1.delivery_job, _1.name) }
         common = queues_of(::ActiveJob::Base) | mail_queues
         ::ActiveJob::Base.descendants.select(&:name).each do |job|
-          Muster.register(job.name, queue: queues_of(job) | common) do |_args, run|
-            Attempt.new(run).perform
-          end
+          queue = queues_of(job) | common
+          Muster.register(job.name, queue:) { |_args, run| Attempt.new(run).perform }
+          next unless job.muster_failure_kind
+
+          Muster.register(job.muster_failure_kind, queue:) { |_args, run| handle_failure(run) }
         end
       end
 
       private
+
+      # The handler is not `perform`, so neither callbacks nor `retry_on` apply to it.
+      def handle_failure(run)
+        failure = Failure.parse(run.meta)
+        data = Envelope.open(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)
+        job = ::ActiveJob::Base.deserialize(Literals.decode(data))
+        job.send(:deserialize_arguments_if_needed)
+        I18n.with_locale(job.locale) do
+          Time.use_zone(job.timezone) { job.muster_on_failure(failure, *job.arguments) }
+        end
+        nil
+      end
 
       def queues_of(job, *arguments)
         [job.new(*arguments).queue_name].grep(Options::NAME)

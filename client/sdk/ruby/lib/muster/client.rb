@@ -4,12 +4,16 @@ require "securerandom"
 require "time"
 require_relative "http"
 require_relative "outbox"
+require_relative "client/routes"
 
 module Muster
   # The jobs in muster, for one process: a fork needs connections and keys of its own.
   class Client
+    include Routes
+
     GROUPING = %i[group_key unique_key batch after].freeze
     POLL = 30 # seconds
+    PATIENCE = 10 # seconds for which a job may await one that is ready, without a warning
     LEAST_MAX_PAYLOAD = 1024
     INFO_LIFETIME = 10 # seconds
 
@@ -52,11 +56,17 @@ module Muster
 
     def wait(id, seconds)
       deadline = HTTP::Deadline.new(seconds)
+      run = Muster.current_run
       loop do
-        wait = [deadline.left, POLL].min
+        patience = HTTP::Deadline.new(PATIENCE)
+        wait = [deadline.left, run ? PATIENCE : POLL].min
         limit = [wait + @config.timeout, deadline.left + 1].min
         job = job(ask("GET", job_path(id), "attempts", wait:, limit:))
         return job if job.ended? || deadline.left.zero?
+        next unless run && job.state == "ready" && patience.left.zero?
+
+        warn_of_blocking(run, job)
+        run = nil
       end
     end
 
@@ -71,6 +81,14 @@ module Muster
 
     private
 
+    def warn_of_blocking(run, job)
+      text = "job #{run.id} (#{run.kind}) holds a slot while it waits for job #{job.id} " \
+             "(#{job.kind}), which has not started. If such jobs fill all slots, it never will: " \
+             "give it a queue of its own, and name that in queue_slots or --queue-slots"
+      run.log(text)
+      warn "muster: #{text}"
+    end
+
     # The broker's limit for args, or nil if muster web is away, too old or without a broker.
     def max_payload
       limit, expiry = @max_payload
@@ -80,7 +98,7 @@ module Muster
     end
 
     def fetch_max_payload
-      info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { JSON.parse(_1) }
+      info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { |text| JSON.parse(text) }
       info["max_payload"] if info.is_a?(Hash) && info["max_payload"].is_a?(Integer)
     rescue HTTP::Failure
       nil
@@ -120,16 +138,21 @@ module Muster
     def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     # Returns the answer, which is muster's if it has the `expected` key.
-    def ask(method, path, expected, wait: 0, limit: @config.timeout)
-      deadline ||= HTTP::Deadline.new(limit)
-      query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
-      body = "" if method == "POST"
-      @http.request(method, "#{path}#{query}", deadline, body:, wait:) do |text|
+    def ask(method, path, expected, **options)
+      call(method, path, **options) do |text|
         JSON.parse(text).then { _1 if _1.is_a?(Hash) && _1[expected] }
       end
+    end
+
+    # Repeats the request while muster is away; with `once`, only if it cannot have arrived.
+    def call(method, path, wait: 0, limit: @config.timeout, once: false, **options, &reader)
+      deadline ||= HTTP::Deadline.new(limit)
+      query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
+      options[:body] ||= "" if %w[POST PUT].include?(method)
+      @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
     rescue HTTP::Failure => e
       wait = 0 # or the call would run out of time although muster is back
-      retry if e.temporary && deadline.retry?(@http.urls.size)
+      retry if e.temporary && (!once || e.unsent?) && deadline.retry?(@http.urls.size)
       raise Error.new(e.message, code: e.code), cause: e.cause
     end
 
@@ -146,7 +169,7 @@ module Muster
     def job(json)
       build(JobInfo, json).tap do |job|
         %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
-        %i[created_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
+        %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
         job.attempts.each { _1.transform_keys!(&:to_sym) }
       end
     end

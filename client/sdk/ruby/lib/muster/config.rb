@@ -7,12 +7,13 @@ module Muster
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
 
     attr_accessor :slots, :queues, :hooks
-    attr_reader :timeout
+    attr_reader :timeout, :queue_slots
     attr_writer :url, :token
 
     def initialize
       @timeout = 10
       @slots = 10
+      @queue_slots = {}.freeze
       @hooks = []
     end
 
@@ -27,6 +28,14 @@ module Muster
       raise Error, "timeout must be from 1 ms to 5 minutes" unless TIMEOUTS.cover?(seconds)
 
       @timeout = seconds
+    end
+
+    def queue_slots=(slots)
+      unless slots.is_a?(Hash) && slots.values.all? { _1.is_a?(Integer) && _1.positive? }
+        raise Error, "queue_slots is #{slots.inspect}; give each queue 1 or more: { video: 1 }"
+      end
+
+      @queue_slots = slots.transform_keys { Options.to_name(_1, "the queue") }.freeze
     end
 
     # Calls the block within the hooks that have this method; the first is the outermost.

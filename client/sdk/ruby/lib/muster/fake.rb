@@ -3,18 +3,31 @@
 require "monitor"
 require_relative "fake/job"
 require_relative "fake/batch"
+require_relative "fake/routes"
 
 module Muster
   # Stands in for muster in tests: jobs stay in memory, and run when the test says so.
   class Fake
+    include Routes
+
     MAX_RUNS = 10_000
 
-    def initialize(&restore)
+    # If true, a submit gives the job one attempt at once, and raises its error.
+    attr_accessor :inline
+
+    def initialize(inline: false, &restore)
+      @inline = inline
       @restore = restore
+      @lock = Monitor.new
+      clear
+    end
+
+    # Forgets all jobs, batches and schedules.
+    def clear
       @jobs = {}
       @keys = {}
+      @schedules = {}
       @batches = Hash.new { |batches, name| batches[name] = Batch.new(name) }
-      @lock = Monitor.new
     end
 
     # Sends submits to muster again.
@@ -33,19 +46,14 @@ module Muster
     # Returns those that ran. A failure shows in the job, and does not raise.
     def run
       ran = {}.compare_by_identity
-      until_none(-> { all.find { !ran.key?(_1) && runnable?(_1) } }) { ran[_1] = _1.attempt }
+      until_none(-> { all.find { !ran.key?(_1) && runnable?(_1) } }) { ran[_1] = attempt(_1) }
       ran.keys
     end
 
     # The other public methods are those of Client.
 
     def submit(submissions)
-      submissions.map do |submission|
-        key = submission.options[:idempotency_key]
-        @lock.synchronize { store(Job.build(format("%013d", @jobs.size + 1), submission), key) }
-      rescue Error => e
-        SubmitError.new(e, idempotency_key: key)
-      end
+      submissions.map { submit_one(_1) }.tap { run_inline if inline }
     end
 
     def find(id) = settle.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
@@ -53,7 +61,7 @@ module Muster
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
-      until_none(-> { next_for(find(id)) }, &:attempt)
+      until_none(-> { next_for(find(id)) }) { attempt(_1) }
       find(id)
     end
 
@@ -68,6 +76,26 @@ module Muster
     end
 
     private
+
+    def submit_one(submission)
+      key = submission.options[:idempotency_key]
+      @lock.synchronize do
+        store(Job.build(format("%013d", @jobs.size + 1), submission, inline), key)
+      end
+    rescue Error => e
+      SubmitError.new(e, idempotency_key: key)
+    end
+
+    # Returns the error of the attempt, or nil.
+    def attempt(job) = job.attempt { submit_one(_1) }
+
+    # Also runs what the new jobs have set free: failure handlers, and jobs that wait for a batch.
+    def run_inline
+      errors = []
+      due = -> { all.find { _1.inline && _1.attempts.empty? && runnable?(_1) } }
+      until_none(due) { errors << attempt(_1) }
+      raise errors.compact.first if errors.any?
+    end
 
     def store(job, key)
       known, request = @keys[[job.queue, key]]

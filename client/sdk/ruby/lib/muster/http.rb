@@ -24,6 +24,7 @@ module Muster
       end
 
       def away? = code == "shard_away"
+      def unsent? = code == "unreachable" && !unsure
     end
 
     # The time that is left for the requests of one call, in seconds.
@@ -66,11 +67,17 @@ module Muster
     def urls = @urls[@config.url.to_s]
 
     # Raises if the URL or the token is malformed.
-    def check_settings = urls && headers
+    def check_settings = urls && common_headers(nil)
 
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
-    def request(method, path, deadline, body: nil, wait: 0, &reader)
+    def request(method, path, deadline, **options, &reader)
+      exchange(method, path, deadline, **options) { |*answer| read(*answer, &reader) }
+    end
+
+    # The same, but the block gets the response whatever its status, its URL and its connection.
+    def exchange(method, path, deadline, body: nil, wait: 0, token: nil, headers: {})
+      headers = common_headers(token).merge(headers)
       all = urls
       url = all[(failovers = @failovers) % all.size]
       http = @lock.synchronize { @idle[url]&.pop } || connection(url)
@@ -78,7 +85,7 @@ module Muster
       shares = [all.size, http.started? ? 2 : 1].max
       timeout = [wait + ((deadline.left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
-      read(url, http, transmit(url, http, method, path, body), &reader)
+      yield transmit(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
     rescue Failure => e
       @failovers = failovers + 1 if e.temporary
       raise
@@ -93,8 +100,8 @@ module Muster
       raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
     end
 
-    def headers
-      token = @config.token
+    def common_headers(token)
+      token ||= @config.token
       if token&.b&.match?(/[^!-~]/)
         raise Error, "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that no token has"
       end
@@ -103,9 +110,9 @@ module Muster
         "Authorization" => token && "Bearer #{token}" }.compact
     end
 
-    def transmit(url, http, method, path, body)
+    def transmit(url, http, *request)
       http.start unless http.started?
-      response = http.send_request(method, url[URL, 1].to_s + path, body, headers)
+      response = http.send_request(*request)
       @lock.synchronize { (@idle[url] ||= []) << http }
       response
     rescue SystemCallError, IOError, SocketError, Timeout::Error, Net::ProtocolError,
@@ -136,10 +143,12 @@ module Muster
                   unsure: http.started? && NOT_SENT.none? { error.is_a?(_1) })
     end
 
-    def read(url, http, response)
+    def read(response, url, http)
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
-      return yield(text) || raise(foreign(url, http, status)) if status in 200..299
+      if status in 200..299
+        return yield(text, response.content_type) || raise(foreign(url, http, status))
+      end
 
       JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
       raise Failure.reported(code, detail, temporary: status >= 500)

@@ -50,6 +50,8 @@ module Muster
 
     # The methods of a job's class.
     module ClassMethods
+      include OnFailure
+
       # Sets options for this class and its subclasses, and returns all that it has.
       # `kind` replaces the name of this class.
       def muster_options(kind: nil, **options)
@@ -61,12 +63,19 @@ module Muster
       end
 
       def muster_kind = @muster_kind || name
+      def muster_queue(queue = nil) = queue || muster_options.fetch(:queue, "default")
       def set(**options) = Submitter.new(muster_kind, muster_options).set(**options)
       def submit(...) = set.submit(...)
       def perform_async(...) = set.perform_async(...)
       def perform_bulk(...) = set.perform_bulk(...)
       def perform_in(...) = set.perform_in(...)
       def perform_at(...) = set.perform_at(...)
+
+      # For a schedule.
+      def muster_submission(args, **options)
+        Submission.new(muster_kind, Values.check(args, "args", symbol_keys: false),
+                       muster_options.merge(options))
+      end
 
       private
 
@@ -76,10 +85,14 @@ module Muster
       end
 
       def muster_register
+        subclasses.each { _1.send(:muster_register) } if method_defined?(:muster_on_failure)
         return unless muster_kind
 
-        Muster.register(muster_kind, queue: muster_options.fetch(:queue, "default")) do |args|
-          new.perform(*arguments_of(args))
+        Muster.register(muster_kind, queue: muster_queue) { new.perform(*arguments_of(_1)) }
+        return unless muster_failure_kind
+
+        Muster.register(muster_failure_kind, queue: muster_queue) do |args, run|
+          new.muster_on_failure(Failure.parse(run.meta), *arguments_of(args))
         end
       end
 

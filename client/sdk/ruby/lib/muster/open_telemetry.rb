@@ -5,6 +5,7 @@ module Muster
   # The application loads the gem opentelemetry-api.
   class OpenTelemetry
     def initialize(tracer_provider = ::OpenTelemetry.tracer_provider)
+      @provider = tracer_provider
       @tracer = tracer_provider.tracer("muster-jobs", VERSION)
       @propagator = ::OpenTelemetry::Trace::Propagation::TraceContext.text_map_propagator
     end
@@ -27,6 +28,9 @@ module Muster
         in_span("run #{run.kind}", :consumer, run.queue, more, run, &action)
       end
     end
+
+    # Only the provider of the SDK has spans to send.
+    def stop = (@provider.force_flush if @provider.respond_to?(:force_flush))
 
     private
 

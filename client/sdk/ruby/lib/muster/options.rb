@@ -7,10 +7,11 @@ module Muster
     TYPES = {
       name: %i[queue batch],
       names: %i[after],
+      handler: %i[on_failure],
       key: %i[idempotency_key group_key unique_key],
       text: %i[backoff meta traceparent unique_until run_if],
       number: %i[priority max_attempts expect],
-      flag: %i[ordered skip_parked keep_result after_commit],
+      flag: %i[ordered skip_parked keep_result discard_failed after_commit],
       duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze
@@ -19,7 +20,7 @@ module Muster
     DURATION = /\A(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?\z/
     UNITS = [86_400, 3600, 60, 1, 1/1000r].freeze
     HINTS = { retry: "use max_attempts, which also counts the first attempt",
-              group: "use group_key", unique: "use unique_key" }.freeze
+              group: "use group_key", unique: "use unique_key", dead: "use discard_failed" }.freeze
 
     class << self
       # Returns the options that are set. Lambdas stay as they are.
@@ -51,19 +52,6 @@ module Muster
       def duration(value, what) = "#{(seconds(value, what) * 1000).round}ms"
       alias to_duration duration
 
-      private
-
-      def type_of(option)
-        TYPES.fetch(option) do
-          hint = HINTS.fetch(option) { "the options are #{TYPES.keys.join(", ")} and a lambda sql" }
-          raise Error, "unknown option #{option.inspect}; #{hint}"
-        end
-      end
-
-      def to_names(value, what) = Array(value).map { to_name(_1, what) }
-      def to_number(value, what) = value.is_a?(Integer) ? value : refuse(value, what, "an Integer")
-      def to_flag(value, what) = value == !!value ? value : refuse(value, what, "true or false")
-
       def to_text(value, what)
         refuse(value, what, "a string") unless value in String | Symbol
         Values.check(value.to_s, what)
@@ -82,6 +70,22 @@ module Muster
         refuse(value, what, "a Time") unless value.respond_to?(:to_time)
         value.to_time.getutc.strftime("%FT%T.%LZ")
       end
+
+      private
+
+      def type_of(option)
+        TYPES.fetch(option) do
+          hint = HINTS.fetch(option) { "the options are #{TYPES.keys.join(", ")} and a lambda sql" }
+          raise Error, "unknown option #{option.inspect}; #{hint}"
+        end
+      end
+
+      def to_names(value, what) = Array(value).map { to_name(_1, what) }
+      def to_number(value, what) = value.is_a?(Integer) ? value : refuse(value, what, "an Integer")
+      def to_flag(value, what) = value == !!value ? value : refuse(value, what, "true or false")
+
+      # `true` stands for the class's own handler, whose kind only the Submission knows.
+      def to_handler(value, what) = value == !!value ? value : to_name(value, what)
 
       def refuse(value, what, use) = raise(Error, "#{what} is #{value.inspect[0, 80]}; use #{use}")
     end

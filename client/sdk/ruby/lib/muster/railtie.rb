@@ -63,6 +63,8 @@ module Muster
 
     def self.check_pools
       slots = ENV.fetch("MUSTER_SLOTS", "").to_i.nonzero? || Muster.config.slots
+      own = ENV.fetch("MUSTER_QUEUE_SLOTS", "").scan(/=(\d+)/).flatten.map(&:to_i)
+      slots += (own.any? ? own : Muster.config.queue_slots.values).sum
       pool = AfterCommit.pools.find { _1.size && _1.size < slots } or return
       warn "muster: #{slots} jobs run at once, but the pool of the database " \
            "#{pool.db_config.name} has #{pool.size} connections; raise `pool` in " \

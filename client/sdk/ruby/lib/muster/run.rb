@@ -16,6 +16,9 @@ module Muster
     # Why the worker has asked the job to stop: "timeout", "cancel", "abandon", "drain", or nil.
     attr_reader :stop_reason
 
+    # For the fake: the error with which the attempt has failed, or nil.
+    attr_reader :error
+
     # `line` is the job as the worker sends it. The block gets each report, as a hash.
     def initialize(line, worker = nil, &report)
       @line = line
@@ -30,6 +33,9 @@ module Muster
 
     # Keeps args, also those of the worker's other jobs, out of logs and error messages.
     def inspect = "#<#{self.class} #{kind} #{id}>"
+
+    # If this attempt fails, the job has failed for good.
+    def last_attempt? = attempt >= (@line["max_attempts"] || Float::INFINITY)
 
     def after = @line["after"] || []
     def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
@@ -136,6 +142,7 @@ module Muster
       return error.answer if error in Discard | Snooze | Hold
       return { release: true } if stop_reason == "drain" && !error.is_a?(Park)
 
+      @error = failure(error)
       log(trace(error))
       error.is_a?(Park) ? { park: fault(error.code, error) } : { error: fault(error.class, error) }
     rescue StandardError => e # from the error's own `message`; it must not end the other jobs

@@ -21,7 +21,8 @@ module Muster
 
     # Checks the options, after which they no longer change.
     def seal
-      checked = Options.check(options)
+      options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
+      checked = Options.check(options.merge(on_failure: options[:on_failure] || nil))
       @sql = checked.delete(:sql)
       @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
@@ -58,13 +59,16 @@ module Muster
 
   # What muster tells about a job. `error`, `progress` and each attempt have symbols as keys.
   JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,
-                       :failures, :attempts, :group_key, :unique_key, :batch, :after,
-                       :created_at, :started_at, :finished_at, keyword_init: true) do
+                       :failures, :attempts, :group_key, :unique_key, :batch, :after, :meta,
+                       :created_at, :run_at, :started_at, :finished_at, keyword_init: true) do
     # A parked job counts as ended: nothing happens to it until somebody retries it.
     def ended? = !%w[scheduled ready running].include?(state)
 
     def result! = state == "completed" ? Values.result(result, id) : raise(JobFailed, self)
   end
+
+  QUEUE_COUNTS = %i[ready running scheduled parked completed cancelled expired].freeze
+  QueueInfo = Struct.new(:queue, :paused, *QUEUE_COUNTS, :oldest_waiting_s, keyword_init: true)
 
   BatchInfo = Struct.new(:name, :state, :members, # rubocop:disable Lint/StructNewOverride
                          :pending, :parked, :completed, :lost, keyword_init: true)

@@ -16,12 +16,26 @@ module Muster
     def draining? = @draining
 
     def work
+      started = []
+      Muster.config.hooks.dup.each do |hook|
+        hook.start if hook.respond_to?(:start)
+        started.unshift(hook)
+      end
       @channel = Channel.new(hello)
       drain_on_sigterm unless @channel.remote?
       @channel.each { receive(_1) }
+    ensure
+      # With jobs still running, the worker is gone or about to kill this process.
+      started.each { stop_hook(_1) } if @lock.synchronize { @runs.empty? }
     end
 
     private
+
+    def stop_hook(hook)
+      hook.stop if hook.respond_to?(:stop)
+    rescue StandardError => e # the other hooks must still flush
+      warn "muster: a stop hook has failed: #{e.full_message(highlight: false)}"
+    end
 
     def hello
       handlers = Muster.handlers
@@ -29,7 +43,8 @@ module Muster
 
       queues = Array(Muster.config.queues || handlers.values.flat_map(&:queues))
       { hello: 1, slots: Muster.config.slots, kinds: handlers.keys,
-        queues: queues.map { Options.to_name(_1, "the queue") }.uniq }
+        queues: queues.map { Options.to_name(_1, "the queue") }.uniq,
+        queue_slots: (Muster.config.queue_slots if Muster.config.queue_slots.any?) }
     end
 
     # Heroku and systemd send SIGTERM to every process. The worker lets the jobs finish, and then

@@ -2,8 +2,9 @@
 
 # The subject of the Ruby library: see ../README.md.
 require "muster"
+require "stringio"
 
-role, value = ARGV
+role, value, settings = ARGV
 $stdout.sync = true
 met = Queue.new
 
@@ -83,6 +84,90 @@ Muster.register("submit") do |args, run|
   Muster.submit(args["kind"], args["args"], idempotency_key: run.id).id
 end
 
+# Its failure handler says what it got.
+class Guarded
+  include Muster::Job
+  muster_options kind: "guarded"
+
+  def perform(args)
+    case args["how"]
+    when "error" then raise "#{"last " if current_run.last_attempt?}attempt #{current_run.attempt}"
+    when "sleep" then current_run.sleep(60)
+    else Muster.handlers[args["how"]].block.call
+    end
+  end
+
+  on_failure do |failure, args|
+    args["handler"] == "park" ? raise(Muster::Park) : { args:, failure: failure.to_h }
+  end
+end
+
+# Has options for schedules to take over.
+class Report
+  include Muster::Job
+  muster_options kind: "report", queue: "reports", priority: 2, max_attempts: 3
+
+  def perform(args = {}) = args
+end
+
+# Has a key by which to find it.
+class Remind
+  include Muster::Job
+  muster_options kind: "remind", queue: "reports", unique_key: -> { _1["order"] },
+                 unique_until: "ended"
+
+  def perform(_args) = nil
+end
+
+Hook = Struct.new(:number, :plan, :file) do
+  %w[start stop].each do |event|
+    define_method(event) do
+      File.write(file, "#{event} #{number}\n", mode: "a")
+      raise "failed on purpose" if plan[event] == "throw"
+
+      sleep if plan[event] == "hang"
+    end
+  end
+end
+
+def with_class(hash)
+  job = [Guarded, Report, Remind].find { _1.muster_kind == hash["job"] }
+  hash.transform_keys(&:to_sym).merge({ job: }.compact)
+end
+
+def request_page(command)
+  path, query = command["path"].split("?", 2)
+  env = command["headers"].transform_keys { "HTTP_#{_1.upcase.tr("-", "_")}" }.merge(
+    "REQUEST_METHOD" => command["method"], "SCRIPT_NAME" => "/admin/jobs", "PATH_INFO" => path,
+    "QUERY_STRING" => query.to_s, "rack.input" => StringIO.new(command["body"].to_s.b)
+  )
+  page = Muster::Page.new(user: ->(_env) { command["user"] }, token: "page-secret")
+  status, headers, body = page.call(env)
+  { status:, headers: headers.transform_keys(&:downcase), body: body.join.force_encoding("UTF-8") }
+end
+
+def manage(command, name, options)
+  case command["do"]
+  when "put_schedule" then Muster.put_schedule(name, with_class(command["entry"]))
+  when "sync_schedules"
+    Muster.sync_schedules(name, command["entries"].transform_values { with_class(_1) }, **options)
+  when "delete_schedule" then Muster.delete_schedule(name)
+  when "list_jobs" then Muster.list_jobs(**with_class(command["options"])).map(&:to_h)
+  when "list_queues" then Muster.list_queues.map(&:to_h)
+  when "api" then Muster.api(*command.values_at("method", "path", "body"), **options)
+  when "page" then request_page(command)
+  else control_fake(command["do"])
+  end
+end
+
+def control_fake(action)
+  case action
+  when "schedules" then FAKE.schedules
+  when "inline" then FAKE.inline = true
+  when "clear" then FAKE.clear
+  end
+end
+
 def told(outcome)
   return outcome.to_h unless outcome.is_a?(Muster::Error)
 
@@ -106,23 +191,35 @@ def obey(command)
   when "submit_mixed" then submit_mixed(kind, args).map { told(_1) }
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h
-  else Muster.public_send(command["do"], id).to_h
+  when "wait", "cancel" then Muster.public_send(command["do"], id).to_h
+  else manage(command, name, options)
   end
+end
+
+def answer_to(command)
+  obey(command)
 rescue Muster::Error => e
   e.is_a?(Muster::SubmitManyError) ? e.results.map { told(_1) } : told(e)
+rescue RuntimeError => e # from a job that runs inline
+  { thrown: { message: e.message } }
 end
 
 if role == "work"
   Muster.config.slots = Integer(value)
+  settings = JSON.parse(settings || "{}")
+  Muster.config.queue_slots = settings["queue_slots"].to_h
+  settings["hooks"]&.each&.with_index(1) do |plan, number|
+    Muster.config.hooks << Hook.new(number, plan, settings["file"])
+  end
   trap(:TERM) { exit }
   Muster.work
 else
-  role == "fake" ? Muster.fake : Muster.config.timeout = value
+  role == "fake" ? FAKE = Muster.fake : Muster.config.timeout = value
   Thread.abort_on_exception = true
   output = Mutex.new
   $stdin.set_encoding(Encoding::UTF_8).each_line do |line|
     Thread.new(JSON.parse(line)) do |command|
-      answer = JSON.generate({ n: command["n"], answer: obey(command) })
+      answer = JSON.generate({ n: command["n"], answer: answer_to(command) })
       output.synchronize { puts answer }
     end
   end

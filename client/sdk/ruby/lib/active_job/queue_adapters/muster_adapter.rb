@@ -6,9 +6,6 @@ module ActiveJob
     #
     # A job that was not stored raises: few callers look at what `perform_later` returns.
     class MusterAdapter
-      # With these, a second submit under one idempotency key would be a conflict.
-      ONE_OF_A_KIND = %w[job_id enqueued_at scheduled_at].freeze
-
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
@@ -41,7 +38,9 @@ module ActiveJob
 
       def submission(job, at)
         options = { **job.muster_options, **(at ? { at:, delay: nil } : {}) }
-        data = options[:idempotency_key] ? job.serialize.except(*ONE_OF_A_KIND) : job.serialize
+        data = job.serialize
+        # Otherwise, a second submit under the key would be a conflict.
+        data = data.except(*Muster::ActiveJob::Envelope::ONE_OF_A_KIND) if options[:idempotency_key]
         Muster::ActiveJob::Envelope.submission(data, **options).tap do |submission|
           submission.on_stored = proc { job.provider_job_id = _1.id }
         end

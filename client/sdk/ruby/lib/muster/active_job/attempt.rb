@@ -36,12 +36,13 @@ module Muster
       end
 
       def perform
+        outer = Thread.current.thread_variable_get(:muster_attempt) # with an inline fake
         Thread.current.thread_variable_set(:muster_attempt, self)
         execute
         continue_later if @state
         raise Discard if @decision == "discard"
       ensure
-        Thread.current.thread_variable_set(:muster_attempt, nil)
+        Thread.current.thread_variable_set(:muster_attempt, outer)
       end
 
       def note(decision, error)

@@ -6,6 +6,8 @@ module Muster
     # Its args begin with the arguments, and leave out what says nothing.
     module Envelope
       KNOWN_TO_MUSTER = %w[job_class provider_job_id queue_name].freeze
+      # These differ between two submits of one job, and between the runs of a schedule.
+      ONE_OF_A_KIND = %w[job_id enqueued_at scheduled_at].freeze
       DEFAULTS = { "arguments" => [], "executions" => 0, "exception_executions" => {} }.freeze
 
       class << self
@@ -17,9 +19,9 @@ module Muster
         end
 
         # The class is the kind, which is registered, whatever the args say.
-        def open(run)
-          known = KNOWN_TO_MUSTER.zip([run.kind, run.id, run.queue]).to_h
-          DEFAULTS.merge({ "job_id" => run.id }, fields(run.args), saved(run), known)
+        def open(run, kind = run.kind, id = run.id)
+          known = KNOWN_TO_MUSTER.zip([kind, id, run.queue]).to_h
+          DEFAULTS.merge({ "job_id" => id }, fields(run.args), saved(run), known)
         end
 
         # What has changed in earlier attempts, such as the counts of `retry_on`.

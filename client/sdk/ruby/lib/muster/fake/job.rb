@@ -10,15 +10,16 @@ module Muster
                    park: %w[failed parked], snooze: %w[snoozed scheduled],
                    hold: %w[snoozed scheduled], discard: %w[cancelled cancelled] }.freeze
 
-      attr_accessor :options, :waiting
+      attr_accessor :options, :waiting, :inline
 
-      def self.build(id, submission)
+      def self.build(id, submission, inline)
         options = submission.options
         later = options.slice(:delay, :at, :debounce, :after).any?
         job = new(id:, kind: submission.kind, args: JSON.parse(submission.json), failures: 0,
                   state: later ? "scheduled" : "ready", attempts: [], created_at: Time.now,
                   queue: "default", group_key: options[:unique_key], **options.slice(*members))
         job.options = options
+        job.inline = inline
         job.waiting = job.after&.any?
         job
       end
@@ -37,6 +38,10 @@ module Muster
       def absorbs?(other)
         [queue, kind, unique_key] == [other.queue, other.kind, other.unique_key] && !ended? &&
           (!started_at || options[:unique_until] == "ended")
+      end
+
+      def matches?(filter)
+        { **options, **to_h }.then { |own| filter.all? { |key, value| own[key] == value.to_s } }
       end
 
       # How it counts in its batch.
@@ -63,7 +68,8 @@ module Muster
         @run ? @run.stop("cancel") : self.state = "cancelled"
       end
 
-      def attempt
+      # Returns the error, or nil. The block gets the Submission of a failure handler that is due.
+      def attempt(&submit)
         raise Error, "there is no job #{kind}; load its class" unless Muster.handlers.key?(kind)
 
         self.state = "running"
@@ -72,7 +78,8 @@ module Muster
         @run = Run.new(copy(job_line)) { take_report(_1) }
         answer = @run.perform
         take_answer(*(@run.stop_reason && !answer.key?(:ok) ? [:discard] : answer.first))
-        @run = nil
+        give_up(&submit) if state == "parked"
+        @run.error.tap { @run = nil }
       end
 
       private
@@ -80,8 +87,18 @@ module Muster
       def own_group? = unique_key && !options[:group_key]
       def copy(value) = JSON.parse(JSON.generate(value))
 
+      def give_up
+        self.state = "cancelled" if options[:discard_failed]
+        return unless options[:on_failure]
+
+        inherited = options.slice(:queue, :priority, :traceparent)
+        meta = JSON.generate({ id:, **error })
+        yield Submission.new(options[:on_failure], args, { **inherited, meta: })
+      end
+
       def job_line
-        { **options, **to_h.slice(:id, :kind, :queue, :args, :group_key, :checkpoint),
+        { max_attempts: MAX_ATTEMPTS, **options,
+          **to_h.slice(:id, :kind, :queue, :args, :group_key, :checkpoint),
           attempt: failures + 1, token: "#{id}.#{attempts.size + 1}" }
       end
 

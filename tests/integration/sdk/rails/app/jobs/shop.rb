@@ -102,6 +102,35 @@ module Shop
     end
   end
 
+  # Its handler tells what arrives.
+  class GuardedJob < ActiveJob::Base
+    muster_options max_attempts: 1
+    retry_on IOError, wait: 0, attempts: 2, jitter: 0
+    retry_on ZeroDivisionError, wait: 0, attempts: 2, queue: :echoes
+    retry_on(RangeError, attempts: 1) { nil }
+    discard_on KeyError
+
+    on_failure do |failure, user, error:|
+      Muster.current_run.save_checkpoint([self.class.name, failure.code, user.name, error,
+                                          I18n.locale.to_s, Time.zone.name,
+                                          provider_job_id == failure.id])
+      raise Muster::Park # which keeps the checkpoint
+    end
+
+    def perform(_user, error:) = raise(error.constantize)
+  end
+
+  # Inherits the handler, and has a queue with a prefix.
+  class HeirJob < GuardedJob
+    self.queue_name_prefix = "shop"
+    queue_as :heirs
+  end
+
+  # Tells its ID for Active Job.
+  class IdJob < ActiveJob::Base
+    def perform = raise(Muster::Park, job_id)
+  end
+
   # Tells whether it runs within the executor.
   class PlainJob
     include Muster::Job

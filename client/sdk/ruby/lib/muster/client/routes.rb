@@ -1,0 +1,59 @@
+# frozen_string_literal: true
+
+module Muster
+  class Client
+    # The requests behind Management.
+    module Routes
+      MAX_PAGE = 1000 # jobs
+
+      def api(method, route, body = nil, token: nil)
+        call(method, "/v1/#{route}", once: method == "POST", body:, token:) do |text, type|
+          [type == "application/x-ndjson" ? text.lines.map { JSON.parse(_1) } : JSON.parse(text)]
+        end.first
+      end
+
+      def put_schedule(name, entry) = api("PUT", schedule_route(name), JSON.generate(entry))
+
+      def delete_schedule(name)
+        api("DELETE", schedule_route(name))
+        true
+      rescue Error => e
+        e.code == "not_found" ? false : raise
+      end
+
+      def sync_schedules(source, entries, allow_empty)
+        api("PUT", "schedules?#{query(source:, allow_empty:)}", JSON.generate(entries))
+      end
+
+      # Each broker has a row for its part of a queue.
+      def list_queues
+        api("GET", "queues").group_by { _1["queue"] }.map do |queue, rows|
+          counts = QUEUE_COUNTS.to_h { |name| [name, rows.sum { _1[name.name].to_i }] }
+          QueueInfo.new(queue:, paused: rows.all? { _1["paused"] }, **counts,
+                        oldest_waiting_s: rows.map { _1["oldest_waiting_s"].to_f }.max)
+        end
+      end
+
+      # A page may have fewer jobs than were asked for, although there are more.
+      def list_jobs(filter, limit)
+        jobs = []
+        loop do
+          page = api("GET", "jobs?#{query(**filter, limit: [limit - jobs.size, MAX_PAGE].min)}")
+          jobs.concat(page["jobs"].map { job(_1) })
+          return jobs if jobs.size >= limit || !page["next"]
+
+          filter = filter.merge((filter[:after] ? :after : :before) => page["next"])
+        end
+      end
+
+      private
+
+      def schedule_route(name) = "schedules/#{name.gsub("/", "%2F")}"
+
+      def query(**values)
+        times = values.slice(:since, :until).to_h { |key, time| [key, Options.to_time(time, key)] }
+        URI.encode_www_form(values.merge(times))
+      end
+    end
+  end
+end

@@ -1,0 +1,61 @@
+# frozen_string_literal: true
+
+module Muster
+  class Fake
+    # What Client::Routes asks muster for. Schedules are kept, and never run.
+    module Routes
+      FILTERS = %i[kind queue state group_key batch unique_key idempotency_key].freeze
+
+      # The entries of the schedules, by name.
+      def schedules = @schedules.transform_values(&:last)
+
+      def api(*, **) = raise(Error, "the fake has no HTTP API; stub Muster.api in this test")
+
+      def put_schedule(name, entry, source = "app")
+        check_source(name, source)
+        @schedules[name] = [source, entry]
+        JSON.parse(JSON.generate({ name:, source:, entry: }))
+      end
+
+      def delete_schedule(name)
+        check_source(name, "app")
+        !@schedules.delete(name).nil?
+      end
+
+      def sync_schedules(source, entries, allow_empty)
+        deleted = @schedules.select { |_, (owner)| owner == source }.keys - entries.keys
+        if entries.empty? && deleted.any? && !allow_empty
+          raise Error, "an empty set would delete all schedules of #{source}; pass allow_empty"
+        end
+
+        entries.each_key { check_source(_1, source) }
+        @schedules = @schedules.except(*deleted).merge(entries.transform_values { [source, _1] })
+        { "schedules" => entries.keys, "deleted" => deleted }
+      end
+
+      def list_queues
+        all.group_by(&:queue).sort.map do |queue, jobs|
+          counts = QUEUE_COUNTS.to_h { |name| [name, jobs.count { _1.state == name.name }] }
+          QueueInfo.new(queue:, paused: false, oldest_waiting_s: 0.0, **counts)
+        end
+      end
+
+      def list_jobs(filter, limit)
+        unknown = (filter.keys - FILTERS).join(", ")
+        raise Error, "the fake cannot list jobs by #{unknown}" unless unknown.empty?
+
+        jobs = all.reverse.select { _1.matches?(filter) }
+        filter[:unique_key] ? jobs.reject(&:ended?).first(1) : jobs.first(limit)
+      end
+
+      private
+
+      def check_source(name, source)
+        owner, = @schedules.fetch(name, [source])
+        return if owner == source
+
+        raise Error.new("schedule #{name} belongs to #{owner}", code: "wrong_state")
+      end
+    end
+  end
+end

@@ -1,0 +1,49 @@
+# frozen_string_literal: true
+
+module Muster
+  # The methods of Muster for schedules, lists and the rest of the HTTP API.
+  module Management
+    # Stores a schedule, and returns it as muster has it.
+    def put_schedule(name, schedule)
+      backend.put_schedule(schedule_name(name), ScheduleEntry.build(name, schedule))
+    end
+
+    # Returns whether the schedule existed.
+    def delete_schedule(name) = backend.delete_schedule(schedule_name(name))
+
+    # Makes these the only schedules of the set. If one of them is wrong, nothing changes.
+    def sync_schedules(set, schedules, allow_empty: false)
+      raise Error, "the schedules must be a hash, by name" unless schedules.is_a?(Hash)
+
+      entries = schedules.to_h { |name, one| [schedule_name(name), ScheduleEntry.build(name, one)] }
+      backend.sync_schedules("app/#{Options.to_name(set, "the set")}", entries, allow_empty)
+    end
+
+    def list_queues = backend.list_queues
+
+    # The newest jobs that match. `job` stands for the kind and the queue of its class.
+    def list_jobs(job: nil, limit: 100, **filter)
+      raise Error, "limit must be a positive Integer" unless limit.is_a?(Integer) && limit.positive?
+      raise Error, "job must be a job's class; use kind for a name" unless job in nil | OnFailure
+
+      keys = filter.slice(:unique_key, :idempotency_key, :group_key)
+      keys.each { |name, key| filter[name] = Options.to_key(key, name) } # nil would match any job
+      filter.merge!(kind: job.muster_kind, queue: job.muster_queue(filter[:queue])) if job
+      backend.list_jobs(filter.compact, limit)
+    end
+
+    # Calls a route below /v1, and returns its JSON. A POST that may have arrived is not repeated.
+    def api(method, path, body = nil, token: nil)
+      route = path.to_s.b.sub(%r{\A/?(v1/)?}, "")
+      if route.match?(%r{[^!-~]|\A([^?]*/)?(\.|%2e){2}([/?]|\z)}i)
+        raise Error, "#{path.inspect} is no route; use one such as queues/mail/pause, and " \
+                     "percent-encode what you put into it"
+      end
+      backend.api(method.to_s.upcase, route, body && Values.dump(body, "the body"), token:)
+    end
+
+    private
+
+    def schedule_name(name) = Options.to_name(name, "the name of the schedule")
+  end
+end

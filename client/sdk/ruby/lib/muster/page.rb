@@ -1,0 +1,93 @@
+# frozen_string_literal: true
+
+module Muster
+  # The web page as a Rack application: a proxy for `muster web` behind the application's login.
+  # It passes on no request that would hold a thread for long.
+  #
+  #   mount Muster::Page.new(user: ->(env) { env["warden"].user(:admin)&.email }) => "/admin/jobs"
+  class Page
+    MAX_BODY = 2 << 20
+    TIMEOUT = 30 # seconds
+    REQUEST_HEADERS = { "Content-Type" => "CONTENT_TYPE", "Last-Event-ID" => "HTTP_LAST_EVENT_ID",
+                        "Idempotency-Key" => "HTTP_IDEMPOTENCY_KEY",
+                        "Accept-Encoding" => "HTTP_ACCEPT_ENCODING" }.freeze
+    RESPONSE_HEADERS = %w[Allow Cache-Control Content-Encoding Content-Security-Policy Content-Type
+                          Muster-Missing-Shards Referrer-Policy Retry-After Vary
+                          X-Content-Type-Options].freeze
+
+    # `user` gets the Rack environment of each request, and returns a name, or nil for 404.
+    def initialize(user:, token: nil)
+      raise Error, "user must be a lambda that returns a name or nil" unless user.respond_to?(:call)
+
+      @user = user
+      @token = token
+    end
+
+    # Keeps the token out of `rails routes` and error pages.
+    def inspect = "#<#{self.class}>"
+
+    def call(env)
+      user = @user.call(env)
+      return problem(404, "not_found", "there is no such page") if !user || user == ""
+      raise Error, "user has returned a #{user.class}; return a name or nil" unless user in String
+
+      request = Request.new(env)
+      refusal = request.refusal
+      return problem(*refusal) if refusal
+      return reply(302, "Location" => "#{env["SCRIPT_NAME"]}/home") if request.bare?
+
+      request.route == "/v1/events" ? reply(204) : forward(request, headers(env, user))
+    end
+
+    private
+
+    def headers(env, user)
+      name = Values.text(user).b.gsub(/[^\w.~-]/) { format("%%%02X", _1.ord) }
+      passed = REQUEST_HEADERS.transform_values { env[_1].to_s.b[/\A[ -~]+\z/] }
+      { **passed.compact, "Muster-User" => name }
+    end
+
+    def forward(request, headers)
+      response = exchange(request, headers)
+      if %w[401 421].include?(response.code)
+        raise Error.new("muster web refuses the application's token; set MUSTER_API_TOKEN, or " \
+                        "pass token to Muster::Page.new", code: "denied")
+      end
+      passed = RESPONSE_HEADERS.to_h { [_1, response[_1]] }.compact
+      passed["Cache-Control"] &&= passed["Cache-Control"].sub("public", "private")
+      reply(response.code.to_i, passed, response.body)
+    rescue Error => e
+      problem(502, e.code, e.message)
+    end
+
+    # Tries each address once, and never waits for one: the page asks again by itself.
+    def exchange(request, headers)
+      deadline ||= HTTP::Deadline.new(TIMEOUT)
+      http.exchange(request.verb, request.target, deadline,
+                    body: request.body, token: @token, headers:) { |response| response }
+    rescue HTTP::Failure => e
+      tries = tries.to_i + 1
+      retry if (request.verb == "GET" || e.unsent?) && tries <= http.urls.size && !deadline.over?
+      raise
+    end
+
+    # A fork needs connections of its own.
+    def http
+      @http = { Process.pid => HTTP.new(Muster.config) } unless @http&.key?(Process.pid)
+      @http[Process.pid]
+    end
+
+    def problem(status, code, detail)
+      reply(status, { "Content-Type" => "application/problem+json" },
+            JSON.generate({ status:, code:, detail: Values.text(detail) }))
+    end
+
+    # Rack 3 requires names in lower case, which the middleware for Rack 2 would overlook.
+    def reply(status, headers = {}, body = nil)
+      headers = { "Cache-Control" => "no-store", **headers }
+      [status, defined?(::Rack::Headers) ? headers.transform_keys(&:downcase) : headers, [*body]]
+    end
+  end
+end
+
+require_relative "page/request"

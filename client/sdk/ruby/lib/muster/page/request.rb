@@ -1,0 +1,65 @@
+# frozen_string_literal: true
+
+module Muster
+  class Page
+    # A browser's request to the mounted page, and whether it may go on to `muster web`.
+    class Request
+      # `route` is the path as muster web will understand it.
+      attr_reader :verb, :route
+
+      def initialize(env)
+        @env = env
+        @verb = env["REQUEST_METHOD"]
+        @path, @query = env.values_at("PATH_INFO", "QUERY_STRING").map { _1.to_s.b }
+        @route = decode(@path).squeeze("/").chomp("/")
+      end
+
+      # The status, code and detail with which to refuse it, or nil.
+      def refusal
+        if verb != "GET" && !same_origin?
+          [403, "denied", "pages of other sites cannot change anything here"]
+        elsif malformed? then [400, "invalid", "the address has .. or a character that is invalid"]
+        elsif route == "/v1/jobs/bulk" || @query.split(/[&;]/).any? { decode(_1) =~ /\Await\b/ }
+          [400, "invalid", "the mounted page passes on neither wait= nor bulk submits"]
+        elsif route == "/v1/session" && verb != "GET"
+          [403, "denied", "sign in and out in the application"]
+        elsif body.to_s.bytesize > MAX_BODY then [413, "too_big", "the body is larger than 2 MiB"]
+        end
+      end
+
+      # The page's links are relative, and so need the final slash. Rails adds it to PATH_INFO.
+      def bare? = route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
+
+      # With `brief`, a job's events end at once, and the browser resumes them.
+      def target
+        query = @query.split("&")
+        if route.match?(%r{\A/v1/jobs/[^/]+/events\z})
+          query = query.reject { decode(_1) =~ /\Abrief\b/ } << "brief=true"
+        end
+        query.empty? ? @path : "#{@path}?#{query.join("&")}"
+      end
+
+      def body = (@body ||= @env["rack.input"]&.read(MAX_BODY + 1).to_s unless verb == "GET")
+
+      private
+
+      def decode(text) = text.gsub(/%\h\h/) { _1[1, 2].hex.chr }
+
+      # No name in muster has a %, so one that is left is a second encoding.
+      def malformed?
+        (@path + @query).match?(/[^!-~]|#/) || route.match?(%r{[^!-~]|[%\\?]|\A[^/]|/\.\.?(/|\z)})
+      end
+
+      # Browsers send the application's cookie with the requests of any site, but say which it is.
+      def same_origin?
+        site, origin = @env.values_at("HTTP_SEC_FETCH_SITE", "HTTP_ORIGIN")
+        return false if site && !%w[same-origin none].include?(site)
+        return !site.nil? if origin.nil? || origin == "null"
+
+        hosts = @env.values_at("HTTP_HOST", "HTTP_X_FORWARDED_HOST").compact
+        hosts.map { _1.b.downcase.sub(/:(80|443)\z/, "") }
+             .include?(origin.b.downcase[%r{\Ahttps?://(.+)\z}, 1])
+      end
+    end
+  end
+end

@@ -1,0 +1,55 @@
+# frozen_string_literal: true
+
+module Muster
+  # Turns a schedule, as the application writes it, into the complete entry that muster stores.
+  module ScheduleEntry
+    FIELDS = %i[cron every timezone overlap catch_up catch_up_window jitter start end paused
+                description].freeze
+    JOB_OPTIONS = %i[queue priority delay expires_in max_attempts backoff run_timeout stall
+                     total_timeout meta on_failure discard_failed].freeze
+
+    class << self
+      def build(name, schedule)
+        raise Error, "use a hash with job, and cron or every" unless schedule.is_a?(Hash)
+
+        schedule = schedule.transform_keys(&:to_sym)
+        job = submission(**schedule.except(*FIELDS))
+        check_options(job.options)
+        job.seal
+        fields = schedule.slice(*FIELDS).compact.to_h { |key, value| [key, field(key, value)] }
+        { kind: job.kind, args: JSON.parse(job.json), **job.options.slice(*JOB_OPTIONS), **fields }
+      rescue Error => e
+        raise Error, "schedule #{name}: #{e.message}"
+      end
+
+      private
+
+      def submission(job: nil, kind: nil, args: nil, **options)
+        return Submission.new(kind, args.nil? ? {} : args, options) if kind && !job
+        unless job.respond_to?(:muster_submission) && !kind
+          raise Error, "give either job, which is the class of a job, or kind, which is a name"
+        end
+
+        job.muster_submission(args.nil? ? [] : args, **options)
+      end
+
+      # Options such as `ordered` mean nothing without another one, which is refused.
+      def check_options(options)
+        wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - %i[sql after_commit]
+        return if wrong.empty?
+
+        raise Error, "a schedule cannot have #{wrong.join(", ")}; use nil to leave out an option " \
+                     "of the class. The keys are job, args, #{(FIELDS + JOB_OPTIONS).join(", ")}"
+      end
+
+      def field(key, value)
+        case key
+        when :every, :catch_up_window, :jitter then Options.duration(value, key)
+        when :start, :end then Options.to_time(value, key).sub(/\.\d+Z\z/, "Z")
+        when :paused then Values.check(value, key)
+        else Options.to_text(value, key)
+        end
+      end
+    end
+  end
+end

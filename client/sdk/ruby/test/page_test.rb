@@ -1,0 +1,55 @@
+# frozen_string_literal: true
+
+require "minitest/autorun"
+require "muster"
+
+# The page as a Rack application. The conformance suite has the rules of the proxy.
+class PageTest < Minitest::Test
+  def setup
+    @closed = Socket.new(:INET, :STREAM).tap { _1.bind(Addrinfo.tcp("127.0.0.1", 0)) }
+    Muster.config.url = "http://127.0.0.1:#{@closed.local_address.ip_port}"
+  end
+
+  def teardown = @closed.close
+
+  def call(path, user: "ada", **env)
+    Muster::Page.new(user: ->(_env) { user }, token: "secret").call(
+      { "REQUEST_METHOD" => "GET", "SCRIPT_NAME" => "/jobs", "PATH_INFO" => path,
+        **env.transform_keys(&:to_s) }
+    )
+  end
+
+  def test_muster_web_is_away
+    status, _, body = call("/home")
+    assert_equal 502, status
+    assert_match "no answer from #{Muster.config.url}", body.first
+  end
+
+  def test_odd_addresses_are_refused
+    ["/../x", "/v1/..", "/v1/./jobs", "/%252e%252e/x", "/v1/%00", "/a b", "/\xff", "x", "/%"]
+      .each { assert_equal 400, call(_1).first, _1 }
+    ["a=\r\n", "a=\xff", "a=1;wait=1m", "wait"].each do |query|
+      assert_equal 400, call("/v1/jobs", QUERY_STRING: query).first, query
+    end
+  end
+
+  def test_the_bare_mount_redirects
+    [call(""), call("/", ORIGINAL_FULLPATH: "/jobs?a=/")].each do |status, headers|
+      assert_equal [302, "/jobs/home"], [status, headers["Location"]]
+    end
+    assert_equal 502, call("/", ORIGINAL_FULLPATH: "/jobs/").first
+  end
+
+  def test_the_origin_behind_a_proxy
+    post = { REQUEST_METHOD: "POST", HTTP_HOST: "puma:3000", HTTP_ORIGIN: "https://shop.example" }
+    assert_equal 403, call("/v1/jobs", **post).first
+    assert_equal 502, call("/v1/jobs", **post, HTTP_X_FORWARDED_HOST: "Shop.example:443").first
+  end
+
+  def test_only_a_name_is_a_user
+    assert_equal 404, call("/home", user: false).first
+    assert_raises(Muster::Error) { call("/home", user: Object.new) }
+    assert_raises(Muster::Error) { Muster::Page.new(user: "ada") }
+    refute_match "secret", Muster::Page.new(user: proc {}, token: "secret").inspect
+  end
+end
