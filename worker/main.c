@@ -22,7 +22,7 @@
 #include "worker/process/pipes.h"
 
 #define STATUS_ERROR 1
-#define LEAVE_MS     2000u /* time for processes that stay to end when there are no more jobs */
+#define LEAVE_MS     2000u /* time for processes of --serve to end when there are no more jobs */
 
 /* What runs the jobs: handlers, or an application. */
 struct runners {
@@ -73,15 +73,21 @@ static void on_drain(void *user, const struct worker_wait *wait)
 static void stop_for(int sig)
 {
     muster_worker_t *w = atomic_load(&the_worker);
+    bool first = atomic_fetch_add(&signals_taken, 1) == 0;
 
     if (!w)
         return;
     atomic_store(&last_signal, sig);
     notify_state("STOPPING=1");
-    if (atomic_fetch_add(&signals_taken, 1) == 0)
+    if (first)
         muster_worker_drain(w);
     else
         muster_worker_stop(w);
+}
+
+static bool is_urged(void)
+{
+    return atomic_load(&signals_taken) > 1;
 }
 
 static void on_signal(int sig, siginfo_t *info, void *context)
@@ -91,6 +97,16 @@ static void on_signal(int sig, siginfo_t *info, void *context)
     (void)context;
     if (sig != SIGTERM || !sigterm_is_echo(&senders, info->si_pid == getppid(), clock_ms()))
         stop_for(sig);
+}
+
+/* Stops the jobs like a second signal, but idle processes still have their time to exit. */
+static void on_hurry(int sig)
+{
+    muster_worker_t *w = atomic_load(&the_worker);
+
+    (void)sig;
+    if (w)
+        muster_worker_stop(w);
 }
 
 /* A closed terminal may cause several. */
@@ -121,6 +137,7 @@ static void take_signals(void)
     sigemptyset(&action.sa_mask);
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGINT, &action, NULL);
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_hurry}, NULL);
     sigaction(SIGHUP, NULL, &action);
     if (!has_terminal || action.sa_handler != SIG_IGN) {
         action = (struct sigaction){.sa_handler = on_hangup, .sa_flags = SA_RESTART};
@@ -315,7 +332,6 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     };
     muster_worker_t *worker = NULL;
     char why[400] = "";
-    uint32_t leave_ms;
     int err;
 
     signal(SIGPIPE, SIG_IGN);
@@ -331,11 +347,10 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
-    leave_ms = err || atomic_load(&signals_taken) > 1 ? 0 : LEAVE_MS;
-    if (runners.app)
-        app_leave(runners.app, leave_ms);
+    while (runners.app && !err && !is_urged() && !app_leave(runners.app))
+        continue;
     muster_worker_destroy(&worker);
-    handlers_fini(&runners.handlers, leave_ms);
+    handlers_fini(&runners.handlers, err || is_urged() ? 0 : LEAVE_MS);
     return err;
 }
 

@@ -284,6 +284,14 @@ static void publish(struct buf *out, const struct namer *n, const struct action 
     }
 }
 
+static void unserved(struct buf *out, const struct namer *n, const struct action *a)
+{
+    (void)n;
+    text(out, "queue", a->event.queue);
+    text(out, "kind", a->event.kind);
+    text(out, "served_in", a->event.text);
+}
+
 void say_action(struct buf *out, const struct namer *n, const struct action *a)
 {
     static const struct {
@@ -320,6 +328,7 @@ void say_action(struct buf *out, const struct namer *n, const struct action *a)
         [ACT_ANSWER] = {"ANSWER", answer},
         [ACT_REPLY_DEFAULTS] = {"DEFAULTS", reply_defaults},
         [ACT_PUBLISH] = {"PUBLISH", publish},
+        [ACT_UNSERVED] = {"UNSERVED", unserved},
         [ACT_FATAL] = {"FATAL", failure},
     };
     if (!table[a->type].name)

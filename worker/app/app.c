@@ -2,6 +2,7 @@
  * free slots, and writes once to each process. */
 #include "worker/app/app.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -176,21 +177,23 @@ void app_reload(struct app *a)
     }
 }
 
-void app_leave(struct app *a, uint32_t grace_ms)
+bool app_leave(struct app *a)
 {
-    uint64_t until = clock_ms() + grace_ms;
-
+    a->now_us = clock_us();
+    LIST_FOREACH (it, &a->processes)
+        channel_close(process_at(it), CAUSE_UNNEEDED, "", process_at(it)->greeted ? LEAVE_US : 0);
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
-        channel_close(p, CAUSE_UNNEEDED, "", 0);
-        if (!p->greeted && p->control >= 0)
-            channel_kill(p);
+        struct pollfd end = {p->control, POLLIN, 0};
+        if (end.fd < 0 || p->due_us == NEVER)
+            continue;
+        int ended = poll(&end, 1, wait_ms(p->due_us / 1000, clock_ms()));
+        if (ended < 0 && errno == EINTR)
+            return false;
+        if (ended <= 0)
+            channel_overdue(p);
     }
-    LIST_FOREACH (it, &a->processes) {
-        struct pollfd end = {process_at(it)->control, POLLIN, 0};
-        if (end.fd >= 0)
-            (void)poll(&end, 1, wait_ms(until, clock_ms()));
-    }
+    return true;
 }
 
 /* ---- the pool ---- */

@@ -32,8 +32,8 @@ struct pool *app_pool(struct app *a);
 const char *app_address(const struct app *a);
 /* Replaces the processes with new ones. */
 void app_reload(struct app *a);
-/* When the worker has stopped: closes the channels, and waits up to `grace_ms` for the processes to
- * end by themselves. */
-void app_leave(struct app *a, uint32_t grace_ms);
+/* When the worker has stopped: closes the channels, and gives the processes 5 s to end by
+ * themselves. Returns false if a signal has interrupted that; call it again to go on. */
+bool app_leave(struct app *a);
 
 #endif

@@ -216,6 +216,15 @@ void channel_kill(struct app_process *p)
     (void)!send(p->control, &sig, sizeof sig, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
+void channel_overdue(struct app_process *p)
+{
+    if (p->cause == CAUSE_UNNEEDED && p->greeted)
+        command_say(&p->app->command, true,
+                    ": killing a process that has not exited 5 s after its channel was closed; "
+                    "check its stop hooks");
+    channel_kill(p);
+}
+
 bool channel_ended(struct app_process *p)
 {
     char words[EXIT_TEXT_BYTES];

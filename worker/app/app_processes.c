@@ -12,7 +12,6 @@
 
 #define REST_READS    64u /* chunks after its end; a socket holds less */
 #define HELLO_US      (10 * SECOND_US)
-#define LEAVE_US      (5 * SECOND_US)  /* for a process that is no longer needed to exit */
 #define STEADY_US     (10 * SECOND_US) /* a process that lived this long did not end early */
 #define RESTART_US    (SECOND_US / 10) /* the first delay after an early end */
 #define RETRY_US      SECOND_US        /* the same if it did not even say hello */
@@ -344,7 +343,7 @@ static void tend(struct app_process *p)
     if (p->stage == APP_DRAINING && !p->run_count)
         channel_close(p, CAUSE_UNNEEDED, "", LEAVE_US);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
-        channel_kill(p);
+        channel_overdue(p);
     if (!p->blocked)
         channel_flush(p);
 }

@@ -11,6 +11,7 @@
 
 #define NEVER         UINT64_MAX
 #define SECOND_US     UINT64_C(1000000)
+#define LEAVE_US      (5 * SECOND_US) /* for a process that is no longer needed to exit */
 #define APP_WHY_BYTES 400
 
 enum app_stage {
@@ -154,6 +155,8 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
 /* Closes it because of a line that breaks this rule. */
 void channel_refuse(struct app_process *p, const char *rule, struct slice line);
 void channel_kill(struct app_process *p);
+/* Kills it because it has not ended in the time after channel_close(). */
+void channel_overdue(struct app_process *p);
 /* Reads the reaper's answer; returns true if the process has ended, with all that it started. */
 bool channel_ended(struct app_process *p);
 /* The resident memory of the process in bytes; 0 if it is not known. */

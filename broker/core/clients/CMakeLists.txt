@@ -1,5 +1,5 @@
 # What submitters say.
 target_sources(
   muster_core PRIVATE
-  clients.c defaults.c dones.c failure_handlers.c limit_requests.c request_checks.c submits.c
-  waiters.c)
+  clients.c defaults.c dones.c failure_handlers.c lane_for.c limit_requests.c request_checks.c
+  submits.c waiters.c)

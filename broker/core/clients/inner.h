@@ -27,9 +27,14 @@ bool defaults_any(const struct core *core);
 void defaults_fill(const struct core *core, struct slice queue, struct slice kind,
                    struct job_request *asked);
 
-/* ---- submits.c, dones.c ---- */
+/* ---- lane_for.c ---- */
 /* Finds the lane, or creates it, its row and the queue's. NULL: LANES_MAX is reached. */
 struct lane *lane_for(struct core *core, struct slice queue, struct slice kind);
+/* Warns now and then if the lane, which may be NULL, has no worker, but its kind has one in other
+ * queues. lane_for() includes this. */
+void warn_if_unserved(struct core *core, struct lane *lane);
+
+/* ---- submits.c, dones.c ---- */
 /* A job that no client submits: the run of a schedule, or the handler of a failure. */
 struct own_job {
     uint64_t id; /* already drawn */

@@ -107,31 +107,6 @@ static bool has_room(struct core *core, const struct client *c, const struct eve
     return true;
 }
 
-struct lane *lane_for(struct core *core, struct slice queue, struct slice kind)
-{
-    struct lane *lane = lane_find(core, queue, kind);
-    if (lane)
-        return lane;
-    if (core->lane_count >= LANES_MAX)
-        return NULL; /* not even the queue was created */
-    struct queue *q = queue_get(core, queue);
-    lane = q ? lane_new(core, q, kind, 0) : NULL;
-    if (!lane)
-        return NULL;
-    if (!q->exists) {
-        q->exists = true;
-        struct op *op = core_op(core, OP_QUEUE);
-        op->queue.name = q->name;
-        op->queue.paused = q->paused;
-    }
-    struct op *op = core_op(core, OP_LANE);
-    op->lane.lane = lane->number;
-    op->lane.queue = q->name;
-    op->lane.kind = lane->kind;
-    lane->batch = q->batch = core->batch_last;
-    return lane;
-}
-
 static struct job_spec *spec_for(struct core *core, const struct client *c, const struct event *e)
 {
     struct job_spec like = e->submit.asked.spec;

@@ -25,5 +25,8 @@ bool view_ended(const struct job_view *view);
 /* After view_overlay(): says if a limit, a hold or its group keeps the job back. `whole`: the
  * reader may see all queues. */
 void view_explain(struct core *core, struct job_view *view, bool whole);
+/* If no worker has the lane: some queues in which workers handle its kind, as "a, b", in memory of
+ * this step. Otherwise, or if there are none, it is empty. */
+struct slice queues_serving(struct core *core, const struct lane *lane);
 
 #endif

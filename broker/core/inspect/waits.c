@@ -1,4 +1,5 @@
-/* waits.c: says why a limit, hold, group or batch keeps a job back, and what would let it go. */
+/* waits.c: says why a limit, hold, group, batch or worker keeps a job back, and what would let it
+ * go. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -7,7 +8,8 @@
 #include "proto/base/text/text.h"
 #include "proto/model/rate.h"
 
-#define SENTENCE_BYTES 768   /* enough for a group's name, a kind, an ID and the words */
+#define SENTENCE_BYTES 768 /* enough for a group's name, a kind, an ID and the words */
+#define QUEUES_NAMED   4
 #define SOON_MS        10000 /* an earlier start is not named: it would be over when it is read */
 
 struct telling {
@@ -119,6 +121,39 @@ static bool say_lane_limit(const struct telling *t, const struct lane *lane)
 }
 
 /* ---- workers ---- */
+
+struct slice queues_serving(struct core *core, const struct lane *lane)
+{
+    char text[QUEUES_NAMED * (NAME_MAX_BYTES + sizeof ", ")];
+    const struct queue *named[QUEUES_NAMED];
+    size_t count = 0, len = 0;
+    LIST_FOREACH (it, &core->sessions) {
+        const struct session *s = CONTAINER_OF(it, const struct session, link);
+        if (session_handles(s, lane)) /* although it gets no jobs now */
+            return SLICE_EMPTY;
+        if (!s->serving || !strmap_get(&s->kind_set, lane->kind))
+            continue;
+        for (uint32_t i = 0; i < s->queue_count && count < QUEUES_NAMED; i++) {
+            size_t at = 0;
+            while (at < count && named[at] != s->queues[i].queue)
+                at++;
+            if (at < count)
+                continue;
+            named[count++] = s->queues[i].queue;
+            len += (size_t)snprintf(text + len, sizeof text - len, "%s%.*s", len ? ", " : "",
+                                    SLICE_FMT(s->queue_names[i]));
+        }
+    }
+    return len ? core_copy(core, 0, slice_of(text, len)) : SLICE_EMPTY;
+}
+
+static void say_elsewhere(const struct telling *t, const struct lane *lane)
+{
+    struct slice queues = t->whole ? queues_serving(t->core, lane) : SLICE_EMPTY;
+    if (queues.len)
+        say(t, WAITS_NO_WORKER, 0, "%s, which is served in %.*s", waits_text(WAITS_NO_WORKER),
+            SLICE_FMT(queues));
+}
 
 /* Without this, a worker with free slots would be called busy. */
 static void say_slots(const struct telling *t, const struct lane *lane)
@@ -276,4 +311,6 @@ void view_explain(struct core *core, struct job_view *view, bool whole)
     else if (lane && has_workers(view->waits) && !say_lane_limit(&t, lane) &&
              view->waits == WAITS_NO_CREDIT)
         say_slots(&t, lane);
+    if (lane && view->waits == WAITS_NO_WORKER)
+        say_elsewhere(&t, lane);
 }

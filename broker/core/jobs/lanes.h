@@ -73,6 +73,7 @@ struct lane {
     uint64_t oldest_ms; /* ready time of the backlog's first job, if known; 0: none */
     uint64_t turn_ms;   /* since when a blocked job waits only for a worker, if known */
     uint64_t batch;     /* the last batch with a SUBMIT to it */
+    uint64_t warn_ms;   /* no warning that it lacks a worker before this */
     /* idle.c: since when it seems to be empty */
     uint64_t empty_batch, empty_ms; /* 0: it is not */
     uint64_t ask_ms;                /* do not ask the store about it before this */

@@ -182,6 +182,8 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
     bool alone = s->run_count == 0 && !s->waiting_ms;
     if (alone || item->overlap == OVERLAP_ALLOW)
         return fire(core, s, item, ret_refusal);
+    /* The earlier run may have been submitted before any worker was there. */
+    warn_if_unserved(core, lane_find(core, s->def.queue, s->def.kind));
     if (item->overlap == OVERLAP_QUEUE_ONE && !s->waiting_ms)
         return decide(core, s, item, VERDICT_WAITING, item->reason);
     if (item->overlap != OVERLAP_CANCEL_OLD)

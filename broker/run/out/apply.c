@@ -509,6 +509,17 @@ void apply_unhandled(struct broker *b, const struct action *a)
         LOG_FIELDS(log_text("job", id), log_text("reason", ignore_reason_text(WHY_LANES_FULL))));
 }
 
+void apply_unserved(struct broker *b, const struct action *a)
+{
+    (void)b;
+    log_write(LEVEL_WARN,
+              "no worker handles this kind in this queue; submit its jobs where it is served, or "
+              "start a worker with this --queue",
+              LOG_FIELDS({.key = "kind", .text = a->event.kind},
+                         {.key = "queue", .text = a->event.queue},
+                         {.key = "served_in", .text = a->event.text}));
+}
+
 void apply_fatal(struct broker *b, const struct action *a)
 {
     log_write(LEVEL_ERROR, "the broker cannot continue",

@@ -538,17 +538,14 @@ static void put_worker_progress(struct map_writer *map, const struct core *core,
 
 static void put_queue_slots(struct map_writer *map, const struct worker_view *view)
 {
-    struct buf *out = put_key(map, "queue_slots");
-    uint32_t count = 0;
-    for (uint32_t i = 0; view->queue_slots && i < view->queue_count; i++)
-        count += view->queue_slots[i].slots > 0;
-    wire_map(out, count);
-    for (uint32_t i = 0; count && i < view->queue_count; i++) {
-        if (view->queue_slots[i].slots) {
-            wire_str(out, view->queues[i]);
-            wire_uint(out, view->queue_slots[i].slots);
-        }
+    struct map_writer inner = wire_map_begin(put_key(map, "queue_slots"));
+    for (uint32_t i = 0; view->queue_slots && i < view->queue_count; i++) {
+        char name[NAME_MAX_BYTES + 1];
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(view->queues[i]));
+        if (view->queue_slots[i].slots)
+            put_number(&inner, name, view->queue_slots[i].slots);
     }
+    wire_map_end(&inner);
 }
 
 static void put_worker(struct buf *out, const struct core *core, const void *cursor,

@@ -153,6 +153,11 @@ void part_stop(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
     bool first = p->state != PART_STOPPING;
+    if (!first && id == PART_WORKER && !p->hurried && p->due_ms) { /* DEV_STOP_MS is over */
+        (void)kill(p->pid, SIGUSR1); /* a second SIGTERM would also cut the stop hooks short */
+        p->due_ms = UINT64_MAX;
+        return;
+    }
     (void)kill(p->pid, first || (id == PART_WORKER && !p->hurried) ? SIGTERM : SIGKILL);
     (void)kill(p->pid, SIGCONT);
     p->state = PART_STOPPING;

@@ -95,4 +95,8 @@ print("a banner", flush=True)
 send(**HELLO)
 for text in CHANNEL.makefile("rb"):
     take(json.loads(text))
+if "stop_hook" in HELLO:
+    note("stopping", os.getpid())
+    while not is_open(HELLO["stop_hook"]):
+        time.sleep(0.02)
 note("end", os.getpid())

@@ -1,2 +1,3 @@
 muster_integration(app bad_reports descriptors dev drain exec exec_kills hosts launchers lease
-                   logs long_jobs long_work queue_slots reload reports serve up workers)
+                   logs long_jobs long_work queue_slots reload reports serve stop_hooks up
+                   workers)

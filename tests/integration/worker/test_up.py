@@ -93,6 +93,20 @@ class Up(UpCase):
         self.assertEqual(up.stop(), 0)
         self.says(self.start("up", *ANY_PORT), "jobs wait: wrok")
 
+    def test_jobs_that_name_no_queue(self):
+        self.save("app.py", APP.replace('["default"]', '["mail"]') % 1)
+        self.save("muster.yaml", "schedules:\n  digest: {every: 1s, kind: work, args: {}}\n")
+        up = self.start("up", *ANY_PORT, "--queue-slots", "mail=1", *COMMAND)
+        self.result()
+        worker, = self.http("workers")
+        self.assertEqual((worker["queues"], worker["slots"], worker["queue_slots"]),
+                         (["mail", "default"], 5, {"mail": 1}))
+        self.assertEqual(up.stop(), 0)
+        up = self.start("up", *ANY_PORT, "--queue", "mail", "--queue", "bulk", *COMMAND)
+        self.says(up, 'warn +no worker handles this kind .* kind=work queue=default '
+                      'served_in="mail, bulk"')
+        self.assertRegex(self.http(f"jobs/{self.send()}")["waits"]["text"], "served in mail, bulk$")
+
     def test_each_section_applies_and_nothing_survives_kill_9(self):
         self.save("muster.yaml", EXAMPLE)
         self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")

@@ -15,6 +15,8 @@
 
 # Number of jobs to run at once. Default: the number of cores, or the CPU quota.
 #slots: 4
+# Queues with slots of their own, beside those above, which the other queues share.
+#queue-slots: {video: 1, mail: 5}
 # Name of the worker. Default: host name and process ID.
 #name: worker-1
 
@@ -33,6 +35,8 @@
 #app: exec node /opt/shop/jobs.js
 # Number of its processes; slots are then for each of them.
 #processes: 1
+# Serve the queue default beside those that it names.
+#with-default-queue: false
 # A process that uses more memory is replaced after its jobs have ended. Default: no limit.
 #max-memory: 512MiB
 # For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.

@@ -322,6 +322,13 @@ static void a_worker_introduces_itself(void **state)
     m.hello.weights = lengths(2, 0);
     expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "weights: a queue's weight is 1 to");
     m.hello.weights = SLICE_EMPTY;
+    m.hello.queue_slots = lengths(2, 2);
+    assert_int_equal(take(SIDE_WORKER, &m), 0);
+    m.hello.queue_slots = lengths(2, 3);
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must include");
+    m.hello.queue_slots = slice_of("\4\0\0\0\0\0\0\0", 8); /* none is left to share */
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must include");
+    m.hello.queue_slots = SLICE_EMPTY;
     m.hello.held_ms = SLICE_EMPTY;
     expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "held_ms");
 }

@@ -1,0 +1,59 @@
+"""The time that an application has to exit after its channel has closed."""
+import json
+import signal
+import sys
+
+from lib.cluster import HANDLERS, WORKER_READY
+from lib.main import main
+from lib.programs import bin_folder, wait_for
+from lib.up import ANY_PORT, UpCase
+
+COMMAND = (sys.executable, "-IS", str(HANDLERS / "app.py"))
+KILLING = "killing a process that has not exited 5 s after its channel was closed"
+
+
+class StopHooks(UpCase):
+    def setUp(self):
+        super().setUp()
+        self.save("hello.json", json.dumps({"hello": 1, "kinds": ["a"], "stop_hook": "flushed"}))
+
+    def start_worker(self):
+        self.cluster.start_broker()
+        worker = self.cluster.start("worker", [
+            bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"],
+            "--app", " ".join(("exec", *COMMAND))])
+        worker.wait_ready(WORKER_READY)
+        return worker
+
+    def test_dev_waits_for_a_hook_until_it_is_killed(self):
+        """dev hurries its worker after a second."""
+        dev = self.start("dev", *ANY_PORT, "--", *COMMAND)
+        self.result("a")
+        dev.signal(signal.SIGINT)
+        self.assertEqual(dev.wait(), 0)
+        self.assertEqual((dev.out() + dev.log()).count(KILLING), 1)
+        self.assertNothingRuns()
+
+    def test_other_signals_do_not_end_the_wait(self):
+        worker = self.start_worker()
+        worker.signal(signal.SIGTERM)
+        self.wait_handled("stopping")
+        wait_for(lambda: not self.json("workers"), "its goodbye")
+        worker.signal(signal.SIGHUP)
+        worker.signal(signal.SIGUSR1)
+        self.cluster.open_gate("flushed")
+        self.assertEqual(worker.wait(), 0)
+        self.wait_handled("end")
+        self.assertNotIn(KILLING, worker.log())
+
+    def test_a_second_signal_ends_it(self):
+        worker = self.start_worker()
+        worker.signal(signal.SIGINT)
+        self.wait_handled("stopping")
+        worker.signal(signal.SIGINT)
+        self.assertEqual(worker.wait(), 0)
+        self.assertNotIn(KILLING, worker.log())
+
+
+if __name__ == "__main__":
+    main()
