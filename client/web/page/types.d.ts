@@ -165,6 +165,7 @@ interface Worker {
     queues: string[];
     kinds: string[];
     slots: number;
+    queue_slots?: Record<string, number>;
     running: number;
     drained: boolean;
     jobs: string[];

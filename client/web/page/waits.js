@@ -59,15 +59,17 @@ function said(job, workers) {
     const elsewhere = workers.filter(one => one.kinds.includes(job.kind));
     const none = !workers.length ? "No worker is connected."
         : elsewhere.length ? `${names(elsewhere)} ${elsewhere.length > 1 ? "handle" : "handles"} ${
-            job.kind}, but not from queue ${job.queue}.`
+            job.kind}, but only in ${[...new Set(elsewhere.flatMap(one => one.queues))].join(", ")}.`
         : serve.length ? `${counted(serve.length, "worker serves", "workers serve")} queue ${
             job.queue}, but only for other kinds.` : `No worker serves queue ${job.queue}.`;
+    const divided = fits.some(one => Object.keys(one.queue_slots ?? {}).length);
     const due = when(job.run_at ?? job.created_at);
     return [
         reason === "scheduled" || reason === "retry" ? `at ${due}` : `since ${due}`,
         reason === "paused" ? `${job.queue} is paused` : job.queue,
         fits.length ? names(fits) : none,
-        reason === "no_credit" ? `${fits.reduce((sum, one) => sum + one.running, 0)} of ${
+        reason === "no_credit" && divided ? job.waits?.text ?? ""
+        : reason === "no_credit" ? `${fits.reduce((sum, one) => sum + one.running, 0)} of ${
             fits.reduce((sum, one) => sum + one.slots, 0)} are busy` : waitsFor(job),
         waitsFor(job),
     ];
