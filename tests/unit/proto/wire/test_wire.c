@@ -160,6 +160,7 @@ static void obey(struct maker *m)
         m->msg.hello.part = 3;
         m->msg.hello.parts = 4;
         m->msg.hello.weights = take(m, LANES * 4, false);
+        m->msg.hello.queue_slots = take(m, LANES * 4, false);
     }
     if (m->msg.type == MSG_BEAT)
         m->msg.beat.turns = take(m, LANES * 8, false);
