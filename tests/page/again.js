@@ -34,6 +34,7 @@ await browse(address, async page => {
     await page.getByRole("row", { name: "An active queue reports is paused" }).waitFor();
     await page.getByRole("button", { name: "Resume reports" }).click();
     await heading("echo is waiting: no worker of queue reports handles it");
+    await page.getByText("worker handles echo, but only in default.").waitFor();
     await open(page, address);
     await page.getByText("1 job is waiting. Worker worker handles echo, but only in default.")
         .waitFor();
