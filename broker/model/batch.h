@@ -63,9 +63,10 @@ struct job_search {
     uint64_t since_ms, until_ms; /* until_ms 0: now */
     uint32_t failing; /* only failing jobs with so many failures, the last one in that time */
     const struct access *within; /* only these queues; NULL: all */
-    struct slice key;   /* only the job of each queue that has this idempotency key; empty: any */
-    struct slice group; /* only jobs of this group; empty: any */
-    struct slice batch; /* as for job_batch_selects() */
+    struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
+    struct slice unique_key; /* only the job of the queue and kind that holds it; empty: any */
+    struct slice group;      /* only jobs of this group; empty: any */
+    struct slice batch;      /* as for job_batch_selects() */
 };
 
 /* Everything about one job, for people. */

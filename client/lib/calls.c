@@ -48,6 +48,7 @@ static uint64_t needs(const struct msg *request)
         return (request->list.before ? CAN_NEWEST : 0) | (searches(&request->list) ? CAN_FIND : 0) |
                (request->list.key.len ? CAN_KEYED : 0) | (request->list.failing ? CAN_FAILING : 0) |
                (slice_is(request->list.state, "failed") ? CAN_FAILING : 0) |
+               (request->list.unique_key.len ? CAN_UNIQUE_KEY : 0) |
                (request->list.group_key.len ? CAN_FLOW : 0) |
                (request->list.batch.len ? CAN_BATCHES : 0);
     case MSG_WORKERS:

@@ -241,6 +241,7 @@ struct client_search {
     bool no_values;              /* do not search args and results for `text` */
     const struct access *within; /* only these queues; NULL: all */
     const char *key;             /* only jobs with this idempotency key; NULL: any */
+    const char *unique_key;      /* with queue and kind: only the job that holds it; NULL: any */
     const char *group_key;       /* only jobs of this group; NULL: any */
     const char *batch;           /* only members of this batch, as for ask_only_batch() */
 };

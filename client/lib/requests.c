@@ -210,6 +210,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->failing = search->failing;
         m->no_values = search->no_values;
         m->key = slice_str(search->key);
+        m->unique_key = slice_str(search->unique_key);
         m->group_key = slice_str(search->group_key);
         ask_only_batch(&a, search->batch);
         if (search->within)

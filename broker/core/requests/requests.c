@@ -128,13 +128,14 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
         op->list.search = e->list.search;
         op->list.search.text = core_keep(core, e->list.search.text);
         op->list.search.key = core_keep(core, e->list.search.key);
+        op->list.search.unique_key = core_keep(core, e->list.search.unique_key);
         op->list.search.group = core_keep(core, e->list.search.group);
         op->list.search.batch = core_keep(core, e->list.search.batch);
         op->list.search.within = access_for_store(core, e->list.search.within);
     }
     const struct job_search *search = &op->list.search;
     bool fields = search->text.len && memchr(search->text.data, ':', search->text.len);
-    if (state == JOB_READY || fields)
+    if (state == JOB_READY || state == JOB_RUNNING || fields)
         name_running(core, op);
     op->owner = r;
     bool searches = search->text.len || search->ended || search->failing || search->group.len ||
@@ -206,7 +207,8 @@ void core_on_list(struct core *core, const struct event *e)
 {
     if (!request_greeted(core, e))
         return;
-    if (e->list.state == JOB_RUNNING && !e->list.search.ended)
+    bool by_key = e->list.search.key.len || e->list.search.unique_key.len; /* in the store */
+    if (e->list.state == JOB_RUNNING && !e->list.search.ended && !by_key)
         list_running(core, e);
     else
         ask_list(core, e, e->list.state, e->list.queue, e->list.kind, e->list.after, e->list.limit);

@@ -159,8 +159,12 @@ static int take_search(struct request *r, const struct msg_list *list)
                                   .since_ms = list->since,
                                   .until_ms = list->until,
                                   .key = list->key,
+                                  .unique_key = list->unique_key,
                                   .group = list->group_key,
                                   .batch = list->batch};
+    if (list->unique_key.len && (!list->queue.len || !list->kind.len || list->key.len))
+        return refuse(r, MUSTER_EINVAL,
+                      "a unique key needs a queue and a kind, and no idempotency key");
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
     if (!text_search_begin(&words, list->text))

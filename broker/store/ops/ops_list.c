@@ -507,15 +507,15 @@ static int open_cursors(struct listing *l)
     return error ? store_failed(l->s, error) : 0;
 }
 
-static int list_keyed(struct listing *l, struct slice queue)
+/* Lists the job that holds a key; 0: none. */
+static int list_holder(struct listing *l, uint64_t id)
 {
-    uint64_t id;
     struct record r;
     struct stream x = {.kind = STREAM_HISTORY};
-    int error = key_holder(l->s, queue, l->op->list.search.key, &id);
-    if (error)
-        return error;
-    error = job_get(l->s, id, &r);
+    if (id <= l->op->list.after || id >= l->end || (l->falling && id >= l->op->list.before) ||
+        (l->op->list.state == JOB_RUNNING && !running(l->op, id)))
+        return 0;
+    int error = job_get(l->s, id, &r);
     if (!error)
         return list_record(l, &r);
     return error == MUSTER_ENOTFOUND && history_find(l->s, id, &x.entry) ? list_history(l, &x)
@@ -527,10 +527,28 @@ static int list_by_key(struct listing *l)
     int error = 0;
     size_t at = 0;
     for (struct queue *queue; !error && (queue = strmap_next(&l->s->queues, &at)) != NULL;) {
-        error = list_keyed(l, queue->name);
+        uint64_t id;
+        error = key_holder(l->s, queue->name, l->op->list.search.key, &id);
+        error = error ? error : list_holder(l, id);
         error = error == MUSTER_ENOTFOUND ? 0 : error;
     }
     return error;
+}
+
+static int list_by_unique_key(struct listing *l)
+{
+    const struct op *op = l->op;
+    const struct job_spec spec = {.unique_key = op->list.search.unique_key, .unique_until = true};
+    size_t at = 0;
+    for (struct lane *lane; (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;) {
+        uint64_t id;
+        if (lane->dropped || !slice_eq(lane->queue_name, op->list.queue) ||
+            !slice_eq(lane->kind, op->list.kind))
+            continue;
+        int error = unique_holder(l->s, lane->number, &spec, &id);
+        return error ? error : list_holder(l, id);
+    }
+    return 0;
 }
 
 static int list(struct listing *l)
@@ -550,6 +568,8 @@ static int list(struct listing *l)
         return store_misuse(l->s, "more to look for than there can be", 0);
     if (l->op->list.search.key.len)
         return list_by_key(l);
+    if (l->op->list.search.unique_key.len)
+        return list_by_unique_key(l);
     error = open_cursors(l);
     if (!error)
         error = add_streams(l);

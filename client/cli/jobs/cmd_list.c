@@ -6,10 +6,11 @@
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/jobs/search_options.h"
 #include "client/cli/jobs/unknown_queue.h"
+#include "client/lib/limits.h"
 #include "proto/base/limits.h"
 
 struct list_values {
-    const char *state, *queue, *kind, *after, *before;
+    const char *state, *queue, *kind, *after, *before, *unique_key, *key;
     bool newest, ended, failing;
     struct search_values found;
     struct option_number limit;
@@ -24,6 +25,10 @@ static const struct option_row list_rows[] = {
     {"queue", OPTION_NAME, "QUEUE", "only this queue", offsetof(struct list_values, queue), 0, 0},
     {"kind", OPTION_NAME, "KIND", "only this kind", offsetof(struct list_values, kind), 0, 0},
     SEARCH_ROWS(struct list_values, found),
+    {"unique", OPTION_TEXT, "KEY", "with --queue and --kind: only the unfinished job with this key",
+     offsetof(struct list_values, unique_key), 0, 0},
+    {"idempotency-key", OPTION_TEXT, "KEY", "only the job with this idempotency key",
+     offsetof(struct list_values, key), 0, 0},
     {"ended", OPTION_FLAG, NULL, "only jobs that have ended; --since and --until apply to the end",
      offsetof(struct list_values, ended), 0, 0},
     {"limit", OPTION_COUNT, "N", "maximum number of jobs (100)",
@@ -79,7 +84,15 @@ static int list(struct cli *cli, const char *command, const struct list_values *
         return cli_usage(cli, command, "--state is %s, not \"%s\"", list_rows[0].help, state);
     if (v->after && muster_id_parse(v->after, &filter.after))
         return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
+    const char *key = v->key ? v->key : v->unique_key;
+    if (v->unique_key && (!v->queue || !v->kind || v->key))
+        return cli_usage(cli, command, "--unique needs --queue and --kind, and no other key");
+    if (key && group_key_fault(key))
+        return cli_usage(cli, command, "--%s: %s", v->key ? "idempotency-key" : "unique",
+                         group_key_fault(key));
     struct client_search search = search_of(&v->found);
+    search.unique_key = v->unique_key;
+    search.key = v->key;
     search.ended = v->ended;
     search.failing = v->failing;
     uint64_t before = v->newest ? UINT64_MAX : 0;

@@ -30,6 +30,54 @@ class Far(WebCase):
         self.assertEqual(found["id"], job)
 
 
+class Keys(WebCase):
+    def found(self, **keys):
+        """The same over HTTP and on the command line."""
+        ids = [one["id"] for one in self.get(f"/v1/jobs?{urlencode(keys)}")["jobs"]]
+        flags = [f"--{key.replace('unique_key', 'unique').replace('_', '-')}={value}"
+                 for key, value in keys.items()]
+        self.assertEqual([one["id"] for one in self.json("list", *flags)], ids)
+        return ids
+
+    def test_unique_key(self):
+        key = {"queue": "default", "kind": "hold", "unique_key": "order 17/é"}
+
+        def submit(**more):
+            return self.post("/v1/jobs", {**key, **more}, 201)["id"]
+
+        self.assertEqual(self.found(**key), [])
+        elsewhere = submit(queue="other", group_key="g")
+        first = submit()
+        self.wait_state(first, "running")
+        self.assertEqual(self.found(**key, state="running"), [first])
+        second = submit(delay="1h")
+        self.assertEqual(self.found(**key), [second])
+        for other in {"kind": "good"}, {"unique_key": "order"}, {"state": "running"}, {
+                "after": second}:
+            self.assertEqual(self.found(**{**key, **other}), [])
+        self.post(f"/v1/jobs/{second}/cancel")
+        self.cluster.open_gate()
+        self.wait_state(first, "completed")
+        self.assertEqual(self.found(**key), [])
+        self.assertEqual(self.found(**{**key, "queue": "other"}), [elsewhere])
+        self.refused(self.ask("GET", "/v1/jobs?unique_key=a&kind=hold"), 400, "invalid",
+                     "needs a queue and a kind")
+        self.refused(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid", "must not be empty")
+        self.assertIn("needs --queue", self.muster("list", "--unique=a", status=2).err)
+
+    def test_idempotency_key(self):
+        self.submit("good")
+        job = self.submit("good", "--idempotency-key=k")
+        other = self.submit("good", "--idempotency-key=k", "--queue=other")
+        self.wait_state(job, "completed")
+        self.assertEqual(self.found(idempotency_key="k", queue="default"), [job])
+        self.assertEqual(self.found(idempotency_key="k"), sorted([job, other]))
+        self.assertEqual(self.found(idempotency_key="k", before=other), [job])
+        self.assertEqual(self.found(idempotency_key="none"), [])
+        self.assertEqual(self.found(idempotency_key="k", state="running"), [])
+        self.muster("list", "--idempotency-key=", status=2)
+
+
 class Field(PageCase):
     """It stands on every page."""
 
