@@ -13,12 +13,14 @@
 #include "client/web/request/pending.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/log_line.h"
 
 #define AGAIN_MS  1000    /* after a failure */
 #define REST_MS   600000  /* between readings without a request */
 #define WHOLE_MS  3600000 /* between complete readings of a ledger */
 #define SAVE_MS   3600000 /* anything lost is still in the ledgers */
 #define BACK_MS   3600000 /* how far back to read again, for new verdicts on waiting runs */
+#define LATE_MS   60000   /* a scheduler that restarts is back sooner */
 #define PAGES_MAX 200     /* of a ledger, per reading */
 #define SLOT_MS   (CALENDAR_SLOT_S * 1000ull)
 
@@ -28,6 +30,7 @@ struct calendar_sampler {
     char *path; /* of its file, or NULL */
     uint64_t saved_ms;
     uint64_t reading; /* number of the latest reading */
+    uint64_t warned;  /* the latest reading that has logged an overdue schedule */
     uint64_t done_ms; /* when it succeeded; 0: never */
     uint64_t next_ms;
     struct schedules_cursor cursor;
@@ -232,8 +235,20 @@ static void look_at(struct calendar_sampler *s, const struct schedule_status *se
     e->told = told;
 }
 
+/* An application can put schedules where nobody has started a scheduler. */
+static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_status *seen)
+{
+    uint64_t due_ms = schedule_first_due(seen);
+    if (!due_ms || seen->now_ms - due_ms < LATE_MS || s->warned == s->reading)
+        return;
+    s->warned = s->reading;
+    log_line("warn", "schedule %.*s is overdue: no scheduler runs it; start `muster scheduler`",
+             SLICE_FMT(seen->told.name));
+}
+
 static int take_schedule(void *state, const struct schedule_status *seen)
 {
+    warn_if_overdue(state, seen);
     if (!seen->told.deleted)
         look_at(state, seen);
     return 0;

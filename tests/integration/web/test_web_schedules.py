@@ -1,10 +1,14 @@
 """Applications put, delete and sync their schedules over HTTP."""
 import json
 import signal
+import time
+import urllib.request
 
 from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase
+from lib.up import UpCase
+from lib.wall_clock import Clock
 from lib.web import WebCase
 from lib.web_access import TokenCase
 
@@ -28,11 +32,13 @@ class Schedules(Changes, WebCase):
     def test_one(self):
         path = "/v1/schedules/digest%2Facme"
         entry = {**DAILY, "timezone": "Asia/Tokyo", "queue": "mail", "max_attempts": 3,
-                 "meta": {"a": 1}, "paused": False, "group_key": None, "jitter": None}
+                 "meta": {"a": 1}, "paused": False, "on_failure": "good:failed", "discard_failed": True,
+                 "group_key": None, "jitter": None}
         stored = self.put(path, entry)
         self.assertEqual(stored, self.get(path))
-        self.assertEqual([stored["entry"][key] for key in ("queue", "max_attempts", "meta")],
-                         ["mail", 3, '{"a":1}'])
+        for key in "queue", "max_attempts", "on_failure", "discard_failed":
+            self.assertEqual(stored["entry"][key], entry[key])
+        self.assertEqual(stored["entry"]["meta"], '{"a":1}')
         self.post(f"{path}/pause")
         changed = self.put(path, {**entry, "cron": "0 4 * * *"})
         self.assertEqual((changed["paused"], changed["entry"]["cron"]), (True, "0 4 * * *"))
@@ -136,6 +142,35 @@ class Rights(Changes, TokenCase):
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: self.web.log().count("tokens reloaded") == 2, "the change")
         self.put("/v1/schedules/new", DAILY, 403, **deploy)
+
+
+class Schedulers(UpCase):
+    def test_up_and_dev_need_no_file(self):
+        for command in "up", "dev":
+            program = self.start(command, f"--data={self.folder / command}", "--listen=127.0.0.1:0")
+            body = json.dumps({"every": "1s", "kind": "tick"}).encode()
+            request = urllib.request.Request(f"{self.url}/v1/schedules/tick", body, method="PUT")
+            urllib.request.urlopen(request, timeout=30).close()
+            wait_for(lambda: self.http("jobs?kind=tick")["jobs"], "a run")
+            program.stop()
+
+
+class NoScheduler(Changes, WebCase):
+    def make_cluster(self):
+        cluster = super().make_cluster()
+        self.clock = Clock(cluster.folder / "clock", time.time())
+        cluster.environment.update(self.clock.environment())
+        return cluster
+
+    def test_it_is_logged(self):
+        self.put(SHOP, dict.fromkeys("ab", {"every": "1m", "kind": "good"}))
+        self.get("/v1/calendar")  # or wait for ten minutes
+        self.assertNotIn("overdue", self.web.log())
+        self.clock.set(time.time() + 180)
+        wait_for(lambda: self.get("/v1/schedules/a")["owed_since"], "the broker's clock")
+        self.get("/v1/calendar")
+        self.assertIn("schedule a is overdue: no scheduler runs it", self.web.log())
+        self.assertNotIn("schedule b is overdue", self.web.log())
 
 
 class Shards(Changes, ShardsCase):
