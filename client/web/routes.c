@@ -62,7 +62,8 @@ static bool same_method(const char *ours, const char *theirs)
     return strcmp(ours, strcmp(theirs, "HEAD") == 0 ? "GET" : theirs) == 0;
 }
 
-/* Moves the name out of the path, which ends there afterwards. */
+/* Moves the name out of the path, which ends there afterwards. ~ stands for /, because some proxies
+ * decode %2F. */
 static int take_name(struct request *r, struct slice name)
 {
     char *text = (char *)(uintptr_t)name.data;
@@ -70,7 +71,10 @@ static int take_name(struct request *r, struct slice name)
         return 0;
     text[name.len] = '\0';
     r->name = text;
-    return query_decode(text, false);
+    int error = query_decode(text, false);
+    while ((text = strchr(text, '~')))
+        *text = '/';
+    return error;
 }
 
 /* Pages of any site may use a watch token. Their browsers ask first if they add a header. */

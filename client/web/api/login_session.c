@@ -3,6 +3,7 @@
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
+#include "proto/json/json.h"
 
 static void append_list(struct buf *text, const char *key, const struct access *access)
 {
@@ -23,6 +24,10 @@ void web_session(struct request *r)
                      web_role_names[token->role]);
     append_list(&text, "queues", &token->queues);
     append_list(&text, "schedules", &token->schedules);
+    json_t *user = *r->user ? json_string(r->user) : NULL;
+    if (user && !buf_printf(&text, ",\"user\":"))
+        (void)!json_print(user, &text); /* the buffer keeps its error */
+    json_decref(user);
     (void)buf_append(&text, "}\n", 2);
     if (text.error)
         problem(r, text.error, "%s", "");

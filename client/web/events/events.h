@@ -30,7 +30,7 @@ void events_end(struct web *w);
 int follows_new(struct events *e, struct follows **ret) MUSTER_MUSTCHECK;
 void follows_free(struct follows **f);
 /* Reads the parameters of a request for a job's events. Returns false after answering. */
-bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs);
+bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief);
 /* Turns a stream that has begun into one that follows the job, and frees `begun`. Returns false
  * when out of memory. */
 bool follow_on(struct stream *begun, uint64_t id, bool logs);

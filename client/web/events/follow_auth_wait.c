@@ -105,8 +105,8 @@ void follow_auth_wait_end(struct events *e)
 void follow_auth_wait(struct request *r)
 {
     uint64_t id;
-    bool logs;
-    if (!follow_read(r, &id, &logs))
+    bool logs, brief;
+    if (!follow_read(r, &id, &logs, &brief))
         return;
     struct unknown *u = calloc(1, sizeof *u);
     if (!u) {
@@ -117,6 +117,7 @@ void follow_auth_wait(struct request *r)
     r->on_end = on_end;
     u->id = id;
     u->logs = logs;
+    u->stream.brief = brief;
     u->ask_ms = clock_ms() + AGAIN_MS;
     list_push_back(&r->web->events->unknown, &u->link);
     stream_begin(&u->stream, &r->web->events->streams);

@@ -124,6 +124,9 @@ static bool next(struct stream *s)
     } else if (f->ended && (!who->logs || who->log.over)) {
         put_event(who, "end", state_for(who));
         s->ended = true;
+    } else if (s->due) { /* the log may have moved on to the next attempt without any text */
+        stream_print(s, "id: %" PRIu32 "-%" PRIu64 "\n\n", who->log.attempt, who->log.offset);
+        s->ended = true;
     } else {
         return false;
     }
@@ -446,10 +449,11 @@ static struct follower *follower_new(struct request *r, uint64_t id, bool logs)
     return who;
 }
 
-bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs)
+bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief)
 {
-    *ret_logs = false;
-    if (!param_path_id(r, ret_id) || !param_flag(r, "log", ret_logs))
+    *ret_logs = *ret_brief = false;
+    if (!param_path_id(r, ret_id) || !param_flag(r, "log", ret_logs) ||
+        !param_flag(r, "brief", ret_brief))
         return false;
     if (*ret_logs && r->grant.job) {
         problem(r, MUSTER_EDENIED, "a job's watch token does not show its log");
@@ -461,14 +465,16 @@ bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs)
 void web_job_events(struct request *r)
 {
     uint64_t id;
-    bool logs;
-    if (!follow_read(r, &id, &logs))
+    bool logs, brief;
+    if (!follow_read(r, &id, &logs, &brief))
         return;
     struct follower *who = follower_new(r, id, logs);
-    if (who)
-        look_at(who->of);
-    else
+    if (!who) {
         problem(r, MUSTER_ENOMEM, "%s", "");
+        return;
+    }
+    who->stream.brief = brief;
+    look_at(who->of);
 }
 
 bool follow_on(struct stream *begun, uint64_t id, bool logs)

@@ -12,6 +12,7 @@
 #include "proto/conn/listen.h"
 
 #define HTTP_PARAMS_MAX   16
+#define HTTP_USER_BYTES   257
 #define HTTP_UNKNOWN_SIZE UINT64_MAX /* a chunked body */
 #define HTTP_STREAM_END   (-1)
 
@@ -30,6 +31,7 @@ struct request {
     const struct api_route *route; /* NULL: not found */
     const char *name;              /* the {ID} or {NAME} in the path, decoded; or "" */
     struct grant grant;            /* whose token it uses, and what that reaches */
+    char user[HTTP_USER_BYTES];    /* for whom a proxy uses that token (Muster-User); or "" */
     bool any_origin;               /* pages of other sites may read the answer */
     bool in_doubt;                 /* a broker was sent its order, and has not answered */
     int skipped;                   /* why a broker has no part in its order, or 0 */

@@ -7,6 +7,7 @@
 #include "proto/base/os/clock.h"
 
 #define BEAT_MS    15000
+#define BRIEF_MS   100 /* and up to the next tick */
 #define REST_MAX   (64u << 20)
 #define LINE_BYTES 512
 
@@ -70,6 +71,7 @@ static long fill(struct request *r, char *to, size_t max)
     put_rest(s);
     while (s->room && !s->rest.len && !s->ended && s->next(s))
         ;
+    s->ended = s->ended || (s->due && s->room && !s->rest.len);
     if (s->rest.error) /* an incomplete event would be worse than a reconnect */
         return HTTP_STREAM_END;
     if (s->room == max && s->idle && !s->ended)
@@ -83,7 +85,7 @@ static long fill(struct request *r, char *to, size_t max)
 
 void stream_begin(struct stream *s, struct list *streams)
 {
-    s->wrote_ms = clock_ms();
+    s->begun_ms = s->wrote_ms = clock_ms();
     (void)buf_printf(&s->rest, "retry: 2000\n\n");
     list_push_back(streams, &s->link);
     http_stream(s->request, "text/event-stream", fill);
@@ -98,6 +100,8 @@ void stream_take_over(struct stream *s, struct stream *begun)
     s->rest = begun->rest;
     s->sent = begun->sent;
     s->wrote_ms = begun->wrote_ms;
+    s->begun_ms = begun->begun_ms;
+    s->brief = begun->brief;
     list_push_back(&begun->link, &s->link); /* next to it in the list of all streams */
     list_remove(&begun->link);
     buf_init(&begun->rest, REST_MAX);
@@ -112,7 +116,8 @@ void stream_tick(struct list *streams, uint64_t now_ms)
 {
     LIST_FOREACH (it, streams) {
         struct stream *s = CONTAINER_OF(it, struct stream, link);
-        if (now_ms < s->wrote_ms + BEAT_MS)
+        s->due = s->brief && now_ms >= s->begun_ms + BRIEF_MS;
+        if (!s->due && now_ms < s->wrote_ms + BEAT_MS)
             continue;
         s->idle = true;
         http_wake(s->request);

@@ -13,7 +13,9 @@ struct stream {
     size_t sent;     /* number of its bytes that were sent */
     char *to;        /* the buffer to fill during next() */
     size_t room;
-    uint64_t wrote_ms;
+    uint64_t begun_ms, wrote_ms;
+    bool brief; /* it ends soon, so that it holds no thread of a proxy; set before it begins */
+    bool due;   /* a brief one has had its time: it sends what there is, and ends */
     bool ended; /* there will be no more events; set by the stream's owner */
     bool idle;  /* nothing was sent for a while */
 };
@@ -32,7 +34,7 @@ void stream_print(struct stream *s, const char *format, ...) __attribute__((form
 /* Call when there is something to send. */
 void stream_wake(struct stream *s);
 /* Wakes streams that have sent nothing for 15 s: next() may send something, otherwise a comment is
- * sent. This is necessary to notice lost clients. */
+ * sent. This is necessary to notice lost clients. Ends brief ones. */
 void stream_tick(struct list *streams, uint64_t now_ms);
 
 #endif

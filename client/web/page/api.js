@@ -41,8 +41,9 @@ const HIDDEN = '"[hidden]"';
 /** How often it does. @param {string} text JSON */
 export const countHidden = text => text.split(HIDDEN).length - 1;
 
-/** "jobs/6h8jeybb000r0/cancel". @param {...string} names */
-export const path = (...names) => names.map(encodeURIComponent).join("/");
+/** "queues/mail~eu/pause": some proxies would decode %2F. @param {...string} names */
+export const path = (...names) =>
+    names.map(name => encodeURIComponent(name).replaceAll("%2F", "~")).join("/");
 
 /** An answer takes a minute at most (muster web's setting timeout): then the line was lost. */
 const READ_MS = 65000;

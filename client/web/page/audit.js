@@ -1,4 +1,4 @@
-// Who did what: the last orders that were given here, and by whose token.
+// Who did what: the last orders that were given here, by which token and user.
 
 import { get } from "./api.js";
 import { Head, html, visible, Waiting } from "./parts.js";
@@ -15,8 +15,11 @@ const DONE = /** @type {Record<string, string>} */ ({
 const done = ({ what, status }) => status >= 400 ? `${what.toLowerCase()} failed`
     : DONE[what] ?? what.toLowerCase();
 
-/** Without tokens nobody has a name. @param {Order} order */
-const whose = ({ who }) => who === "this-machine" ? "someone on this machine" : who;
+/** Without tokens, only an application's users have names. @param {Order} order */
+function whose({ who, user }) {
+    if (who === "this-machine") return user ? visible(user) : "someone on this machine";
+    return user ? `${visible(user)} (${who})` : who;
+}
 
 /** Of one job: ["retried 14:03:11 by ana"]. Tokens for some queues or schedules are told none.
  * @param {string} name @returns {string[]} */

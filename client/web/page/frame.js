@@ -4,7 +4,7 @@ import { call } from "./api.js";
 import { useAttention } from "./attention.js";
 import { Find } from "./find.js";
 import { Keys, useKeys, VIEWS } from "./keys.js";
-import { html } from "./parts.js";
+import { html, visible } from "./parts.js";
 import { go, link, pageOf, route } from "./router.js";
 import { describeMissing } from "./shards.js";
 import { databaseAway, hold, store, tryAgain, useStore } from "./store.js";
@@ -52,13 +52,15 @@ function Top({ view }) {
 function Away() {
     const away = useStore(from => from.away), cut = useStore(from => from.cut);
     const database = useStore(databaseAway), heard = useStore(from => from.heard > 0);
+    const fault = useStore(from => from.fault);
     if (database && !away)
         return html`<div class="bar" role="alert">
             <b data-state="lost">The broker cannot use its database</b>
             <span>Running jobs continue, but ${database}</span></div>`;
     return away > 0 && html`<div class="bar" role="alert">
         <b data-state="lost">No answer${heard && ` since ${seconds(away)}`}</b>
-        ${cut ? html`<span>muster web does not answer. Jobs keep running without it. Check your
+        ${fault ? html`<span>${fault}</span>`
+            : cut ? html`<span>muster web does not answer. Jobs keep running without it. Check your
                 connection, then <code>journalctl -u muster-web</code> on its machine</span>`
             : html`<span>Running jobs continue and submitted jobs are safe, but no new ones start.
                 On the broker's machine, see <code>journalctl -u musterd</code></span>`}
@@ -87,7 +89,7 @@ function Bottom({ keys }) {
         <button class="quiet mid" onClick=${keys}>Shortcuts: ?</button>
         <a href=${link("orders")}>Audit log</a>
         ${session && html`<span>Role: ${session.role}</span>`}
-        ${session?.name &&
+        ${session?.user ? html`<span>${visible(session.user)}</span>` : session?.name &&
             html`<button class="quiet" onClick=${leave}>Sign out ${session.name}</button>`}
     </footer>`;
 }

@@ -18,8 +18,9 @@ export function onRoute(tell) {
 }
 
 export function route() {
-    const address = new URL(location.href);
-    return { view: address.pathname.slice(base.pathname.length), params: address.searchParams };
+    const address = new URL(location.href), view = address.pathname.slice(base.pathname.length);
+    // "home" is for applications that drop the slash at the end of PREFIX/.
+    return { view: view === "home" ? "" : view, params: address.searchParams };
 }
 
 /**

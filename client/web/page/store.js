@@ -39,6 +39,7 @@ export const store = {
     live: false,                                // the last pulse is recent
     missing: "",                                // shards that are away, as /v1 names them
     cut: false,                                 // not even muster web answers
+    fault: "",                                  // why, if a proxy or muster web says so
     held: 0,                                    // since when the reader holds the page still
     events: /** @type {FeedEvent[]} */ ([]),    // of workers, since the page was opened
 };
@@ -234,7 +235,11 @@ export async function ask() {
         if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
     } catch (error) {
         if (error instanceof Problem && error.status === 401) lock();
+        else if (error instanceof Problem && error.status === 404 && store.session?.user)
+            location.reload();  // the user has signed out of the application around the page
         else if (isSilent()) {
+            store.fault = error instanceof Problem && error.status === 502 && error.code
+                ? error.message : "";
             // A proxy's has no code of muster's.
             store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
             store.away ||= store.heard || now();

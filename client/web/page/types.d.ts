@@ -277,6 +277,7 @@ interface Schedule {
 interface Order {
     time: string;
     who: string;
+    user?: string;
     what: string;
     about: string;
     name: string | null;
@@ -286,6 +287,7 @@ interface Order {
 
 interface Session {
     name: string;
+    user?: string;
     role: "read" | "submit" | "operate";
     queues: string[];
     schedules: string[];

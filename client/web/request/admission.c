@@ -5,11 +5,13 @@
 #include <stdlib.h>
 
 #include "client/web/http/problem.h"
+#include "client/web/http/query.h"
 #include "client/web/request/audit.h"
 #include "client/web/request/pending.h"
 #include "client/web/routes.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
+#include "proto/base/text/utf8.h"
 
 #define LINES_PER_S 20
 
@@ -72,6 +74,7 @@ int admission_may_listen(void *web, const struct sockaddr *address, char *why, s
 /* ---- the log ---- */
 
 #define ORDER_BYTES 400
+#define USER_BYTES  (HTTP_USER_BYTES + 10)
 
 /* Prevents a quoted text from seeming to end early. */
 static void unquote(char *text)
@@ -98,6 +101,15 @@ static void write_order(const struct request *r, char out[ORDER_BYTES])
     unquote(out);
 }
 
+/* Returns the log's field for the user, with a space before it; "" without a user. */
+static const char *user_field(const struct request *r, char out[USER_BYTES])
+{
+    char user[HTTP_USER_BYTES];
+    unquote(memcpy(user, r->user, sizeof user));
+    (void)snprintf(out, USER_BYTES, " user=\"%s\"", user);
+    return *user ? out : "";
+}
+
 static bool may_log(struct quota *quota, const char *who)
 {
     if (quota_take(quota, LINES_PER_S, clock_ms()))
@@ -109,27 +121,28 @@ static bool may_log(struct quota *quota, const char *who)
 
 void admission_refused(const struct request *r, const char *why)
 {
-    char order[ORDER_BYTES], text[ACCESS_WHY_BYTES];
+    char order[ORDER_BYTES], text[ACCESS_WHY_BYTES], user[USER_BYTES];
     if (!may_log(&r->web->refusals, "any"))
         return;
     write_order(r, order);
     (void)snprintf(text, sizeof text, "%s", why);
     unquote(text);
-    log_line("warn", "audit: refused order=\"%s\" text=\"%s\"", order, text);
+    log_line("warn", "audit: refused%s order=\"%s\" text=\"%s\"", user_field(r, user), order, text);
 }
 
 /* Submits are not logged as orders, since there are too many. */
 static void log_order(struct request *r)
 {
     struct token *token = r->grant.token;
-    char order[ORDER_BYTES];
+    char order[ORDER_BYTES], user[USER_BYTES];
     bool one = *r->name != '\0';
     if (!token || r->route->right < RIGHT_ORDER || strcmp(r->method, "GET") == 0 ||
         strcmp(r->method, "HEAD") == 0 || (one && !may_log(&token->orders, grant_name(&r->grant))))
         return;
     write_order(r, order);
     audit_add(r);
-    log_line("info", "audit: order token=%s order=\"%s\"", grant_name(&r->grant), order);
+    log_line("info", "audit: order token=%s%s order=\"%s\"", grant_name(&r->grant),
+             user_field(r, user), order);
 }
 
 /* ---- requests ---- */
@@ -157,6 +170,26 @@ static void find_subject(const struct request *r, struct access_request *ret)
     }
 }
 
+/* The name gives no rights, and is as reliable as the holder of the token. Returns false after
+ * answering. */
+static bool read_user(struct request *r)
+{
+    char text[3 * HTTP_USER_BYTES];
+    const char *encoded = http_header(r, "Muster-User");
+    if (!encoded)
+        return true;
+    if ((size_t)snprintf(text, sizeof text, "%s", encoded) < sizeof text &&
+        !query_decode(text, false) && strlen(text) < sizeof r->user &&
+        utf8_is_text(slice_str(text))) {
+        for (size_t i = 0; text[i]; i++)
+            r->user[i] = (unsigned char)text[i] < ' ' ? ' ' : text[i];
+        return true;
+    }
+    problem(r, MUSTER_EINVAL, "Muster-User must be up to %zu bytes of UTF-8, percent-encoded",
+            sizeof r->user - 1);
+    return false;
+}
+
 bool admission_judge(struct request *r)
 {
     struct access_request request = {
@@ -174,6 +207,8 @@ bool admission_judge(struct request *r)
     access_judge(&r->web->rules, &request, now_unix(), &verdict);
     r->grant = verdict.grant;
     r->any_origin = verdict.any_origin;
+    if (verdict.status != 401 && !read_user(r))
+        return false;
     if (!verdict.status) {
         log_order(r);
         return true;

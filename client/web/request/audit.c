@@ -24,7 +24,7 @@ struct order {
     const struct request *open; /* NULL: it has ended, with `status` */
     unsigned status;
     const struct api_route *route;
-    char who[NAME_MAX_BYTES + 1];
+    char who[NAME_MAX_BYTES + 1], user[HTTP_USER_BYTES];
     char name[NAME_MAX_BYTES +
               1]; /* the job, queue, schedule or worker; "": everything that matches `params` */
     char params[PARAM_BYTES];
@@ -43,6 +43,7 @@ void audit_add(const struct request *r)
     audit.open += o->open ? 0 : 1;
     *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
     (void)snprintf(o->who, sizeof o->who, "%s", grant_name(&r->grant));
+    memcpy(o->user, r->user, sizeof o->user);
     (void)snprintf(o->name, sizeof o->name, "%s", r->name);
     for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)
         if (strcmp(r->params[i].name, "token") != 0)
@@ -105,6 +106,8 @@ static void write_order(const struct order *o, struct buf *out)
     struct map_writer m = wire_map_begin(out);
     wire_cstr(put_key(&m, "time"), time);
     wire_cstr(put_key(&m, "who"), o->who);
+    if (*o->user)
+        wire_cstr(put_key(&m, "user"), o->user);
     wire_cstr(put_key(&m, "what"), what);
     wire_str(put_key(&m, "about"), slice_of(about, strcspn(about, "/")));
     wire_cstr(put_key(&m, "name"), *o->name ? o->name : NULL);
