@@ -37,7 +37,8 @@ class Shared(Case):
         self.postgres.sql(f"CREATE DATABASE {self.database} ENCODING {self.encoding}"
                           " TEMPLATE template0")
         self.cluster.settings["store"] = self.postgres.address_of(self.database)
-        self.assertIn("prepared", self.musterd("--migrate")[1])
+        status, out, err = self.musterd("--migrate")
+        self.assertIn("prepared", out, f"status {status}: {err}")
 
     def musterd(self, *flags, store=None):
         """Runs it to its end: (status, stdout, stderr)."""
