@@ -258,6 +258,10 @@ static void choose_options(struct draft *d)
             choose_batches(d);
     }
     choose_times(d);
+    if (USES(failures) && chance(50))
+        SET(d, on_failure, "%s", kind_names[one_of(world.plan.names)]);
+    if (USES(failures) && chance(30))
+        SET(d, discard_failed, "true");
 }
 
 void submit_some(struct process *client)

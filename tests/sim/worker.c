@@ -115,6 +115,7 @@ static void count_run(const struct host *h, const struct job *job)
     seen[FEATURE_queue_slots] += h->link.who.queue_slots != NULL;
     seen[FEATURE_groups] += job_group(job).len > 0;
     seen[FEATURE_batches] += job_after(job).len > 0;
+    seen[FEATURE_failures] += job->meta.len > 0 && job->meta.data[0] == '{';
     seen[FEATURE_checkpoints] += job_checkpoint(job).len > 0;
     seen[FEATURE_schedules] += job_schedule(job, &nominal_ms).len > 0;
 }

@@ -33,8 +33,9 @@ OF_EACH_JOB = {"id", "created_at", "run_at", "state", "waits", "schedule", "nomi
                "set_by"}
 
 
-def words_of(option, text):
-    return [option["flag"]] if option["kind"] == "FLAG" else [option["flag"], text]
+def words_of(flag, kind):
+    """The option with its sample, on a command line."""
+    return [f"--{flag}"] if kind == "FLAG" else [f"--{flag}", SAMPLES[kind][0]]
 
 
 class JobOptions(Case):
@@ -45,8 +46,8 @@ class JobOptions(Case):
 
     # ---- the ways: the job's id ----
 
-    def by_flag(self, option, text):
-        return self.submit("k", *words_of(option, text))
+    def by_flag(self, option, _):
+        return self.submit("k", *option["words"])
 
     def by_line(self, option, text):
         line = json.dumps({"kind": "k", option["key"]: text})
@@ -64,8 +65,8 @@ class JobOptions(Case):
         fields = SAMPLES[option["kind"]][1](option["member"])
         return wire.id_text(self.client.submit("k", **fields)[0])
 
-    def by_schedule(self, option, text):
-        self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", *words_of(option, text))
+    def by_schedule(self, option, _):
+        self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", *option["words"])
         return self.triggered("flag")
 
     def by_schedules_file(self, option, text):
@@ -111,7 +112,7 @@ class JobOptions(Case):
         for key, flag, kind, member, place in wire.JOB_OPTIONS:
             if kind == "KEY" or key in FLOW:
                 continue  # shown by no job: test_duplicates.py
-            option = {"key": key, "flag": f"--{flag}", "kind": kind, "member": member}
+            option = {"key": key, "words": words_of(flag, kind), "kind": kind, "member": member}
             ways = [self.by_flag, self.by_line, self.by_name, self.by_message]
             if place not in OF_SUBMIT:
                 ways += [self.by_schedule, self.by_schedules_file]

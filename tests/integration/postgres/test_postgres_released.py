@@ -7,6 +7,7 @@ from test_sql_jobs import FromSql
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
+from lib.programs import wait_for
 
 
 class Upgrade(Stored, FromSql):
@@ -47,6 +48,16 @@ class Upgrade(Stored, FromSql):
         self.cluster.broker.kill()
         standby.wait_ready(READY)
         self.assert_whole(NEW)
+
+    def test_the_schema_changes_while_a_broker_serves(self) -> None:
+        self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
+        self.musterd_of(NEW, "--migrate")
+        keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
+        self.wait_empty()
+        self.assertEqual([self.by_key(key)["kind"] for key in keys], ["viewed", "plain"])
+        self.sql("SELECT muster.submit('k', on_failure => 'broken')")
+        refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
+        self.assertIn("on_failure", refused)
 
     def test_dump(self) -> None:
         dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-n", "muster*", self.address])

@@ -7,7 +7,7 @@ import re
 import threading
 import time
 
-from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES
+from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, words_of
 from test_postgres import Shared
 
 from lib import wire
@@ -158,7 +158,7 @@ class Arguments(FromSql):
                 own = self.sql(f"SELECT muster.submit('k', {key} => '{text}')")
                 self.wait_empty()
                 ours = self.by_key(own)
-                theirs = self.show(self.submit("k", f"--{flag}" + f"={text}" * (kind != "FLAG")))
+                theirs = self.show(self.submit("k", *words_of(flag, kind)))
                 for name in theirs.keys() - OF_EACH_JOB - {TIMES.get(key)}:
                     self.assertEqual(ours[name], theirs[name], name)
                 if key in TIMES:

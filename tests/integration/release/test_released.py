@@ -14,7 +14,7 @@ from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
 from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, released
 from lib.web_access import TokenCase
-from jobs.test_job_options import SAMPLES
+from jobs.test_job_options import words_of
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
 KINDS = {"work": "cat", "fail": "exit 3", "nap": "sleep 60"}
@@ -174,6 +174,16 @@ class Newer(Case):
             answer = self.cluster.muster("--json", *order)
             self.assertEqual((answer.status, answer.error()["code"]), (5, "unknown_type"))
             self.assertIn("too old", answer.error()["error"])
+
+    def test_failure_options(self):
+        """Its broker would ignore them."""
+        self.cluster.old = frozenset(["musterd"])
+        self.cluster.start_broker()
+        for command in ("submit", "k"), ("schedule", "put", "s", "--every=1h", "--kind=k"), \
+                ("defaults", "set", "--kind=k"):
+            for flag in "--on-failure=broken", "--discard-failed":
+                self.assertIn("too old", self.cluster.muster(*command, flag).err, command)
+        self.assertEqual(self.json("list") + self.json("schedule", "list"), [])
 
     def test_trace(self):
         """A released worker or broker runs the job; who knows nothing of a trace tells none."""
@@ -348,7 +358,7 @@ class Data(Case):
                 cluster.data = cluster.folder / key
                 cluster.old = frozenset()
                 cluster.start_broker()
-                job = self.submit("k", f"--{flag}", SAMPLES[kind][0])
+                job = self.submit("k", *words_of(flag, kind))
                 cluster.broker.stop()
                 cluster.old = frozenset(["musterd"])
                 try:

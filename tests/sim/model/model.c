@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/wire_read.h"
 #include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_failures.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_schedules.h"
 
@@ -145,6 +146,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     if (idmap_put(&m->jobs, id, j) != 0)
         model_broken("out of memory");
     model_batches_add(j, op->submit.spec);
+    model_failures_add(j, op->submit.spec);
     model_flow_add(m, j, op, at);
     m->submitted++;
     return j;
@@ -233,6 +235,7 @@ static void commit_update(struct model *m, const struct op *op)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
         model_run_parked(m, j, h->state == JOB_PARKED);
+    model_failures_update(m, j, h);
     model_flow_update(m, j, op);
     j->run = h->run;
     j->flags = h->flags;
@@ -255,6 +258,7 @@ static void commit_end(struct model *m, const struct end_row *row)
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
         model_broken("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                      j->granted_run, j->reported_run);
+    model_failures_end(m, j, row);
     model_flow_end(m, j, row);
     model_batches_end(m, j, row);
     j->ended = true;
@@ -272,6 +276,8 @@ void model_committed(struct model *m, const struct batch *b)
         model_batches_before(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
             commit_run(m, op);
+        else if (op->type == OP_SUBMIT && op->submit.failed.id)
+            model_failures_submit(m, op, add_job(m, op, 0, SLICE_EMPTY));
         else if (op->type == OP_SUBMIT)
             commit_submit(m, op);
         else if (op->type == OP_SCHEDULE && op->schedule.schedule)
@@ -299,6 +305,7 @@ void model_committed(struct model *m, const struct batch *b)
             *mark = op->mark.seq;
         }
     }
+    model_failures_committed(m);
     model_flow_committed(m, b);
 }
 

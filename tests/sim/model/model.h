@@ -60,6 +60,10 @@ struct known_job {
         uint8_t scope;
         uint64_t asked_ms, ms;
     } hold;
+    /* model_failures.c */
+    int handler;   /* the number of its kind, or NO_NAME */
+    bool discards; /* instead of being parked */
+    bool handled;  /* a handler is stored, and the failure has to follow */
     /* batches of jobs: model_batches.c */
     int batch;      /* or NO_NAME */
     uint64_t after; /* a set of batches */
@@ -129,7 +133,8 @@ struct model {
         *holders[NAMES][NAMES][NAMES]; /* the job that has a unique key of a queue and kind */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
-    uint32_t fruitless; /* commits in a row that only looked for jobs to unblock */
+    uint32_t fruitless;      /* commits in a row that only looked for jobs to unblock */
+    uint32_t early_handlers; /* model_failures.c: jobs that are `handled` */
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;

@@ -12,7 +12,8 @@ static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t 
     if (!m || o->defaults_set)
         return true;
     if (state == JOB_CANCELLED)
-        return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len;
+        return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len ||
+               (m->discard_failed && may_be_parked(j));
     if (state == JOB_EXPIRED)
         return m->expires_in_ms;
     return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */
@@ -84,7 +85,9 @@ static void judge_stored(struct oracle *o, const struct job_view *v)
 {
     struct seen_job *j = job_for(o, v->id);
     uint8_t state = v->head.state;
-    if (!j->origin && !v->spec.nominal_ms && !take_origin(o, v))
+    bool own = failed_job_of(o, v->spec.meta) || v->spec.nominal_ms;
+    j->needs_handler = state == JOB_PARKED && v->spec.on_failure.len;
+    if (!j->origin && !own && !take_origin(o, v))
         violation(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
     if (j->in_store)
         violation(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
@@ -157,9 +160,12 @@ void oracle_finish(struct oracle *o, struct store *store)
 {
     size_t at = 0;
     read_jobs(o, store);
-    for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));)
+    for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));) {
         if (!j->in_store && !may_be_gone(o, j))
             violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
+        if (j->needs_handler && !j->handled && !o->options.forgets)
+            violation(o, PROMISE_HANDLERS, j->id, "is parked, and has none");
+    }
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)
         judge_call(o, c);

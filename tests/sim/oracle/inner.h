@@ -82,7 +82,7 @@ struct seen_job {
     struct list link; /* in `out` */
     uint64_t id;
     uint64_t known_ms;           /* since when it is known to be stored */
-    const struct origin *origin; /* NULL: a run of a schedule, or not known yet */
+    const struct origin *origin; /* NULL: a schedule's run, a handler, or not known yet */
     struct slice queue, kind, group;
     struct seen_run *run; /* the newest; NULL: none */
     struct seen_checkpoint *checkpoint;
@@ -91,6 +91,7 @@ struct seen_job {
     uint8_t done_state;
     unsigned orders; /* by its id */
     bool told, in_store;
+    bool handled, needs_handler; /* one was seen; it is parked at the end, and asked for one */
 };
 
 struct oracle {
@@ -149,8 +150,8 @@ struct start {
     struct seen_job *job;
     struct seen_session *worker;
     uint32_t run, attempt, timeout_ms;
-    struct slice queue, kind, group, args, checkpoint, schedule;
     uint64_t nominal_ms, hello;
+    struct slice queue, kind, group, args, checkpoint, schedule, meta;
 };
 
 /* ---- submits.c ---- */
@@ -207,6 +208,11 @@ void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
 void saw_schedules(struct oracle *o, struct slice body);
 void saw_fire(struct oracle *o, const struct seen_session *s, const struct msg_fire *m);
 void judge_nominal_time(struct oracle *o, const struct start *start);
+
+/* Notes that the job has a handler with this meta. NULL: the meta is not that of a handler. */
+struct seen_job *failed_job_of(struct oracle *o, struct slice meta);
+void judge_handler(const struct oracle *o, const struct start *start,
+                   const struct seen_job *failed);
 
 /* ---- ends.c ---- */
 

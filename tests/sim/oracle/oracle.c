@@ -225,6 +225,8 @@ void oracle_memory(struct oracle *o, size_t bytes)
         const struct seen_job *j = idmap_get(&o->jobs, from->id);
         if (!j || !has_reported(j, OUTCOME_COMPLETED) || !j->run->counted)
             most += from->args.len + JOB_BYTES_MOST;
+        if (from->options->on_failure.len) /* each run may have left a handler */
+            most += (j && j->run ? j->run->number + 1 : 1) * (from->args.len + JOB_BYTES_MOST);
     }
     if (bytes > (o->at_rest ? 0 : most))
         violation(o, PROMISE_MEMORY, 0, "the broker has %zu bytes for jobs%s", bytes,

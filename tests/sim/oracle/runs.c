@@ -49,7 +49,10 @@ static void begin_run(struct oracle *o, const struct start *start)
 
 static void judge_start(struct oracle *o, const struct start *start)
 {
-    if (start->schedule.len)
+    const struct seen_job *failed = failed_job_of(o, start->meta);
+    if (failed)
+        judge_handler(o, start, failed);
+    else if (start->schedule.len)
         judge_nominal_time(o, start);
     else
         judge_origin(o, start);
@@ -87,6 +90,7 @@ void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m
             .kind = name_at(&m->kinds, u32_or(m->lanes, i, 0) + 1),
             .group = column_shift(&rest.group_lengths, &rest.group_keys),
             .args = column_shift(&rest.arg_lengths, &rest.args),
+            .meta = column_shift(&rest.meta_lengths, &rest.metas),
             .checkpoint = column_shift(&rest.checkpoint_lengths, &rest.checkpoints),
             .schedule = name_at(&m->schedules, u32_or(m->schedule_of, i, 0)),
             .nominal_ms = m->nominals_ms.len ? slice_u64_at(m->nominals_ms, i) : 0};

@@ -47,6 +47,7 @@ void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submi
     options->kind = keep(o, m->kind);
     options->batch = keep(o, m->batch);
     options->after = keep(o, m->after);
+    options->on_failure = keep(o, m->on_failure);
     need_memory(o, idmap_put(&s->submits, m->number, all) == 0);
     for (uint32_t i = 0; i < m->count; i++) {
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);

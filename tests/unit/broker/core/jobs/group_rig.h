@@ -64,9 +64,9 @@ static inline void crash(void)
 }
 
 struct jobs {
-    const char *group, *kind, *unique, *args;
+    const char *group, *kind, *unique, *args, *on_failure;
     uint32_t count;
-    bool ordered, skip_parked, urgent;
+    bool ordered, skip_parked, urgent, discard_failed;
     uint64_t expires_in_ms, debounce_ms, total_timeout_ms;
 };
 
@@ -87,6 +87,8 @@ static inline uint64_t submit(struct jobs j)
     text.spec.ordered = j.ordered;
     text.spec.total_timeout_ms = j.total_timeout_ms;
     text.spec.skip_parked = j.skip_parked;
+    text.spec.on_failure = slice_str(j.on_failure);
+    text.spec.discard_failed = j.discard_failed;
     text.spec.debounce_ms = j.debounce_ms;
     text.spec.debounce_max_ms = 10 * j.debounce_ms;
     for (uint32_t i = 0; i < text.count; i++)

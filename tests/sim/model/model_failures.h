@@ -1,0 +1,14 @@
+/* model_failures.h: failure handlers, and jobs that are discarded instead of parked. */
+#ifndef TESTS_SIM_MODEL_MODEL_FAILURES_H
+#define TESTS_SIM_MODEL_MODEL_FAILURES_H
+
+#include "tests/sim/model/model.h"
+
+void model_failures_add(struct known_job *j, const struct job_spec *spec);
+void model_failures_submit(struct model *m, const struct op *op, struct known_job *handler);
+/* Before the change is applied to `j`. */
+void model_failures_update(struct model *m, struct known_job *j, const struct job_head *head);
+void model_failures_end(struct model *m, struct known_job *j, const struct end_row *row);
+void model_failures_committed(const struct model *m);
+
+#endif

@@ -1,0 +1,39 @@
+/* What real processes cannot bring about quickly: a broker that has no lane left. */
+#include "tests/unit/broker/core/jobs/group_rig.h"
+
+static struct {
+    unsigned handlers, parked, cancelled;
+} seen;
+
+static void count_failures(const struct batch *b)
+{
+    for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
+        seen.handlers += op->type == OP_SUBMIT && op->submit.failed.id;
+        seen.parked += op->type == OP_UPDATE && op->update.head.state == JOB_PARKED;
+        seen.cancelled += op->type == OP_END && op->end.rows[0].state == JOB_CANCELLED;
+    }
+}
+
+static void test_a_job_without_its_handler_is_not_discarded(void **state)
+{
+    (void)state;
+    crowd.on_committed = count_failures;
+    crowd_hello(&crowd, 2, 2);
+    submit((struct jobs){.count = 2, .on_failure = "broken", .discard_failed = true});
+    uint32_t count = crowd.h.core->lane_count;
+    crowd.h.core->lane_count = LANES_MAX;
+    report(OUTCOME_PARKED, 0, 0);
+    crowd.h.core->lane_count = count;
+    assert_true(seen.handlers == 0 && seen.parked == 1 && seen.cancelled == 0);
+    report(OUTCOME_PARKED, 0, 0);
+    assert_true(seen.handlers == 1 && seen.parked == 1 && seen.cancelled == 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_job_without_its_handler_is_not_discarded, start,
+                                        stop),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
