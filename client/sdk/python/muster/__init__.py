@@ -1,4 +1,5 @@
 """Define, submit and run jobs with muster. The manual is docs/python.md."""
+from ._api import JobFilter, aapi, alist_jobs, alist_queues, api, list_jobs, list_queues
 from ._client import (
     Submission, Submitted, abatch_results, acancel, aget_batch, aget_job, asubmit_many, await_for,
     batch_results, cancel, get_batch, get_job, prepare, submit_many, wait_for,
@@ -8,21 +9,28 @@ from ._errors import (
     Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, Stopped, SubmitError,
     SubmitManyError,
 )
-from ._info import Attempt, BatchInfo, JobInfo
+from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
 from ._process import report_sources
 from ._run import Run, current
+from ._schedules import (
+    Schedule, Synced, adelete_schedule, aput_schedule, async_schedules, delete_schedule,
+    put_schedule, sync_schedules,
+)
 from ._sql import asubmit_sql, submit_sql
 from ._worker import work
 
 __all__ = [
     "AsyncJob", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError", "Job",
-    "JobFailedError", "JobInfo", "JobOptions", "MusterError", "Options", "Park", "Run", "Snooze",
-    "Stopped", "Submission", "SubmitError", "SubmitManyError", "Submitted", "abatch_results",
-    "acancel", "add_hook", "aget_batch", "aget_job", "asubmit_many", "asubmit_sql", "await_for",
-    "batch_results", "cancel", "configure", "current", "get_batch", "get_job", "job", "prepare",
-    "registered_jobs", "submit_many", "submit_sql", "wait_for", "work",
+    "JobFailedError", "JobFailure", "JobFilter", "JobInfo", "JobOptions", "MusterError", "Options",
+    "Park", "QueueInfo", "Run", "Schedule", "Snooze", "Stopped", "Submission", "SubmitError",
+    "SubmitManyError", "Submitted", "Synced", "aapi", "abatch_results", "acancel", "add_hook",
+    "adelete_schedule", "aget_batch", "aget_job", "alist_jobs", "alist_queues", "api",
+    "aput_schedule", "asubmit_many", "asubmit_sql", "async_schedules", "await_for", "batch_results",
+    "cancel", "configure", "current", "delete_schedule", "get_batch", "get_job", "job", "list_jobs",
+    "list_queues", "prepare", "put_schedule", "registered_jobs", "submit_many", "submit_sql",
+    "sync_schedules", "wait_for", "work",
 ]
 
 report_sources()  # as early as possible, since loading the application may fail

@@ -2,13 +2,14 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 import re
 import time
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 from urllib.parse import quote
 
 from ._config import config
@@ -17,14 +18,19 @@ from ._http import request
 from ._info import BatchInfo, JobInfo, read_batch, read_job
 from ._options import Duration, Options, check_name, check_options, milliseconds
 from ._outbox import Entry, outbox
+from ._run import running
 from ._values import carry, load
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from .testing import Fake, FakeJob
+
+P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
 
 _POLL = 30  # seconds
+_SLOT_PATIENCE = 10  # seconds
 _CUT = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
 _NOT_STORED = re.compile(r"\[not stored: (.*)\]", re.DOTALL)
 
@@ -114,21 +120,35 @@ def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
+    if fake := config.fake:
+        sent, due = _submit_to(fake, submissions, alone)
+        for job in due:
+            fake._attempt(job)
+        return sent
     with submitting(submissions) as jobs:
-        if config.fake:
-            return _results(submissions, config.fake._store(jobs), alone)
         entries, settled = outbox().post(jobs, block=True)
         settled.result()
         return _results(submissions, entries, alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
-    if config.fake:
-        return _submit(submissions, alone)
+    if fake := config.fake:
+        sent, due = _submit_to(fake, submissions, alone)
+        for job in due:
+            await fake._aattempt(job)
+        return sent
     with submitting(submissions) as jobs:
         entries, settled = outbox().post(jobs, block=False)
         await asyncio.wrap_future(settled)
         return _results(submissions, entries, alone)
+
+
+def _submit_to(fake: Fake, submissions: list[Submission[R]],
+               alone: bool) -> tuple[list[Submitted[R]], Iterable[FakeJob]]:
+    """Also returns the jobs to run inline."""
+    due = fake._inline(set(fake._jobs)) if fake.inline else ()
+    with submitting(submissions) as jobs:
+        return _results(submissions, fake._store(jobs), alone), due
 
 
 def _results(submissions: list[Submission[R]], entries: list[Entry],
@@ -172,6 +192,12 @@ async def _in_thread(function: Callable[..., R], *args: object) -> R:
     return await asyncio.wrap_future(outbox().threads.submit(function, *args))
 
 
+def async_twin(function: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
+    async def twin(*args: P.args, **kwargs: P.kwargs) -> R:
+        return await _in_thread(lambda: function(*args, **kwargs))
+    return twin
+
+
 def _job_path(id: str) -> str:
     """IDs often come from an application's users, and must not lead to another route."""
     if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
@@ -213,26 +239,47 @@ def _poll(id: str, wait: float, left: float) -> JobInfo:
     return request("GET", _job_path(id), read_job, wait, limit=left + 1)  # for the last answer
 
 
+class _SlotWatch:
+    """Warns once if a handler waits for a job that gets no slot, since handlers may hold all."""
+
+    def __init__(self) -> None:
+        self._ready_since = time.monotonic()
+
+    def see(self, job: JobInfo) -> None:
+        if job.state != "ready":
+            self._ready_since = max(self._ready_since, time.monotonic())
+        elif time.monotonic() - self._ready_since >= _SLOT_PATIENCE and (run := running.get(None)):
+            self._ready_since = math.inf
+            logging.getLogger("muster").warning(
+                "job %s (%s) waits for job %s (%s), which has been ready in the queue %s for %d s. "
+                "If waiting jobs hold all slots, give those that they wait for another queue with "
+                "slots of its own: --queue-slots QUEUE=N, or queue_slots",
+                run.id, run.kind, job.id, job.kind, job.queue, _SLOT_PATIENCE)
+
+
 def wait_for(id: str, timeout: Duration = None) -> JobInfo:
     """Returns the job when it has ended or is parked. After the code `timeout`, it goes on."""
     if config.fake:
         return config.fake._finish(id)
-    countdown = _countdown(id, timeout)
+    countdown, watch = _countdown(id, timeout), _SlotWatch()
+    wait = _SLOT_PATIENCE / 5 if running.get(None) else _POLL
     while True:
         left = next(countdown)
-        if (job := _poll(id, min(left, _POLL), left)).ended:
+        if (job := _poll(id, min(left, wait), left)).ended:
             return job
+        watch.see(job)
 
 
 async def await_for(id: str, timeout: Duration = None) -> JobInfo:
     """Asks again and again, so that any number of tasks can wait without a thread for each."""
     if config.fake:
         return await config.fake._afinish(id)
-    countdown, pause = _countdown(id, timeout), 0.005
+    countdown, watch, pause = _countdown(id, timeout), _SlotWatch(), 0.005
     while True:
         left = next(countdown)
         if (job := await _in_thread(_poll, id, 0, left)).ended:
             return job
+        watch.see(job)
         await asyncio.sleep(min(left, pause := min(1.5 * pause, 1)))
 
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -18,7 +18,13 @@ if TYPE_CHECKING:
 
 
 class Hook:
-    """Context managers around submits and runs. Override either, with @contextmanager."""
+    """Override any of these; `submit` and `run` with @contextmanager."""
+
+    def start(self) -> Awaitable[None] | None:
+        """Called in a worker's process before its first job. It may be an `async def`."""
+
+    def stop(self) -> Awaitable[None] | None:
+        """Called after the last job, and has 5 s. It may be an `async def`."""
 
     def submit(self, submissions: Sequence[Submission[Any]]) -> AbstractContextManager[object]:
         """Entered where the jobs are submitted. It may change their `options`."""
@@ -48,6 +54,7 @@ class Config:
     around_coroutine: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
     async_to_sync: Callable[..., Any] = _async_to_sync
     sync_to_async: Callable[..., Any] = _sync_to_async
+    prepare_task: Callable[..., Submission[Any]] | None = None  # for a task of Django
 
     @property
     def fake(self) -> Fake | None:

@@ -10,12 +10,13 @@ import time
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
-from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ._config import config
 from ._errors import InvalidError, MusterError
+from ._values import to_json
 
 T = TypeVar("T")
 
@@ -74,7 +75,7 @@ def _kept_connection(url: str) -> HTTPConnection | None:
 
 
 def _exchange(url: str, kept: HTTPConnection | None, method: str, path: str, body: bytes | None,
-              headers: dict[str, str], timeout: float) -> tuple[int, bytes]:
+              headers: dict[str, str], timeout: float) -> tuple[HTTPResponse, bytes]:
     parts, sent = urlsplit(url), False
     connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
     connection = kept or connect(parts.netloc)
@@ -95,7 +96,7 @@ def _exchange(url: str, kept: HTTPConnection | None, method: str, path: str, bod
         raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
     if connection.sock:
         _idle(os.getpid())[url].append((connection, time.time()))
-    return response.status, answer
+    return response, answer
 
 
 class Call:
@@ -106,14 +107,15 @@ class Call:
 
     _failovers = 0  # shared, so that a call begins with the URL that worked last
 
-    def __init__(self, wait: float = 0, limit: float = math.inf) -> None:
+    def __init__(self, wait: float = 0, limit: float = math.inf, token: str | None = None) -> None:
         setting = config.url or os.environ.get("MUSTER_URL") or DEFAULT_URL
         self._urls = [url.strip().rstrip("/") for url in setting.split(",")]
         if not all(map(_URL.fullmatch, self._urls)):
             shown = re.sub("//.*@", "//...@", setting)
             raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
         self._headers = {"Content-Type": "application/json"}
-        if token := config.token or os.getenv("MUSTER_API_TOKEN") or os.getenv("MUSTER_TOKEN"):
+        token = token or config.token or os.getenv("MUSTER_API_TOKEN") or os.getenv("MUSTER_TOKEN")
+        if token:
             if not re.fullmatch("[!-~]+", token):
                 raise InvalidError("MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that "
                                    "no token has")
@@ -133,16 +135,23 @@ class Call:
         """The wall clock may be set back, and the other stops while the machine is suspended."""
         return self._limit - max(time.time() - self._began[0], time.monotonic() - self._began[1])
 
-    def send(self, method: str, path: str, read: Callable[[bytes], T],
-             body: bytes | None = None) -> T:
-        """Makes one request, and reads its answer or raises a Failure."""
+    def exchange(self, method: str, path: str, body: bytes | None,
+                 headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
+        """Makes one request, and returns its answer or raises a Failure."""
         kept, left = _kept_connection(self.url) if self._may_reuse else None, self._left
         if kept:  # if it is dead, a new one gets the other half of the time
             left = min(left, (left + self._wait) / 2)
         self._may_reuse = False
-        status, answer = _exchange(self.url, kept, method, path, body, self._headers,
-                                   max(0.001, min(self._share, left)))
+        reply = _exchange(self.url, kept, method, path, body, self._headers | headers,
+                          max(0.001, min(self._share, left)))
         self._may_reuse = True
+        return reply
+
+    def send(self, method: str, path: str, read: Callable[[bytes], T],
+             body: bytes | None = None) -> T:
+        """As exchange(), but reads the answer, and also raises for a refusal."""
+        response, answer = self.exchange(method, path, body, {})
+        status = response.status
         with suppress(*MALFORMED):
             if 200 <= status < 300:
                 return read(answer)
@@ -150,12 +159,16 @@ class Call:
             raise reported(problem["code"], problem["detail"], status)
         raise foreign(self.url, status)
 
-    def retry(self) -> bool:
-        """Goes on to the next URL, and pauses when all have failed. False: the time is up."""
+    def fail_over(self) -> bool:
+        """Goes on to the next URL. False: all have failed."""
         self._failures += 1
         Call._failovers = self._first + self._failures
-        rounds, rest = divmod(self._failures, len(self._urls))
-        if not rest:
+        return self._failures % len(self._urls) > 0
+
+    def retry(self) -> bool:
+        """Fails over, and pauses when all have failed. False: the time is up."""
+        if not self.fail_over():
+            rounds = self._failures // len(self._urls)
             pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
             time.sleep(max(0, min(pause, self._left)))
         return self.has_time()
@@ -166,14 +179,18 @@ class Call:
 
 
 def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
-            limit: float = math.inf) -> T:
-    """Calls a route that answers with JSON."""
-    call = Call(wait, limit)
+            limit: float = math.inf, *, body: object = None, token: str | None = None,
+            once: bool = False) -> T:
+    """Calls a route that answers with JSON. With `once`, what may have arrived is not repeated."""
+    call, data = Call(wait, limit, token), None if body is None else to_json(body).encode()
     query = f"?wait={math.ceil(wait * 1000)}ms" if wait else ""
     while True:
         try:
-            return call.send(method, path + query, lambda answer: read(json.loads(answer)))
+            return call.send(method, path + query, lambda answer: read(json.loads(answer)), data)
         except Failure as failure:
+            if once and failure.unsure:
+                raise MusterError(f"{method} {path} may have been carried out: {failure}",
+                                  failure.code) from failure.__cause__
             if not failure.temporary or not call.retry():
                 raise MusterError(str(failure), failure.code) from failure.__cause__
         query = ""  # or the call would run out of time although muster is back

@@ -1,4 +1,5 @@
 """What muster tells about jobs and batches."""
+import json
 from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Literal
@@ -63,12 +64,37 @@ class BatchInfo:
     lost: int
 
 
+@dataclass
+class QueueInfo:
+    """How many of its jobs are in each state. It is `paused` if every broker has paused it."""
+
+    queue: str
+    paused: bool
+    ready: int
+    running: int
+    scheduled: int
+    parked: int
+
+
+@dataclass
+class JobFailure:
+    """The ID of a job that has failed for good, and its last error."""
+
+    id: str
+    code: str
+    message: str
+
+
 def _known(cls: Any, answer: dict[str, Any]) -> dict[str, Any]:
     return {f.name: answer[f.name] for f in fields(cls) if f.name in answer}
 
 
 def read_batch(answer: dict[str, Any]) -> BatchInfo:
     return BatchInfo(**_known(BatchInfo, answer))
+
+
+def read_failure(meta: str | None) -> JobFailure:
+    return JobFailure(**_known(JobFailure, json.loads(meta or "{}")))
 
 
 def read_job(answer: dict[str, Any]) -> JobInfo:

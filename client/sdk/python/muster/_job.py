@@ -5,15 +5,20 @@ import copy
 import functools
 import inspect
 import sys
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
 from ._client import Submission, Submitted, resolve
 from ._errors import ArgsError, InvalidError, Park
-from ._options import JobOptions, Options, check_name, check_options
+from ._info import read_failure
+from ._options import (
+    ExceptionClasses, JobOptions, Options, check_name, check_options, check_retry_only, from_celery,
+)
+from ._run import current
 from ._values import carry, hints_of, load, signature_of
 
 if TYPE_CHECKING:
@@ -21,6 +26,7 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 R = TypeVar("R")
+F = TypeVar("F", bound=Callable[..., Any])
 J = TypeVar("J", bound="Job[..., Any]")
 
 registry: dict[str, Job[..., Any]] = {}
@@ -35,12 +41,15 @@ class Job(Generic[P, R]):
     """
 
     def __init__(self, function: Callable[..., Any], kind: str,
-                 options: Mapping[str, Any] | None = None) -> None:
+                 options: Mapping[str, Any] | None = None,
+                 retry_only: ExceptionClasses | None = None) -> None:
         refuse_generator(function, kind)
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = check_options(kind, options or {}, JobOptions.__annotations__)
+        self._retry_only = check_retry_only(kind, retry_only)
+        self._on_failure: list[Job[..., Any]] = []  # at most one; shared with copies of using()
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
         self._signature = signature_of(function)
@@ -70,6 +79,16 @@ class Job(Generic[P, R]):
         """Returns when the job is on the broker's disk, or raises SubmitError."""
         return self.prepare(*args, **kwargs).submit()
 
+    delay = submit
+
+    def apply_async(self, args: Sequence[Any] | None = None,
+                    kwargs: Mapping[str, Any] | None = None, *, countdown: float | None = None,
+                    eta: datetime | None = None, expires: float | datetime | None = None,
+                    queue: str | None = None) -> Submitted[R]:
+        """As in Celery. Other options go into using()."""
+        job: Job[..., R] = self.using(queue=queue, **from_celery(countdown, eta, expires))
+        return job.submit(*args or (), **kwargs or {})
+
     async def asubmit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
         """As submit(), without blocking the event loop."""
         return await self.prepare(*args, **kwargs).asubmit()
@@ -88,7 +107,21 @@ class Job(Generic[P, R]):
                 bound.apply_defaults()
             return bound.arguments if bound else named
         options = resolve(self.kind, self.options, arguments) if self.options else {}
-        return Submission(self.kind, data, options, self._hints["return"])
+        return Submission(self.kind, data, self._with_handler(options), self._hints["return"])
+
+    def on_failure(self, handler: F) -> F:
+        """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
+        refuse_generator(handler, kind := check_name(f"{self.kind}:failed", "the handler's kind"))
+        other: Job[..., Any] = copy.copy(self)
+        other.kind, other.is_async = kind, inspect.iscoroutinefunction(handler)
+        other.function = functools.wraps(self.function)(  # for the annotations of the arguments
+            lambda *args, **kwargs: handler(read_failure(current().meta), *args, **kwargs))
+        other._retry_only, other._on_failure = (BaseException,), []
+        self._on_failure[:] = [other]
+        return handler
+
+    def _with_handler(self, options: dict[str, Any]) -> dict[str, Any]:
+        return {"on_failure": self._on_failure[0].kind, **options} if self._on_failure else options
 
     def _dump(self, arguments: Mapping[str, Any]) -> Any:
         data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
@@ -193,19 +226,24 @@ def job(function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncJob[P, R]:  # 
 @overload
 def job(function: Callable[P, R], /) -> Job[P, R]: ...
 @overload
-def job(kind: str | None = None, /, **options: Unpack[JobOptions]) -> _Decorator: ...
+def job(kind: str | None = None, /, *, retry_only: ExceptionClasses | None = None,
+        **options: Unpack[JobOptions]) -> _Decorator: ...
 
 
-def job(kind: Any = None, /, **options: Any) -> Any:
-    """Registers a function as a kind of job. The default kind is MODULE.FUNCTION."""
+def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None, **options: Any) -> Any:
+    """Registers a function as a kind of job. The default kind is MODULE.FUNCTION.
+
+    With `retry_only`, any other exception parks the job.
+    """
     if callable(kind):
-        return job(None, **options)(kind)
+        return job(None, retry_only=retry_only, **options)(kind)
 
     def register(function: Callable[..., Any]) -> Job[..., Any]:
         cls: type[Job[..., Any]] = Job
         if inspect.iscoroutinefunction(function):
             cls = AsyncJob
-        new = cls(function, kind or f"{_module_of(function)}.{function.__name__}", options)
+        new = cls(function, kind or f"{_module_of(function)}.{function.__name__}", options,
+                  retry_only)
         old = registry.get(new.kind)
         if old and _origin(old.function) != _origin(function):  # a module may be loaded again
             raise InvalidError(f"{new.kind} is already the kind of {_origin(old.function)}; give "
@@ -240,3 +278,8 @@ def _origin(function: Callable[..., Any]) -> str:
 def registered_jobs() -> list[Job[..., Any]]:
     """All that @job has registered in this process."""
     return list(registry.values())
+
+
+def by_kind(jobs: Iterable[Job[..., Any]]) -> dict[str, Job[..., Any]]:
+    """These jobs and their failure handlers."""
+    return {each.kind: each for job in jobs for each in (job, *job._on_failure)}

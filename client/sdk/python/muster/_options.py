@@ -1,5 +1,6 @@
 """The options of a job. Their ranges, and which of them go together, are left to muster."""
 import re
+import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias, TypedDict, Union
@@ -11,6 +12,7 @@ from ._values import dump
 Duration: TypeAlias = Union[str, timedelta, None]
 Key: TypeAlias = Union[str, int, UUID, None]
 KeyOfArguments: TypeAlias = Callable[[Mapping[str, Any]], object]
+ExceptionClasses: TypeAlias = Union[type[BaseException], Sequence[type[BaseException]]]
 
 
 class JobOptions(TypedDict, total=False):
@@ -33,6 +35,8 @@ class JobOptions(TypedDict, total=False):
     unique_until: Literal["started", "ended"] | None
     debounce: Duration
     debounce_max: Duration
+    on_failure: str | None
+    discard_failed: bool | None
 
 
 class Options(JobOptions, total=False):
@@ -82,7 +86,7 @@ def check_options(kind: str, options: Mapping[str, Any],
 def _check(name: str, value: Any, what: str) -> Any:
     if name in ("group_key", "unique_key", "batch", "after") and callable(value):
         return value
-    if name in DURATIONS:
+    if name in DURATIONS or isinstance(value, timedelta):
         return f"{milliseconds(value, what)}ms"
     if name in ("queue", "batch"):
         return check_name(value, what)
@@ -95,3 +99,29 @@ def _check(name: str, value: Any, what: str) -> Any:
     if isinstance(value, datetime) and value.utcoffset() is None:
         raise InvalidError(f"{what} has no time zone; give the datetime a tzinfo")
     return dump(value, what)
+
+
+def check_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[type[BaseException], ...]:
+    if given is None:
+        return (BaseException,)
+    classes = tuple(given) if isinstance(given, Sequence) else (given,)
+    if not all(isinstance(one, type) and issubclass(one, BaseException) for one in classes):
+        raise InvalidError(f"{kind}: retry_only is {given!r}; use a tuple of exception classes")
+    return classes
+
+
+def from_celery(countdown: float | None, eta: datetime | None,
+                expires: float | datetime | None) -> dict[str, Any]:
+    """The times of apply_async() as options. Numbers are seconds."""
+    if countdown is not None and eta is not None:
+        raise InvalidError("apply_async() has both countdown and eta; use one of them")
+    options: dict[str, Any] = {"at": eta} if eta else {}
+    if countdown is not None:
+        options["delay"] = timedelta(seconds=max(countdown, 0))
+    if isinstance(expires, datetime):
+        expires = expires.timestamp() - time.time()
+    if expires is not None:
+        if expires <= 0:
+            raise InvalidError("apply_async() has an expires that has already passed")
+        options["expires_in"] = timedelta(seconds=expires)
+    return options

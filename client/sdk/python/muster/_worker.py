@@ -3,20 +3,21 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import inspect
 import logging
 import os
 import queue  # gevent may replace its classes later
 import sys
 import threading
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any
 
 from ._channel import Channel
-from ._config import config
+from ._config import Hook, config
 from ._errors import InvalidError, MusterError
-from ._job import Job, registered_jobs
+from ._job import Job, by_kind, registered_jobs
 from ._options import check_name
 from ._process import event_loop, handle_sigterm
 from ._run import Line, Run, running
@@ -175,32 +176,54 @@ def _conclude(run: Run) -> Line:
     return run._answer
 
 
-def actual_slots(asked: int = SLOTS) -> int:
-    """The worker's --slots replaces the number in the hello."""
-    return int(os.environ.get("MUSTER_SLOTS") or asked)
+def actual_slots(shared: int = SLOTS, own: Iterable[int] = ()) -> int:
+    """The sum of all slots. The worker's --slots and --queue-slots replace those of the hello."""
+    if flag := os.environ.get("MUSTER_QUEUE_SLOTS"):
+        own = [int(pair.rpartition("=")[2]) for pair in flag.split(",")]
+    return int(os.environ.get("MUSTER_SLOTS") or shared) + sum(own)
+
+
+def _call_hook(hook: Hook, name: str, loop: asyncio.AbstractEventLoop) -> None:
+    """Asks its class, because a hook that times its runs may have an attribute `start`."""
+    if inspect.isawaitable(outcome := getattr(type(hook), name, lambda _: None)(hook)):
+        loop.run_until_complete(outcome)
+
+
+def _stop_hook(hook: Hook, loop: asyncio.AbstractEventLoop) -> None:
+    try:
+        _call_hook(hook, "stop", loop)
+    except Exception:  # the other hooks must still flush what they have
+        logging.getLogger("muster").exception("%s.stop() failed", type(hook).__name__)
 
 
 def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
-         queues: Iterable[str] | None = None) -> None:
+         queues: Iterable[str] | None = None, queue_slots: Mapping[str, int] | None = None) -> None:
     """Runs these jobs, or all registered ones, until the worker is done with this process.
 
-    `queues` defaults to those of the definitions. The worker's --slots and --queue win.
+    `queues` defaults to those of the definitions. A queue in `queue_slots` has so many slots of
+    its own, and the others share `slots`. The worker's --slots, --queue and --queue-slots win.
     """
-    kinds = {job.kind: job for job in (registered_jobs() if jobs is None else jobs)}
+    kinds = by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
         raise InvalidError("there is no job to run; decorate a function with @muster.job")
+    for name, count in (own := dict(queue_slots or {})).items():
+        if type(count) is not int or count < 1:
+            raise InvalidError(f"queue_slots has {count!r} for {name}; use a whole number from 1")
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
     hello = {"hello": 1, "slots": slots, "kinds": [*kinds],
-             "queues": sorted({check_name(name, "the queue") for name in queues})}
+             "queues": sorted({check_name(name, "the queue") for name in (*queues, *own)})}
     channel = Channel()
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
     handler = _JobLog()
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
     logging.root.addHandler(handler)
-    with event_loop() as loop:
-        worker = _Worker(kinds, channel, actual_slots(slots), loop)
+    with event_loop() as loop, ExitStack() as started:
+        for hook in config.hooks:
+            _call_hook(hook, "start", loop)
+            started.callback(_stop_hook, hook, loop)
+        worker = _Worker(kinds, channel, actual_slots(slots, own.values()), loop)
         if channel.is_local:
             handle_sigterm(worker.drain)
-        channel.greet(hello)
+        channel.greet(hello | {"queue_slots": own} if own else hello)
         worker.run()

@@ -12,13 +12,15 @@ from typing import Any
 from ._config import config
 from ._errors import MusterError
 from ._info import Attempt, BatchInfo, JobInfo, State
-from ._job import Job, registry
+from ._job import Job, by_kind, registry
 from ._outbox import Entry
 from ._run import Line, Run
+from ._values import to_json
 
 __all__ = ["Fake", "FakeJob"]
 
 _RUNS_MAX = 10_000
+_MAX_ATTEMPTS = 25
 _OUTCOMES: dict[str, tuple[str, State]] = {
     "ok": ("completed", "completed"), "error": ("failed", "scheduled"),
     "park": ("failed", "parked"), "snooze": ("snoozed", "scheduled"),
@@ -50,7 +52,7 @@ class FakeJob(JobInfo):
                 self.error = error = line[answer]
                 attempt.code, attempt.message = error["code"], error["message"]
                 self.failures += 1
-                if self.failures >= self.options.get("max_attempts", 25):
+                if self.failures >= self.options.get("max_attempts", _MAX_ATTEMPTS):
                     self.state = "parked"
             self.finished_at = datetime.now(timezone.utc) if self.ended else None
 
@@ -82,10 +84,20 @@ def _verdict(run_if: str | None, batches: list[BatchInfo]) -> str:
 
 
 class Fake:
-    """Takes all submits of the process while it is entered. `jobs` win over registered ones."""
+    """Takes all submits of the process while it is entered. `jobs` win over registered ones.
 
-    def __init__(self, jobs: Iterable[Job[..., Any]] = ()) -> None:
-        self._handlers = {job.kind: job for job in jobs}
+    With `inline`, a submit gives its job an attempt at once, and raises what the job raises.
+    """
+
+    def __init__(self, jobs: Iterable[Job[..., Any]] = (), *, inline: bool = False) -> None:
+        self._handlers, self.inline = [*jobs], inline
+        self.clear()
+
+    def clear(self) -> None:
+        """Forgets all jobs, keys, batches and schedules."""
+        self.schedules: dict[str, dict[str, Any]] = {}  # by name, as muster would get them
+        self._sources: dict[str, str] = {}  # of the schedules
+        self._raised: dict[str, BaseException | None] = {}  # by the last attempt of each job
         self._jobs: dict[str, FakeJob] = {}
         self._keys: dict[tuple[str, str], tuple[FakeJob, object]] = {}
         self._unique: dict[tuple[str, str, str | None], FakeJob] = {}
@@ -114,7 +126,7 @@ class Fake:
 
     def run(self) -> list[FakeJob]:
         """Gives each waiting job one attempt, also those that these submit. Returns them."""
-        return [self._end(job, self._begin(job)._perform()) for job in self._each_once()]
+        return [self._attempt(job) for job in self._each_once()]
 
     async def arun(self) -> list[FakeJob]:
         """As run(), with `async def` on the test's event loop."""
@@ -122,7 +134,7 @@ class Fake:
 
     def _finish(self, id: str) -> JobInfo:
         for job in self._toward(self._find(id)):
-            self._end(job, self._begin(job)._perform())
+            self._attempt(job)
         return self._get(id)
 
     async def _afinish(self, id: str) -> JobInfo:
@@ -130,8 +142,19 @@ class Fake:
             await self._aattempt(job)
         return self._get(id)
 
-    def _each_once(self) -> Iterator[FakeJob]:
-        ran: set[str] = set()
+    def _inline(self, older: set[str]) -> Iterator[FakeJob]:
+        """Yields the new jobs, with their failure handlers, and then raises the first error."""
+        errors = []
+        for job in self._each_once(older):
+            if not job.attempts:  # or a submit within another job has run it
+                yield job
+                errors.append(self._raised[job.id])
+        for error in errors:
+            if error is not None:
+                raise error
+
+    def _each_once(self, skipped: Iterable[str] = ()) -> Iterator[FakeJob]:
+        ran = set(skipped)
         limit = len(self._jobs) + _RUNS_MAX
         while due := [job for job in self.all if job.id not in ran and self._next_for(job) is job]:
             for job in due:
@@ -165,14 +188,17 @@ class Fake:
         return next(filter(None, (self._next_for(each, (*seen, job.id)) for each in ahead)), None)
 
     def _begin(self, job: FakeJob) -> Run:
-        if not (handler := self._handlers.get(job.kind) or registry.get(job.kind)):
+        if not (handler := by_kind([*registry.values(), *self._handlers]).get(job.kind)):
             raise LookupError(f"{job.kind} has no handler; import the module that defines it")
         job.state, job.started_at = "running", job.started_at or datetime.now(timezone.utc)
         job.attempts.append(Attempt(len(job.attempts) + 1))
-        line = {**job.options, **vars(job), "attempt": job.failures + 1,
-                "token": f"{job.id}.{len(job.attempts)}", "attempts": None}
+        line = {"max_attempts": _MAX_ATTEMPTS, **job.options, **vars(job), "attempts": None,
+                "attempt": job.failures + 1, "token": f"{job.id}.{len(job.attempts)}"}
         run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply)
         return run
+
+    def _attempt(self, job: FakeJob) -> FakeJob:
+        return self._end(job, self._begin(job)._perform())
 
     async def _aattempt(self, job: FakeJob) -> FakeJob:
         run = self._begin(job)
@@ -181,10 +207,21 @@ class Fake:
         return self._end(job, await asyncio.create_task(perform()))
 
     def _end(self, job: FakeJob, answer: Line) -> FakeJob:
-        cancelled = self._runs.pop(job.id)._stop_reason and "ok" not in answer
-        job._apply({"discard": True} if cancelled else answer)
+        run = self._runs.pop(job.id)
+        self._raised[job.id] = run._failure
+        job._apply({"discard": True} if run._stop_reason and "ok" not in answer else answer)
+        if job.state == "parked":
+            self._fail_for_good(job)
         self._settle()
         return job
+
+    def _fail_for_good(self, job: FakeJob) -> None:
+        if job.options.get("discard_failed"):
+            job.state = "cancelled"
+        if kind := job.options.get("on_failure"):
+            kept = job.options.keys() & {"queue", "priority", "traceparent"}
+            self._store([{"kind": kind, "args": job.args, **{key: job.options[key] for key in kept},
+                          "meta": to_json({"id": job.id, **(job.error or {})})}])
 
     def _store(self, lines: list[Line]) -> list[Entry]:
         entries = [Entry(line, line.get("idempotency_key", "")) for line in lines]
@@ -276,6 +313,29 @@ class Fake:
             self._waiters.pop(id, None)
             self._settle()
         return self._get(id)
+
+    def _list(self, filter: dict[str, str]) -> list[JobInfo]:
+        def matches(job: FakeJob) -> bool:
+            values = job.options | vars(job) | ({"unique_key": None} if job.ended else {})
+            return all(job.id < value if name == "before" else values.get(name) == value
+                       for name, value in filter.items())
+        return [self._get(job.id) for job in reversed(self.all) if matches(job)]
+
+    def _put(self, source: str, entries: dict[str, Any], deleted: Iterable[str] = ()) -> None:
+        for name in {*entries, *deleted}:
+            if (owner := self._sources.get(name, source)) != source:
+                raise MusterError(f"schedule {name} belongs to the source {owner}", "wrong_state")
+        self.schedules |= entries
+        self._sources |= dict.fromkeys(entries, source)
+        for name in deleted:
+            del self.schedules[name], self._sources[name]
+
+    def _sync(self, source: str, entries: dict[str, Any], allow_empty: bool) -> list[str]:
+        rest = [name for name, of in self._sources.items() if of == source and name not in entries]
+        if rest and not entries and not allow_empty:
+            raise MusterError(f"this would delete all schedules of {source}; use allow_empty=True")
+        self._put(source, entries, rest)
+        return rest
 
     def _batch(self, name: str) -> BatchInfo:
         if not self._members[name] and name not in self._sealed:

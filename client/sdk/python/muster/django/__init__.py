@@ -1,5 +1,11 @@
-"""A backend for the tasks of Django 6, and the application that has `manage.py muster_work`."""
-from ._backend import Backend, options
-from ._results import get_job
+"""A backend for the tasks of Django 6, `manage.py muster_work`, and the page behind a login."""
+import django
 
-__all__ = ["Backend", "get_job", "options"]
+from ._page import page
+
+if django.VERSION >= (6,):  # an older one has no tasks, but can mount the page
+    from ._backend import Backend, options
+    from ._results import get_job
+    from ._tasks import on_failure
+
+__all__ = ["Backend", "get_job", "on_failure", "options", "page"]

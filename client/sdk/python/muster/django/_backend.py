@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from django.tasks import Task, TaskResult
@@ -11,7 +12,9 @@ from django.utils import timezone
 
 from .. import Options, Submission, prepare
 from .._client import resolve
+from .._config import config
 from .._job import bind
+from .._options import ExceptionClasses, check_retry_only, from_celery
 from .._values import signature_of
 from . import _commit, _placement, _results, _tasks
 from ._precheck import precheck
@@ -22,7 +25,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def options(*, after_commit: bool | None = None,
+def options(*, after_commit: bool | None = None, retry_only: ExceptionClasses | None = None,
             **job_options: Unpack[Options]) -> Callable[[T], T]:
     """Gives a task the options that Django has no name for, such as max_attempts.
 
@@ -31,6 +34,8 @@ def options(*, after_commit: bool | None = None,
     chosen: dict[str, object] = dict(job_options)
     if after_commit is not None:
         chosen["after_commit"] = after_commit
+    if retry_only is not None:
+        chosen["retry_only"] = check_retry_only("@options", retry_only)
 
     def decorate(task: T) -> T:
         setattr(getattr(task, "func", task), "muster_options", chosen)
@@ -46,23 +51,39 @@ def _check_json(name: str, value: object) -> None:
         raise TypeError(f"{name} is not JSON: {error}; pass an ID or text instead") from None
 
 
+class _Task(Task):
+    """Adds Celery's two ways to submit."""
+
+    __slots__ = ()
+    delay = Task.enqueue
+
+    def apply_async(self, args: Sequence[Any] | None = None,
+                    kwargs: Mapping[str, Any] | None = None, *, countdown: float | None = None,
+                    eta: datetime | None = None, expires: float | datetime | None = None,
+                    queue: str | None = None) -> TaskResult:
+        own = from_celery(countdown, eta, expires)
+        task = self.using(queue_name=queue, run_after=own.pop("at", None))
+        return task.get_backend().enqueue(task, args or (), kwargs or {}, **own)
+
+
 class Backend(BaseTaskBackend):
     """The OPTIONS of its settings are the job options of all its tasks."""
 
     supports_async_task = supports_defer = supports_get_result = supports_priority = True
+    task_class = _Task
 
     def validate_task(self, task: Task) -> None:
         """Django calls this for each @task, so it is where the worker learns of them."""
         super().validate_task(task)
         _tasks.register(task)
 
-    def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
+    def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
+                **own: Any) -> TaskResult:
         """Returns when the job is on the broker's disk. In a transaction, it returns at once."""
         self.validate_task(task)
-        chosen = {**self.options, **getattr(task.func, "muster_options", {}),
-                  **_placement.options_of(task)}
-        transactions = _commit.open_transactions() if chosen.pop("after_commit", True) else []
-        submission = _prepare(task, args, kwargs, chosen)
+        declared = {**self.options, **getattr(task.func, "muster_options", {})}
+        transactions = _commit.open_transactions() if declared.get("after_commit", True) else []
+        submission = _prepare(task, args, kwargs, declared, own)
         note = _placement.note(task, _tasks.find(task.module_path))
         result = _results.new(task, "", args, kwargs)
 
@@ -89,7 +110,9 @@ class Backend(BaseTaskBackend):
 
 
 def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
-             chosen: Mapping[str, Any]) -> Submission[Any]:
+             declared: dict[str, Any], own: dict[str, Any]) -> Submission[Any]:
+    chosen = {name: declared[name] for name in declared.keys() - {"after_commit", "retry_only"}}
+    chosen |= _placement.options_of(task) | own
     context = [None] if task.takes_context else []
     bound = bind(task.func, signature_of(task.func), [*context, *args], kwargs)
     for name, value in (bound.arguments if bound else {"args": args, **kwargs}).items():
@@ -97,6 +120,10 @@ def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
     if bound:
         bound.apply_defaults()
     submission = prepare(task.module_path, _results.as_json({"args": args, "kwargs": kwargs}))
-    submission.options = resolve(task.module_path, chosen,
-                                 lambda: bound.arguments if bound else kwargs)
+    submission.options = _tasks.job_of(task)._with_handler(
+        resolve(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
     return submission
+
+
+config.prepare_task = lambda task, args, kwargs: _prepare(
+    task, args, kwargs, _tasks.declared_options(task), {})

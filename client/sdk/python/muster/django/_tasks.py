@@ -3,6 +3,7 @@ import logging
 import os
 import socket
 import traceback
+from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any
 
@@ -13,10 +14,11 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 
-from .. import Snooze, current, job
+from .. import Job, JobFailure, Snooze, current, job
 from .._config import config
 from .._errors import unwrap
-from .._job import refuse_generator
+from .._job import F, refuse_generator, registry
+from .._options import check_retry_only
 from . import _placement, _results
 from ._connections import own_thread
 from ._discovery import import_task_modules
@@ -40,8 +42,14 @@ def find(kind: str) -> Task:
     return _tasks[kind]
 
 
+def declared_options(task: Task) -> dict[str, Any]:
+    """Those of its backend's OPTIONS and of @options."""
+    return {**task.get_backend().options, **getattr(task.func, "muster_options", {})}
+
+
 def _start(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) -> TaskResult:
     run, now = current(), timezone.now()
+    run._retry_only = check_retry_only(task.module_path, declared_options(task).get("retry_only"))
     early = _results.EARLY_ID.match(run.meta or "")
     task = _placement.as_enqueued(task, run.queue, run.meta)
     result = _results.new(task, early[0] if early else run.id, args or [], kwargs or {})
@@ -110,3 +118,22 @@ def register(task: Task) -> None:
 
     job(task.module_path, queue=task.queue_name)(arun if iscoroutinefunction(task.func) else run)
     _tasks[task.module_path] = task
+
+
+def job_of(task: Task) -> Job[..., Any]:
+    register(task)  # a task of another backend is not known yet
+    return registry[task.module_path]
+
+
+def on_failure(task: Task) -> Callable[[F], F]:
+    """Runs `handler(failure, *arguments)` as a job when the task has failed for good."""
+    def decorate(handler: F) -> F:
+        def call(failure: JobFailure, args: list[Any] | None, kwargs: dict[str, Any] | None) -> Any:
+            return handler(failure, *args or (), **kwargs or {})
+
+        async def acall(*arguments: Any) -> Any:
+            return await call(*arguments)
+        refuse_generator(handler, f"the failure handler of {task.module_path}")
+        job_of(task).on_failure(acall if iscoroutinefunction(handler) else call)
+        return handler
+    return decorate

@@ -1,14 +1,17 @@
 """The subject of the Python library: see ../README.md. It mixes `def` and `async def`."""
 import asyncio
 import dataclasses
+import io
 import json
 import os
 import signal
 import sys
 import threading
 from pathlib import Path
+from urllib.parse import unquote
 
 import muster
+from muster._page import forward
 from muster.testing import Fake
 
 ROLE = sys.argv[1]
@@ -137,6 +140,88 @@ def crash():
     os.kill(os.getpid(), signal.SIGKILL)
 
 
+@muster.job("guarded")
+def guarded(args, /):
+    run = muster.current()
+    if args["how"] == "error":
+        raise RuntimeError(f"{'last ' * run.last_attempt}attempt {run.attempt}")
+    if args["how"] == "sleep":
+        run.sleep(60)
+    return {"park": park, "discard": discard, "crash": crash}[args["how"]]()
+
+
+@guarded.on_failure
+async def guarded_failed(failure, args):
+    if args.get("handler") == "park":
+        await park()
+    return {"args": args, "failure": failure}
+
+
+@muster.job("report", queue="reports", priority=2, max_attempts=3)
+def report(args, /):
+    return args
+
+
+@muster.job("remind", queue="reports", unique_key=lambda args: args["args"]["order"],
+            unique_until="ended")
+def remind(args, /):
+    pass
+
+
+@dataclasses.dataclass
+class ScriptedHook(muster.Hook):
+    number: int
+    steps: dict
+    file: str
+
+    def obey(self, step):
+        with open(self.file, "a") as file:
+            print(step, self.number, file=file)
+        if self.steps[step] == "throw":
+            raise RuntimeError("failed on purpose")
+        if self.steps[step] == "hang":
+            threading.Event().wait()
+
+    async def start(self):
+        self.obey("start")
+
+    def stop(self):
+        self.obey("stop")
+
+
+def definition(kind):
+    return next((job for job in muster.registered_jobs() if job.kind == kind), None)
+
+
+def schedule_of(entry):
+    return {**entry, "job": definition(entry["job"]), "args": [entry["args"]]}
+
+
+def page(method, path, headers, body, user):
+    path, _, query = path.partition("?")
+    status, headers, body = forward(user, "page-secret", method, unquote(path), query, headers,
+                                    io.BytesIO((body or "").encode()).read)
+    return {"status": status, "headers": headers, "body": body.decode()}
+
+
+def application_call(do, options, name=None, entry=None, entries=None, **request):
+    calls = {
+        "put_schedule": lambda: muster.put_schedule(name, schedule_of(entry)),
+        "sync_schedules": lambda: told(muster.sync_schedules(
+            name, {key: schedule_of(one) for key, one in entries.items()}, **options)),
+        "delete_schedule": lambda: muster.delete_schedule(name),
+        "list_jobs": lambda: [*map(told, muster.list_jobs(definition(options.pop("job", None)),
+                                                          **options))],
+        "list_queues": lambda: [*map(told, muster.list_queues())],
+        "api": lambda: muster.api(**request, **options),
+        "page": lambda: page(**request),
+        "schedules": lambda: fake.schedules,
+        "inline": lambda: setattr(fake, "inline", True),
+        "clear": lambda: fake.clear(),
+    }
+    return calls[do]()
+
+
 def told(outcome):
     if isinstance(outcome, muster.MusterError):
         return {"thrown": {"code": outcome.code, "message": str(outcome),
@@ -146,7 +231,7 @@ def told(outcome):
     return dataclasses.asdict(outcome)
 
 
-def answer_to(do, options, kind=None, args=None, id=None, name=None):
+def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
     try:
         if do == "submit":
             return told(muster.prepare(kind, args, **options).submit())
@@ -163,11 +248,13 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None):
             results = [result for _, result in muster.batch_results(name)]
             return {**told(muster.get_batch(name)), "results": results}
         calls = {"get": muster.get_job, "wait": muster.wait_for, "cancel": muster.cancel}
-        return told(calls[do](id))
+        return told(calls[do](id)) if do in calls else application_call(do, options, name, **more)
     except muster.SubmitManyError as error:
         return [*map(told, error.results)]
     except muster.MusterError as error:
         return told(error)
+    except RuntimeError as error:  # of a job that has run inline
+        return {"thrown": {"message": str(error)}}
 
 
 def obey(n, **command):
@@ -183,9 +270,12 @@ def take_commands():
 
 if ROLE == "work":
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
-    muster.work(slots=int(sys.argv[2]))
+    settings = json.loads(sys.argv[3]) if sys.argv[3:] else {}
+    for number, steps in enumerate(settings.get("hooks", []), 1):
+        muster.add_hook(ScriptedHook(number, steps, settings["file"]))
+    muster.work(slots=int(sys.argv[2]), queue_slots=settings.get("queue_slots"))
 elif ROLE == "fake":
-    with Fake():
+    with Fake() as fake:
         take_commands()
 else:
     muster.configure(timeout=sys.argv[2])

@@ -1,0 +1,83 @@
+"""Lists of jobs and queues, and one call for every other route of `muster web`."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
+from urllib.parse import quote, urlencode
+
+from ._client import async_twin
+from ._config import config
+from ._errors import InvalidError
+from ._http import request
+from ._info import JobInfo, QueueInfo, State, read_job
+from ._job import Job
+from ._options import Key, check_options
+from ._values import dump
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+_PAGE_MAX = 1000
+_COUNTED = "ready", "running", "scheduled", "parked"
+
+
+class JobFilter(TypedDict, total=False):
+    """`unique_key` needs a kind and a queue. `before` is the ID of a job, for the next page."""
+
+    kind: str
+    queue: str
+    state: State
+    batch: str
+    group_key: Key
+    unique_key: Key
+    idempotency_key: Key
+    before: str
+
+
+def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object = None, *,
+        token: str | None = None) -> Any:
+    """Calls a route behind /v1/, and returns its JSON. It never repeats a POST that has arrived."""
+    if config.fake:
+        raise InvalidError(f"the fake cannot answer {method} {path}; mock muster.api in this test")
+    target = "/v1/" + quote(path.removeprefix("/").removeprefix("v1/"), safe="/?&=%+:,")
+    return request(method.upper(), target, lambda answer: answer, body=dump(body, "body"),
+                   token=token, once=method.upper() == "POST")
+
+
+def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:
+    """The jobs that match, newest first. A job or a Django task stands for its kind and queue."""
+    query = check_options("list_jobs", filter, JobFilter.__annotations__)
+    if unset := filter.keys() - query.keys():  # or a key that is missing would select every job
+        raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
+    if isinstance(job, Job):
+        query = {"kind": job.kind, "queue": job.options.get("queue", "default"), **query}
+    elif job is not None:
+        query = {"kind": job.module_path, "queue": job.queue_name, **query}
+    if config.fake:
+        return config.fake._list(query)[:limit]
+    jobs: list[JobInfo] = []
+    while len(jobs) < limit and query.get("before", "") is not None:  # a page may even be empty
+        query["limit"] = min(limit - len(jobs), _PAGE_MAX)
+        page, query["before"] = request(
+            "GET", f"/v1/jobs?{urlencode(query, quote_via=quote)}",
+            lambda answer: ([*map(read_job, answer["jobs"])], answer["next"]))
+        jobs += page
+    return jobs
+
+
+def _sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
+    parts: dict[str, list[dict[str, Any]]] = {}
+    for row in rows:
+        parts.setdefault(row["queue"], []).append(row)
+    return [QueueInfo(name, all(row.get("paused") for row in own),
+                      *(sum(row.get(state, 0) for row in own) for state in _COUNTED))
+            for name, own in sorted(parts.items())]
+
+
+def list_queues() -> list[QueueInfo]:
+    """One entry for each queue, also with several brokers."""
+    if config.fake:
+        return _sum_by_queue([{"queue": job.queue, job.state: 1} for job in config.fake.all])
+    return request("GET", "/v1/queues", _sum_by_queue)
+
+
+aapi, alist_jobs, alist_queues = async_twin(api), async_twin(list_jobs), async_twin(list_queues)

@@ -1,0 +1,82 @@
+"""The proxy behind a mounted page. It never streams, so it holds no thread for long."""
+import re
+from collections.abc import Callable, Mapping
+from urllib.parse import parse_qsl, quote, urlencode
+
+from ._config import config
+from ._errors import MusterError
+from ._http import Call, Failure
+from ._values import to_json
+
+Reply = tuple[int, dict[str, str], bytes]
+
+_BODY_MAX = 2 << 20
+_READS = "GET", "HEAD"
+_TO_MUSTER = "accept", "accept-encoding", "content-type", "idempotency-key", "last-event-id"
+_TO_BROWSER = ("cache-control", "content-disposition", "content-encoding", "content-type",
+               "content-security-policy", "muster-missing-shards", "referrer-policy",
+               "retry-after", "vary", "x-content-type-options")
+
+
+def _problem(status: int, code: str, detail: str) -> Reply:
+    headers = {"content-type": "application/problem+json", "cache-control": "no-store"}
+    return status, headers, to_json({"status": status, "code": code, "detail": detail}).encode()
+
+
+def _comes_from_us(headers: Mapping[str, str]) -> bool:
+    """The application's login is a cookie, which browsers also send for pages of other sites."""
+    site, origin = headers.get("sec-fetch-site"), headers.get("origin", "null").lower()
+    if site not in (None, "same-origin", "none"):
+        return False
+    if origin == "null":  # also from a page that keeps its address secret
+        return site is not None
+    return origin.partition("://")[2] == headers["host"].lower()
+
+
+def forward(user: object, token: str | None, method: str, path: str, query: str,
+            headers: Mapping[str, str], read: Callable[[int], bytes]) -> Reply:
+    """`path` is decoded, and begins behind the mount. The names of `headers` are in lower case."""
+    if not user:
+        return 404, {"content-type": "text/plain", "cache-control": "no-store"}, b"Not Found\n"
+    if not isinstance(user, str):  # such as True, or Django's AnonymousUser
+        raise TypeError(f"the page's user() returned {type(user).__name__}; return a name or None")
+    if method not in _READS and not _comes_from_us(headers):
+        return _problem(403, "denied", f"only pages of {headers['host']} can change anything here")
+    if method not in _READS and path == "/v1/session":
+        return _problem(403, "denied", "sign in and out through the application")
+    if ".." in re.split(r"[/\\]", path):
+        return _problem(400, "invalid", "a path cannot contain ..")
+    parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
+    if "wait" in dict(parameters) or path == "/v1/jobs/bulk":
+        return _problem(400, "invalid", "for wait= and bulk submits, call muster web itself")
+    if path == "/v1/events":  # the page then polls
+        return 204, {"cache-control": "no-store"}, b""
+    if len(body := read(_BODY_MAX + 1)) > _BODY_MAX:
+        return _problem(413, "too_big", "a request through the application may have up to 2 MiB")
+    if re.fullmatch("/v1/jobs/[^/]+/events", path):
+        parameters.append(("brief", "true"))
+    target = f"{quote(path)}?{urlencode(parameters, quote_via=quote)}".removesuffix("?")
+    passed = {name.title(): headers[name] for name in _TO_MUSTER if name in headers}
+    try:
+        return _relay(token, method, target, body, {**passed, "Muster-User": quote(user, safe="")})
+    except MusterError as error:
+        return _problem(502, error.code, f"the application cannot use muster web: {error}")
+
+
+def _relay(token: str | None, method: str, target: str, body: bytes,
+           headers: dict[str, str]) -> Reply:
+    """Tries each URL once, since the page asks again by itself."""
+    if config.fake:
+        raise MusterError("the fake takes its place in this test")
+    call = Call(token=token)
+    while True:
+        try:
+            response, answer = call.exchange(method, target, body or None, headers)
+            break
+        except Failure as failure:
+            if not call.fail_over() or failure.unsure:
+                raise
+    if response.status == 401:
+        raise MusterError("it has refused the token; give page() a valid one", "denied")
+    kept = {name: response.headers[name] for name in _TO_BROWSER if name in response.headers}
+    return response.status, kept, answer

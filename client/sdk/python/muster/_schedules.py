@@ -1,0 +1,113 @@
+"""Schedules from code. Each is stored with its job's options, so a scheduler needs no code."""
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal
+from urllib.parse import quote
+
+from ._client import Submission, async_twin
+from ._config import config
+from ._errors import InvalidError, MusterError
+from ._http import request
+from ._job import Job
+from ._options import Duration, JobOptions, check_name, check_options
+
+_KEYS = "group_key", "unique_key", "idempotency_key", "batch", "after"
+_NEED_A_KEY = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max", "keep_result",
+               "run_if", "expect"}
+
+
+class Schedule(JobOptions, total=False):
+    """`job` is a job or a Django task, and needs `cron` or `every`. None removes an option."""
+
+    job: Any
+    args: Sequence[Any]
+    kwargs: Mapping[str, Any]
+    cron: str | None
+    every: Duration
+    timezone: str | None
+    overlap: Literal["skip", "queue_one", "allow", "cancel_old"] | None
+    catch_up: Literal["latest", "none", "all"] | None
+    catch_up_window: Duration
+    jitter: Duration
+    start: datetime | str | None
+    end: datetime | str | None
+    paused: bool | None
+    description: str | None
+    idempotency_key: None
+    batch: None
+    after: None
+
+
+@dataclass
+class Synced:
+    """The names of the set's schedules, and of those that are no longer in it."""
+
+    schedules: list[str]
+    deleted: list[str]
+
+
+def _prepare(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submission[Any]:
+    if not isinstance(args, (list, tuple)):
+        raise InvalidError(f"{what}: args must be a list or a tuple; put names into kwargs")
+    try:
+        if isinstance(job, Job):
+            return job.prepare(*args, **kwargs)
+        if config.prepare_task and hasattr(job, "module_path"):
+            return config.prepare_task(job, args, kwargs)
+    except (TypeError, InvalidError) as error:
+        raise InvalidError(f"{what}: {error}") from None
+    raise InvalidError(f"{what}: job is {job!r}; use a @muster.job or a task of Django")
+
+
+def _entry(name: str, schedule: Schedule) -> dict[str, Any]:
+    what, own = f"schedule {check_name(name, 'the schedule')}", dict[str, Any](schedule)
+    job = _prepare(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
+    entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _NEED_A_KEY}
+    entry |= check_options(what, own, Schedule.__annotations__)
+    if key := next((key for key in _KEYS if key in entry), None):
+        raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
+    return {**entry, "kind": job.kind, "args": job.args}
+
+
+def _path(name: str) -> str:
+    return f"/v1/schedules/{quote(check_name(name, 'the schedule'), safe='')}"
+
+
+def put_schedule(name: str, schedule: Schedule) -> None:
+    """Creates or replaces one schedule. If it was paused, it stays so."""
+    entry = _entry(name, schedule)
+    if config.fake:
+        config.fake._put("app", {name: entry})
+    else:
+        request("PUT", _path(name), lambda answer: answer["name"], body=entry)
+
+
+def delete_schedule(name: str) -> bool:
+    """Deletes a schedule of put_schedule(). Returns whether it existed."""
+    if config.fake:
+        existed = name in config.fake.schedules
+        config.fake._put("app", {}, deleted=[name] * existed)
+        return existed
+    try:
+        return request("DELETE", _path(name), lambda _: True)
+    except MusterError as error:
+        if error.code != "not_found":
+            raise
+        return False
+
+
+def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
+                   allow_empty: bool = False) -> Synced:
+    """Stores a named set, and deletes what is no longer in it. If one is wrong, nothing changes."""
+    source = f"app/{check_name(name, 'the set of schedules')}"
+    entries = {key: _entry(key, schedule) for key, schedule in schedules.items()}
+    if config.fake:
+        return Synced([*entries], config.fake._sync(source, entries, allow_empty))
+    path = f"/v1/schedules?source={source}{'&allow_empty=true' if allow_empty else ''}"
+    return request("PUT", path, lambda answer: Synced(answer["schedules"], answer["deleted"]),
+                   body=entries)
+
+
+aput_schedule, adelete_schedule = async_twin(put_schedule), async_twin(delete_schedule)
+async_schedules = async_twin(sync_schedules)
