@@ -22,11 +22,11 @@ static const struct option_row list_rows[] = {
      offsetof(struct list_values, state), 0, 0},
     {"failing", OPTION_FLAG, NULL, "only jobs that have failed and will be tried again",
      offsetof(struct list_values, failing), 0, 0},
+    {"unique", OPTION_TEXT, "KEY", "with --queue and --kind: only the unfinished job with this key",
+     offsetof(struct list_values, unique_key), 0, 0},
     {"queue", OPTION_NAME, "QUEUE", "only this queue", offsetof(struct list_values, queue), 0, 0},
     {"kind", OPTION_NAME, "KIND", "only this kind", offsetof(struct list_values, kind), 0, 0},
     SEARCH_ROWS(struct list_values, found),
-    {"unique", OPTION_TEXT, "KEY", "with --queue and --kind: only the unfinished job with this key",
-     offsetof(struct list_values, unique_key), 0, 0},
     {"idempotency-key", OPTION_TEXT, "KEY", "only the job with this idempotency key",
      offsetof(struct list_values, key), 0, 0},
     {"ended", OPTION_FLAG, NULL, "only jobs that have ended; --since and --until apply to the end",
@@ -132,7 +132,7 @@ static int run_parked_list(struct cli *cli, const void *values, char **args, int
 
 const struct cli_command cmd_list = {
     .rows = list_rows, .values_size = sizeof(struct list_values), .run = run_list, .of_all = true};
-const struct cli_command cmd_parked_list = {.rows = list_rows + 2, /* no --state or --failing */
+const struct cli_command cmd_parked_list = {.rows = list_rows + 3, /* from --queue on */
                                             .values_size = sizeof(struct list_values),
                                             .run = run_parked_list,
                                             .of_all = true};

@@ -121,6 +121,11 @@ class Examples(PageCase):
         self.assertEqual((limit["rate"], page["groups"][0]["concurrency"], removed["rate"]),
                          ("30/1m", 2, None))
 
+    def test_schedules(self):
+        put, deleted, synced = map(json.loads, self.shell("schedules").splitlines())
+        self.assertEqual((put["name"], deleted["deleted"], synced["schedules"]),
+                         ("digest/acme", True, ["nightly"]))
+
     def test_batches(self):
         *_, batch, page = map(json.loads, self.shell("batches").splitlines())
         self.assertEqual((batch["state"], len(page["results"])), ("completed", 2))

@@ -1,0 +1,68 @@
+// Inside an application, behind a proxy that holds no stream: node mounted.js URL TOKEN JOB
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { ask, browse, end, faults, open } from "./browser.js";
+
+const [, , web, token, job] = process.argv;
+const MOUNT = "/admin/jobs", USER = "Zoë <b>";
+const application = { signedIn: true, fault: "" };
+const outside = [];
+
+// It has the habits of frameworks: WSGI decodes %2F, and Next.js drops a final slash.
+async function forward(request) {
+    const url = new URL(request.url.replaceAll("%2F", "/"), web);
+    if (url.pathname.replace(/\/$/, "") === MOUNT) return [308, { location: `${MOUNT}/home` }];
+    if (!application.signedIn) return [404, { "content-type": "text/html" }, "<h1>Not here</h1>"];
+    if (!url.pathname.startsWith(`${MOUNT}/`)) outside.push(request.url);
+    url.pathname = url.pathname.slice(MOUNT.length);
+    if (url.pathname === "/v1/events") return [204];
+    if (application.fault)
+        return [502, {}, JSON.stringify({ code: "denied", detail: application.fault })];
+    if (url.pathname.endsWith("/events")) url.searchParams.set("brief", "true");
+    const body = request.method === "GET" ? null : Buffer.concat(await request.toArray());
+    const answer = await fetch(url, { method: request.method, body, headers: {
+        authorization: `Bearer ${token}`, "muster-user": encodeURIComponent(USER),
+        "last-event-id": request.headers["last-event-id"] ?? "" } });
+    return [answer.status, { "content-type": answer.headers.get("content-type") ?? "" },
+        await answer.text()];
+}
+
+const proxy = createServer(async (request, response) => {
+    const [status, headers, body] = await forward(request);
+    response.writeHead(status, headers).end(body);
+}).listen(0, "127.0.0.1");
+await once(proxy, "listening");
+const address = `http://127.0.0.1:${proxy.address().port}${MOUNT}`;
+
+await browse(address, async page => {
+    const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
+    await heading("Nothing needs attention");
+    await page.locator("footer").getByText(USER).waitFor();
+    assert.equal(await page.getByRole("button", { name: /Sign out/ }).count(), 0);
+    assert.equal(await page.locator("nav [aria-current]").count(), 1);
+    assert.deepEqual(await faults(page), []);
+
+    await page.getByRole("link", { name: "mail/eu" }).first().click();
+    await page.getByRole("button", { name: "Pause mail/eu" }).click();
+    await heading("mail/eu is paused");
+    await page.getByRole("link", { name: "Audit log" }).click();
+    await page.getByRole("row").filter({ hasText: `${USER} (operate)` })
+        .filter({ hasText: "mail/eu" }).waitFor();
+
+    // The log goes on from one brief stream to the next.
+    await open(page, `${address}/job?id=${job}`);
+    await page.getByText("first step").waitFor();
+    await ask("open the gate");
+    await page.getByText("second step").waitFor();
+    assert.equal((await page.locator("main").innerText()).split("first step").length, 2);
+    assert.deepEqual(outside, []);
+
+    application.fault = "muster web refuses the token";
+    await page.getByRole("alert").getByText(application.fault).waitFor();
+    application.signedIn = false;
+    await heading("Not here");
+}, { expected: /status of (404|502)/ });
+proxy.closeAllConnections();
+proxy.close();
+end();
