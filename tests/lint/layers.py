@@ -84,7 +84,9 @@ def objects(tree):
     sources = {path for path in tree.named(".c")
                if layer_of(path) not in (None, "tests", "docs/examples")}
     found = {}
-    for path in sorted(tree.build.glob("*/**/*.c.o"), key=os.path.getmtime):
+    # Some tests compile a source again, with other names for its functions.
+    for path in sorted(tree.build.glob("*/**/*.c.o"), key=lambda path: (
+            path.relative_to(tree.build).parts[0] != "tests", path.stat().st_mtime)):
         name = re.sub(r"CMakeFiles/[^/]+\.dir/", "", str(path.relative_to(tree.build)))
         found[os.path.normpath(name.replace("__/", "../")).removesuffix(".o")] = str(path)
     return {source: path for source, path in found.items() if source in sources}

@@ -61,7 +61,7 @@ class Jobs(App):
         job = result["job"]
         self.assertEqual(job, {"id": job["id"], "kind": "a", "queue": "mail", "attempt": 1,
                                "token": f"{job['id']}.1", "run_timeout_ms": 9000, "reports": 1,
-                               "args": {"text": "é"}})
+                               "max_attempts": 25, "args": {"text": "é"}})
         self.assertEqual((result["secret"], result["slots"]), ("for submits", None))
         fault = {"code": "Oops", "message": "it is so", "later": [1]}
         for answer, state in (({"error": fault}, "scheduled"), ({"park": fault}, "parked"),
