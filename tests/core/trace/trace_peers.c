@@ -333,6 +333,8 @@ static void submit(struct trace *t, const struct command *c)
     s.spec.max_attempts = (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
     s.spec.run_timeout_ms = (uint32_t)command_time(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
     s.spec.total_timeout_ms = command_time(t, c, "total", 0);
+    s.spec.on_failure = slice_str(command_option(c, "on_failure"));
+    s.spec.discard_failed = command_has(c, "discard_failed");
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
         trace_wrong(t, "%s is no backoff", backoff);
     batch_options(t, c, &s);

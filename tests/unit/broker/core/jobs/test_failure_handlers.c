@@ -1,6 +1,8 @@
 /* What real processes cannot bring about quickly: a broker that has no lane left. */
 #include "tests/unit/broker/core/jobs/group_rig.h"
 
+#include "broker/core/state.h"
+
 static struct {
     unsigned handlers, parked, cancelled;
 } seen;
