@@ -50,7 +50,7 @@ load "config/schedules.rb"
 p %w[sync purge].map { Muster.wait(Muster.api("POST", "schedules/#{_1}/trigger")["job"]).state }
 p %w[/admin/jobs/home /in /admin/jobs /admin/jobs/ /admin/jobs/home].map { browser.get(_1) }
 p browser.post("/admin/jobs/v1/queues/a~b/pause", headers: { "Origin" => "http://localhost" })
-p Muster.list_queues.select(&:paused).map(&:queue)
+p [Muster.list_queues.select(&:paused).map(&:queue), browser.response.headers["Set-Cookie"]]
 """}
 
 
@@ -163,7 +163,7 @@ Ada,ada@example.org
 ["completed", "completed"]
 [404, 200, 302, 200, 200]
 200
-["a/b"]
+[["a/b"], nil]
 """), reader.log())
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         mails = app / "tmp/mails/admin@example.org"

@@ -27,6 +27,8 @@ module Muster
     def inspect = "#<#{self.class}>"
 
     def call(env)
+      # A late answer to a poll would bring back the session's cookie after a sign-out.
+      env["rack.session.options"]&.[]=(:skip, true)
       user = @user.call(env)
       return problem(404, "not_found", "there is no such page") if !user || user == ""
       raise Error, "user has returned a #{user.class}; return a name or nil" unless user in String
