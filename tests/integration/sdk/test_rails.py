@@ -49,6 +49,7 @@ puts browser.response.body
 load "config/schedules.rb"
 p %w[sync purge].map { Muster.wait(Muster.api("POST", "schedules/#{_1}/trigger")["job"]).state }
 p %w[/admin/jobs/home /in /admin/jobs /admin/jobs/ /admin/jobs/home].map { browser.get(_1) }
+Muster.submit("idle", queue: "a/b")
 p browser.post("/admin/jobs/v1/queues/a~b/pause", headers: { "Origin" => "http://localhost" })
 p [Muster.list_queues.select(&:paused).map(&:queue), browser.response.headers["Set-Cookie"]]
 """}

@@ -173,7 +173,7 @@ class Page(Case):
         self.assertEqual(out.splitlines()[6:9], [
             '["greeting", "morning-greeting"]', '"cancelled"',
             '"marking video 7 as broken: video 7 has no sound"'])
-        self.assertRegex(out, r'\ndefault: \d+ ready, 0 parked\n\["mail"\]\n')
+        self.assertRegex(out, r'\ndefault: \d+ ready, 0 parked\n\["default"\]\n')
         self.assertIn("1 runs, 3 assertions, 0 failures, 0 errors", out)
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         dev.stop()
