@@ -150,14 +150,14 @@ static uint64_t hash_of(const struct app_hello *h)
 
 const char *app_hello_read(struct slice line, const struct app_options *o, struct app_hello *ret)
 {
-    const char *rule;
+    const char *token = o->command ? NULL : o->token, *rule;
 
     (void)encoding_begin(&line);
     *ret = (struct app_hello){0};
     (void)json_load(line, 0, &ret->tree, NULL);
     if (!json_is_integer(member(ret, "hello")))
         rule = hello_rule;
-    else if (!o->command && !is_token(text_of(member(ret, "token")), slice_str(o->token)))
+    else if (token && !is_token(text_of(member(ret, "token")), slice_str(token)))
         rule = token_rule;
     else if (json_integer_value(member(ret, "hello")) != 1)
         rule = version_rule;

@@ -38,8 +38,7 @@ static const struct table_column failing_columns[] = {
 };
 
 /* What a worker says about itself is the same at all of its brokers. */
-static const char *const identity[] = {"session", "pid",   "slots", "queue_slots",
-                                       "queues",  "kinds", NULL};
+static const char *const identity[] = {"session", "pid", "slots", "queues", "kinds", NULL};
 
 /* ---- workers ---- */
 

@@ -57,9 +57,10 @@ function said(job, workers) {
     const fits = fitting(job, workers), reason = job.waits?.reason;
     const serve = workers.filter(one => one.queues.includes(job.queue));
     const elsewhere = workers.filter(one => one.kinds.includes(job.kind));
+    const served = [...new Set(elsewhere.flatMap(one => one.queues))].join(", ");
     const none = !workers.length ? "No worker is connected."
         : elsewhere.length ? `${names(elsewhere)} ${elsewhere.length > 1 ? "handle" : "handles"} ${
-            job.kind}, but only in ${[...new Set(elsewhere.flatMap(one => one.queues))].join(", ")}.`
+            job.kind}, but only in ${served}.`
         : serve.length ? `${counted(serve.length, "worker serves", "workers serve")} queue ${
             job.queue}, but only for other kinds.` : `No worker serves queue ${job.queue}.`;
     const divided = fits.some(one => Object.keys(one.queue_slots ?? {}).length);
