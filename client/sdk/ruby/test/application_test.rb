@@ -38,7 +38,8 @@ class ApplicationTest < Minitest::Test
     Base.set(on_failure: "renamed:failed").perform_async
     handlers = @jobs.run.select { _1.state == "completed" }
     assert_equal [["#{Early}:failed", [Early.name, "IOError", 1, 2]],
-                  %w[renamed:failed own], %w[renamed:failed own]], handlers.map { [_1.kind, _1.result] }
+                  %w[renamed:failed own], %w[renamed:failed own]],
+                 handlers.map { [_1.kind, _1.result] }
     assert_equal ["video"], Muster.handlers["#{Early}:failed"].queues
   end
 
