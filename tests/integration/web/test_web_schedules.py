@@ -32,8 +32,8 @@ class Schedules(Changes, WebCase):
     def test_one(self):
         path = "/v1/schedules/digest%2Facme"
         entry = {**DAILY, "timezone": "Asia/Tokyo", "queue": "mail", "max_attempts": 3,
-                 "meta": {"a": 1}, "paused": False, "on_failure": "good:failed", "discard_failed": True,
-                 "group_key": None, "jitter": None}
+                 "meta": {"a": 1}, "paused": False, "on_failure": "good:failed",
+                 "discard_failed": True, "group_key": None, "jitter": None}
         stored = self.put(path, entry)
         self.assertEqual(stored, self.get(path))
         for key in "queue", "max_attempts", "on_failure", "discard_failed":
