@@ -225,7 +225,7 @@ SUPERVISED = [
 OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-01-31T09:00:00Z",
                  "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
                  "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended", "RUN_IF": "ended",
-                 "BATCH": "options", "BATCHES": ["full"]}
+                 "BATCH": "options", "BATCHES": ["full"], "HANDLER": "idle:failed"}
 # What some options need beside them.
 BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "ordered": True},
           "unique_until": {"unique_key": "until"}, "debounce": {"unique_key": "debounce"},
