@@ -227,9 +227,9 @@ class Pages(Case):
         worker = self.cluster.start("worker", [bin_folder() / "muster-worker", "--config", path,
                                                "--broker", self.cluster.endpoints["backend"]])
         ready = worker.wait_ready(r"^muster-worker: ready name=(\S+) .*slots=(\d+)$")
-        self.assertEqual(ready.groups(), ("mail-1", "8"))
+        self.assertEqual(ready.groups(), ("mail-1", "9"))
         shown = self.json("workers")[0]
-        self.assertEqual(sorted(shown["queues"]), ["default", "mail"])
+        self.assertEqual(sorted(shown["queues"]), ["default", "mail", "video"])
         self.assertEqual(len(shown["kinds"]), 4)
 
 
