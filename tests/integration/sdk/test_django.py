@@ -178,11 +178,15 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
             settings.write('INSTALLED_APPS += ["shop"]\n' + block("# settings.py"))
             settings.write(block('"QUEUES"').splitlines()[-1])
         self.reader.save("shop/tasks.py", block("# shop/tasks.py") + block("def welcome") +
-                         block("# shop/tasks.py, continued") +
+                         block("# shop/tasks.py, continued") + block("class Sentry") +
                          "resize_image = delete_carts = lambda *args: args\n")
-        self.reader.save("muster.yaml", block("# muster.yaml"))
+        with open(self.reader.folder / "mysite/urls.py", "a") as urls:
+            urls.write(block("# urls.py"))
+        self.reader.save("shop/__init__.py", "")
+        shutil.copy(PROJECT / "shop/test_page.py", self.reader.folder / "shop")
         self.start(block("muster_work").strip())
         code = "from shop.tasks import *\ncount_all(['a b', 'c'])\n" + block(".enqueue(")
+        code += block("sync_schedules")
         self.reader.obey(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
         job = done("resize")
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
@@ -191,6 +195,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertEqual(done("cleanup")["result"], [14])
         self.assertIn("welcomed 7 at attempt 1", self.reader.run(
             """muster submit shop.tasks.welcome '{"kwargs": {"user": 7}}' --queue mail --wait"""))
+        self.reader.obey("python manage.py test shop.test_page </dev/null")
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ from lib.programs import bin_folder, free_ports, wait_for
 LIBRARY = TOP / "client/sdk/python"
 PAGE = (TOP / "docs/python.md").read_text(encoding="utf-8")
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
-MODULES = ["jobs", "users", "orders", "images", "flow", "hooks", "ours"]
+MODULES = ["jobs", "users", "orders", "images", "flow", "hooks", "ours", "videos"]
 OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "images.py": """from dataclasses import dataclass
@@ -55,6 +55,7 @@ def meet():
 """,
     "trap.py": "open('imported', 'w')\ndef run(): pass\n",
     "reader.py": """import asyncio, pathlib, muster, hooks, flow, images, jobs, orders, ours, users
+import deploy, videos
 later = jobs.greet.using(delay="5m", idempotency_key="user-42").submit("Ada")
 print(later.duplicate, later.get().state, later.cancel().state)
 grace = asyncio.run(jobs.greet.asubmit(name="Grace"))
@@ -65,6 +66,9 @@ print(size, report.result()[0]["line"], orders.export.submit(3).result())
 print(len({flow.reindex.submit("a").id for _ in "ab"}), flow.sync.submit(7).get().group_key)
 print(muster.wait_for(grace.id).attempts[1].log.split("\\n")[1])
 print(len({sent.result() for sent in muster.submit_many([ours.meet.prepare()] * 2)}))
+print(muster.wait_for(videos.encode.delay(7).id).state,
+      muster.wait_for(muster.list_jobs(kind="videos.encode:failed")[0].id).result)
+print(muster.api("GET", "schedules/evening-greeting")["entry"]["max_attempts"])
 trap = muster.prepare("trap.run", {}).submit()
 for wait in trap.result, lambda timeout: asyncio.run(trap.aresult(timeout)):
     try: wait("50ms")
@@ -98,6 +102,9 @@ asyncio.run(main())
 jobs.greet.submit(1)  # wrong
 jobs.greet.using(delay="1s").submit(nam="Ada")  # wrong
 jobs.greet.using(dely="1s")  # wrong
+jobs.greet.delay(1)  # wrong
+jobs.greet.delay("Ada").result() + 1  # wrong
+muster.put_schedule("a", {"job": jobs.greet, "crn": "* * * * *"})  # wrong
 jobs.greet.submit("Ada").result() + 1  # wrong
 muster.submit_many([jobs.greet.prepare("Ada"), words.count.prepare("a")])
 async def use(path: images.Path, size: images.Size) -> int:
@@ -239,7 +246,8 @@ class Installed(Case):
         self.assertEqual(self.python("reader.py").splitlines(), [
             "False scheduled cancelled", "Hello, Grace",
             "Size(width=8, height=6) 10002 {'url': '/exports/3.csv'}", "1 7",
-            "INFO:root:greeting Grace", "2", "timeout ready", "timeout ready"])
+            "INFO:root:greeting Grace", "2", "cancelled video 7: unknown codec", "5",
+            "timeout ready", "timeout ready"])
         self.assertFalse((self.project / "imported").exists())
         self.assertIn("muster.yaml: 2 schedules", dev.log())
         dev.stop()

@@ -1,6 +1,7 @@
 """Lists of jobs and queues, and one call for every other route of `muster web`."""
 from __future__ import annotations
 
+from copy import copy
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
 from urllib.parse import quote, urlencode
 
@@ -39,8 +40,8 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
     if config.fake:
         raise InvalidError(f"the fake cannot answer {method} {path}; mock muster.api in this test")
     target = "/v1/" + quote(path.removeprefix("/").removeprefix("v1/"), safe="/?&=%+:,")
-    return request(method.upper(), target, lambda answer: answer, body=dump(body, "body"),
-                   token=token, once=method.upper() == "POST")
+    return request(method.upper(), target, copy, body=dump(body, "body"), token=token,
+                   once=method.upper() == "POST")
 
 
 def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:

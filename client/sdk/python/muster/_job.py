@@ -225,6 +225,8 @@ def job(function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncJob[P, R]:  # 
 
 @overload
 def job(function: Callable[P, R], /) -> Job[P, R]: ...
+
+
 @overload
 def job(kind: str | None = None, /, *, retry_only: ExceptionClasses | None = None,
         **options: Unpack[JobOptions]) -> _Decorator: ...

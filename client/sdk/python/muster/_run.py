@@ -62,7 +62,7 @@ class Run:
         self.nominal_time: datetime | None = planned and load(planned, datetime, "nominal_time")
         self.checkpoint: Any = line.get("checkpoint")
         self._args, self._job, self._report = line["args"], job, report
-        self._retry_only = job._retry_only if job else (BaseException,)
+        self._retry_only: Any = job._retry_only if job else BaseException
         self._stop_reason: str | None = None
         self._has_seen_stop = False
         self._wakers: list[Callable[[], object]] = []
@@ -227,7 +227,7 @@ class Run:
         self._failure = raised if self._is_failure(error) else None
         code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
         fault = {"code": code[:256], "message": _message(error, code)[:_TEXT_MAX]}
-        is_retried = self._stop_reason or isinstance(error, (ArgsError, *self._retry_only))
+        is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
         return {"error" if is_retried and not isinstance(error, Park) else "park": fault}
 
     def _log_traceback(self, error: BaseException) -> None:

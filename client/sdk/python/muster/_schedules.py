@@ -63,6 +63,7 @@ def _prepare(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submi
 def _entry(name: str, schedule: Schedule) -> dict[str, Any]:
     what, own = f"schedule {check_name(name, 'the schedule')}", dict[str, Any](schedule)
     job = _prepare(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
+    own |= {key: at.replace(microsecond=0) for key, at in own.items() if isinstance(at, datetime)}
     entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _NEED_A_KEY}
     entry |= check_options(what, own, Schedule.__annotations__)
     if key := next((key for key in _KEYS if key in entry), None):
@@ -80,7 +81,7 @@ def put_schedule(name: str, schedule: Schedule) -> None:
     if config.fake:
         config.fake._put("app", {name: entry})
     else:
-        request("PUT", _path(name), lambda answer: answer["name"], body=entry)
+        request("PUT", _path(name), lambda answer: str(answer["name"]), body=entry)
 
 
 def delete_schedule(name: str) -> bool:

@@ -134,6 +134,7 @@ def on_failure(task: Task) -> Callable[[F], F]:
         async def acall(*arguments: Any) -> Any:
             return await call(*arguments)
         refuse_generator(handler, f"the failure handler of {task.module_path}")
-        job_of(task).on_failure(acall if iscoroutinefunction(handler) else call)
+        chosen: Any = acall if iscoroutinefunction(handler) else call
+        job_of(task).on_failure(chosen)
         return handler
     return decorate

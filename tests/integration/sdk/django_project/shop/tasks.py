@@ -11,7 +11,7 @@ from django.tasks import task
 from django.tasks.signals import task_finished, task_started
 
 import muster
-from muster.django import options
+from muster.django import on_failure, options
 from shop.models import Order
 
 opened, heard, used_caches = [], [], set()
@@ -72,6 +72,27 @@ def flaky(context):
 @options(max_attempts=1, group_key=lambda arguments: arguments["user"])
 def broken(user):
     raise KeyError(user)
+
+
+@task(takes_context=True, queue_name="mail")
+@options(retry_only=SoldOut)
+def ship(context, order, sold_out=False):
+    raise SoldOut if sold_out else KeyError(order)
+
+
+@on_failure(ship)
+def note_unshipped(failure, order, **_):
+    return Order.objects.create(item=f"{order}: {failure.code}").item
+
+
+@task
+async def aship(order):
+    raise muster.Park("closed")
+
+
+@on_failure(aship)
+async def anote_unshipped(failure, order):
+    return (await Order.objects.acreate(item=f"{order}: {failure.message}")).item
 
 
 @task

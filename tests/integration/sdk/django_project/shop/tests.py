@@ -100,6 +100,38 @@ class Tasks(TransactionTestCase):
         self.assertIs(result.errors[0].exception_class, KeyError)
         self.assertEqual(get_job(result.id).group_key, "7")
 
+    def test_retry_only_and_failure_handlers(self):
+        for result, attempts, noted in (
+                (tasks.ship.delay(1), 1, "1: KeyError"), (tasks.aship.delay(2), 1, "2: closed"),
+                (tasks.ship.delay(order=3, sold_out=True), 2, "3: SoldOut")):
+            self.assertEqual((ended(result).status, result.attempts), ("FAILED", attempts))
+            [handler] = [job for job in muster.list_jobs(kind=f"{result.task.module_path}:failed")
+                         if result.id in job.meta]
+            self.assertEqual(muster.wait_for(handler.id, "60s").result, noted)
+
+    def test_apply_async(self):
+        later = timezone.now().replace(microsecond=0) + timedelta(hours=1)
+        with transaction.atomic():
+            first = tasks.echo.apply_async([1], {"a": 2}, countdown=60, expires=90, queue="mail")
+        second = tasks.echo.apply_async(eta=later)
+        job = stored(first)
+        created, *times = (datetime.fromisoformat(job[key])
+                           for key in ("created_at", "run_at", "expires_at"))
+        self.assertEqual([job["queue"], job["args"], *((at - created).seconds for at in times)],
+                         ["mail", {"args": [1], "kwargs": {"a": 2}}, 60, 90])
+        [job] = muster.list_jobs(tasks.echo, state="scheduled", limit=1)
+        self.assertEqual((job.id, job.run_at), (second.id, later))
+        for result in first, second:
+            muster.cancel(get_job(result.id).id)
+
+    def test_schedule(self):
+        muster.put_schedule("ship/7", {"job": tasks.ship, "kwargs": {"order": 7},
+                                       "every": timedelta(days=300), "start": timezone.now()})
+        self.addCleanup(muster.delete_schedule, "ship/7")
+        entry = muster.api("GET", "schedules/ship%2F7")["entry"]
+        self.assertEqual([entry[key] for key in ("queue", "max_attempts", "on_failure", "args")], [
+            "mail", 2, "shop.tasks.ship:failed", {"args": [], "kwargs": {"order": 7}}])
+
     def test_result_that_cannot_be_stored_fails_only_its_reader(self):
         for what in "circle", "set", "nan", "lazy", "long":
             result = ended(tasks.unstorable.enqueue(what))
