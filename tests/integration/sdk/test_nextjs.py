@@ -22,6 +22,8 @@ from lib.main import main
 from lib.programs import free_ports, marked, wait_for
 
 INSTALLED = "MUSTER_TEST_SHOP"  # the folder, once the example is installed there
+READY = b"220 ready\r\n"
+PASSWORD = "made-up-4711"
 LOCAL = (".env*", ".muster", ".next", "data", "node_modules")
 COUNT_UPDATES = """
     CREATE TABLE updates (id INT);
@@ -31,7 +33,8 @@ COUNT_UPDATES = """
 
 class MailServer(socketserver.StreamRequestHandler):
     def handle(self):
-        self.wfile.write(b"220 ready\r\n")
+        self.server.accepts.wait()
+        self.wfile.write(self.server.greeting)
         for line in self.rfile:
             if line == b"DATA\r\n":
                 self.wfile.write(b"354 go on\r\n")
@@ -73,6 +76,18 @@ class Shop(unittest.TestCase):
         self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
 
         self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
+        self.check_mounted_page()
+
+    def check_mounted_page(self):
+        """A mail fails, and its retry runs for as long as the browser needs to see its log."""
+        def hold_mails():
+            self.mail_server.accepts.clear()
+            self.mail_server.greeting = READY
+        self.mail_server.greeting = b"554 not today\r\n"
+        page.browse("nextjs_mount.js", f"{self.url}/admin", self.muster, PASSWORD,
+                    steps={"hold mails": hold_mails, "accept mails": self.mail_server.accepts.set})
+        orders = [order["what"] for order in self.get("orders") if order.get("user") == "Zoë"]
+        self.assertEqual(orders, ["pause", "retry"])
 
     def check_syncs(self):
         """The second one met neither of the CRM's failures, and then waited for the rate."""
@@ -97,6 +112,7 @@ class Shop(unittest.TestCase):
             "PATH": f"{self.shop}/node_modules/.bin:{os.environ['PATH']}",
             "MUSTER_BIN": "",  # the programs of the tarball
             "MUSTER_URL": self.muster, "MUSTER_PUBLIC_URL": self.muster,
+            "ADMIN_PASSWORD": PASSWORD,
             "CRM_URL": f"{self.url}/demo-crm", "SMTP_URL": f"smtp://127.0.0.1:{self.serve_mail()}"}
         jobs = self.script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
         self.script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
@@ -114,9 +130,13 @@ class Shop(unittest.TestCase):
     def serve_mail(self):
         server = socketserver.TCPServer(("127.0.0.1", 0), MailServer)
         server.mails = self.mails = []
+        server.greeting, server.accepts = READY, threading.Event()
+        server.accepts.set()
+        self.mail_server = server
         threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
+        self.addCleanup(server.accepts.set)
         return server.server_address[1]
 
     def sql(self, query):

@@ -12,7 +12,8 @@ import { addSlice, customerPages, db, importTotals, totals, writeAll } from "@/l
 const CRM_URL = process.env.CRM_URL ?? "http://localhost:3000/demo-crm";
 const SMTP_URL = process.env.SMTP_URL;
 
-export const sendMail = jobs.sendMail.handle(async (mail) => {
+export const sendMail = jobs.sendMail.handle(async (mail, { log }) => {
+  log(`sending to ${mail.to}`);
   if (SMTP_URL) await createTransport(SMTP_URL).sendMail({ from: "shop@example.org", ...mail });
   else console.log("Not sent, because SMTP_URL is not set:", mail); // goes to the job's log
 });
