@@ -6,7 +6,7 @@ export class FakeSchedules extends Map<string, ScheduleEntry> {
   #checkOwner(source: string, name: string): void {
     const owner = this.get(name)?.source ?? source;
     if (owner !== source)
-      throw new MusterError("wrong_state", `schedule ${name} belongs to the source ${owner}`);
+      throw new MusterError("owned", `schedule ${name} belongs to the source ${owner}`);
   }
 
   put(source: string, entries: Record<string, ScheduleEntry>): void {

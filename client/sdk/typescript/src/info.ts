@@ -43,7 +43,7 @@ export interface JobInfo<Result = unknown> {
   finishedAt: string | null;
 }
 
-/** The numbers of a queue's jobs in each state. */
+/** A queue's jobs by state. Completed, cancelled and expired ones count from the broker's start. */
 export interface QueueInfo extends Record<JobState, number> {
   queue: string;
   paused: boolean;
