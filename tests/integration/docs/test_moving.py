@@ -29,9 +29,10 @@ class Moving(unittest.TestCase):
     def test_bullmq(self):
         self.open("bullmq")
         self.reader.save("jobs.ts", self.block("ts", "job(") +
-                         "const sendWelcome = async (user: number) => `welcome ${user}`;")
-        self.reader.save("submit.mts", self.block("ts", ".submit("))
-        self.reader.save("muster.yaml", self.block("yaml", "schedules"))
+                         "const sendWelcome = async (user: number) => `welcome ${user}`;"
+                         'export const dailyReport = job("report.daily");')
+        self.reader.save("submit.mts", self.block("ts", ".submit(") +
+                         self.block("ts", "syncSchedules("))
         self.reader.start_with_library(self.block("sh", "npx"))
         self.reader.obey("node --import tsx submit.mts")
         [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))

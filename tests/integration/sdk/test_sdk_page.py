@@ -23,8 +23,8 @@ OURS = {
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
-                         for name in ("jobs", "handlers", "hooks", "import")),
-    "reader.ts": """import { waitFor } from "muster-jobs";
+                         for name in ("jobs", "handlers", "hooks", "import", "video")),
+    "reader.ts": """import { putSchedule, syncSchedules, waitFor } from "muster-jobs";
 import "./hooks.js";
 import { startExport } from "./actions.js";
 import { startImport } from "./import.js";
@@ -37,6 +37,9 @@ console.log(await (await commonJs.job("orders.export").submit({ year: 1 })).resu
 const rows = Array.from({ length: 10001 }, (_, i) => ({ name: "", email: i % 10000 ? "@" : "" }));
 const rejected = (await (await startImport(rows)).result()) as { line: number }[];
 console.log(rejected.map(({ line }) => line).sort().join());
+await import("./schedules.js");
+const { id } = await (await import("./video.js")).encode.submit({ file: "a.mov" });
+console.log((await waitFor(id)).state);
 await import("./jobs.test.js");
 
 export async function wrong() {
@@ -45,6 +48,16 @@ export async function wrong() {
   const sent = await greet.submit({ name: 1 });
   // @ts-expect-error: so is the result
   (await sent.result()).toFixed();
+  // @ts-expect-error: and the args of a schedule
+  await putSchedule("a", { job: greet, every: "1h", args: { name: 1 } });
+  // @ts-expect-error: which it must have
+  await putSchedule("a", { job: greet, every: "1h" });
+  const { report } = await import("./import.js");
+  await syncSchedules("set", {
+    a: { job: report, every: "1h" },
+    // @ts-expect-error: also in a set
+    b: { job: greet, every: "1h", args: { file: "" } },
+  });
   // @ts-expect-error: and the handler of a definition
   (await import("./definitions.js")).exportOrders.handle(() => 1);
 }
@@ -103,12 +116,13 @@ class Page(Case):
         dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
                                  cwd=self.project)
         out = self.node("reader.ts", MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
-        self.assertEqual(out.splitlines()[:4], [
+        self.assertEqual(out.splitlines()[:5], [
             "Hello, Ada", "12 { url: '/exports/2030.csv' } submitted at 20",
-            "{ url: '/exports/1.csv' }", "10002,2"])
+            "{ url: '/exports/1.csv' }", "10002,2", "cancelled"])
         self.assertRegex(out, r"(?m)^. pass 1$")
         wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
         wait_for(lambda: "\ngreeting Ada\n" in dev.out(), "the handler's console")
+        wait_for(lambda: "giving up on a.mov: a.mov is damaged" in dev.out(), "the failure handler")
         self.assertIn("muster.yaml: 1 schedule", dev.log())
         dev.stop()
 

@@ -21,11 +21,11 @@ SENTRY = """import * as Sentry from "@sentry/node";
 import { configure } from "muster-jobs";
 
 Sentry.init({ dsn: process.env.SENTRY_DSN });
-process.on("SIGTERM", () => Sentry.close().then(() => process.exit())); // sends the last failures
 configure({
   hooks: [{
     run: (_, next) => Sentry.withIsolationScope(next),
     failure: (_, error) => Sentry.captureException(error),
+    stop: () => Sentry.close(), // sends the last failures
   }],
 });
 """
