@@ -5,12 +5,6 @@
 
 #include "broker/core/state.h"
 
-/* A job has ended, and its client session wants to know. */
-void done_tell(struct core *core, const struct job *job, const struct done_row *row);
-/* Answers the WAITs for a job that has ended. */
-void waiters_job_ended(struct core *core, uint64_t id);
-/* A job of a schedule has ended, durably. */
-void run_ended(struct core *core, uint64_t id);
 /* A parked run of the schedule goes on: it was retried, or its last worker reported after all. */
 void run_revived(struct core *core, struct slice schedule, uint64_t id);
 /* A job with on_failure fails for good. Call this before its change is appended, since the store

@@ -14,8 +14,8 @@
 
 /* The first option of groups and unique jobs, the first of batches, which follow them, and the
  * first after those. Jobs with any of these go to the lowest shard. */
-#define JOB_OPTION_FLOW    JOB_OPTION_group_key
-#define JOB_OPTION_BATCHES JOB_OPTION_batch
+#define JOB_OPTION_FLOW     JOB_OPTION_group_key
+#define JOB_OPTION_BATCHES  JOB_OPTION_batch
 #define JOB_OPTION_FLOW_END JOB_OPTION_on_failure
 
 struct job_value {

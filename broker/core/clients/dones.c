@@ -1,7 +1,6 @@
 /* dones.c: reports the ends of its jobs to a client session. They are numbered, stored until the
  * client confirms them, and sent again after a HELLO. */
 #include "broker/core/clients/inner.h"
-#include "broker/core/hooks.h"
 
 /* Sent, and not yet answered by a DONE_ACK. Later ends are read from the store after that, in full
  * frames. Many small frames would fill the client's socket, which must have room for

@@ -5,6 +5,8 @@
 #include "broker/core/workers/inner.h"
 
 /* ---- waiters.c ---- */
+/* Answers the WAITs for a job that has ended. */
+void waiters_job_ended(struct core *core, uint64_t id);
 /* Holds a WAIT whose jobs have been read. False: answer it now, with what there is. */
 bool waiters_hold(struct core *core, const struct request *request, const struct job_view *views,
                   uint32_t count);
@@ -49,6 +51,8 @@ struct own_job {
     const struct job_head *failed;    /* for a handler, instead of args and verdict */
 };
 void submit_own(struct core *core, const struct own_job *job);
+/* A job has ended, and its client session wants to know. */
+void done_tell(struct core *core, const struct job *job, const struct done_row *row);
 /* Repeats the acknowledgement of everything that is stored and not confirmed. */
 void acknowledge_again(struct core *core, const struct client *c);
 /* Reads a client's row, which counts as use. */

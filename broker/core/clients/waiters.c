@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "broker/core/clients/inner.h"
-#include "broker/core/hooks.h"
 
 #define WAITED_IDS_MAX   1000000 /* above this, a WAIT is answered at once with what there is */
 #define EXPIRED_AGAIN_MS 1000    /* it should have expired, but may be running */

@@ -1,4 +1,4 @@
-/* change.c: every change of a job that is written, and what happens when it is stored. */
+/* change.c: every change of a job that is written; on_stored_change.c has what follows. */
 #include "broker/core/hooks.h"
 #include "broker/core/jobs/inner.h"
 
@@ -39,9 +39,7 @@ static bool runs(const struct job *job)
     return job->place == PLACE_OUT && !job->unsent;
 }
 
-/* Removes the job from its place, for good or until the change is stored. Returns true if it was
- * running there. */
-static bool leave(struct core *core, struct job *job)
+bool job_leave(struct core *core, struct job *job)
 {
     struct session *s = job->session;
     bool ran = runs(job);
@@ -178,7 +176,7 @@ static void discard(struct core *core, struct job *job, enum attempt_outcome out
     row->message = core_keep(core, end->message);
     row->cause = (uint8_t)cause;
     fill_row(core, job, row);
-    (void)leave(core, job);
+    (void)job_leave(core, job);
 }
 
 /* Every job that fails for good comes here before it is parked, and gets its handler. Returns true
@@ -220,7 +218,7 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
                  end->has_delay
                      ? end->delay_ms
                      : backoff_delay_ms(&job->spec->backoff, job->head.failures, &core->rng));
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;
     op->update.cause = CAUSE_FAILED;
@@ -239,7 +237,7 @@ void change_snooze(struct core *core, struct job *job, const struct run_end *end
     struct attempt *a = attempt_of(core, job, ATTEMPT_SNOOZED, end);
     new_run(job);
     schedule(core, job, end->has_delay ? end->delay_ms : job->spec->backoff.base_ms);
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     update(core, job, job->head.seq, ran)->update.attempt = a;
     if (a)
         publish_job(core, TOPIC_JOB_SNOOZED, job->batch, &job->head, a->worker, a->code);
@@ -256,7 +254,7 @@ void change_release(struct core *core, struct job *job, const struct run_end *en
     if (!end)
         job_undo_total(&job->head);
     new_run(job);
-    bool had_run = leave(core, job);
+    bool had_run = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, had_run);
     op->update.attempt = a;
     op->update.want = wants_args(core, job);
@@ -286,7 +284,7 @@ static void park_lost(struct core *core, struct job *job)
     struct attempt *a = attempt_of(core, job, ATTEMPT_LOST, &end);
     job->head.flags |= JOB_SPENT | JOB_LOSS_PARKED;
     job->head.due_ms = core->wall_ms;
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;
     op->update.cause = CAUSE_LOST;
@@ -336,7 +334,7 @@ void change_lapse(struct core *core, struct job *job, enum loss loss)
     struct attempt *a = never ? NULL : attempt_of(core, job, ATTEMPT_LOST, counted ? NULL : &end);
     struct slice worker = worker_of(core, job, NULL);
     job->head.flags |= JOB_SPENT;
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;
     op->update.cause = counted ? CAUSE_LOST : CAUSE_NONE;
@@ -351,7 +349,7 @@ static void become_due(struct core *core, struct job *job, bool from_start)
     if (!job_move(core, job, JOB_EV_DUE))
         return;
     job->head.seq = core_draw_ids(core, 1);
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
     op->update.want = wants_args(core, job);
     op->update.from_start = from_start;
@@ -390,7 +388,7 @@ void change_overdue(struct core *core, struct job *job)
     struct attempt *a = attempt_of(core, job, ATTEMPT_TIMEOUT, &end);
     new_run(job);
     job->head.due_ms = core->wall_ms;
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     update(core, job, job->head.seq, ran)->update.attempt = a;
     publish_job(core, TOPIC_JOB_PARKED, job->batch, &job->head, SLICE_EMPTY, end.code);
 }
@@ -419,7 +417,7 @@ void change_revive(struct core *core, struct job *job, bool from_start)
     job->head.seq = core_draw_ids(core, 1);
     job->head.due_ms = core->wall_ms;
     job_set_expiry(core, job, 0);
-    bool ran = leave(core, job);
+    bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
     op->update.want = wants_args(core, job);
     op->update.from_start = from_start;
@@ -458,7 +456,7 @@ void change_requeue(struct core *core, struct job *job)
 {
     if (job->head.flags & JOB_SPENT)
         new_run(job);
-    (void)leave(core, job);
+    (void)job_leave(core, job);
     update(core, job, job->head.seq, false)->update.requeue = true;
 }
 
@@ -498,7 +496,7 @@ void change_end(struct core *core, struct job *job, enum job_event event, const 
     if (job->place == PLACE_OUT && event == JOB_EV_CANCEL && !job->unsent)
         grant_stopping(core, job);
     else
-        (void)leave(core, job);
+        (void)job_leave(core, job);
 }
 
 void change_delete(struct core *core, struct job *job)
@@ -509,106 +507,7 @@ void change_delete(struct core *core, struct job *job)
     fill_row(core, job, row);
     row->state = JOB_STATE_COUNT;
     row->by_hand = true;
-    (void)leave(core, job);
-}
-
-/* A job has ended, and this is durable. Everything that waits for the end of a job depends on this
- * function. Parking counts as an end; the job comes here again after another run, and with
- * JOB_STATE_COUNT when it is deleted. */
-static void job_ended(struct core *core, const struct job *job, const struct done_row *end)
-{
-    if (job->head.flags & JOB_NOTIFY)
-        done_tell(core, job, end);
-    if (core->waiters.count > 0)
-        waiters_job_ended(core, end->id);
-    if (job->head.flags & JOB_SCHEDULE)
-        run_ended(core, end->id);
-}
-
-static void place_stored(struct core *core, struct job *job, const struct op *op)
-{
-    const struct record *r = op->update.record;
-    if (op->update.stored.id)
-        job->head = op->update.stored;
-    if (job->head.flags & JOB_BLOCKED) {
-        job_forget(core, job);
-    } else if (job->head.state == JOB_READY) {
-        if (r)
-            job_set_args(job, op->memory, r->args, r->checkpoint);
-        window_place(core, job);
-    } else if (job->head.state == JOB_SCHEDULED) {
-        due_place(core, job);
-    } else {
-        struct done_row row = {
-            .number = op->update.done_number, .id = job->head.id, .state = job->head.state};
-        if (op->update.attempt) {
-            row.code = op->update.attempt->code;
-            row.message = op->update.attempt->message;
-        }
-        job_ended(core, job, &row);
-        job_forget(core, job);
-    }
-}
-
-/* The store had already deleted it, for space or because of its age. */
-static void was_gone(struct core *core, struct job *job)
-{
-    if (job->head.flags & JOB_SCHEDULE)
-        run_ended(core, job->head.id);
-    job_forget(core, job);
-}
-
-void on_stored_update(struct core *core, struct op *op)
-{
-    struct job *job = op->update.job;
-    const struct record *r = op->update.record;
-    if (r && op->update.starts)
-        job_set_args(job, op->memory, r->args, r->checkpoint);
-    if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
-        (void)leave(core, job); /* the store has postponed or blocked this start */
-    job->changes--;
-    lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
-    if (job->changes == 0 && job->place == PLACE_NONE) {
-        if (op->result == MUSTER_ENOTFOUND)
-            was_gone(core, job);
-        else
-            place_stored(core, job, op);
-    }
-}
-
-static void count_end(struct core *core, const struct end_row *row, const struct job *job)
-{
-    static const uint8_t topics[JOB_STATE_COUNT] = {[JOB_COMPLETED] = TOPIC_JOB_COMPLETED,
-                                                    [JOB_CANCELLED] = TOPIC_JOB_CANCELLED,
-                                                    [JOB_EXPIRED] = TOPIC_JOB_EXPIRED};
-    if (row->state == JOB_STATE_COUNT)
-        return;
-    if (row->state == JOB_COMPLETED) {
-        struct queue *q = lane_at(core, row->lane)->queue;
-        meter_count(core, q, RATE_COMPLETED, 1);
-        meter_latency(core, q, LATENCY_TOTAL, core_us_since(core, row->created_ms));
-    }
-    if (core->watched)
-        publish_job(core, topics[row->state], 0, &job->head, row->worker, row->code);
-}
-
-void on_stored_end(struct core *core, struct op *op)
-{
-    for (uint32_t i = 0; i < op->end.count; i++) {
-        struct end_row *row = &op->end.rows[i];
-        struct job *job = row->job;
-        lane_at(core, row->lane)->queue->uncommitted_ends -= row->ran;
-        count_end(core, row, job);
-        job_ended(core, job,
-                  &(struct done_row){.number = row->done_number,
-                                     .id = row->id,
-                                     .state = row->state,
-                                     .result = row->result,
-                                     .code = row->code,
-                                     .message = row->message});
-        if (--job->changes == 0 && job->place == PLACE_NONE)
-            job_forget(core, job);
-    }
+    (void)job_leave(core, job);
 }
 
 void cancel_job(struct core *core, struct job *job)

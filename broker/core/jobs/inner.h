@@ -117,6 +117,9 @@ struct run_end { /* how a run ended, as far as it is known */
  * long as the batch, or be copied with `copy`. The job stays in memory until that is stored. */
 void change_end(struct core *core, struct job *job, enum job_event event,
                 const struct run_end *end);
+/* Removes the job from its place, for good or until the change is stored. Returns true if it was
+ * running there. */
+bool job_leave(struct core *core, struct job *job);
 /* A deleted parked job. */
 void change_delete(struct core *core, struct job *job);
 /* A run failed, timed out or gave up: the job is retried or parked. */

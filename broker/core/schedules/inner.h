@@ -29,6 +29,8 @@ void fire_waiting(struct core *core, struct schedule *s);
 void fire_found(struct core *core, struct op *op);
 
 /* ---- runs.c ---- */
+/* A job of a schedule has ended, durably. */
+void run_ended(struct core *core, uint64_t id);
 /* Returns 0 or MUSTER_ENOMEM. Runs above SCHEDULE_RUNS_MAX are not considered. */
 int run_add(struct core *core, struct schedule *s, uint64_t id);
 /* A run has ended, or never existed. Does not start a waiting run. */

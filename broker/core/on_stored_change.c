@@ -1,0 +1,102 @@
+/* on_stored_change.c: a change of jobs/change.c is durable. The job takes its new place, or those
+ * who wait for its end are told. */
+#include "broker/core/requests/inner.h"
+
+/* A job has ended, and this is durable. Everything that waits for the end of a job depends on this
+ * function. Parking counts as an end; the job comes here again after another run, and with
+ * JOB_STATE_COUNT when it is deleted. */
+static void job_ended(struct core *core, const struct job *job, const struct done_row *end)
+{
+    if (job->head.flags & JOB_NOTIFY)
+        done_tell(core, job, end);
+    if (core->waiters.count > 0)
+        waiters_job_ended(core, end->id);
+    if (job->head.flags & JOB_SCHEDULE)
+        run_ended(core, end->id);
+}
+
+static void place_stored(struct core *core, struct job *job, const struct op *op)
+{
+    const struct record *r = op->update.record;
+    if (op->update.stored.id)
+        job->head = op->update.stored;
+    if (job->head.flags & JOB_BLOCKED) {
+        job_forget(core, job);
+    } else if (job->head.state == JOB_READY) {
+        if (r)
+            job_set_args(job, op->memory, r->args, r->checkpoint);
+        window_place(core, job);
+    } else if (job->head.state == JOB_SCHEDULED) {
+        due_place(core, job);
+    } else {
+        struct done_row row = {
+            .number = op->update.done_number, .id = job->head.id, .state = job->head.state};
+        if (op->update.attempt) {
+            row.code = op->update.attempt->code;
+            row.message = op->update.attempt->message;
+        }
+        job_ended(core, job, &row);
+        job_forget(core, job);
+    }
+}
+
+/* The store had already deleted it, for space or because of its age. */
+static void was_gone(struct core *core, struct job *job)
+{
+    if (job->head.flags & JOB_SCHEDULE)
+        run_ended(core, job->head.id);
+    job_forget(core, job);
+}
+
+void on_stored_update(struct core *core, struct op *op)
+{
+    struct job *job = op->update.job;
+    const struct record *r = op->update.record;
+    if (r && op->update.starts)
+        job_set_args(job, op->memory, r->args, r->checkpoint);
+    if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
+        (void)job_leave(core, job); /* the store has postponed or blocked this start */
+    job->changes--;
+    lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
+    if (job->changes == 0 && job->place == PLACE_NONE) {
+        if (op->result == MUSTER_ENOTFOUND)
+            was_gone(core, job);
+        else
+            place_stored(core, job, op);
+    }
+}
+
+static void count_end(struct core *core, const struct end_row *row, const struct job *job)
+{
+    static const uint8_t topics[JOB_STATE_COUNT] = {[JOB_COMPLETED] = TOPIC_JOB_COMPLETED,
+                                                    [JOB_CANCELLED] = TOPIC_JOB_CANCELLED,
+                                                    [JOB_EXPIRED] = TOPIC_JOB_EXPIRED};
+    if (row->state == JOB_STATE_COUNT)
+        return;
+    if (row->state == JOB_COMPLETED) {
+        struct queue *q = lane_at(core, row->lane)->queue;
+        meter_count(core, q, RATE_COMPLETED, 1);
+        meter_latency(core, q, LATENCY_TOTAL, core_us_since(core, row->created_ms));
+    }
+    if (core->watched)
+        publish_job(core, topics[row->state], 0, &job->head, row->worker, row->code);
+}
+
+void on_stored_end(struct core *core, struct op *op)
+{
+    for (uint32_t i = 0; i < op->end.count; i++) {
+        struct end_row *row = &op->end.rows[i];
+        struct job *job = row->job;
+        lane_at(core, row->lane)->queue->uncommitted_ends -= row->ran;
+        count_end(core, row, job);
+        job_ended(core, job,
+                  &(struct done_row){.number = row->done_number,
+                                     .id = row->id,
+                                     .state = row->state,
+                                     .result = row->result,
+                                     .code = row->code,
+                                     .message = row->message});
+        if (--job->changes == 0 && job->place == PLACE_NONE)
+            job_forget(core, job);
+    }
+}
