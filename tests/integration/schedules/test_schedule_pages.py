@@ -17,6 +17,7 @@ from lib.main import main
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PAGES = ("docs/tutorial.md", "docs/scheduler.md", "docs/man/muster.1.md",
+         "docs/typescript.md", "docs/ruby.md", "docs/rails.md", "docs/python.md",
          *(f"docs/moving/{page.name}" for page in (TOP / "docs/moving").iterdir()))
 AUDIT = TOP / "docs/examples/package-audit"
 # (expression, zone, from, what docs/scheduler-differences.md says of muster)
