@@ -51,8 +51,10 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
         raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
     if isinstance(job, Job):
         query = {"kind": job.kind, "queue": job.options.get("queue", "default"), **query}
-    elif job is not None:
+    elif hasattr(job, "module_path"):
         query = {"kind": job.module_path, "queue": job.queue_name, **query}
+    elif job is not None:
+        raise InvalidError(f"list_jobs: {job!r} is not a job or a task; for a name, use kind=")
     if config.fake:
         return config.fake._list(query)[:limit]
     jobs: list[JobInfo] = []

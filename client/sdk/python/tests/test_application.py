@@ -124,7 +124,9 @@ def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     assert not fake.schedules
 
 
-def test_a_missing_key_selects_no_jobs(fake):
+def test_a_wrong_filter_selects_no_jobs(fake):
+    with pytest.raises(muster.InvalidError, match="use kind="):
+        muster.list_jobs("double")
     with pytest.raises(muster.InvalidError, match="unique_key is None"):
         muster.list_jobs(double, unique_key=None)
 
