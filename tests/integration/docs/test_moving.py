@@ -48,7 +48,7 @@ class Moving(unittest.TestCase):
         self.reader.save("jobs.py", self.block("python", "# jobs.py") +
                          "resize_image = lambda *args: args")
         self.reader.save("submit.py",
-                         "from jobs import resize\n" + self.block("python", ".submit("))
+                         "from jobs import resize\n" + self.block("python", "# or submit()"))
         self.reader.save("command.py", "import muster.cli; muster.cli.main()")
         python = shlex.join(["env", f"PYTHONPATH={TOP}/client/sdk/python", sys.executable, "-B"])
         command = self.block("sh", "muster dev").strip().replace("muster", f"{python} command.py")
