@@ -139,67 +139,38 @@ function Facts({ job }) {
     const orders = useOrders(job.id);
     const began = job.failures + job.losses === 0 ? between(job.created_at, job.started_at) : null;
     const rows = /** @type {[string, any][]} */ ([
-        [ "ID", html`<code>${job.id}</code>` ],
-        [ "Kind", html`<a href=${link("jobs", {q : `kind:${job.kind}`})}>${job.kind}</a>` ],
-        [
-            "Queue", html`<a href=${link("queue", {
-                name : job.queue
-            })}>
-            ${job.queue}</a>, priority ${job.priority}`
-        ],
-        [
-            "Group", job.group_key && html`<${GroupLink} queue=${job.queue} group=${
-                                          job.group_key} />${job.ordered && ", in order"}${
-                                          job.skip_parked && ", skipped if parked"}`
-        ],
-        [ "Batch", job.batch && html`<${BatchLink} name=${job.batch} />` ],
-        [
-            "After",
-            job.after && html`${job.after.map(name => html`<${BatchLink} name=${name} />, `)}if ${
-                             job.run_if}`
-        ],
-        [ "Unique key", job.unique_key && `${visible(job.unique_key)}, until ${job.unique_until}` ],
-        [
-            "Debounce",
-            job.debounce &&
-                `${job.debounce}${job.debounce_max ? `, at most ${job.debounce_max}` : ""}`
-        ],
-        [
-            "Submitted",
-            `${exactly(job.created_at)}${began === null ? "" : `, started ${span(began)} later`}`
-        ],
-        [ "Finished", job.finished_at && exactly(job.finished_at) ],
-        [
-            "Usually takes",
-            past && `${span(past.middle)}, at most ${span(past.most)} (last ${past.number})`
-        ],
-        [
-            "Schedule", job.schedule && html`<a
-            href=${link("schedules", {q : job.schedule})}>${job.schedule}</a>${
-                                            job.nominal_time ? `, for ${when(job.nominal_time)}`
-                                                             : ""}`
-        ],
-        [
-            "Failures", `${count(job.failures)} of ${count(job.max_attempts)}${
-                            job.losses ? `, lost ${counted(job.losses, "time")}` : ""}`
-        ],
-        [ "Backoff", job.backoff ],
-        [
-            "If it fails",
-            [ job.on_failure && `runs ${job.on_failure}`, job.discard_failed && "is discarded" ]
-                .filter(Boolean)
-                .join(", ")
-        ],
-        [
-            "Timeout", `${job.run_timeout} per attempt${
-                           job.stall
-                               ? `, ${job.stall} without progress or output`
-                               : ""}${job.total_timeout ? `, ${job.total_timeout} in all` : ""}`
-        ],
-        [ "Checkpoint", job.checkpoint !== null && brief(job.checkpoint) ],
-        [ "Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`) ],
-        [ "Expires", job.expires_at && exactly(job.expires_at) ],
-        [ "Meta", job.meta && brief(job.meta) ],
+        ["ID", html`<code>${job.id}</code>`],
+        ["Kind", html`<a href=${link("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
+        ["Queue", html`<a href=${link("queue", { name: job.queue })}>
+            ${job.queue}</a>, priority ${job.priority}`],
+        ["Group", job.group_key && html`<${GroupLink} queue=${job.queue} group=${job.group_key} />${
+            job.ordered && ", in order"}${job.skip_parked && ", skipped if parked"}`],
+        ["Batch", job.batch && html`<${BatchLink} name=${job.batch} />`],
+        ["After", job.after && html`${job.after.map(name => html`<${BatchLink} name=${name} />, `)
+            }if ${job.run_if}`],
+        ["Unique key", job.unique_key && `${visible(job.unique_key)}, until ${job.unique_until}`],
+        ["Debounce", job.debounce &&
+            `${job.debounce}${job.debounce_max ? `, at most ${job.debounce_max}` : ""}`],
+        ["Submitted", `${exactly(job.created_at)}${
+            began === null ? "" : `, started ${span(began)} later`}`],
+        ["Finished", job.finished_at && exactly(job.finished_at)],
+        ["Usually takes", past && `${span(past.middle)}, at most ${span(past.most)} (last ${
+            past.number})`],
+        ["Schedule", job.schedule && html`<a
+            href=${link("schedules", { q: job.schedule })}>${job.schedule}</a>${
+            job.nominal_time ? `, for ${when(job.nominal_time)}` : ""}`],
+        ["Failures", `${count(job.failures)} of ${count(job.max_attempts)}${
+            job.losses ? `, lost ${counted(job.losses, "time")}` : ""}`],
+        ["Backoff", job.backoff],
+        ["If it fails", [job.on_failure && `runs ${job.on_failure}`,
+            job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
+        ["Timeout", `${job.run_timeout} per attempt${
+            job.stall ? `, ${job.stall} without progress or output` : ""}${
+            job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],
+        ["Checkpoint", job.checkpoint !== null && brief(job.checkpoint)],
+        ["Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`)],
+        ["Expires", job.expires_at && exactly(job.expires_at)],
+        ["Meta", job.meta && brief(job.meta)],
     ]);
     return html`<div class="head"><h2>Job</h2>
             <a href=${`v1/${path("jobs", job.id)}`} target="_blank">JSON</a></div>
