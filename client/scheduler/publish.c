@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/schedules/status.h"
 
 struct job {
     struct session *session;
@@ -195,7 +194,7 @@ int publish(struct session *s, const char *source, const struct entries *entries
         error = put_all(&job);
     if (!error && ret->changed)
         error = session_sync(s);
-    if (!error && !source_is_application(source))
+    if (!error)
         error = delete_former(&job);
     return error;
 }

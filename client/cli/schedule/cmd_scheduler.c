@@ -41,8 +41,8 @@ static int check_source(struct cli *cli, const struct scheduler_options *o, bool
                          "schedule put; set another source with --source");
     if (o->file && source_is_application(o->source))
         cli_remark(cli,
-                   "warning: applications use the source %s, so schedules that you remove from "
-                   "the file are not deleted; set another source with --source",
+                   "warning: applications use the source %s, so they and this file may delete each "
+                   "other's schedules; set another source with --source",
                    o->source);
     if (!o->file || name_valid(slice_str(o->source)))
         return 0;

@@ -102,9 +102,10 @@ class Schedules(Changes, WebCase):
         self.put(SHOP, {"a": DAILY, "b": DAILY})
         file = self.cluster.folder / "schedules.yaml"
         file.write_text("schedules: {}\n")
-        for flags in (), ("--source", "app/shop"):
+        self.put("/v1/schedules?source=app/taken", {"c": DAILY})
+        for flags, entries in ((), 3), (("--source", "app/taken"), 2):
             scheduler = self.cluster.start_muster("scheduler", "scheduler", file, *flags)
-            scheduler.wait_ready("^muster scheduler: ready entries=2$")
+            scheduler.wait_ready(f"^muster scheduler: ready entries={entries}$")
             self.assertEqual("applications use the source" in scheduler.log(), bool(flags))
             scheduler.stop()
         self.assertIn("the application that put it", self.muster("schedule", "delete", "a").out)
