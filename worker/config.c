@@ -25,29 +25,27 @@ int config_init(struct config *c)
     return settings_init(&config_settings, c);
 }
 
+static void free_names(const struct queue_list *l)
+{
+    for (uint32_t i = 0; i < l->count; i++)
+        free((void *)(uintptr_t)l->names[i].data);
+}
+
 void config_fini(struct config *c)
 {
     endpoints_fini(&c->brokers);
-    for (size_t i = 0; i < c->queue_count; i++)
-        free((void *)(uintptr_t)c->queues[i].name);
-    for (uint32_t i = 0; i < c->queue_slots.count; i++)
-        free((void *)(uintptr_t)c->queue_slots.names[i].data);
+    free_names(&c->queues);
+    free_names(&c->queue_slots);
     for (size_t i = 0; i < c->exec_count; i++) {
         free(c->execs[i].kind);
         free(c->execs[i].command);
     }
-    free(c->queues);
     free(c->execs);
     settings_fini(&config_settings, c);
     *c = (struct config){0};
 }
 
 /* ---- lists ---- */
-
-static void *grow(void *list, size_t count, size_t entry)
-{
-    return realloc(list, (count + 1) * entry);
-}
 
 static int refuse(char *why, size_t why_size, const char *value, const char *rule)
 {
@@ -79,7 +77,7 @@ static int split_weight(const char *value, size_t *ret_name_len, uint32_t *ret_w
 
 static int take_queue(struct config *c, const char *value, char *why, size_t why_size)
 {
-    struct muster_worker_queue *grown;
+    struct queue_list *l = &c->queues;
     uint32_t weight;
     size_t len;
     char *name;
@@ -88,18 +86,15 @@ static int take_queue(struct config *c, const char *value, char *why, size_t why
         return refuse(why, why_size, value, "the weight must be a number from 1 to 1000000");
     if (!name_valid(slice_of(value, len)))
         return refuse(why, why_size, value, "a name is " NAME_RULE);
-    for (size_t i = 0; i < c->queue_count; i++)
-        if (slice_is(slice_of(value, len), c->queues[i].name))
-            return refuse(why, why_size, value, "the queue is listed twice");
-    if (c->queue_count == QUEUES_PER_WORKER)
-        return refuse(why, why_size, value, TOO_MANY_QUEUES);
-    grown = grow(c->queues, c->queue_count, sizeof *grown);
-    if (grown)
-        c->queues = grown;
-    name = grown ? strndup(value, len) : NULL;
-    if (!name)
+    if (queue_list_find(l, slice_of(value, len)) < l->count)
+        return refuse(why, why_size, value, "the queue is listed twice");
+    if (!(name = strndup(value, len)))
         return MUSTER_ENOMEM;
-    grown[c->queue_count++] = (struct muster_worker_queue){name, weight};
+    if (!queue_list_put(l, slice_str(name), 0)) {
+        free(name);
+        return refuse(why, why_size, value, TOO_MANY_QUEUES);
+    }
+    l->weights[l->count - 1] = weight;
     return 0;
 }
 
@@ -159,7 +154,7 @@ static int take_command(struct config *c, bool serve, const char *value, char *w
     struct exec_setting one = {strndup(value, kind.len), strdup(equals + 1), serve};
     struct exec_setting *grown = NULL;
     if (!wrong && one.kind && one.command)
-        grown = grow(c->execs, c->exec_count, sizeof *grown);
+        grown = realloc(c->execs, (c->exec_count + 1) * sizeof *grown);
     if (grown) {
         c->execs = grown;
         grown[c->exec_count++] = one;
@@ -174,11 +169,7 @@ static int take_command(struct config *c, bool serve, const char *value, char *w
 
 bool config_queues(const struct config *c, struct queue_list *ret)
 {
-    *ret = (struct queue_list){0};
-    for (size_t i = 0; i < c->queue_count; i++) {
-        (void)queue_list_put(ret, slice_str(c->queues[i].name), 0);
-        ret->weights[i] = c->queues[i].weight;
-    }
+    *ret = c->queues;
     if (!ret->count && c->exec_count)
         (void)queue_list_put(ret, slice_str("default"), 0);
     return !ret->count || queue_list_merge(ret, &c->queue_slots);

@@ -17,10 +17,9 @@ struct exec_setting {
 /* The types of the fields depend on their kind in config.def. */
 struct config {
     struct endpoints brokers;
-    struct muster_worker_queue *queues;
     struct exec_setting *execs;
-    size_t queue_count, exec_count;
-    struct queue_list queue_slots; /* owns its names */
+    size_t exec_count;
+    struct queue_list queues, queue_slots; /* they own their names */
     uint64_t strict, with_default_queue;
     uint64_t slots; /* 0: the number of usable cores */
     uint64_t drain_ms;

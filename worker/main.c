@@ -85,7 +85,7 @@ static void stop_for(int sig)
         muster_worker_stop(w);
 }
 
-static bool is_urged(void)
+static bool got_second_signal(void)
 {
     return atomic_load(&signals_taken) > 1;
 }
@@ -100,7 +100,7 @@ static void on_signal(int sig, siginfo_t *info, void *context)
 }
 
 /* Stops the jobs like a second signal, but idle processes still have their time to exit. */
-static void on_hurry(int sig)
+static void on_stop_jobs(int sig)
 {
     muster_worker_t *w = atomic_load(&the_worker);
 
@@ -137,7 +137,7 @@ static void take_signals(void)
     sigemptyset(&action.sa_mask);
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGINT, &action, NULL);
-    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_hurry}, NULL);
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_stop_jobs}, NULL);
     sigaction(SIGHUP, NULL, &action);
     if (!has_terminal || action.sa_handler != SIG_IGN) {
         action = (struct sigaction){.sa_handler = on_hangup, .sa_flags = SA_RESTART};
@@ -347,10 +347,10 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
-    while (runners.app && !err && !is_urged() && !app_leave(runners.app))
+    while (runners.app && !err && !got_second_signal() && !app_leave(runners.app))
         continue;
     muster_worker_destroy(&worker);
-    handlers_fini(&runners.handlers, err || is_urged() ? 0 : LEAVE_MS);
+    handlers_fini(&runners.handlers, err || got_second_signal() ? 0 : LEAVE_MS);
     return err;
 }
 

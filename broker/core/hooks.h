@@ -9,8 +9,8 @@
 void run_revived(struct core *core, struct slice schedule, uint64_t id);
 /* A job with on_failure fails for good. Call this before its change is appended, since the store
  * copies its args. Returns false if there is no lane for the handler. */
-bool handler_submit(struct core *core, const struct job *failed, struct slice code,
-                    struct slice message);
+bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
+                            struct slice message);
 /* An OP_SUBMIT with a verdict is stored, or refused. */
 void fire_submitted(struct core *core, const struct op *op);
 /* Like waiters_forget(). */

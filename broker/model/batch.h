@@ -276,7 +276,7 @@ struct op {
             const struct verdict_op *verdict;
             /* for a failure handler (count 1): the job whose args it gets, at the same priority */
             struct failed_job {
-                uint64_t id, seq; /* ID 0: it is no handler */
+                uint64_t id, seq; /* ID 0: not a handler */
                 uint32_t lane;
             } failed;
         } submit;

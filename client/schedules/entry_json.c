@@ -39,7 +39,7 @@ static int read_pair(struct entry *e, struct slice key, struct slice value, stru
     if (wire_read(&r, &token) || token.kind == WIRE_NIL)
         return 0;
     if (field == ENTRY_FIELDS)
-        return refuse(why, key, "is not possible in a schedule; leave it out, or set it to null");
+        return refuse(why, key, "is not allowed in a schedule; leave it out, or set it to null");
     if (token.kind != WIRE_STR && needs_string(field))
         return refuse(why, key, "must be a string");
     struct buf *text = &texts[field];

@@ -250,7 +250,7 @@ void routes_handle(struct request *r)
         struct ask a = ask_get(&id, 1);
         pending_ask(r, &a, on_job);
     } else if (limited && route_begins(r, "/v1/schedules/") &&
-               r->route->right != RIGHT_SCHEDULE) { /* that one may be new */
+               r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
         if (param_path_name(r, "a schedule's name"))
             schedule_ask(r, on_schedule);
     } else {

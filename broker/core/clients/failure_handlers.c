@@ -48,14 +48,14 @@ static struct slice print_failure(uint64_t id, struct slice code, struct slice m
     return slice_of(out, used);
 }
 
-bool handler_submit(struct core *core, const struct job *failed, struct slice code,
-                    struct slice message)
+bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
+                            struct slice message)
 {
     char meta[META_MAX_BYTES + 1];
     struct slice queue = lane_at(core, failed->head.lane)->queue->name;
     struct lane *lane = lane_for(core, queue, failed->spec->on_failure);
     if (!lane) {
-        core_emit(core, ACT_UNHANDLED, 0, 0)->number = failed->head.id;
+        core_emit(core, ACT_NO_FAILURE_HANDLER, 0, 0)->number = failed->head.id;
         return false;
     }
     struct job_request asked = job_request_nothing();

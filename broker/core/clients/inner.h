@@ -42,7 +42,7 @@ struct own_job {
     uint64_t id; /* already drawn */
     struct lane *lane;
     uint8_t priority;
-    bool replaces;         /* a job that ends for it, so max_waiting does not apply */
+    bool replaces;         /* it replaces a job that is ending, so max_waiting does not apply */
     uint64_t due_ms;       /* Unix ms; in the past: ready at once */
     struct job_spec *spec; /* takes over the reference */
     struct slice args;     /* in the blob, or static */

@@ -180,13 +180,14 @@ static void discard(struct core *core, struct job *job, enum attempt_outcome out
 }
 
 /* Every job that fails for good comes here before it is parked, and gets its handler. Returns true
- * if it was discarded instead. A late result for one that is parked already is no new failure. */
+ * if it was discarded instead. A late result for one that is parked already is not a new failure.
+ */
 static bool give_up(struct core *core, struct job *job, enum attempt_outcome outcome,
                     const struct run_end *end, enum update_cause cause)
 {
     if (job->head.state == JOB_PARKED)
         return false;
-    if (job->spec->on_failure.len && !handler_submit(core, job, end->code, end->message))
+    if (job->spec->on_failure.len && !failure_handler_submit(core, job, end->code, end->message))
         return false;
     if (job->spec->discard_failed)
         discard(core, job, outcome, end, cause);

@@ -499,7 +499,7 @@ void apply_ignored(void *user, const struct ignored *ignored)
     log_write(LEVEL_DEBUG, "ignored", fields);
 }
 
-void apply_unhandled(struct broker *b, const struct action *a)
+void apply_no_failure_handler(struct broker *b, const struct action *a)
 {
     char id[JOB_ID_TEXT_BYTES];
     (void)b;

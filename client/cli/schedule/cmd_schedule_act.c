@@ -85,7 +85,7 @@ static void tell_done(struct acting *a, const char *name, const struct before *b
     a->told++;
     printf("%s %s", name, idle ? a->act->idle : a->act->done);
     if (of_file && source_is_application(source)) {
-        printf("%s", a->source ? "" : "; the application that put it may put it again");
+        printf("%s", a->source ? "" : "; the application may create it again");
     } else if (of_file && !a->source) { /* if a whole source is deleted, this is reported once */
         printf("; if it is still in the file of source ");
         cli_put(stdout, source, "");
@@ -188,7 +188,7 @@ static int delete_source(struct cli *cli, const char *source)
     struct acting a = {.cli = cli, .act = &acts[2], .source = source, .names = names.list};
     status = names.count ? act_on_all(&a, names.count) : no_schedules(cli, source);
     if (a.told && source_is_application(source))
-        cli_remark(cli, "the application that put them may put them again");
+        cli_remark(cli, "the application may create them again");
     else if (a.told && strcmp(source, SOURCE_OF_PEOPLE) != 0)
         cli_remark(cli,
                    "a scheduler that reads the file of %s will create them again; stop it, or "

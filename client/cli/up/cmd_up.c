@@ -26,7 +26,7 @@ static const struct option_row rows[] = {
     ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),
     ROW("slots", slots, TEXT, "N", "number of jobs that each process of COMMAND runs at once"),
     ROW("queue-slots", queue_slots, TEXTS, "QUEUE=N,...",
-        "slots that queues have to themselves, beside --slots"),
+        "slots that queues have to themselves, in addition to --slots"),
     ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),
     ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more"),
     {0},

@@ -89,7 +89,7 @@ static void worker_words(struct words *w, const struct up *up)
         add_option(w, "queue", o->queues.list[i]);
     for (size_t i = 0; i < o->queue_slots.count; i++)
         add_option(w, "queue-slots", o->queue_slots.list[i]);
-    /* where jobs go that are submitted without their definition; a key may not reach it */
+    /* Jobs submitted without a definition go to default, which a worker's key may not allow. */
     if (!is_set(up, SECTION_WORKER, "with-default-queue", NULL) &&
         !is_set(up, SECTION_WORKER, "key", "MUSTER_KEY"))
         add(w, "--with-default-queue");

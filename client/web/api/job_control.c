@@ -215,7 +215,7 @@ static void order_all(struct request *r, enum muster_parked_action action)
     const char *group_key, *batch;
     bool all = false;
     if (job_control_by_id(r, action) || !param_filter(r, &filter) || !param_flag(r, "all", &all) ||
-        !param_group_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
+        !param_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         problem(r, MUSTER_EINVAL, "set queue, kind, group_key or batch, or all=true for all jobs");

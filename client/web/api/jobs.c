@@ -133,10 +133,9 @@ static bool param_search(struct request *r, struct client_search *ret)
     ret->no_values = r->web->options.hide != NULL; /* otherwise, they could be guessed */
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing(r, &ret->failing) &&
-           param_batch(r, "batch", &ret->batch) &&
-           param_group_key(r, "group_key", &ret->group_key) &&
-           param_group_key(r, "unique_key", &ret->unique_key) &&
-           param_group_key(r, "idempotency_key", &ret->key);
+           param_batch(r, "batch", &ret->batch) && param_key(r, "group_key", &ret->group_key) &&
+           param_key(r, "unique_key", &ret->unique_key) &&
+           param_key(r, "idempotency_key", &ret->key);
 }
 
 /* Only a list knows the state "failed". */

@@ -145,8 +145,8 @@ void web_groups(struct request *r)
     const char *group_key, *after;
     bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_path_name(r, "a queue's name") || !param_group_key(r, "group_key", &group_key) ||
-        !param_group_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
+    if (!param_path_name(r, "a queue's name") || !param_key(r, "group_key", &group_key) ||
+        !param_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     struct ask a = ask_groups(&(struct msg_groups){.queue = slice_str(r->name),

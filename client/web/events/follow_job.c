@@ -124,7 +124,7 @@ static bool next(struct stream *s)
     } else if (f->ended && (!who->logs || who->log.over)) {
         put_event(who, "end", state_for(who));
         s->ended = true;
-    } else if (s->due) { /* the log may have moved on to the next attempt without any text */
+    } else if (s->expired) { /* the log may have moved on to the next attempt without any text */
         stream_print(s, "id: %" PRIu32 "-%" PRIu64 "\n\n", who->log.attempt, who->log.offset);
         s->ended = true;
     } else {

@@ -107,7 +107,7 @@ bool param_batch(struct request *r, const char *name, const char **ret)
            refuse(r, name, *ret, NAME_RULE ", and may end with *");
 }
 
-bool param_group_key(struct request *r, const char *name, const char **ret)
+bool param_key(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     const char *fault = *ret ? group_key_fault(*ret) : NULL;

@@ -28,7 +28,7 @@ bool param_name(struct request *r, const char *name, const char **ret);
 /* The name of a batch, or its beginning and a *; NULL if missing. */
 bool param_batch(struct request *r, const char *name, const char **ret);
 /* The name of a group, or another key of a job; NULL if missing. */
-bool param_group_key(struct request *r, const char *name, const char **ret);
+bool param_key(struct request *r, const char *name, const char **ret);
 /* `state`, `queue` and `kind`. */
 bool param_filter(struct request *r, struct muster_filter *ret);
 /* failing=true, as the least number of failures for LIST. */

@@ -71,7 +71,7 @@ static long fill(struct request *r, char *to, size_t max)
     put_rest(s);
     while (s->room && !s->rest.len && !s->ended && s->next(s))
         ;
-    s->ended = s->ended || (s->due && s->room && !s->rest.len);
+    s->ended = s->ended || (s->expired && s->room && !s->rest.len);
     if (s->rest.error) /* an incomplete event would be worse than a reconnect */
         return HTTP_STREAM_END;
     if (s->room == max && s->idle && !s->ended)
@@ -116,8 +116,8 @@ void stream_tick(struct list *streams, uint64_t now_ms)
 {
     LIST_FOREACH (it, streams) {
         struct stream *s = CONTAINER_OF(it, struct stream, link);
-        s->due = s->brief && now_ms >= s->begun_ms + BRIEF_MS;
-        if (!s->due && now_ms < s->wrote_ms + BEAT_MS)
+        s->expired = s->brief && now_ms >= s->begun_ms + BRIEF_MS;
+        if (!s->expired && now_ms < s->wrote_ms + BEAT_MS)
             continue;
         s->idle = true;
         http_wake(s->request);

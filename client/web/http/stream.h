@@ -14,10 +14,10 @@ struct stream {
     char *to;        /* the buffer to fill during next() */
     size_t room;
     uint64_t begun_ms, wrote_ms;
-    bool brief; /* it ends soon, so that it holds no thread of a proxy; set before it begins */
-    bool due;   /* a brief one has had its time: it sends what there is, and ends */
-    bool ended; /* there will be no more events; set by the stream's owner */
-    bool idle;  /* nothing was sent for a while */
+    bool brief;   /* it ends soon, so that it holds no thread of a proxy; set before it begins */
+    bool expired; /* a brief one has had its time: it sends what there is, and ends */
+    bool ended;   /* there will be no more events; set by the stream's owner */
+    bool idle;    /* nothing was sent for a while */
 };
 
 /* Call first. From then on, `r->state` is the stream. */

@@ -46,7 +46,7 @@ interface Job {
     meta: string | null;
     stall: string | null;
     total_timeout: string | null;
-    on_failure: string|null;
+    on_failure: string | null;
     discard_failed: boolean;
     expires_at: string | null;
     failures: number;

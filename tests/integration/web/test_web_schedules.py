@@ -108,8 +108,8 @@ class Schedules(Changes, WebCase):
             scheduler.wait_ready(f"^muster scheduler: ready entries={entries}$")
             self.assertEqual("applications use the source" in scheduler.log(), bool(flags))
             scheduler.stop()
-        self.assertIn("the application that put it", self.muster("schedule", "delete", "a").out)
-        self.assertIn("the application that put them",
+        self.assertIn("the application may create it", self.muster("schedule", "delete", "a").out)
+        self.assertIn("the application may create them",
                       self.muster("schedule", "delete", "--source", "app/shop").err)
 
 

@@ -91,9 +91,9 @@ static void values_are_checked(void **state)
             fail_msg("%s=%s: %s", rows[i].key, rows[i].value, why);
     }
     assert_int_equal(c.drain_ms, 9000000);
-    assert_int_equal(c.queue_count, 2);
-    assert_string_equal(c.queues[1].name, "a:b");
-    assert_int_equal(c.queues[1].weight, 7);
+    assert_int_equal(c.queues.count, 2);
+    assert_true(slice_is(c.queues.names[1], "a:b"));
+    assert_int_equal(c.queues.weights[1], 7);
     assert_string_equal(c.execs[0].kind, "email.send");
     assert_string_equal(c.execs[0].command, "./send --all=1");
     assert_false(c.execs[0].serve);
@@ -173,7 +173,7 @@ static void a_file_is_read(void **state)
         0);
     assert_int_equal(c.brokers.count, 2);
     assert_string_equal(c.brokers.list[1], "tcp://b:2");
-    assert_int_equal(c.queues[0].weight, 3);
+    assert_int_equal(c.queues.weights[0], 3);
     assert_true(c.strict);
     assert_int_equal(c.slots, 8);
     assert_int_equal(c.drain_ms, 3600000);

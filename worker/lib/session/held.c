@@ -326,7 +326,7 @@ void worker_core_finished(struct worker_core *c, struct job *job)
 
 /* ---- credit ---- */
 
-/* None with slots per queue, where a job that waits here would start in another queue's slot. */
+/* No prefetch with slots per queue: a job that waits here would start in another queue's slot. */
 static uint64_t prefetch(const struct worker_core *c)
 {
     uint64_t jobs;

@@ -15,7 +15,7 @@
 
 # Number of jobs to run at once. Default: the number of cores, or the CPU quota.
 #slots: 4
-# Queues with slots of their own, beside those above, which the other queues share.
+# Queues with slots of their own, in addition to those above, which the other queues share.
 #queue-slots: {video: 1, mail: 5}
 # Name of the worker. Default: host name and process ID.
 #name: worker-1
@@ -35,7 +35,7 @@
 #app: exec node /opt/shop/jobs.js
 # Number of its processes; slots are then for each of them.
 #processes: 1
-# Serve the queue default beside those that it names.
+# Serve the queue default in addition to those that it names.
 #with-default-queue: false
 # A process that uses more memory is replaced after its jobs have ended. Default: no limit.
 #max-memory: 512MiB
