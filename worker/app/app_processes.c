@@ -322,8 +322,8 @@ static void on_late_hello(struct app_process *p)
     if (p->app->options.command)
         command_say(&p->app->command, true,
                     " has not said hello on the channel after 10 s, and gets no jobs until it "
-                    "does; either it is still loading, or it does not call its library's "
-                    "function that runs jobs, such as work()");
+                    "does; it is still loading, or a start hook hangs, or it does not call its "
+                    "library's function that runs jobs, such as work()");
     else
         process_retire(p);
 }
