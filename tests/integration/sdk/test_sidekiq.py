@@ -155,7 +155,12 @@ class Leaving(WebCase):
         dev = self.start(*shlex.split(block("muster dev")), "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         self.assertIn("3 moved, 0 dead", self.finish(*shlex.split(block("muster-from-sidekiq"))))
-        self.ruby(block("YAML.load_file"))
+        self.ruby(block("YAML.load_file") + block("module LooseArgs") + """
+            Muster.fake do |jobs|
+              WelcomeJob.set(queue: "other").perform_in(5, { a: :b })
+              WelcomeJob.perform_bulk([[{ a: :b }]])
+              exit jobs.of(WelcomeJob) == [[{ "a" => "b" }]] * 2
+            end""")
         self.ruby(block("perform_async(42)") + block("Muster.bulk do") + "".join(
             f'Net::HTTP.post(URI("{url}/v1/schedules/{name}/trigger"), "").value\n'
             for name in ("weekly", "report")))

@@ -87,11 +87,30 @@ class ApplicationTest < Minitest::Test
     Base.set(unique_key: 7).perform_async
     assert_equal 1, Muster.list_jobs(job: Base, unique_key: 7).size
     assert_match "unique_key is nil", (refusal { Muster.list_jobs(job: Base, unique_key: nil) })
+    assert_match "batch is nil", (refusal { Muster.list_jobs(batch: nil) })
+  end
+
+  def test_lists_go_backwards
+    first, second = Base.set(batch: :both).perform_bulk([[1], [2]])
+    assert_equal [second, first], Muster.list_jobs(batch: :both, before: nil).map(&:id)
+    assert_equal [first], Muster.list_jobs(before: second).map(&:id)
+    assert_match "use Muster.api", (refusal { Muster.list_jobs(after: first) })
+  end
+
+  def test_none_is_no_handler
+    Base.set(on_failure: "none").perform_async
+    assert_equal ["parked"], @jobs.run.map(&:state)
+  end
+
+  def test_a_schedule_has_one_owner
+    assert_nil Muster.put_schedule("one", job: Base, every: 60)
+    error = assert_raises(Muster::Error) { Muster.sync_schedules("shop", { one: { job: Base } }) }
+    assert_equal "owned", error.code
   end
 
   def test_api_stays_on_its_route
     ["queues/../jobs/cancel", "queues/%2E%2e/x", "..", "queues/a b", "jobs\r\nX: 1"].each do |path|
-      assert_match "is no route", (refusal { Muster.api("POST", path) })
+      assert_match "is not a route", (refusal { Muster.api("POST", path) })
     end
   end
 

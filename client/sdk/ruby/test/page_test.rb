@@ -38,6 +38,11 @@ class PageTest < Minitest::Test
       assert_equal [302, "/jobs/home"], [status, headers["Location"]]
     end
     assert_equal 502, call("/", ORIGINAL_FULLPATH: "/jobs/").first
+    assert_equal "/jobs/home?a=1", call("", QUERY_STRING: "a=1")[1]["Location"]
+  end
+
+  def test_head_changes_nothing
+    assert_equal 502, call("/home", REQUEST_METHOD: "HEAD").first
   end
 
   def test_the_origin_behind_a_proxy

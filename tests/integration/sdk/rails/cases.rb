@@ -383,7 +383,8 @@ class HandlerTest < MusterTest
     assert_equal %w[shop_heirs IOError], trigger("heir").then { [_1.queue, _1.error[:code]] }
     assert_equal [HeirJob.name, "IOError", "Alan", "IOError"],
                  Muster.wait(handlers(HeirJob).first.id, timeout: 30).checkpoint.first(4)
-    stored = Muster.put_schedule("heir", { **heir, queue: :other, priority: 1 })["entry"]
+    Muster.put_schedule("heir", { **heir, queue: :other, priority: 1 })
+    stored = Muster.api("GET", "schedules/heir")["entry"]
     assert_equal ["shop_other", 1], stored.values_at("queue", "priority")
   end
 

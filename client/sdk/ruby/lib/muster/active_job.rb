@@ -115,7 +115,7 @@ module Muster
 
       # The handler is not `perform`, so neither callbacks nor `retry_on` apply to it.
       def handle_failure(run)
-        failure = Failure.parse(run.meta)
+        failure = JobFailure.parse(run.meta)
         data = Envelope.open(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)
         job = ::ActiveJob::Base.deserialize(Literals.decode(data))
         job.send(:deserialize_arguments_if_needed)

@@ -92,7 +92,7 @@ module Muster
         return unless muster_failure_kind
 
         Muster.register(muster_failure_kind, queue: muster_queue) do |args, run|
-          new.muster_on_failure(Failure.parse(run.meta), *arguments_of(args))
+          new.muster_on_failure(JobFailure.parse(run.meta), *arguments_of(args))
         end
       end
 

@@ -3,9 +3,9 @@
 module Muster
   # The methods of Muster for schedules, lists and the rest of the HTTP API.
   module Management
-    # Stores a schedule, and returns it as muster has it.
     def put_schedule(name, schedule)
       backend.put_schedule(schedule_name(name), ScheduleEntry.build(name, schedule))
+      nil
     end
 
     # Returns whether the schedule existed.
@@ -25,8 +25,11 @@ module Muster
     def list_jobs(job: nil, limit: 100, **filter)
       raise Error, "limit must be a positive Integer" unless limit.is_a?(Integer) && limit.positive?
       raise Error, "job must be a job's class; use kind for a name" unless job in nil | OnFailure
+      if filter.slice(:after, :since, :until).compact.any?
+        raise Error, "use Muster.api to list jobs with after, since or until"
+      end
 
-      keys = filter.slice(:unique_key, :idempotency_key, :group_key)
+      keys = filter.slice(:unique_key, :idempotency_key, :group_key, :batch)
       keys.each { |name, key| filter[name] = Options.to_key(key, name) } # nil would match any job
       filter.merge!(kind: job.muster_kind, queue: job.muster_queue(filter[:queue])) if job
       backend.list_jobs(filter.compact, limit)
@@ -36,7 +39,7 @@ module Muster
     def api(method, path, body = nil, token: nil)
       route = path.to_s.b.sub(%r{\A/?(v1/)?}, "")
       if route.match?(%r{[^!-~]|\A([^?]*/)?(\.|%2e){2}([/?]|\z)}i)
-        raise Error, "#{path.inspect} is no route; use one such as queues/mail/pause, and " \
+        raise Error, "#{path.inspect} is not a route; use one such as queues/mail/pause, and " \
                      "percent-encode what you put into it"
       end
       backend.api(method.to_s.upcase, route, body && Values.dump(body, "the body"), token:)

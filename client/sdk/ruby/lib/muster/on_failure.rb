@@ -2,7 +2,7 @@
 
 module Muster
   # Why a job has failed for good. `id` is that of the failed job.
-  Failure = Struct.new(:id, :code, :message, keyword_init: true) do
+  JobFailure = Struct.new(:id, :code, :message, keyword_init: true) do
     def self.parse(meta)
       JSON.parse(meta.to_s, symbolize_names: true) => { id:, code:, message: }
       new(id:, code:, message:)
@@ -15,7 +15,7 @@ module Muster
   module OnFailure
     SUFFIX = ":failed"
 
-    # The block runs as a job of its own, on a new instance, with the Failure and the arguments.
+    # The block runs as a job of its own, on a new instance, with the JobFailure and the arguments.
     # A subclass inherits it, or replaces it with its own.
     def on_failure(&block)
       raise Error, "on_failure needs a block: on_failure { |failure, *args| ... }" unless block

@@ -31,12 +31,12 @@ module Muster
       env["rack.session.options"]&.[]=(:skip, true)
       user = @user.call(env)
       return problem(404, "not_found", "there is no such page") if !user || user == ""
-      raise Error, "user has returned a #{user.class}; return a name or nil" unless user in String
+      raise Error, "user returned a #{user.class}; return a name or nil" unless user in String
 
       request = Request.new(env)
       refusal = request.refusal
       return problem(*refusal) if refusal
-      return reply(302, "Location" => "#{env["SCRIPT_NAME"]}/home") if request.bare?
+      return reply(302, "Location" => request.home) if request.bare?
 
       request.route == "/v1/events" ? reply(204) : forward(request, headers(env, user))
     end

@@ -42,18 +42,14 @@ module Muster
           jobs.concat(page["jobs"].map { job(_1) })
           return jobs if jobs.size >= limit || !page["next"]
 
-          filter = filter.merge((filter[:after] ? :after : :before) => page["next"])
+          filter = filter.merge(before: page["next"])
         end
       end
 
       private
 
       def schedule_route(name) = "schedules/#{name.gsub("/", "%2F")}"
-
-      def query(**values)
-        times = values.slice(:since, :until).to_h { |key, time| [key, Options.to_time(time, key)] }
-        URI.encode_www_form(values.merge(times))
-      end
+      def query(**values) = URI.encode_www_form(values)
     end
   end
 end

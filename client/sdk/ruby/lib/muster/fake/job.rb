@@ -41,7 +41,8 @@ module Muster
       end
 
       def matches?(filter)
-        { **options, **to_h }.then { |own| filter.all? { |key, value| own[key] == value.to_s } }
+        own = { **options, **to_h }
+        filter.all? { |key, value| key == :before ? id < value.to_s : own[key] == value.to_s }
       end
 
       # How it counts in its batch.
@@ -89,7 +90,7 @@ module Muster
 
       def give_up
         self.state = "cancelled" if options[:discard_failed]
-        return unless options[:on_failure]
+        return if options[:on_failure] in nil | "none"
 
         inherited = options.slice(:queue, :priority, :traceparent)
         meta = JSON.generate({ id:, **error })

@@ -4,17 +4,16 @@ module Muster
   class Fake
     # What Client::Routes asks muster for. Schedules are kept, and never run.
     module Routes
-      FILTERS = %i[kind queue state group_key batch unique_key idempotency_key].freeze
+      FILTERS = %i[kind queue state group_key batch unique_key idempotency_key before].freeze
 
       # The entries of the schedules, by name.
       def schedules = @schedules.transform_values(&:last)
 
       def api(*, **) = raise(Error, "the fake has no HTTP API; stub Muster.api in this test")
 
-      def put_schedule(name, entry, source = "app")
-        check_source(name, source)
-        @schedules[name] = [source, entry]
-        JSON.parse(JSON.generate({ name:, source:, entry: }))
+      def put_schedule(name, entry)
+        check_source(name, "app")
+        @schedules[name] = ["app", entry]
       end
 
       def delete_schedule(name)
@@ -54,7 +53,7 @@ module Muster
         owner, = @schedules.fetch(name, [source])
         return if owner == source
 
-        raise Error.new("schedule #{name} belongs to #{owner}", code: "wrong_state")
+        raise Error.new("schedule #{name} belongs to #{owner}", code: "owned")
       end
     end
   end

@@ -9,7 +9,7 @@ module Muster
 
       def initialize(env)
         @env = env
-        @verb = env["REQUEST_METHOD"]
+        @verb = env["REQUEST_METHOD"].sub(/\AHEAD\z/, "GET") # the server drops the body
         @path, @query = env.values_at("PATH_INFO", "QUERY_STRING").map { _1.to_s.b }
         @route = decode(@path).squeeze("/").chomp("/")
       end
@@ -29,6 +29,7 @@ module Muster
 
       # The page's links are relative, and so need the final slash. Rails adds it to PATH_INFO.
       def bare? = route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
+      def home = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
 
       # With `brief`, a job's events end at once, and the browser resumes them.
       def target
