@@ -1,11 +1,11 @@
 // Lists of jobs and queues, and one call for all other routes of `muster web`.
 import { readJob, request } from "./client.js";
 import { invalid } from "./errors.js";
-import type { Request } from "./http.js";
+import { DOTS, type Request } from "./http.js";
 import type { JobInfo, JobState, QueueInfo } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
-import { checkKey, snakeCase } from "./options.js";
+import { checkCount, checkKey, snakeCase } from "./options.js";
 import { state } from "./state.js";
 
 export interface JobFilter {
@@ -31,9 +31,7 @@ const OPTIONAL = ["kind", "queue", "state", "before"];
 // A key that is undefined by mistake must not select every job.
 const KEYS = ["groupKey", "batch", "uniqueKey", "idempotencyKey"];
 const PAGE_MAX = 1000;
-const STATES = "scheduled ready running parked completed cancelled expired".split(
-  " ",
-) as JobState[];
+const STATES = ["scheduled", "ready", "running", "parked", "completed", "cancelled", "expired"];
 
 /**
  * Calls a route below /v1/, such as `api("POST", "queues/mail/pause")`, and returns its JSON as it
@@ -46,6 +44,7 @@ export async function api<Reply = unknown>(
   { token }: { token?: string | undefined } = {},
 ): Promise<Reply> {
   if (state.fake) throw invalid(`the fake cannot answer api("${method}", "${path}")`);
+  if (DOTS.test(path.replace(/\?.*/s, ""))) throw invalid("a path cannot contain ..");
   const json = body == null ? undefined : encode(body, "body");
   const options = { body: json, token, once: method.toUpperCase() === "POST" };
   return request((reply: Reply) => reply, method, path.replace(/^\/?(v1\/)?/, "/v1/"), options);
@@ -66,7 +65,7 @@ function checkFilter(given: JobFilter, job: AnyJob | undefined): Filter {
 /** The jobs that match, newest first. */
 export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): Promise<JobInfo[]> {
   const filter = checkFilter(rest, job);
-  if (!Number.isInteger(limit) || limit < 1) throw invalid("limit must be a whole number from 1");
+  checkCount(limit, "limit");
   if (state.fake) return state.fake.list(filter).slice(0, limit);
   const query = new URLSearchParams(snakeCase(filter));
   const read = (page: { jobs: JobInfo[]; next: string | null }) => ({
@@ -88,9 +87,10 @@ export async function listQueues(): Promise<QueueInfo[]> {
     state.fake?.list({}).map((job) => ({ queue: job.queue, paused: false, [job.state]: 1 })) ??
     (await request((rows: QueueInfo[]) => Array.isArray(rows) && rows, "GET", "/v1/queues"));
   const queues = new Map<string, QueueInfo>();
-  for (const row of rows as QueueInfo[]) {
+  for (const row of rows as (QueueInfo & { oldest_waiting_s?: number })[]) {
     const sum = queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as QueueInfo);
-    for (const name of STATES) sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
+    for (const name of STATES as JobState[]) sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
+    sum.oldestWaitingS = Math.max(sum.oldestWaitingS ?? 0, row.oldest_waiting_s ?? 0);
     sum.paused &&= row.paused;
     queues.set(row.queue, sum);
   }

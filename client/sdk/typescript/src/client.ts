@@ -3,7 +3,7 @@ import { type Duration, parseDuration } from "./duration.js";
 import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
 import { Call, foreignFailure, type Request, type Wait } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
-import { decode } from "./json.js";
+import { type Reader, tryToRead } from "./json.js";
 import { checkName } from "./options.js";
 import { resultError } from "./result.js";
 import { state } from "./state.js";
@@ -40,9 +40,6 @@ function camelCase(object: object): object {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
 
-/** Converts an answer. If that is not muster's, it throws or returns false. */
-type Reader<Value> = (json: Value) => Value | false;
-
 export const readJob: Reader<JobInfo> = (job) => {
   const progress = job.progress && camelCase(job.progress);
   return { ...camelCase(job), progress, attempts: job.attempts.map(camelCase) } as JobInfo;
@@ -50,14 +47,6 @@ export const readJob: Reader<JobInfo> = (job) => {
 const readBatch: Reader<BatchInfo> = (batch) =>
   "members" in batch && (camelCase(batch) as BatchInfo);
 const readResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
-
-function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {
-  try {
-    return read(decode(text) as Value);
-  } catch {
-    return false;
-  }
-}
 
 interface RequestOptions {
   wait?: Wait | undefined;

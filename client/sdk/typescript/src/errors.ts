@@ -61,8 +61,9 @@ export class JobFailedError extends MusterError {
   readonly job: JobInfo;
 
   constructor(job: JobInfo) {
-    const why =
-      job.error && job.state === "parked" ? `: ${job.error.message ?? job.error.code}` : "";
+    const error = job.state === "parked" || job.failures ? job.error : null;
+    const lead = job.state === "parked" ? "" : " after failing";
+    const why = error ? `${lead}: ${error.message ?? error.code}` : "";
     super(job.state, `job ${job.id} (${job.kind}) is ${job.state}${why}`);
     this.job = job;
   }

@@ -44,10 +44,17 @@ const PERMANENT_CODES = [
   "too_many_lanes",
   "queue_full",
 ];
+/** `..` as a part of a path, in any spelling. */
+export const DOTS = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 // As Node, Bun and Deno say it. Other runtimes leave the doubt.
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error \(Connect\)/;
 // muster says this about one request; a SubmitError says it about all tries together.
 const FATE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
+
+export function fetchFailure(thrown: unknown): { error: unknown; sent: boolean } {
+  const error = Object(thrown).cause ?? thrown;
+  return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
+}
 
 // fetch does not tell whether it reuses a connection, but it keeps one after an answer.
 let fetchWasAnswered = false;
@@ -64,8 +71,7 @@ const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal
     return { status: response.status, text: await response.text() };
   } catch (thrown) {
     fetchWasAnswered = false;
-    const error = Object(thrown).cause ?? thrown;
-    return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
+    return fetchFailure(thrown);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
@@ -81,7 +87,7 @@ function checkUrl(text: string): string {
 
 let checked: { setting: string; urls: readonly string[] } | undefined;
 
-function baseUrls(): readonly string[] {
+export function baseUrls(): readonly string[] {
   const setting = String(state.config.url ?? environment("MUSTER_URL") ?? DEFAULT_URL);
   if (checked?.setting !== setting) checked = { setting, urls: setting.split(",").map(checkUrl) };
   return checked.urls;
@@ -103,7 +109,7 @@ export function headers(body: string | undefined, token?: string): Record<string
 export function failureOf(code: string, message: string): Failure {
   const vague = code === "too_big" && !message.includes("max-");
   const text = vague ? "its args exceed the broker's max-payload" : message.replace(FATE, "");
-  const error = new MusterError(code, text);
+  const error = new MusterError(code, text.replace(/set allow_empty$/, "set allowEmpty"));
   return { error, temporary: !PERMANENT_CODES.includes(code), unsure: code === "timeout" };
 }
 

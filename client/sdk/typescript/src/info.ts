@@ -47,6 +47,7 @@ export interface JobInfo<Result = unknown> {
 export interface QueueInfo extends Record<JobState, number> {
   queue: string;
   paused: boolean;
+  oldestWaitingS: number;
 }
 
 export interface BatchInfo {

@@ -1,8 +1,8 @@
 // The definition of a kind of job: its args, its options and its handler.
 import { backend, Submitted } from "./client.js";
-import { invalid, SubmitError, SubmitManyError } from "./errors.js";
+import { invalid, Park, SubmitError, SubmitManyError } from "./errors.js";
 import { around } from "./hooks.js";
-import { encode } from "./json.js";
+import { encode, tryToRead } from "./json.js";
 import {
   checkName,
   checkOptions,
@@ -130,7 +130,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     // The submit asks for the handler, and the process that submits may know only the definition.
     if (!this.failureJob) throw invalid(`${this.kind}: add \`onFailure: true\` to its definition`);
     if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
-    this.failureJob.handle((args, run) => handler(args, JSON.parse(run.meta ?? "{}"), run));
+    this.failureJob.handle((args, run) => handler(args, parseFailure(run.meta), run));
     return this;
   }
 
@@ -176,6 +176,12 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       return (await store(jobs)).map(({ id }, i) => ({ idempotencyKey: keyOf(jobs, i) ?? id }));
     });
   }
+}
+
+function parseFailure(meta = ""): JobFailure {
+  const failure = tryToRead<JobFailure>((json) => typeof json.id === "string" && json, meta);
+  if (failure) return failure;
+  throw new Park("the job's meta names no failure; only muster submits a failure handler");
 }
 
 async function store(jobs: NewJobs): Promise<Submitted[]> {

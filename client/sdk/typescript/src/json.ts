@@ -162,3 +162,14 @@ export function decode(text: string): unknown {
     typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value,
   );
 }
+
+/** Converts what was decoded. If that is not muster's, it throws or returns false. */
+export type Reader<Value> = (json: Value) => Value | false;
+
+export function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {
+  try {
+    return read(decode(text) as Value);
+  } catch {
+    return false;
+  }
+}

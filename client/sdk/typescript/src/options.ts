@@ -207,3 +207,7 @@ export function snakeCase<Value>(object: Record<string, Value>): Record<string, 
   const rename = (key: string) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
+
+export function checkCount(count: number, what: string): void {
+  if (!Number.isInteger(count) || count < 1) throw invalid(`${what} must be a whole number from 1`);
+}

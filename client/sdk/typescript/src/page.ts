@@ -1,6 +1,6 @@
 // muster's web page at a path of the application, behind its login: a proxy to `muster web`.
 import { invalid } from "./errors.js";
-import { Call, headers } from "./http.js";
+import { baseUrls, DOTS, fetchFailure, headers } from "./http.js";
 import { state } from "./state.js";
 
 type User = string | null | undefined | false;
@@ -19,7 +19,6 @@ const ANSWER_MS = 65_000; // muster web gives up after a minute at most
 const REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "last-event-id"];
 const RESPONSE_HEADERS =
   /^(content-(type|security-policy)|cache-control|referrer-policy|x-content-type-options|retry-after|muster-missing-shards)$/;
-const DOTS = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 
 function problem(status: number, code: string, detail: string): Response {
   const headers = { "content-type": "application/problem+json", "cache-control": "no-store" };
@@ -63,16 +62,28 @@ async function readBody({ body }: Request): Promise<Blob | undefined> {
   }
 }
 
+/** Goes on to the next URL only if the request cannot have arrived. */
+async function send(path: string, init: RequestInit): Promise<Response | undefined> {
+  const [urls, first] = [baseUrls(), state.failovers];
+  for (let n = first; n < first + urls.length; n++) {
+    const reply = await fetch(urls[n % urls.length] + path, init).catch(fetchFailure);
+    if (!("sent" in reply)) return reply;
+    state.failovers = n + 1;
+    if (reply.sent) break;
+  }
+  return undefined;
+}
+
 async function forward(request: Request, path: string, own: object): Promise<Response> {
   const body = await readBody(request);
   if (!body) return problem(413, "too_big", "the body is larger than 2 MiB");
   const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
-  const reply = await fetch(new Call().url + path, {
+  const reply = await send(path, {
     method: request.method,
     headers: { ...Object.fromEntries(sent), ...own },
     body: body.size ? body : null,
     ...{ cache: "no-store", redirect: "manual", signal: AbortSignal.timeout(ANSWER_MS) },
-  }).catch(() => void state.failovers++); // the next request goes to the next URL
+  });
   if (!reply) return problem(502, "unreachable", "muster web does not answer; check MUSTER_URL");
   if (reply.status === 401 || reply.status === 421) {
     await reply.body?.cancel();
@@ -100,7 +111,8 @@ export function page<In extends Request = Request>(
 
   async function handle(request: In): Promise<Response> {
     const user = await options.user(request);
-    if (typeof user !== "string" || !user) return problem(404, "not_found", "not found");
+    if (!user) return problem(404, "not_found", "not found");
+    if (typeof user !== "string") throw invalid("user returned a value that is not a name or null");
     const { pathname, search, searchParams } = new URL(request.url);
     if (!`${pathname}/`.startsWith(`${base}/`))
       return problem(400, "invalid", `the path is not below ${base}, the base of page()`);
@@ -112,7 +124,8 @@ export function page<In extends Request = Request>(
     if (!path)
       return new Response(null, { status: 302, headers: { location: `${base}/home${search}` } });
     const isStream = /^\/v1\/jobs\/[^/]+\/events$/.test(route);
-    const query = isStream ? `${search ? `${search}&` : "?"}brief=true` : search;
+    searchParams.set("brief", "true");
+    const query = isStream ? `?${searchParams}` : search;
     const token = headers(undefined, options.token);
     return forward(request, path + query, { ...token, "muster-user": encodeURIComponent(user) });
   }

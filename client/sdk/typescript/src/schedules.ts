@@ -59,6 +59,7 @@ async function entryOf(name: string, schedule: Schedule): Promise<ScheduleEntry>
   }
   for (const key of KEYS)
     if (entry[key] != null) throw invalid(`${what} cannot have a ${key}; set \`${key}: null\``);
+  if (!entry.cron === !entry.every) throw invalid(`${what} needs either cron or every`);
   const given = Object.entries(entry).filter(([, value]) => value != null);
   checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
   const root = `${what}: args`;

@@ -34,7 +34,7 @@ export async function runStartHooks(): Promise<void> {
 async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
   // The worker kills the process at that time, unless it is gone or on another host.
   const timer = setTimeout(() => {
-    console.error("muster: a stop hook has not ended within 5 s");
+    console.error(`muster: a stop hook has not ended within ${SHUTDOWN_MS / 1000} s`);
     process.exit(1);
   }, SHUTDOWN_MS + 250);
   for (const hooks of all.toReversed()) {

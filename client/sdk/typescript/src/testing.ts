@@ -68,11 +68,8 @@ const OUTCOMES: Record<Answer[0], [Attempt["outcome"], JobState]> = {
 const maxAttempts = ({ options }: FakeJob) => Number(options.maxAttempts ?? MAX_ATTEMPTS);
 
 function newJob(id: string, kind: string, args: string, options: CheckedOptions): FakeJob {
-  const {
-    uniqueKey = null,
-    groupKey = uniqueKey,
-    batch = null,
-  } = options as Record<string, string>;
+  const keys = options as Record<string, string>;
+  const { uniqueKey = null, groupKey = uniqueKey, batch = null } = keys;
   return {
     ...{ groupKey, uniqueKey, batch, after: options.after?.length ? options.after : null },
     ...{ id, kind, options, queue: String(options.queue ?? "default"), args: decode(args) },
@@ -131,10 +128,11 @@ class Fake implements FakeBackend {
   /** Those that wait for batches. */
   readonly #waiters = new Set<Entry>();
   readonly #handlers: Map<string, AnyJob>;
-  inline = false;
+  readonly #isInline: () => boolean;
   #inlineRuns = 0;
 
-  constructor(handlers: readonly AnyJob[]) {
+  constructor(handlers: readonly AnyJob[], isInline: () => boolean) {
+    this.#isInline = isInline;
     this.#handlers = byKind(handlers);
   }
 
@@ -149,7 +147,7 @@ class Fake implements FakeBackend {
 
   async submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
     const outcomes = this.#store(jobs);
-    for (const outcome of this.inline ? outcomes : [])
+    for (const outcome of this.#isInline() ? outcomes : [])
       if ("id" in outcome && !outcome.duplicate) await this.#runInline(this.#find(outcome.id));
     return outcomes;
   }
@@ -162,7 +160,7 @@ class Fake implements FakeBackend {
     this.#inlineRuns++;
     await attempt;
     this.#inlineRuns--;
-    if (entry.failureEntry) await this.#runInline(entry.failureEntry);
+    if (entry.failureEntry) await this.#runInline(entry.failureEntry).catch(() => {});
     if (entry.error) throw entry.error;
   }
 
@@ -349,7 +347,7 @@ class Fake implements FakeBackend {
     const { job, args } = entry;
     const { onFailure, discardFailed, queue, priority, traceparent } = job.options;
     if (discardFailed) job.state = "cancelled";
-    if (!onFailure) return;
+    if (!onFailure || onFailure === "none") return;
     const kind = String(onFailure);
     const meta = JSON.stringify({ id: job.id, ...job.error });
     const own = entry.definition.failureJob;
@@ -406,7 +404,7 @@ class Fake implements FakeBackend {
  * the definition that submitted it, unless `handlers` has one for its kind.
  */
 export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
-  const fake = new Fake(handlers);
+  const fake = new Fake(handlers, () => jobs.inline);
   const previous = state.fake;
   const all = () => {
     fake.settle();
@@ -416,7 +414,7 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
     if (state.fake === fake) state.fake = previous;
   };
   state.fake = fake;
-  return {
+  const jobs: FakeJobs = {
     get all() {
       return all();
     },
@@ -436,12 +434,7 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
       }
       return [...ran];
     },
-    get inline() {
-      return fake.inline;
-    },
-    set inline(value) {
-      fake.inline = value;
-    },
+    inline: false,
     get schedules() {
       return Object.fromEntries(fake.schedules);
     },
@@ -449,4 +442,5 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
     restore,
     [Symbol.dispose]: restore,
   };
+  return jobs;
 }

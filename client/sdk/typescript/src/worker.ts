@@ -5,7 +5,7 @@ import { catchStrayErrors, currentRun, printFailure, runningJob, teeConsole } fr
 import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { isPlainObject } from "./json.js";
-import { checkName } from "./options.js";
+import { checkCount, checkName } from "./options.js";
 import { byKind, type JobLine, JobRun } from "./run.js";
 import { runStartHooks, shutDown } from "./shutdown.js";
 import { state } from "./state.js";
@@ -23,24 +23,22 @@ export interface WorkOptions {
 
 type Message = Partial<JobLine> & { stop?: string };
 
-function checkSlots(slots: number, what: string): void {
-  if (!Number.isInteger(slots) || slots < 1) throw invalid(`${what} must be a whole number from 1`);
-}
-
 function hello(
   kinds: Map<string, AnyJob>,
-  { slots = 10, queueSlots, queues }: WorkOptions,
+  { slots = 10, queueSlots, queues, ...rest }: WorkOptions,
 ): object {
+  const [unknown] = Object.keys(rest);
+  if (unknown) throw invalid(`unknown option "${unknown}"; use slots, queueSlots or queues`);
   if (!kinds.size) throw invalid("no job has a handler; give it `run`, or call its handle()");
   for (const { kind, failureJob } of kinds.values())
     if (failureJob && !kinds.has(failureJob.kind))
       throw invalid(`${kind} has \`onFailure: true\`, but no handler; call its handleFailure()`);
-  checkSlots(slots, "slots");
+  checkCount(slots, "slots");
   if (queueSlots !== undefined && !isPlainObject(queueSlots))
     throw invalid("queueSlots must be an object such as { video: 1 }");
   for (const [queue, own] of Object.entries(queueSlots ?? {})) {
     checkName(queue, "queueSlots: the queue");
-    checkSlots(own, `queueSlots.${queue}`);
+    checkCount(own, `queueSlots.${queue}`);
   }
   queues ??= Array.from(kinds.values(), (job) => job.options.queue ?? "default");
   if (!Array.isArray(queues) || !queues.length) throw invalid("queues must be an array of names");

@@ -11,6 +11,7 @@ import {
   configure,
   job,
   listJobs,
+  listQueues,
   page,
   putSchedule,
   type Run,
@@ -57,6 +58,7 @@ test("wrong slots are refused before the worker is asked", () => {
   const jobs = [job("a", { run() {} })];
   for (const queueSlots of [{ a: 0 }, { a: -1 }, { a: "1" }, { "a b": 1 }, new Map(), 3, null])
     assert.throws(() => work(jobs, { queueSlots: queueSlots as never }), /queueSlots/);
+  assert.throws(() => work(jobs, { queueSlot: {} } as never), /unknown option "queueSlot"/);
 });
 
 test("an inline submit runs nested jobs and the failure handler, and throws", async () => {
@@ -71,6 +73,27 @@ test("an inline submit runs nested jobs and the failure handler, and throws", as
   await assert.rejects(again.handle(() => again.submit()).submit(), /without end/);
 });
 
+test("a job's own error is not hidden by its failure handler or by discardFailed", async () => {
+  using jobs = fakeJobs();
+  const onFailure = () => Promise.reject(new TypeError("nor this"));
+  const lost = job("lost", { maxAttempts: 1, discardFailed: true, run: fail, onFailure });
+  await assert.rejects((await lost.submit()).result(), /is cancelled after failing: no$/);
+  jobs.inline = true;
+  await assert.rejects(lost.submit(), RangeError);
+});
+
+test("a failure handler runs only for a failure that asks for it", async () => {
+  using jobs = fakeJobs();
+  const broken = job("broken", { maxAttempts: 1, run: fail, onFailure() {} });
+  await broken.submit(undefined, { onFailure: "none" });
+  assert.equal((await jobs.run()).length, 1);
+  for (const meta of [undefined, "text", "null", "{}"]) {
+    const sent = await broken.failureJob?.submit(undefined, { meta });
+    await assert.rejects(async () => sent?.result(), /parked: the job's meta names no failure/);
+    assert.equal((await sent?.get())?.failures, 1);
+  }
+});
+
 test("a schedule is sent with its definition's options, or not at all", async (t) => {
   const requests = await serve(t, () => ({}));
   const args = z.object({ n: z.bigint() });
@@ -80,6 +103,8 @@ test("a schedule is sent with its definition's options, or not at all", async (t
     [{ groupKey: undefined }, /schedule b cannot have a groupKey; set `groupKey: null`/],
     [{ args: {} }, /schedule b: args.n/],
     [{ job: "sync" }, /schedule b: job must be/],
+    [{ every: undefined }, /schedule b needs either cron or every/],
+    [{ cron: "* * * * *" }, /schedule b needs either cron or every/],
     [{ runTimeout: 5 }, /schedule b: runTimeout is 5/],
     [{ end: new Date(Number.NaN) }, /schedule b.end is an instance of Date without a valid/],
   ];
@@ -92,6 +117,20 @@ test("a schedule is sent with its definition's options, or not at all", async (t
     'PUT /v1/schedules/a%2Fb {"priority":1,"on_failure":"sync:failed","every":"1h","catch_up":"all",' +
       '"start":"1970-01-01T00:00:01Z","kind":"sync","args":{"n":1152921504606846976}}',
   ]);
+});
+
+test("a refused empty set names the library's option", async (t) => {
+  await serve(t, (_, response) => {
+    response.statusCode = 400;
+    return { code: "invalid", detail: "if you mean that, set allow_empty" };
+  });
+  await assert.rejects(syncSchedules("s", {}), { code: "invalid", message: /set allowEmpty$/ });
+});
+
+test("a queue's longest wait is that of all brokers", async (t) => {
+  await serve(t, () => [7.5, null, 2].map((s) => ({ queue: "q", ready: 1, oldest_waiting_s: s })));
+  const [queue] = await listQueues();
+  assert.deepEqual([queue?.ready, queue?.oldestWaitingS], [3, 7.5]);
 });
 
 test("a list goes on after an empty page, and a missing key selects nothing", async (t) => {
@@ -113,6 +152,8 @@ test("api() repeats a PUT but no POST, and reads an export", async (t) => {
     response.statusCode = 503;
     return { code: "busy", detail: "busy" };
   });
+  for (const path of ["queues/../jobs/retry", "queues/%2E./x", "..?a=b"])
+    await assert.rejects(api("POST", path), /a path cannot contain \.\./);
   await assert.rejects(api("POST", "jobs/retry?all=true"), { code: "busy" });
   assert.deepEqual(await api("PUT", "/v1/limits", { queue: "q" }), { set: true });
   assert.deepEqual(await api("POST", "jobs/export", {}), [{ kind: "a" }, { kind: "b" }]);
@@ -156,5 +197,26 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
   const headers = { origin: "https://shop.example", "x-forwarded-host": "shop.example" };
   const url = "http://localhost/admin/jobs/v1/queues/a..b/pause";
   await POST(new Request(url, { method: "POST", headers }));
-  assert.deepEqual(requests, ["GET /page/1/a.js", "POST /v1/queues/a..b/pause"]);
+  await get(`/v1/jobs/${ID}/events?brief=false`);
+  assert.deepEqual(requests, [
+    "GET /page/1/a.js",
+    "POST /v1/queues/a..b/pause",
+    `GET /v1/jobs/${ID}/events?brief=true`,
+  ]);
+  const wrong = page({ base: "/jobs", user: () => true as never });
+  await assert.rejects(wrong.GET(new Request("http://localhost/jobs/")), /user returned a value/);
+});
+
+test("the page tries the next URL, unless the request may have arrived", async (t) => {
+  const requests = await serve(t, (n, response) => void (n === 2 && response.destroy()));
+  const [up, down] = [String(state.config.url), http.createServer()];
+  await once(down.listen(0, "127.0.0.1"), "listening");
+  configure({ url: [`http://127.0.0.1:${(down.address() as AddressInfo).port}`, up, up] });
+  down.close();
+  state.failovers = 0;
+  const { POST } = page({ base: "/jobs", user: () => "ada" });
+  const init = { method: "POST", headers: { "sec-fetch-site": "same-origin" }, body: "{}" };
+  const post = async () => (await POST(new Request("http://localhost/jobs/v1/jobs", init))).status;
+  assert.deepEqual([await post(), await post()], [200, 502]);
+  assert.deepEqual(requests, Array(2).fill("POST /v1/jobs {}"));
 });
