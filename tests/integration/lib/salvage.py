@@ -124,7 +124,7 @@ class Salvaging(Case):
         torn = "may be lost: the last commits" if "is incomplete" in self.said else ""
         self.report = Report((aside / "REPORT").read_text() if aside.exists() else torn)
         self.musterd("--verify")
-        self.cluster.start_broker()
+        self.cluster.start_broker(restart_grace="1h")  # its end would change jobs in doubt
         self.after = busy_store.read_contents(self.cluster)
         self.lost = BEFORE.live() - set(self.after.jobs)
         for check in (self.check_jobs, self.check_losses, self.check_batches, self.check_rest):
