@@ -15,8 +15,8 @@ from ._options import JobOptions, Options
 from ._process import report_sources
 from ._run import Run, current
 from ._schedules import (
-    Schedule, Synced, adelete_schedule, aput_schedule, async_schedules, delete_schedule,
-    put_schedule, sync_schedules,
+    Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
+    sync_schedules,
 )
 from ._sql import asubmit_sql, submit_sql
 from ._worker import work
@@ -27,7 +27,7 @@ __all__ = [
     "Park", "QueueInfo", "Run", "Schedule", "Snooze", "Stopped", "Submission", "SubmitError",
     "SubmitManyError", "Submitted", "Synced", "aapi", "abatch_results", "acancel", "add_hook",
     "adelete_schedule", "aget_batch", "aget_job", "alist_jobs", "alist_queues", "api",
-    "aput_schedule", "asubmit_many", "asubmit_sql", "async_schedules", "await_for", "batch_results",
+    "aput_schedule", "asubmit_many", "asubmit_sql", "await_for", "batch_results",
     "cancel", "configure", "current", "delete_schedule", "get_batch", "get_job", "job", "list_jobs",
     "list_queues", "prepare", "put_schedule", "registered_jobs", "submit_many", "submit_sql",
     "sync_schedules", "wait_for", "work",

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from copy import copy
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 from ._client import async_twin
 from ._config import config
@@ -18,20 +18,20 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _PAGE_MAX = 1000
-_COUNTED = "ready", "running", "scheduled", "parked"
+_COUNTED = "ready", "running", "scheduled", "parked", "completed", "cancelled", "expired"
 
 
 class JobFilter(TypedDict, total=False):
     """`unique_key` needs a kind and a queue. `before` is the ID of a job, for the next page."""
 
-    kind: str
-    queue: str
-    state: State
+    kind: str | None
+    queue: str | None
+    state: State | None
     batch: str
     group_key: Key
     unique_key: Key
     idempotency_key: Key
-    before: str
+    before: str | None
 
 
 def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object = None, *,
@@ -39,6 +39,8 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
     """Calls a route behind /v1/, and returns its JSON. It never repeats a POST that has arrived."""
     if config.fake:
         raise InvalidError(f"the fake cannot answer {method} {path}; mock muster.api in this test")
+    if ".." in unquote(path.partition("?")[0]).split("/"):
+        raise InvalidError(f"the path is {path!r}; a path cannot contain ..")
     target = "/v1/" + quote(path.removeprefix("/").removeprefix("v1/"), safe="/?&=%+:,")
     return request(method.upper(), target, copy, body=dump(body, "body"), token=token,
                    once=method.upper() == "POST")
@@ -47,8 +49,11 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
 def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:
     """The jobs that match, newest first. A job or a Django task stands for its kind and queue."""
     query = check_options("list_jobs", filter, JobFilter.__annotations__)
-    if unset := filter.keys() - query.keys():  # or a key that is missing would select every job
+    # A key that is missing must not select every job.
+    if unset := filter.keys() - query.keys() - {"kind", "queue", "state", "before"}:
         raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
+    if limit < 1:
+        raise InvalidError(f"list_jobs: limit is {limit}; use a whole number from 1")
     if isinstance(job, Job):
         query = {"kind": job.kind, "queue": job.options.get("queue", "default"), **query}
     elif hasattr(job, "module_path"):
@@ -72,7 +77,8 @@ def _sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
     for row in rows:
         parts.setdefault(row["queue"], []).append(row)
     return [QueueInfo(name, all(row.get("paused") for row in own),
-                      *(sum(row.get(state, 0) for row in own) for state in _COUNTED))
+                      **{state: sum(row.get(state, 0) for row in own) for state in _COUNTED},
+                      oldest_waiting_s=max(row.get("oldest_waiting_s", 0.0) for row in own))
             for name, own in sorted(parts.items())]
 
 

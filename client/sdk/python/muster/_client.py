@@ -210,19 +210,11 @@ def get_job(id: str) -> JobInfo:
     return config.fake._get(id) if config.fake else request("GET", _job_path(id), read_job)
 
 
-async def aget_job(id: str) -> JobInfo:
-    return await _in_thread(get_job, id)
-
-
 def cancel(id: str) -> JobInfo:
     """Also stops the job if it is running. The code is `wrong_state` if it has completed."""
     if config.fake:
         return config.fake._cancel(id)
     return request("POST", f"{_job_path(id)}/cancel", read_job)
-
-
-async def acancel(id: str) -> JobInfo:
-    return await _in_thread(cancel, id)
 
 
 def _countdown(id: str, timeout: Duration) -> Iterator[float]:
@@ -294,8 +286,7 @@ def get_batch(name: str) -> BatchInfo:
     return request("GET", _batch_path(name), read_batch)
 
 
-async def aget_batch(name: str) -> BatchInfo:
-    return await _in_thread(get_batch, name)
+aget_job, acancel, aget_batch = async_twin(get_job), async_twin(cancel), async_twin(get_batch)
 
 
 def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:

@@ -53,7 +53,7 @@ class JobFailedError(MusterError):
     """A job has no result. `code` is its state: parked, cancelled or expired."""
 
     def __init__(self, job: JobInfo) -> None:
-        why = f": {job.error['message']}" if job.error and job.state == "parked" else ""
+        why = f": {job.error['message']}" if job.error and job.error.get("message") else ""
         super().__init__(f"job {job.id} ({job.kind}) is {job.state}{why}", job.state)
         self.job = job
 

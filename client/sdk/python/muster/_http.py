@@ -125,6 +125,7 @@ class Call:
         self._began = time.time(), time.monotonic()
         self._first, self._failures = Call._failovers, 0
         self._wait, self._may_reuse = wait, True
+        self._content_type: str | None = None  # of the last answer
 
     @property
     def url(self) -> str:
@@ -151,13 +152,18 @@ class Call:
              body: bytes | None = None) -> T:
         """As exchange(), but reads the answer, and also raises for a refusal."""
         response, answer = self.exchange(method, path, body, {})
-        status = response.status
+        status, self._content_type = response.status, response.headers.get("content-type")
         with suppress(*MALFORMED):
             if 200 <= status < 300:
                 return read(answer)
             problem = json.loads(answer)
             raise reported(problem["code"], problem["detail"], status)
         raise foreign(self.url, status)
+
+    def parse(self, answer: bytes) -> Any:
+        """Lines of JSON become a list."""
+        is_lines = self._content_type == "application/x-ndjson"
+        return [*map(json.loads, answer.splitlines())] if is_lines else json.loads(answer)
 
     def fail_over(self) -> bool:
         """Goes on to the next URL. False: all have failed."""
@@ -186,7 +192,7 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
     query = f"?wait={math.ceil(wait * 1000)}ms" if wait else ""
     while True:
         try:
-            return call.send(method, path + query, lambda answer: read(json.loads(answer)), data)
+            return call.send(method, path + query, lambda answer: read(call.parse(answer)), data)
         except Failure as failure:
             if once and failure.unsure:
                 raise MusterError(f"{method} {path} may have been carried out: {failure}",

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Literal
 
+from ._errors import Park
 from ._values import load
 
 State = Literal["scheduled", "ready", "running", "completed", "cancelled", "expired", "parked"]
@@ -74,6 +75,10 @@ class QueueInfo:
     running: int
     scheduled: int
     parked: int
+    completed: int  # this and the next two count from the broker's start
+    cancelled: int
+    expired: int
+    oldest_waiting_s: float
 
 
 @dataclass
@@ -94,7 +99,10 @@ def read_batch(answer: dict[str, Any]) -> BatchInfo:
 
 
 def read_failure(meta: str | None) -> JobFailure:
-    return JobFailure(**_known(JobFailure, json.loads(meta or "{}")))
+    try:
+        return JobFailure(**_known(JobFailure, json.loads(meta or "{}")))
+    except (TypeError, ValueError):
+        raise Park("the job's meta names no failure; only muster submits a handler") from None
 
 
 def read_job(answer: dict[str, Any]) -> JobInfo:

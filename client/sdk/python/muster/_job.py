@@ -49,7 +49,7 @@ class Job(Generic[P, R]):
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = check_options(kind, options or {}, JobOptions.__annotations__)
         self._retry_only = check_retry_only(kind, retry_only)
-        self._on_failure: list[Job[..., Any]] = []  # at most one; shared with copies of using()
+        self._failure_jobs: list[Job[..., Any]] = []  # at most one; shared with using()
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
         self._signature = signature_of(function)
@@ -116,12 +116,12 @@ class Job(Generic[P, R]):
         other.kind, other.is_async = kind, inspect.iscoroutinefunction(handler)
         other.function = functools.wraps(self.function)(  # for the annotations of the arguments
             lambda *args, **kwargs: handler(read_failure(current().meta), *args, **kwargs))
-        other._retry_only, other._on_failure = (BaseException,), []
-        self._on_failure[:] = [other]
+        other._retry_only, other._failure_jobs = (BaseException,), []
+        self._failure_jobs[:] = [other]
         return handler
 
     def _with_handler(self, options: dict[str, Any]) -> dict[str, Any]:
-        return {"on_failure": self._on_failure[0].kind, **options} if self._on_failure else options
+        return {"on_failure": job.kind for job in self._failure_jobs} | options
 
     def _dump(self, arguments: Mapping[str, Any]) -> Any:
         data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
@@ -284,4 +284,4 @@ def registered_jobs() -> list[Job[..., Any]]:
 
 def by_kind(jobs: Iterable[Job[..., Any]]) -> dict[str, Job[..., Any]]:
     """These jobs and their failure handlers."""
-    return {each.kind: each for job in jobs for each in (job, *job._on_failure)}
+    return {each.kind: each for job in jobs for each in (job, *job._failure_jobs)}

@@ -37,22 +37,22 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
             headers: Mapping[str, str], read: Callable[[int], bytes]) -> Reply:
     """`path` is decoded, and begins behind the mount. The names of `headers` are in lower case."""
     if not user:
-        return 404, {"content-type": "text/plain", "cache-control": "no-store"}, b"Not Found\n"
+        return _problem(404, "not_found", "not found")
     if not isinstance(user, str):  # such as True, or Django's AnonymousUser
         raise TypeError(f"the page's user() returned {type(user).__name__}; return a name or None")
     if method not in _READS and not _comes_from_us(headers):
-        return _problem(403, "denied", f"only pages of {headers['host']} can change anything here")
+        return _problem(403, "denied", "pages of other sites cannot change anything here")
     if method not in _READS and path == "/v1/session":
         return _problem(403, "denied", "sign in and out through the application")
     if ".." in re.split(r"[/\\]", path):
         return _problem(400, "invalid", "a path cannot contain ..")
     parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
     if "wait" in dict(parameters) or path == "/v1/jobs/bulk":
-        return _problem(400, "invalid", "for wait= and bulk submits, call muster web itself")
+        return _problem(400, "invalid", "waits and bulk submits must go to muster web itself")
     if path == "/v1/events":  # the page then polls
         return 204, {"cache-control": "no-store"}, b""
     if len(body := read(_BODY_MAX + 1)) > _BODY_MAX:
-        return _problem(413, "too_big", "a request through the application may have up to 2 MiB")
+        return _problem(413, "too_big", "the body is larger than 2 MiB")
     if re.fullmatch("/v1/jobs/[^/]+/events", path):
         parameters.append(("brief", "true"))
     target = f"{quote(path)}?{urlencode(parameters, quote_via=quote)}".removesuffix("?")
@@ -76,7 +76,9 @@ def _relay(token: str | None, method: str, target: str, body: bytes,
         except Failure as failure:
             if not call.fail_over() or failure.unsure:
                 raise
-    if response.status == 401:
-        raise MusterError("it has refused the token; give page() a valid one", "denied")
+    if response.status in (401, 421):
+        raise MusterError("it refused the request; give page() a valid token", "denied")
     kept = {name: response.headers[name] for name in _TO_BROWSER if name in response.headers}
+    if "cache-control" in kept:  # a shared cache would serve the page's files without the login
+        kept["cache-control"] = kept["cache-control"].replace("public", "private")
     return response.status, kept, answer

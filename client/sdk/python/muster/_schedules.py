@@ -68,6 +68,8 @@ def _entry(name: str, schedule: Schedule) -> dict[str, Any]:
     entry |= check_options(what, own, Schedule.__annotations__)
     if key := next((key for key in _KEYS if key in entry), None):
         raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
+    if ("cron" in entry) == ("every" in entry):
+        raise InvalidError(f"{what} needs either cron or every")
     return {**entry, "kind": job.kind, "args": job.args}
 
 
@@ -111,4 +113,3 @@ def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
 
 
 aput_schedule, adelete_schedule = async_twin(put_schedule), async_twin(delete_schedule)
-async_schedules = async_twin(sync_schedules)

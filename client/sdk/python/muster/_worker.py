@@ -200,7 +200,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
          queues: Iterable[str] | None = None, queue_slots: Mapping[str, int] | None = None) -> None:
     """Runs these jobs, or all registered ones, until the worker is done with this process.
 
-    `queues` defaults to those of the definitions. A queue in `queue_slots` has so many slots of
+    `queues` defaults to those of the definitions. A queue in `queue_slots` has that many slots of
     its own, and the others share `slots`. The worker's --slots, --queue and --queue-slots win.
     """
     kinds = by_kind(registered_jobs() if jobs is None else jobs)

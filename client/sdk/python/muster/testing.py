@@ -218,7 +218,7 @@ class Fake:
     def _fail_for_good(self, job: FakeJob) -> None:
         if job.options.get("discard_failed"):
             job.state = "cancelled"
-        if kind := job.options.get("on_failure"):
+        if (kind := job.options.get("on_failure", "none")) != "none":
             kept = job.options.keys() & {"queue", "priority", "traceparent"}
             self._store([{"kind": kind, "args": job.args, **{key: job.options[key] for key in kept},
                           "meta": to_json({"id": job.id, **(job.error or {})})}])
@@ -324,7 +324,7 @@ class Fake:
     def _put(self, source: str, entries: dict[str, Any], deleted: Iterable[str] = ()) -> None:
         for name in {*entries, *deleted}:
             if (owner := self._sources.get(name, source)) != source:
-                raise MusterError(f"schedule {name} belongs to the source {owner}", "wrong_state")
+                raise MusterError(f"schedule {name} belongs to the source {owner}", "owned")
         self.schedules |= entries
         self._sources |= dict.fromkeys(entries, source)
         for name in deleted:

@@ -4,6 +4,7 @@ import io
 import logging
 import time
 from datetime import date, datetime, timedelta, timezone
+from types import SimpleNamespace
 
 import pytest
 
@@ -63,6 +64,20 @@ def test_a_handler_gets_the_arguments_as_the_job_does(fake, arguments, result):
     assert muster.wait_for(handler.id).result == result
 
 
+def test_a_discarded_job_without_a_handler_names_its_error(fake):
+    sent = bill.using(on_failure="none", discard_failed=True).submit(date.today())
+    with pytest.raises(muster.JobFailedError, match="is cancelled: KeyError"):
+        sent.result()
+    assert len(fake.all) == 1
+
+
+@pytest.mark.parametrize("meta", [None, "text", "7", '{"id": "a"}'])
+def test_a_handler_without_a_failure_is_parked(fake, meta):
+    muster.prepare("bill:failed", {"day": "2026-01-31"}, meta=meta).submit()
+    [job] = fake.run()
+    assert job.state == "parked" and "names no failure" in job.error["message"]
+
+
 def test_celerys_calls(fake):
     assert double.delay(2).result() == 4
     double.apply_async((1,), countdown=1.5, expires=60, queue="math")
@@ -116,7 +131,8 @@ def test_a_schedule_has_the_arguments_of_a_submit(fake):
 @pytest.mark.parametrize("fields, why", [
     ({"args": ["one"]}, "number"), ({"args": []}, "number"), ({"args": {"number": 1}}, "kwargs"),
     ({"job": "double"}, "job is"), ({"crontab": "*"}, "crontab"),
-    ({"job": double.using(batch="b")}, "batch")])
+    ({"job": double.using(batch="b")}, "batch"), ({"every": None}, "cron or every"),
+    ({"cron": "@daily"}, "cron or every")])
 def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     good = {"job": double, "args": [1], "every": "1h"}
     with pytest.raises((TypeError, muster.InvalidError), match=f"schedule wrong.*{why}"):
@@ -124,11 +140,58 @@ def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     assert not fake.schedules
 
 
+def test_a_schedule_belongs_to_its_set(fake):
+    muster.sync_schedules("shop", {"a": {"job": double, "args": [1], "every": "1h"}})
+    with pytest.raises(muster.MusterError) as raised:
+        muster.delete_schedule("a")
+    assert raised.value.code == "owned"
+
+
+def test_a_paging_loop_begins_with_none(fake):
+    sent = double.submit(1)
+    assert [job.id for job in muster.list_jobs(state=None, before=None)] == [sent.id]
+
+
 def test_a_wrong_filter_selects_no_jobs(fake):
     with pytest.raises(muster.InvalidError, match="use kind="):
         muster.list_jobs("double")
     with pytest.raises(muster.InvalidError, match="unique_key is None"):
         muster.list_jobs(double, unique_key=None)
+    with pytest.raises(muster.InvalidError, match="batch is None"):
+        muster.list_jobs(batch=None)
+    with pytest.raises(muster.InvalidError, match="limit is 0"):
+        muster.list_jobs(limit=0)
+
+
+@pytest.fixture
+def answer(monkeypatch):
+    """Sets what muster web answers to every request."""
+    def answer(status, headers, body=b""):
+        response = SimpleNamespace(status=status, headers=headers)
+        monkeypatch.setattr("muster._http._exchange", lambda *_: (response, body))
+    return answer
+
+
+@pytest.mark.parametrize("count", [0, 1, 2])
+def test_api_reads_lines_of_json(answer, count):
+    answer(200, {"content-type": "application/x-ndjson"}, b'{"kind": "k"}\n' * count)
+    assert muster.api("POST", "jobs/export", {"ids": []}) == [{"kind": "k"}] * count
+
+
+@pytest.mark.parametrize("path", ["../metrics", "queues/%2E%2e/pause", "jobs/..?a=b"])
+def test_api_refuses_dots(answer, path):
+    answer(200, {}, b"7")
+    with pytest.raises(muster.InvalidError, match="cannot contain"):
+        muster.api("GET", path)
+    assert muster.api("GET", "jobs?group_key=a/../b") == 7
+
+
+def test_the_queues_of_several_brokers_are_added(answer):
+    answer(200, {}, b'[{"queue": "q", "completed": 1, "oldest_waiting_s": 2.5},'
+                    b' {"queue": "q", "completed": 2, "expired": 1, "oldest_waiting_s": 1}]')
+    [queue] = muster.list_queues()
+    assert (queue.completed, queue.cancelled, queue.expired) == (3, 0, 1)
+    assert queue.oldest_waiting_s == 2.5
 
 
 def test_a_list_goes_on_after_an_empty_page(monkeypatch):
@@ -159,15 +222,28 @@ def test_a_handler_that_waits_for_a_slot_warns_once(monkeypatch, caplog, wait, s
 
 
 def get_page(user, path):
-    return _page.forward(user, None, "GET", path, "", {"host": "shop"}, io.BytesIO().read)[0]
+    return _page.forward(user, None, "GET", path, "", {"host": "shop"}, io.BytesIO().read)
+
+
+def test_no_shared_cache_keeps_the_page(answer):
+    answer(200, {"cache-control": "public, max-age=60"})
+    assert get_page("ada", "/page.js")[1] == {"cache-control": "private, max-age=60"}
+
+
+@pytest.mark.parametrize("user, status, passed", [
+    ("ada", 401, 502), ("ada", 421, 502), (None, 200, 404)])
+def test_the_page_answers_with_a_problem(answer, user, status, passed):
+    answer(status, {})
+    reply = get_page(user, "/")
+    assert (reply[0], reply[1]["content-type"]) == (passed, "application/problem+json")
 
 
 @pytest.mark.parametrize("path", ["/..", "/v1/../metrics", "/v1/..\\metrics"])
 def test_the_page_refuses_dots(fake, path):
-    assert get_page("ada", path) == 400
+    assert get_page("ada", path)[0] == 400
 
 
 def test_the_page_needs_a_name(fake):
-    assert [get_page(user, "/") for user in (False, "ada")] == [404, 502]
+    assert [get_page(user, "/")[0] for user in (False, "ada")] == [404, 502]
     with pytest.raises(TypeError, match="return a name"):
         get_page(object(), "/")
