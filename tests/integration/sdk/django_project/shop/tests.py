@@ -117,7 +117,8 @@ class Tasks(TransactionTestCase):
         job = stored(first)
         created, *times = (datetime.fromisoformat(job[key])
                            for key in ("created_at", "run_at", "expires_at"))
-        self.assertEqual([job["queue"], job["args"], *((at - created).seconds for at in times)],
+        seconds = [round((at - created).total_seconds()) for at in times]  # of two clocks
+        self.assertEqual([job["queue"], job["args"], *seconds],
                          ["mail", {"args": [1], "kwargs": {"a": 2}}, 60, 90])
         [job] = muster.list_jobs(tasks.echo, state="scheduled", limit=1)
         self.assertEqual((job.id, job.run_at), (second.id, later))
