@@ -22,7 +22,7 @@ struct config {
     struct queue_list queues, queue_slots; /* they own their names */
     uint64_t strict, with_default_queue;
     uint64_t slots; /* 0: the number of usable cores */
-    uint64_t drain_ms;
+    uint64_t drain_ms, stop_ms;
     char *app, *app_listen; /* NULL: none */
     uint64_t processes;     /* 0: one */
     uint64_t max_memory;    /* 0: no limit */

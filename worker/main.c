@@ -187,11 +187,14 @@ static void set_queue_slots_variable(const struct queue_list *l)
 static void set_variables(const struct config *config)
 {
     const char *inherited = getenv("MUSTER_TOKEN"), *api = getenv("MUSTER_API_TOKEN");
-    char slots[24];
+    char slots[24], stop_ms[24];
 
     snprintf(slots, sizeof slots, "%u", (unsigned)config->slots);
-    if (config->app)
+    snprintf(stop_ms, sizeof stop_ms, "%u", (unsigned)config->stop_ms);
+    if (config->app) {
         set_queue_slots_variable(&config->queue_slots);
+        (void)setenv("MUSTER_STOP_TIMEOUT_MS", stop_ms, 1);
+    }
     if (config->app && config->slots)
         (void)setenv("MUSTER_SLOTS", slots, 1);
     else if (config->app)
@@ -268,6 +271,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .with_default_queue = config->with_default_queue,
         .max_memory = config->max_memory,
         .drain_ms = config->drain_ms,
+        .stop_ms = config->stop_ms,
     };
     int err = app_new(&options, &r->app, why, why_size);
 

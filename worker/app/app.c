@@ -181,7 +181,8 @@ bool app_leave(struct app *a)
 {
     a->now_us = clock_us();
     LIST_FOREACH (it, &a->processes)
-        channel_close(process_at(it), CAUSE_UNNEEDED, "", process_at(it)->greeted ? LEAVE_US : 0);
+        channel_close(process_at(it), CAUSE_UNNEEDED, "",
+                      process_at(it)->greeted ? a->options.stop_ms * 1000 : 0);
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
         struct pollfd end = {p->control, POLLIN, 0};

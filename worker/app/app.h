@@ -20,6 +20,7 @@ struct app_options {
     bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
+    uint64_t stop_ms;    /* for a process that is no longer needed to exit */
 };
 
 struct app;

@@ -218,10 +218,14 @@ void channel_kill(struct app_process *p)
 
 void channel_overdue(struct app_process *p)
 {
+    char timeout[DURATION_TEXT_BYTES];
+
+    duration_format(p->app->options.stop_ms, timeout);
     if (p->cause == CAUSE_UNNEEDED && p->greeted)
         command_say(&p->app->command, true,
-                    ": killing a process that has not exited 5 s after its channel was closed; "
-                    "check its stop hooks");
+                    ": killing a process that has not exited %s after its channel was closed; "
+                    "check its stop hooks, or raise stop-timeout",
+                    timeout);
     channel_kill(p);
 }
 

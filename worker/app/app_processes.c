@@ -341,7 +341,7 @@ static void tend(struct app_process *p)
         process_retire(p);
     }
     if (p->stage == APP_DRAINING && !p->run_count)
-        channel_close(p, CAUSE_UNNEEDED, "", LEAVE_US);
+        channel_close(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
         channel_overdue(p);
     if (!p->blocked)

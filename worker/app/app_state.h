@@ -11,7 +11,6 @@
 
 #define NEVER         UINT64_MAX
 #define SECOND_US     UINT64_C(1000000)
-#define LEAVE_US      (5 * SECOND_US) /* for a process that is no longer needed to exit */
 #define APP_WHY_BYTES 400
 
 enum app_stage {

@@ -9,7 +9,7 @@ from lib.programs import bin_folder, wait_for
 from lib.up import ANY_PORT, UpCase
 
 COMMAND = (sys.executable, "-IS", str(HANDLERS / "app.py"))
-KILLING = "killing a process that has not exited 5 s after its channel was closed"
+KILLING = "killing a process that has not exited"
 
 
 class StopHooks(UpCase):
@@ -17,11 +17,11 @@ class StopHooks(UpCase):
         super().setUp()
         self.save("hello.json", json.dumps({"hello": 1, "kinds": ["a"], "stop_hook": "flushed"}))
 
-    def start_worker(self):
+    def start_worker(self, timeout="10m"):
         self.cluster.start_broker()
         worker = self.cluster.start("worker", [
             bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"],
-            "--app", " ".join(("exec", *COMMAND))])
+            "--stop-timeout", timeout, "--app", " ".join(("exec", *COMMAND))])
         worker.wait_ready(WORKER_READY)
         return worker
 
@@ -31,8 +31,14 @@ class StopHooks(UpCase):
         self.result("a")
         dev.signal(signal.SIGINT)
         self.assertEqual(dev.wait(), 0)
-        self.assertEqual((dev.out() + dev.log()).count(KILLING), 1)
+        self.assertEqual((dev.out() + dev.log()).count(f"{KILLING} 5s after"), 1)
         self.assertNothingRuns()
+
+    def test_the_time_is_a_setting(self):
+        worker = self.start_worker("1ms")
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        self.assertIn(f"{KILLING} 1ms after", worker.log())
 
     def test_other_signals_do_not_end_the_wait(self):
         worker = self.start_worker()

@@ -24,7 +24,7 @@ class Hook:
         """Called in a worker's process before its first job. It may be an `async def`."""
 
     def stop(self) -> Awaitable[None] | None:
-        """Called after the last job, and has 5 s. It may be an `async def`."""
+        """Called after the last job, within `stop-timeout` (5 s). It may be an `async def`."""
 
     def submit(self, submissions: Sequence[Submission[Any]]) -> AbstractContextManager[object]:
         """Entered where the jobs are submitted. It may change their `options`."""

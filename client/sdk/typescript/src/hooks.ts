@@ -21,7 +21,7 @@ export interface Hooks {
   failure?: (run: Run, error: Error) => unknown;
   /** Awaited before a process of handlers takes jobs. If it throws, the process ends. */
   start?: () => unknown;
-  /** Awaited after the process's last job, in reverse order. All together have five seconds. */
+  /** Awaited after the process's last job, in reverse order. All share `stop-timeout` (5 s). */
   stop?: () => unknown;
 }
 

@@ -4,7 +4,7 @@ import { bare } from "./bare-error.js";
 import type { Hooks } from "./hooks.js";
 import { state } from "./state.js";
 
-const SHUTDOWN_MS = 5000;
+const SHUTDOWN_MS = Number(process.env.MUSTER_STOP_TIMEOUT_MS) || 5000;
 let deferred: NodeJS.SignalsListener[] = [];
 
 /** Until shutDown(), SIGTERM calls `drain` in place of the listeners that the application has. */

@@ -27,8 +27,8 @@ function hello(
   kinds: Map<string, AnyJob>,
   { slots = 10, queueSlots, queues, ...rest }: WorkOptions,
 ): object {
-  const [unknown] = Object.keys(rest);
-  if (unknown) throw invalid(`unknown option "${unknown}"; use slots, queueSlots or queues`);
+  for (const key of Object.keys(rest))
+    console.warn(`muster: ignoring the unknown option "${key}"; use slots, queueSlots or queues`);
   if (!kinds.size) throw invalid("no job has a handler; give it `run`, or call its handle()");
   for (const { kind, failureJob } of kinds.values())
     if (failureJob && !kinds.has(failureJob.kind))

@@ -39,5 +39,7 @@
 #with-default-queue: false
 # A process that uses more memory is replaced after its jobs have ended. Default: no limit.
 #max-memory: 512MiB
+# Time that a process has for its stop hooks after its last job.
+#stop-timeout: 5s
 # For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.
 #app-listen: 127.0.0.1:7673

@@ -54,11 +54,13 @@ test("a definition asks for the failure handler that the worker sets", async () 
   assert.deepEqual(handler?.result, [5, id, "RangeError", "q"]);
 });
 
-test("wrong slots are refused before the worker is asked", () => {
+test("wrong slots are refused before the worker is asked", (t) => {
   const jobs = [job("a", { run() {} })];
   for (const queueSlots of [{ a: 0 }, { a: -1 }, { a: "1" }, { "a b": 1 }, new Map(), 3, null])
     assert.throws(() => work(jobs, { queueSlots: queueSlots as never }), /queueSlots/);
-  assert.throws(() => work(jobs, { queueSlot: {} } as never), /unknown option "queueSlot"/);
+  const warn = t.mock.method(console, "warn", () => {});
+  assert.throws(() => work(jobs, { queueSlot: {}, slots: 0 } as never), /slots/);
+  assert.match(String(warn.mock.calls[0]?.arguments[0]), /unknown option "queueSlot"/);
 });
 
 test("an inline submit runs nested jobs and the failure handler, and throws", async () => {
