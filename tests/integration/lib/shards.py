@@ -1,4 +1,8 @@
 """Three brokers with the shards 0, 1 and 2."""
+import contextlib
+import http.client
+import json
+
 from lib.cluster import ANYWHERE, READY
 from lib.programs import wait_for
 from lib.web import WebCase
@@ -65,7 +69,13 @@ class ShardsCase(WebCase):
         raise AssertionError(f"no key belongs to shard {shard}")
 
     def await_away(self, key):
-        """Waits until muster web knows that the broker of this key is away."""
-        job = {"kind": "probe", "idempotency_key": key}
-        wait_for(lambda: self.ask("POST", "/v1/jobs", job).json().get("code") == "shard_away",
-                 "a refusal")
+        """Waits until muster web knows that the broker of this key is away. A probe that it takes
+        before then waits for that broker, so each is given up after a while."""
+        def refused():
+            connection = http.client.HTTPConnection(self.host, self.port, timeout=2)
+            with contextlib.closing(connection), contextlib.suppress(TimeoutError):
+                connection.request("POST", "/v1/jobs",
+                                   json.dumps({"kind": "probe", "idempotency_key": key}))
+                return json.load(connection.getresponse()).get("code") == "shard_away"
+            return False
+        wait_for(refused, "a refusal")
