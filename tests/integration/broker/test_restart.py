@@ -156,7 +156,7 @@ class Restart(Case):
         done = self.json("submit", "work", "--wait")
         parked = self.json("submit", "bad", "--wait", status=1)
         later = self.submit("work", "--delay", "1h", "--priority", "7", "--max-attempts", "3")
-        ready = self.submit("work", "--queue", "unserved")
+        ready = self.submit("unknown", "--queue", "unserved")  # its reason names no worker
         gone = self.submit("work", "--delay", "1h")
         self.json("cancel", gone)
         jobs = [done["id"], parked["id"], later, ready, gone]

@@ -67,7 +67,7 @@ class Schedules(Changes, WebCase):
                 ({"cron": "0 25 * * *"}, "cron: "), ({"timezone": "Mars/Olympus"}, "timezone: "),
                 ({"every": "1h"}, "use either every or cron"), ({"kind": None}, "kind is required"),
                 ({"tz": "UTC"}, 'unknown field "tz"; the nearest is "timezone"'),
-                ({"unique_key": "k"}, "unique_key is not possible"),
+                ({"unique_key": "k"}, "unique_key is not allowed"),
                 ({"queue": True}, "queue must be a string"), ({"priority": [1]}, "priority is"),
                 ({"jitter": "1s\0"}, "jitter has a NUL"), ({"cron": ""}, "cron: ")):
             entry = {**DAILY, **change}

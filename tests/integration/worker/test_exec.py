@@ -54,7 +54,7 @@ class Contract(Case):
         self.assertRegex(environment.pop("MUSTER_CONTROL"), r"^/proc/\d+/fd/\d+$")
         self.assertEqual(environment, {
             "MUSTER_JOB_ID": job["id"], "MUSTER_KIND": "see", "MUSTER_QUEUE": "default",
-            "MUSTER_ATTEMPT": "1", "MUSTER_RUN_TIMEOUT_MS": "9000",
+            "MUSTER_ATTEMPT": "1", "MUSTER_MAX_ATTEMPTS": "25", "MUSTER_RUN_TIMEOUT_MS": "9000",
             "MUSTER_TOKEN": f"{job['id']}.1"})
         self.assertEqual(pathlib.Path(seen["cwd"]).resolve(), self.cluster.folder.resolve())
         self.assertEqual(seen["pgid"], seen["pid"])

@@ -35,7 +35,7 @@ class Contract(Served):
         job = self.done("job", {"é": [None, 1.5, 2**64 - 1]}, "--queue", "mail", "--run-timeout",
                         "9s", "--meta", "trace 1", "--traceparent", wire.TRACEPARENT)
         self.assertEqual(job["result"], {
-            "id": job["id"], "kind": "job", "queue": "mail", "attempt": 1,
+            "id": job["id"], "kind": "job", "queue": "mail", "attempt": 1, "max_attempts": 25,
             "token": f"{job['id']}.1", "run_timeout_ms": 9000, "meta": "trace 1",
             "traceparent": wire.TRACEPARENT, "reports": 1, "args": {"é": [None, 1.5, 2**64 - 1]}})
         self.assertEqual(self.done("env", {}, "--queue", "mail")["result"], {"MUSTER_SERVE": "1"})

@@ -1,5 +1,6 @@
 """The time that an application has to exit after its channel has closed."""
 import json
+import shlex
 import signal
 import sys
 
@@ -21,7 +22,7 @@ class StopHooks(UpCase):
         self.cluster.start_broker()
         worker = self.cluster.start("worker", [
             bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"],
-            "--stop-timeout", timeout, "--app", " ".join(("exec", *COMMAND))])
+            "--stop-timeout", timeout, "--app", shlex.join(("exec", *COMMAND))])
         worker.wait_ready(WORKER_READY)
         return worker
 
