@@ -51,6 +51,7 @@ async function load(name, tries = TRIES) {
 /** @param {{name: string}} $ */
 function View({ name }) {
     const [come, setCome] = useState({ name: "", view: /** @type {any} */ (null) });
+    const known = loaded[name];  // now: it may be loaded by the time that the effect runs
     useEffect(() => {
         let shown = true;
         const look = async () => {
@@ -58,10 +59,10 @@ function View({ name }) {
             if (shown) setCome({ name, view });
             if (shown && view === Missing) void look(); // the line may come back
         };
-        if (!loaded[name]) void look();
+        if (!known) void look();
         return () => void (shown = false);
     }, [name]);
-    const view = loaded[name] ?? (come.name === name ? come.view : null);
+    const view = known ?? (come.name === name ? come.view : null);
     return view ? html`<${view} />` : html`<div class="head" aria-busy="true"><h1> </h1></div>`;
 }
 

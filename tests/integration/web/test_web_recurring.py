@@ -226,6 +226,9 @@ class Workers(WebCase):
 
 
 class Page(PageCase):
+    def test_a_view_that_loads_before_its_effect(self):
+        self.browse("late_effects.js")
+
     def test_an_operator(self):
         """Runs a schedule, fills a gap with the change to summer time in it, drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",

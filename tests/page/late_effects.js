@@ -1,0 +1,36 @@
+// On a busy machine, effects run long after their render. A view that loads in between is shown:
+// node late_effects.js URL
+import { browse, end, open } from "./browser.js";
+
+const [, , address] = process.argv;
+
+/** Preact runs effects at the next frame, or after a short timeout. Here they need release(). */
+function holdEffects() {
+    const held = [], { requestAnimationFrame: frame, setTimeout: timeout } = globalThis;
+    let holding = true;
+    globalThis.requestAnimationFrame = run => holding ? 0 : frame(run);
+    globalThis.setTimeout = (run, ms) =>
+        holding && ms > 0 && ms <= 100 ? held.push(run) && 0 : timeout(run, ms);
+    globalThis.release = hold => {
+        holding = hold;
+        for (const run of held.splice(0)) run();
+    };
+}
+
+await browse(address, async (_, more) => {
+    const page = await more();
+    let send;
+    const clicked = new Promise(resolve => void (send = resolve));
+    await page.addInitScript(holdEffects);
+    await page.route("**/schedules.js", route => clicked.then(() => route.continue()));
+    const [first] = await Promise.all([page.waitForRequest("**/schedules.js"),
+        open(page, address, "nav")]);  // the page asks for all views after a second
+    await page.evaluate(() => globalThis.release(true));
+    await page.getByText("Role: operate").waitFor();
+    await page.getByRole("link", { name: "Schedules" }).first().dispatchEvent("click");
+    send();
+    await page.evaluate(url => import(url).then(() => {}), first.url());
+    await page.evaluate(() => globalThis.release(false));
+    await page.getByRole("heading", { name: "No schedules yet" }).waitFor();
+});
+end();
