@@ -96,7 +96,7 @@ static void watch_feed(struct web *w, zmq_pollitem_t *item, bool on)
         zloop_poller_end(w->loop, item);
 }
 
-static int on_stop_jobs(zloop_t *loop, int timer, void *user)
+static int on_hurry(zloop_t *loop, int timer, void *user)
 {
     struct web *w = user;
     uint64_t now_ms = clock_ms(), until_ms = w->hurry_ms;
@@ -111,7 +111,7 @@ static int on_stop_jobs(zloop_t *loop, int timer, void *user)
 
 static void hurry(struct web *w, uint64_t until_ms)
 {
-    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_stop_jobs, w) >= 0;
+    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_hurry, w) >= 0;
     if (set && until_ms > w->hurry_ms)
         w->hurry_ms = until_ms;
 }
