@@ -17,8 +17,8 @@ static const struct {
 #include "broker/store/pg/schema.def"
 };
 #define VERSION (sizeof migrations / sizeof migrations[0])
-/* Later steps only add arguments to muster.submit(). Brokers run without them, and while they are
- * taken. */
+/* The oldest schema that a broker can serve. Later migrations only add arguments to
+ * muster.submit(), so they are optional and can be applied while brokers run. */
 #define VERSION_SERVED 5
 
 /* ---- the version ---- */
@@ -58,8 +58,12 @@ int schema_check(struct db *db)
 {
     uint64_t version;
     int error = read_version(db, &version);
-    if (error || version >= VERSION_SERVED)
-        return !error && version > VERSION ? is_newer(db, version) : error;
+    if (error)
+        return error;
+    if (version > VERSION)
+        return is_newer(db, version);
+    if (version >= VERSION_SERVED)
+        return 0;
     snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
              version ? "the database is as an older musterd needs it"
                      : "the database has nothing of muster yet");
