@@ -73,8 +73,6 @@ int entries_add_json(struct entries *to, struct slice name, struct slice object,
     /* As in a file, a schedule that has had its last run stays valid, for the next deploy. */
     error = error ? error : entry_check(&e, zones, 0, entries_note_first, why);
     error = error ? error : entries_add(to, &e);
-    if (error && !*why)
-        (void)snprintf(why, ENTRY_WHY_SIZE, "%s", err_text(error));
     for (unsigned i = 0; i < ENTRY_FIELDS; i++)
         buf_fini(&texts[i]);
     return error;

@@ -6,7 +6,8 @@
 #include "client/schedules/entries_file.h"
 
 /* Checks a schedule, and adds it. `object` is from json_to_msgpack(). Returns 0, or an error with
- * the first fault in `why`, which names the key but not the schedule. */
+ * the first fault in `why`, which names the key but not the schedule. `why` is empty if no key is
+ * at fault, as for MUSTER_ENOMEM. */
 int entries_add_json(struct entries *to, struct slice name, struct slice object,
                      struct zones *zones, char why[ENTRY_WHY_SIZE]) MUSTER_MUSTCHECK;
 
