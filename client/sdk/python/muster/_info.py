@@ -75,7 +75,7 @@ class QueueInfo:
     running: int
     scheduled: int
     parked: int
-    completed: int  # this and the next two count from the broker's start
+    completed: int  # this and the next two are totals since the queue was created
     cancelled: int
     expired: int
     oldest_waiting_s: float

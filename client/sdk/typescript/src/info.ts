@@ -43,7 +43,7 @@ export interface JobInfo<Result = unknown> {
   finishedAt: string | null;
 }
 
-/** A queue's jobs by state. Completed, cancelled and expired ones count from the broker's start. */
+/** A queue's jobs by state. Completed, cancelled and expired are totals since its creation. */
 export interface QueueInfo extends Record<JobState, number> {
   queue: string;
   paused: boolean;
