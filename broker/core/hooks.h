@@ -7,8 +7,9 @@
 
 /* A parked run of the schedule goes on: it was retried, or its last worker reported after all. */
 void run_revived(struct core *core, struct slice schedule, uint64_t id);
-/* A job with on_failure fails for good. Call this before its change is appended, since the store
- * copies its args. Returns false if there is no lane for the handler. */
+/* Submits the on_failure handler of a job that has failed for good. Call this before appending the
+ * job's own change, since the store copies the args from it. Returns false if the handler needs a
+ * new lane and none can be created, as at LANES_MAX. */
 bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
                             struct slice message);
 /* An OP_SUBMIT with a verdict is stored, or refused. */

@@ -12,8 +12,8 @@
 #define JOB_OPTION_TEXT_BYTES (AFTER_MAX_BYTES + 1) /* the longest text */
 #define JOB_OPTION_WHY_SIZE   BATCH_WHY_SIZE
 
-/* The first option of groups and unique jobs, the first of batches, which follow them, and the
- * first after those. Jobs with any of these go to the lowest shard. */
+/* The flow options: those of groups and unique jobs, then, from JOB_OPTION_BATCHES on, those of
+ * batches. JOB_OPTION_FLOW_END is exclusive. A job with any of them goes to the lowest shard. */
 #define JOB_OPTION_FLOW     JOB_OPTION_group_key
 #define JOB_OPTION_BATCHES  JOB_OPTION_batch
 #define JOB_OPTION_FLOW_END JOB_OPTION_on_failure

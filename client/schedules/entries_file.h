@@ -43,7 +43,7 @@ struct msg entries_message(const struct entries *e, const char *source, uint32_t
 uint64_t entries_hash(const struct entries *e);
 void entries_fini(struct entries *e);
 
-/* Describes a key that is no field, and suggests the right ones. */
+/* Writes the error for an unknown key, with the most similar field or else all valid fields. */
 void entries_unknown_field(struct slice key, char text[ENTRY_WHY_SIZE]);
 /* An entry_tell_fn that copies the first fault to `why`: ENTRY_WHY_SIZE bytes, empty at first. */
 void entries_note_first(void *why, const struct entry_fault *fault);

@@ -20,7 +20,7 @@ struct app_options {
     bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
-    uint64_t stop_ms;    /* for a process that is no longer needed to exit */
+    uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */
 };
 
 struct app;
@@ -33,7 +33,7 @@ struct pool *app_pool(struct app *a);
 const char *app_address(const struct app *a);
 /* Replaces the processes with new ones. */
 void app_reload(struct app *a);
-/* When the worker has stopped: closes the channels, and gives the processes 5 s to end by
+/* When the worker has stopped: closes the channels, and gives the processes stop_ms to end by
  * themselves. Returns false if a signal has interrupted that; call it again to go on. */
 bool app_leave(struct app *a);
 

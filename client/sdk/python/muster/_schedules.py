@@ -102,7 +102,7 @@ def delete_schedule(name: str) -> bool:
 
 def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
                    allow_empty: bool = False) -> Synced:
-    """Stores a named set, and deletes what is no longer in it. If one is wrong, nothing changes."""
+    """Replaces the schedules of the set `name`. If any schedule is invalid, nothing changes."""
     source = f"app/{check_name(name, 'the set of schedules')}"
     entries = {key: _entry(key, schedule) for key, schedule in schedules.items()}
     if config.fake:
