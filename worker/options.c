@@ -1,19 +1,16 @@
 /* options.c: options override the environment, which overrides the file. */
 #include "worker/options.h"
 
-#include <argp.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/limits.h"
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
 #include "worker/app/app.h"
 #include "worker/lib/cpu_count.h"
-
-/* libc looks for this name. */
-__attribute__((visibility("default"))) const char *argp_program_version =
-    "muster-worker " MUSTER_VERSION;
 
 static const char about[] =
     "Runs jobs from a muster broker with commands on this machine.\v"
@@ -29,7 +26,7 @@ static const char about[] =
     "answer per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n"
     "With --app, one process runs many jobs at once, with a library such as the one for "
     "TypeScript.\n\n"
-    "Example: muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
+    "Example:\n  muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
     "After SIGTERM, running commands may finish within the drain timeout, and other jobs are "
     "returned; a second SIGTERM stops at once. SIGHUP replaces the processes of --app and --serve "
     "with new code.\n\nExit status: 0 drained, 1 error, 2 usage.";

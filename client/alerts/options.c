@@ -1,15 +1,11 @@
 /* options.c: flags override environment variables. */
 #include "client/alerts/options.h"
 
-#include <argp.h>
+#include <string.h>
 
 #include "client/alerts/send/message.h"
 #include "proto/base/limits.h"
 #include "proto/settings/program_options.h"
-
-/* libc finds it by its name. */
-__attribute__((visibility("default"))) const char *argp_program_version =
-    "muster-alerts " MUSTER_VERSION;
 
 static const char about[] =
     "Tells a webhook, Slack, a command or a job when jobs fail or wait, by the rules in FILE.\v"

@@ -17,6 +17,7 @@
 #include "proto/settings/option_hints.h"
 
 #define HELP_COLUMN 34
+#define HELP_WIDTH  98
 
 static bool looks_like_option(const char *word)
 {
@@ -39,14 +40,6 @@ static const struct option_row *find(const struct option_set *sets, size_t set_c
     return NULL;
 }
 
-/* Also considers what is often written instead of an option. */
-static void offer(struct nearest *best, const char *name)
-{
-    nearest_offer(best, name);
-    if (option_hints_means(best->word, name))
-        *best = (struct nearest){.word = best->word, .best = name};
-}
-
 static int unknown(const struct option_set *sets, size_t set_count, const char *word, size_t len,
                    char *why, size_t why_size)
 {
@@ -54,7 +47,7 @@ static int unknown(const struct option_set *sets, size_t set_count, const char *
     nearest_init(&best, slice_of(word, len));
     for (size_t s = 0; s < set_count; s++)
         for (const struct option_row *row = sets[s].rows; row && row->name; row++)
-            offer(&best, row->name);
+            option_hints_offer(&best, row->name);
     const char *near = nearest_close(&best);
     bool args = !near && slice_is(best.word, "args");
     (void)snprintf(why, why_size, "unknown option --%.*s%s%s%s", (int)len, word,
@@ -189,12 +182,8 @@ void options_print(const struct option_row *rows)
 {
     for (const struct option_row *row = rows; row && row->name; row++) {
         char left[HELP_COLUMN * 2];
-        int used = snprintf(left, sizeof left, "  --%s%s%s", row->name, row->argument ? " " : "",
-                            row->argument ? row->argument : "");
-        if (used >= HELP_COLUMN)
-            printf("%s\n%*s", left, HELP_COLUMN, "");
-        else
-            printf("%-*s", HELP_COLUMN, left);
-        help_print(row->help, HELP_COLUMN);
+        (void)snprintf(left, sizeof left, "  --%s%s%s", row->name, row->argument ? " " : "",
+                       row->argument ? row->argument : "");
+        help_print_option(left, row->help, HELP_COLUMN, HELP_WIDTH);
     }
 }

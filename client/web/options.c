@@ -1,7 +1,6 @@
 /* options.c: flags override environment variables, which override the file. */
 #include "client/web/options.h"
 
-#include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,16 +9,12 @@
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
 
-/* libc finds it by its name. */
-__attribute__((visibility("default"))) const char *argp_program_version =
-    "muster-web " MUSTER_VERSION;
-
 static const char about[] =
     "Serves the web page, the HTTP API and the metrics of one or more muster brokers.\v"
     "/v1/openapi.json describes all calls.\n\n"
     "Example: muster web --listen 127.0.0.1:7680, then\n"
-    "  curl -d '{\"kind\": \"email.send\", \"args\": {\"to\": \"ann\"}}' "
-    "http://127.0.0.1:7680/v1/jobs\n\n"
+    "  curl -d '{\"kind\": \"email.send\", \"args\": {\"to\": \"ann\"}}' \\\n"
+    "    http://127.0.0.1:7680/v1/jobs\n\n"
     "SIGTERM answers open requests and exits.\n\nExit status: 0 stopped, 1 error, 2 usage.";
 
 static const struct setting rows[] = {

@@ -1,7 +1,6 @@
-/* program_options.c: makes the options of argp from the table of settings. */
+/* program_options.c: makes the flags from the table of settings. */
 #include "proto/settings/program_options.h"
 
-#include <argp.h>
 #include <assert.h>
 #include <limits.h>
 #include <stdio.h>
@@ -9,11 +8,9 @@
 #include <string.h>
 
 #include "proto/base/text/text.h"
-#include "proto/settings/option_hints.h"
+#include "proto/settings/flags.h"
 
 #define SETTINGS_MAX 32 /* a bit each in `given` */
-
-enum { KEY_CONFIG = 'c', KEY_SHORT_HELP = 'h', KEY_FIRST = 256 };
 
 struct reading {
     const struct program *program;
@@ -31,59 +28,65 @@ void program_refuse(const struct program *p, const char *why)
     exit(STATUS_USAGE);
 }
 
-static int key_of(const struct setting_table *t, size_t row)
+/* One for each row, then --config. Returns their number. */
+static size_t fill_flags(const struct setting_table *t, struct flag *flags)
 {
-    return t->rows[row].letter ? t->rows[row].letter : KEY_FIRST + (int)row;
-}
-
-static void fill_options(const struct setting_table *t, struct argp_option *options)
-{
-    static const struct argp_option others[] = {
-        {"config", KEY_CONFIG, "FILE", 0,
-         "YAML file with the same names as keys; options override it", 0},
-        {NULL, KEY_SHORT_HELP, NULL, OPTION_HIDDEN, NULL, 0}, /* as in the other programs */
-        {0},
-    };
     assert(t->count <= SETTINGS_MAX);
     for (size_t i = 0; i < t->count; i++) {
         const struct setting *row = &t->rows[i];
-        options[i] = (struct argp_option){row->key, key_of(t, i), row->value, 0, row->about, 0};
+        flags[i] = (struct flag){row->key, row->letter, row->value, .about = row->about};
     }
-    size_t skipped = t->section == SECTION_COUNT ? 1 : 0;
-    memcpy(options + t->count, others + skipped, sizeof others - skipped * sizeof *others);
+    flags[t->count] =
+        (struct flag){"config", 'c', "FILE",
+                      .about = "YAML file with the same names as keys; options override it"};
+    return t->section == SECTION_COUNT ? t->count : t->count + 1;
 }
 
-static error_t take_option(int key, char *value, struct argp_state *state)
+static bool set_flag(void *user, size_t index, const char *value, char *why, size_t why_size)
 {
-    struct reading *r = state->input;
+    struct reading *r = user;
     const struct setting_table *t = r->program->settings;
-    char why[320] = "";
-    size_t i = 0;
-    if (key == ARGP_KEY_ARG && r->program->take_word && r->program->take_word(r->config, value))
-        return 0;
-    if (key == ARGP_KEY_ARG) {
-        (void)control_mask(value, "");
-        argp_error(state, "unexpected word \"%s\"", value);
-    }
-    if (key == KEY_SHORT_HELP)
-        argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
-    if (key == KEY_CONFIG) {
+    char reason[320] = "";
+    if (index == t->count) {
         r->file = value;
-        return 0;
+        return true;
     }
-    while (i < t->count && key_of(t, i) != key)
-        i++;
-    if (i == t->count)
-        return ARGP_ERR_UNKNOWN;
-    r->given |= (uint32_t)1 << i;
-    int error = r->program->take(r->config, &t->rows[i], value ? value : "true", why, sizeof why);
-    if (error == MUSTER_EINVAL) {
-        (void)control_mask(why, "\n");
-        argp_error(state, "--%s: %s", t->rows[i].key, why);
+    r->given |= (uint32_t)1 << index;
+    int error = r->program->take(r->config, &t->rows[index], value, reason, sizeof reason);
+    if (error && error != MUSTER_EINVAL) {
+        fprintf(stderr, "%s: out of memory\n", r->program->name);
+        exit(EXIT_FAILURE);
     }
     if (error)
-        argp_failure(state, EXIT_FAILURE, 0, "out of memory");
-    return 0;
+        (void)snprintf(why, why_size, "--%s: %s", t->rows[index].key, reason);
+    return !error;
+}
+
+static bool add_argument(void *user, const char *argument)
+{
+    struct reading *r = user;
+    return r->program->take_word && r->program->take_word(r->config, argument);
+}
+
+static void read_flags(struct reading *r, int argc, char **argv)
+{
+    const struct program *p = r->program;
+    struct flag flags[SETTINGS_MAX + 1];
+    char why[700];
+    const struct command_line line = {
+        .program = p->name,
+        .arguments = p->words,
+        .about = p->about,
+        .flags = flags,
+        .count = fill_flags(p->settings, flags),
+        .set_flag = set_flag,
+        .add_argument = add_argument,
+    };
+    enum flags_result result = flags_parse(&line, argc, argv, r, why, sizeof why);
+    if (result == FLAGS_PRINTED)
+        exit(EXIT_SUCCESS);
+    if (result == FLAGS_WRONG)
+        program_refuse(p, why);
 }
 
 static void read_variables(struct reading *r)
@@ -113,15 +116,9 @@ static int take_from_file(void *user, const struct setting *row, const char *val
 const char *program_options_read(const struct program *p, int argc, char **argv, void *config,
                                  void *checked)
 {
-    struct argp_option options[SETTINGS_MAX + 3];
-    struct argp parser = {options, take_option, p->words, p->about, NULL, NULL, NULL};
     struct reading r = {.program = p, .config = config, .checked = checked};
     char why[700] = "";
-    fill_options(p->settings, options);
-    if (!option_hints_check(options, argc, argv, why, sizeof why))
-        program_refuse(p, why);
-    argp_err_exit_status = STATUS_USAGE;
-    argp_parse(&parser, argc, argv, 0, NULL, &r);
+    read_flags(&r, argc, argv);
     read_variables(&r);
     if (r.file && settings_read_file(p->settings, r.file, take_from_file, &r, why, sizeof why))
         program_refuse(p, why);

@@ -1,4 +1,4 @@
-/* program_options.h: reads the settings of a program whose command line is read by argp. Options
+/* program_options.h: reads the settings of muster-worker, muster-web and muster-alerts. Options
  * override variables, which override the file. */
 #ifndef PROTO_SETTINGS_PROGRAM_OPTIONS_H
 #define PROTO_SETTINGS_PROGRAM_OPTIONS_H

@@ -1,38 +1,63 @@
 /* options.c: options and help are generated from the table of settings. */
 #include "broker/run/config/options.h"
 
-#include <getopt.h>
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/net/keyring.h"
 #include "broker/store/pg/pg.h"
-#include "proto/base/text/help.h"
+#include "proto/base/text/text.h"
 #include "proto/conn/curve.h"
-#include "proto/settings/option_hints.h"
+#include "proto/settings/flags.h"
 
-#define WHY_BYTES    640
-#define SETTINGS_MAX 64
-#define HELP_COLUMN  28
-#define FIRST_CODE   256 /* for settings; smaller numbers are options that are not settings */
+#define WHY_BYTES 640
 
+/* The flags that are no settings. Those of the settings follow them. */
 enum {
-    CODE_CONFIG = 'c',
-    CODE_CHECK = 'k',
-    CODE_VERIFY = 'v',
-    CODE_COMPACT = 'm',
-    CODE_SALVAGE = 's',
-    CODE_RESTORE = 'r',
-    CODE_MIGRATE = 'g',
-    CODE_PROBE = 'p',
-    CODE_VERSION = 'V',
-    CODE_HELP = 'h'
+    CODE_CONFIG,
+    CODE_CHECK,
+    CODE_VERIFY,
+    CODE_COMPACT,
+    CODE_SALVAGE,
+    CODE_RESTORE,
+    CODE_MIGRATE,
+    CODE_PROBE,
+    FIRST_SETTING
 };
+
+static const struct flag own_flags[FIRST_SETTING] = {
+    [CODE_CONFIG] = {"config", 0, "FILE", .about = "read settings from this YAML file"},
+    [CODE_CHECK] = {"check-config", 0, "FILE", .about = "check the file and exit"},
+    [CODE_VERIFY] = {"verify",
+                     .about = "check every record of the data directory or a backup, and exit"},
+    [CODE_COMPACT] = {"compact", .about = "shrink the data file to what it contains, and exit"},
+    [CODE_SALVAGE] = {"salvage",
+                      .about = "save what can be read of a damaged data directory, and exit"},
+    [CODE_RESTORE] = {"restore", 0, "SOURCE",
+                      .about = "copy a backup to the empty data directory or database; or move a "
+                               "stopped broker's jobs: from its data directory to the database, or "
+                               "from postgresql://... back; and exit"},
+    [CODE_MIGRATE] = {"migrate",
+                      .about = "prepare the database of --store for this version, and exit"},
+    [CODE_PROBE] = {"probe", .about = "exit with 0 if the broker of the data directory is alive, "
+                                      "even as a standby, and otherwise with 1"},
+};
+
+static const char about[] =
+    "The muster broker. Keeps jobs on disk and hands them to workers.\v"
+    "Options with a default in parentheses are settings. Each is also an environment variable "
+    "(MUSTERD_LEASE) and a key in the file (lease: 10s). Options override variables, and variables "
+    "override the file.\n\n"
+    "Sizes are written 256KiB, durations 250ms, 10s or 1h30m. Port * means any free port. "
+    "When musterd is ready, it prints one line with its endpoints. SIGTERM stops it.\n\n"
+    "Exit status: 0 stopped, or success; 1 the store failed; 2 usage or configuration error; "
+    "3 the data directory is in use, damaged or newer; 4 cannot bind a socket.";
 
 /* The options on the command line. */
 struct flags {
-    const char *values[FIRST_CODE + SETTINGS_MAX]; /* by code; NULL: not given */
+    const char *values[FLAGS_MAX]; /* by code; NULL: not given */
 };
 
 static int complain(const char *what)
@@ -41,129 +66,44 @@ static int complain(const char *what)
     return MUSTER_EINVAL;
 }
 
-static void fill_table(struct option *table)
+static struct flag flag_of(const struct setting *row)
 {
-    static const struct option extra[] = {
-        {"config", required_argument, NULL, CODE_CONFIG},
-        {"check-config", required_argument, NULL, CODE_CHECK},
-        {"verify", no_argument, NULL, CODE_VERIFY},
-        {"compact", no_argument, NULL, CODE_COMPACT},
-        {"salvage", no_argument, NULL, CODE_SALVAGE},
-        {"restore", required_argument, NULL, CODE_RESTORE},
-        {"migrate", no_argument, NULL, CODE_MIGRATE},
-        {"probe", no_argument, NULL, CODE_PROBE},
-        {"version", no_argument, NULL, CODE_VERSION},
-        {"help", no_argument, NULL, CODE_HELP},
-        {NULL, 0, NULL, 0},
+    bool is_switch = row->kind == SETTING_SWITCH;
+    return (struct flag){
+        .name = row->key,
+        .value = is_switch ? NULL : setting_kind_name(row->kind),
+        .about = row->about,
+        .def = *row->def ? row->def : row->said,
+        .optional_value = is_switch,
     };
-    for (size_t i = 0; i < config_settings.count; i++) {
-        const struct setting *row = &config_settings.rows[i];
-        int value = row->kind == SETTING_SWITCH ? optional_argument : required_argument;
-        table[i] = (struct option){row->key, value, NULL, FIRST_CODE + (int)i};
-    }
-    memcpy(table + config_settings.count, extra, sizeof extra);
 }
 
-/* Returns the setting that is probably meant: by its name in other servers, or the most similar
- * one. */
-static const char *nearest_setting(struct slice name)
+/* The value is checked later, since it overrides those of the file and the environment. */
+static bool set_flag(void *flags, size_t code, const char *value, char *why, size_t why_size)
 {
-    if (slice_is(name, "data-dir") || slice_is(name, "datadir") || slice_is(name, "dir"))
-        return "data";
-    for (size_t i = 0; i < config_settings.count; i++)
-        if (option_hints_means(name, config_settings.rows[i].key))
-            return config_settings.rows[i].key;
-    return settings_nearest(&config_settings, name);
+    (void)why;
+    (void)why_size;
+    ((struct flags *)flags)->values[code] = value;
+    return true;
 }
 
-/* getopt found an unknown option, or one without its value. A value may be secret. */
-static int explain_wrong(const char *word, bool missing)
+static enum flags_result read_flags(struct flags *flags, int argc, char **argv, char *why,
+                                    size_t why_size)
 {
-    char what[256];
-    if (missing)
-        snprintf(what, sizeof what, "%s needs a value; see musterd --help", word);
-    else if (strncmp(word, "--", 2) == 0)
-        snprintf(what, sizeof what, "unknown option %.*s; did you mean --%s? See musterd --help",
-                 (int)strcspn(word, "="), word,
-                 nearest_setting(slice_of(word + 2, strcspn(word + 2, "="))));
-    else
-        snprintf(what, sizeof what, "unknown option %s; see musterd --help", word);
-    return complain(what);
-}
-
-/* Another option follows instead of a value, and getopt takes it for the value. */
-static int refuse_flag_as_value(int code, const char *flag)
-{
-    if (code == CODE_CHECK)
-        return complain("--check-config needs a file: musterd --check-config FILE");
-    return explain_wrong(flag, true);
-}
-
-static int read_flags(struct flags *flags, int argc, char **argv)
-{
-    struct option table[SETTINGS_MAX + 11];
-    fill_table(table);
-    opterr = 0;
-    optind = 1;
-    int code;
-    while ((code = getopt_long(argc, argv, ":h", table, NULL)) != -1) {
-        if (code == '?' || code == ':')
-            return explain_wrong(argv[optind - 1], code == ':');
-        if (optarg && optarg == argv[optind - 1] && strncmp(optarg, "--", 2) == 0)
-            return refuse_flag_as_value(code, argv[optind - 2]);
-        flags->values[code] = optarg ? optarg : "true";
-    }
-    if (optind == argc)
-        return 0;
-    char what[256];
-    const char *word = argv[optind];
-    int shown = (int)strcspn(word, ":="); /* the rest may have a password */
-    snprintf(what, sizeof what, "unexpected argument \"%.*s%s\"; see musterd --help", shown, word,
-             word[shown] ? "..." : "");
-    return complain(what);
-}
-
-static void print_setting(const struct setting *s)
-{
-    char flag[64], text[256];
-    if (s->kind == SETTING_SWITCH)
-        snprintf(flag, sizeof flag, "--%s", s->key);
-    else
-        snprintf(flag, sizeof flag, "--%s %s", s->key, setting_kind_name(s->kind));
-    snprintf(text, sizeof text, "%s (%s)", s->about, *s->def ? s->def : s->said);
-    printf("  %-*s", HELP_COLUMN - 2, flag);
-    help_print(text, HELP_COLUMN);
-}
-
-static void print_help(void)
-{
-    printf(
-        "Usage: musterd [options]\n\n"
-        "The muster broker. Keeps jobs on disk and hands them to workers.\n\n"
-        "  --config FILE          read settings from this YAML file\n"
-        "  --check-config FILE    check the file and exit\n"
-        "  --verify               check every record of the data directory or a backup, and exit\n"
-        "  --compact              shrink the data file to what it contains, and exit\n"
-        "  --salvage              save what can be read of a damaged data directory, and exit\n"
-        "  --restore SOURCE       copy a backup to the empty data directory or database;\n"
-        "                         or move a stopped broker's jobs: from its data directory to the\n"
-        "                         database, or from postgresql://... back; and exit\n"
-        "  --migrate              prepare the database of --store for this version, and exit\n"
-        "  --probe                exit with 0 if the broker of the data directory is alive, even "
-        "as\n"
-        "                         a standby, and otherwise with 1\n"
-        "  --version              print the version and exit\n"
-        "  --help                 print this help and exit\n\n"
-        "Settings. Each is also an environment variable (MUSTERD_LEASE) and a key in the file\n"
-        "(lease: 10s). Options override variables, and variables override the file:\n\n");
-    for (size_t i = 0; i < config_settings.count; i++)
-        print_setting(&config_settings.rows[i]);
-    printf(
-        "\n"
-        "Sizes are written 256KiB, durations 250ms, 10s or 1h30m. Port * means any free port.\n"
-        "When musterd is ready, it prints one line with its endpoints. SIGTERM stops it.\n\n"
-        "Exit status: 0 stopped, or success; 1 the store failed; 2 usage or configuration error;\n"
-        "3 the data directory is in use, damaged or newer; 4 cannot bind a socket.\n");
+    struct flag table[FLAGS_MAX];
+    const struct command_line line = {
+        .program = "musterd",
+        .about = about,
+        .flags = table,
+        .count = FIRST_SETTING + config_settings.count,
+        .refuses_flag_as_value = true,
+        .set_flag = set_flag,
+    };
+    assert(line.count <= FLAGS_MAX);
+    for (size_t i = 0; i < line.count; i++)
+        table[i] =
+            i < FIRST_SETTING ? own_flags[i] : flag_of(&config_settings.rows[i - FIRST_SETTING]);
+    return flags_parse(&line, argc, argv, flags, why, why_size);
 }
 
 #define PASSWORD_ADVICE                                                                            \
@@ -190,7 +130,7 @@ static int gather(struct config *c, const struct flags *flags, const char *file)
         return complain(why);
     for (size_t i = 0; i < config_settings.count; i++) {
         const struct setting *row = &config_settings.rows[i];
-        const char *value = flags->values[CODE_CHECK] ? NULL : flags->values[FIRST_CODE + i];
+        const char *value = flags->values[CODE_CHECK] ? NULL : flags->values[FIRST_SETTING + i];
         if (check_password(row, value))
             return MUSTER_EINVAL;
         if (!value || config_take(c, row, value, why, sizeof why) == 0)
@@ -249,14 +189,13 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     const char *const *given = flags.values;
     char why[WHY_BYTES];
     memset(c, 0, sizeof *c);
-    if (read_flags(&flags, argc, argv))
-        return OPTIONS_WRONG;
-    if (given[CODE_HELP] || given[CODE_VERSION]) {
-        if (given[CODE_HELP])
-            print_help();
-        else
-            printf("musterd " MUSTER_VERSION "\n");
+    enum flags_result result = read_flags(&flags, argc, argv, why, sizeof why);
+    if (result == FLAGS_PRINTED)
         return OPTIONS_DONE;
+    if (result == FLAGS_WRONG) {
+        (void)control_mask(why, "");
+        complain(why);
+        return OPTIONS_WRONG;
     }
     if (gather(c, &flags, given[CODE_CHECK] ? given[CODE_CHECK] : given[CODE_CONFIG]))
         return OPTIONS_WRONG;

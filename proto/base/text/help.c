@@ -1,26 +1,40 @@
 /* help.c: wraps words into lines. */
 #include "proto/base/text/help.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-#define HELP_WIDTH 98
-
-void help_print(const char *text, int column)
+/* Ends at a newline, else at the last space that fits, else after the first word. */
+static size_t line_length(struct slice text, size_t room)
 {
-    size_t at = (size_t)column;
-    for (size_t len; *text; text += len) {
-        bool space = *text == ' ';
-        text += space;
-        len = strcspn(text, " ");
-        if (at + space + len > HELP_WIDTH) {
-            printf("\n%*s", column, "");
-            at = (size_t)column;
-            space = false;
-        }
-        printf("%s%.*s", space ? " " : "", (int)len, text);
-        at += space + len;
+    size_t space = 0;
+    for (size_t i = 0;; i++) {
+        if (i > room && space)
+            return space;
+        if (i == text.len || text.data[i] == '\n')
+            return i;
+        if (text.data[i] == ' ')
+            space = i;
     }
-    (void)putchar('\n');
+}
+
+void help_print(struct slice text, int column, int width)
+{
+    for (;;) {
+        size_t len = line_length(text, (size_t)(width - column));
+        printf("%.*s\n", (int)len, (const char *)text.data);
+        if (len == text.len)
+            return;
+        slice_skip(&text, len + 1);
+        printf("%*s", column, "");
+    }
+}
+
+void help_print_option(const char *form, const char *about, int column, int width)
+{
+    if ((int)strlen(form) + 2 > column) /* completion finds the description by two spaces */
+        printf("%s\n%*s", form, column, "");
+    else
+        printf("%-*s", column, form);
+    help_print(slice_str(about), column, width);
 }

@@ -129,7 +129,7 @@ static void wrong_use_is_status_2(void **state)
         {{"--broker=tcp://\x1b", NULL}, "tcp://?"},
         {{"--exec", "a=b", "--broker=tcp://x", NULL}, "port is missing"},
         {{"--exec=a=b", "--no-such-flag", NULL}, "no-such-flag"},
-        {{"--exec=a=b", "word", NULL}, "unexpected word"},
+        {{"--exec=a=b", "word", NULL}, "unexpected argument"},
         {{"--config", "/nonexistent", NULL}, "No such file"},
         {{"--exec=a=b", "--slots", "0", NULL}, "slots is at least 1"},
         {{"--exec=a=b", "--drain-timeout=9", NULL}, "write 9s for seconds"},
@@ -153,7 +153,7 @@ static void help_and_version_are_status_0(void **state)
     (void)state;
     start(&p, (const char *[]){"--help", NULL});
     assert_int_equal(finish(&p), 0);
-    assert_non_null(strstr(p.text, "--exec=KIND=COMMAND"));
+    assert_non_null(strstr(p.text, "--exec KIND=COMMAND"));
     start(&p, (const char *[]){"--version", NULL});
     assert_int_equal(finish(&p), 0);
     assert_non_null(strstr(p.text, "muster-worker " MUSTER_VERSION));

@@ -144,7 +144,7 @@ static void wrong_words_are_explained(void **state)
         {{"--port=5000"}, "unknown option --port; did you mean --frontend?"},
         {{"--lease"}, "--lease needs a value"},
         {{"--data", "--lease=1s"}, "--data needs a value"},
-        {{"--check-config", "--config", "/f"}, "needs a file: musterd --check-config"},
+        {{"--check-config", "--config", "/f"}, "needs a value: musterd --check-config FILE"},
         {{"-x"}, "unknown option -x"},
         {{"run"}, "unexpected argument \"run\""},
         {{"--lease", "1x"}, "--lease: lease \"1x\" is not a duration"},
@@ -168,7 +168,7 @@ static void help_names_every_setting(void **state)
     for (size_t i = 0; i < config_settings.count; i++)
         assert_non_null(strstr(said, config_settings.rows[i].key));
     for (const char *line = said; *line; line += strcspn(line, "\n") + 1)
-        assert_true(strcspn(line, "\n") <= 100);
+        assert_true(strcspn(line, "\n") < 80);
     assert_int_equal(read_args("--version", NULL), OPTIONS_DONE);
     assert_non_null(strstr(said, "musterd 0."));
 }

@@ -1,0 +1,44 @@
+/* flags.h: parses the command line of musterd, muster-worker, muster-web and muster-alerts, and
+ * adds --help, --usage and --version to each. A flag may be shortened while it stays unique, and
+ * may follow the arguments. (muster itself has commands, and takes only whole names.) */
+#ifndef PROTO_SETTINGS_FLAGS_H
+#define PROTO_SETTINGS_FLAGS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define FLAGS_MAX 64
+
+struct flag {
+    const char *name;  /* without dashes */
+    int letter;        /* the short form, or 0 */
+    const char *value; /* what its value is called; NULL: it needs none */
+    const char *about;
+    const char *def;     /* for --help, unless `about` has it; or NULL */
+    bool optional_value; /* it needs none, but --name=VALUE is allowed */
+};
+
+struct command_line {
+    const char *program;
+    const char *arguments; /* their forms for --help, one per line; NULL: it takes none */
+    const char *about;     /* for --help; what follows \v comes after the flags */
+    const struct flag *flags;
+    size_t count;
+    bool refuses_flag_as_value; /* in `--data --lease=1s`, the value is missing */
+    /* Stores the value of flags[index], which is "true" if none was given. Returns false, with
+     * `why`, if it is wrong. */
+    bool (*set_flag)(void *user, size_t index, const char *value, char *why, size_t why_size);
+    /* Returns false if the argument is one too many. Only with `arguments`. */
+    bool (*add_argument)(void *user, const char *argument);
+};
+
+enum flags_result {
+    FLAGS_PARSED,
+    FLAGS_PRINTED, /* the help, the usage or the version; what follows that flag is ignored */
+    FLAGS_WRONG    /* `why` says what, and may quote control characters */
+};
+
+enum flags_result flags_parse(const struct command_line *line, int argc, char **argv, void *user,
+                              char *why, size_t why_size);
+
+#endif
