@@ -1,7 +1,26 @@
 /* crc32c.c: CRC-32C, with the CPU's instruction if it has one, otherwise with a table. */
 #include "proto/base/crc32c.h"
 
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <string.h>
+
+#if defined __x86_64__
+#include <cpuid.h>
+#define CRC_TARGET  "sse4.2,crc32"
+#define CRC_OF_WORD __builtin_ia32_crc32di
+#define CRC_OF_BYTE __builtin_ia32_crc32qi
+#elif defined __AARCH64EL__ && defined __clang__
+#include <sys/auxv.h>
+#define CRC_TARGET  "crc"
+#define CRC_OF_WORD __builtin_arm_crc32cd
+#define CRC_OF_BYTE __builtin_arm_crc32cb
+#elif defined __AARCH64EL__
+#include <sys/auxv.h>
+#define CRC_TARGET  "+crc"
+#define CRC_OF_WORD __builtin_aarch64_crc32cx
+#define CRC_OF_BYTE __builtin_aarch64_crc32cb
+#endif
 
 /* The reflected polynomial 0x82f63b78, a byte at a time. */
 static const uint32_t table[256] = {
@@ -45,26 +64,47 @@ static uint32_t by_table(uint32_t crc, const uint8_t *p, size_t len)
     return crc;
 }
 
-#if defined(__x86_64__)
-__attribute__((target("sse4.2"))) static uint32_t by_cpu(uint32_t crc, const uint8_t *p, size_t len)
+#ifdef CRC_TARGET
+static bool ask_cpu(void)
 {
-    uint64_t wide = crc;
+#ifdef __x86_64__
+    unsigned a, b, features, d;
+    return __get_cpuid(1, &a, &b, &features, &d) && features & bit_SSE4_2;
+#else
+    return getauxval(AT_HWCAP) & HWCAP_CRC32;
+#endif
+}
+
+/* Asks only once, since cpuid takes microseconds in a virtual machine. */
+static bool cpu_has_crc(void)
+{
+    static atomic_int known = -1;
+    int has = atomic_load_explicit(&known, memory_order_relaxed);
+    if (has < 0) {
+        has = ask_cpu();
+        atomic_store_explicit(&known, has, memory_order_relaxed);
+    }
+    return has;
+}
+
+__attribute__((target(CRC_TARGET))) static uint32_t by_cpu(uint32_t crc, const uint8_t *p,
+                                                           size_t len)
+{
     for (; len >= 8; p += 8, len -= 8) {
         uint64_t word;
         memcpy(&word, p, sizeof(word));
-        wide = __builtin_ia32_crc32di(wide, word);
+        crc = (uint32_t)CRC_OF_WORD(crc, word);
     }
-    crc = (uint32_t)wide;
     while (len--)
-        crc = __builtin_ia32_crc32qi(crc, *p++);
+        crc = CRC_OF_BYTE(crc, *p++);
     return crc;
 }
 #endif
 
 uint32_t crc32c(uint32_t crc, const void *data, size_t len)
 {
-#if defined(__x86_64__)
-    if (__builtin_cpu_supports("sse4.2"))
+#ifdef CRC_TARGET
+    if (cpu_has_crc())
         return ~by_cpu(~crc, data, len);
 #endif
     return ~by_table(~crc, data, len);
