@@ -4,7 +4,6 @@
  * killed at any time, and any number of schedulers can run. */
 #include "client/scheduler/scheduler.h"
 
-#include <malloc.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -119,7 +118,6 @@ static int publish_file(struct scheduler *s)
         return error;
     error = publish(&s->session, s->options->source, &entries, &done, why);
     entries_fini(&entries);
-    (void)malloc_trim(0); /* a large file needs much more memory than what is kept of it */
     if (!error)
         log_line("info", "%s: %ju schedule%s, %ju new or changed, %ju deleted", s->options->file,
                  (uintmax_t)done.put, done.put == 1 ? "" : "s", (uintmax_t)done.changed,

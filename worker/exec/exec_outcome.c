@@ -53,7 +53,7 @@ static void describe(int status, const struct capture *log, char *out, size_t ou
     if (*out)
         return;
     exit_status_words(status, words);
-    if (code > 128 && sigabbrev_np(code - 128))
+    if (signal_has_name(code - 128))
         snprintf(out, out_size, "%s: one of its processes was probably ended by %s", words,
                  signal_name(code - 128, name));
     else

@@ -1,16 +1,31 @@
 /* exit_status.c: wait statuses as text and codes. */
 #include "worker/exec/exit_status.h"
 
+#include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/wait.h>
+
+#define NAMED(sig) [sig] = #sig
+
+static const char *const names[] = {
+    NAMED(SIGHUP),    NAMED(SIGINT),  NAMED(SIGQUIT),  NAMED(SIGILL),  NAMED(SIGTRAP),
+    NAMED(SIGABRT),   NAMED(SIGBUS),  NAMED(SIGFPE),   NAMED(SIGKILL), NAMED(SIGUSR1),
+    NAMED(SIGSEGV),   NAMED(SIGUSR2), NAMED(SIGPIPE),  NAMED(SIGALRM), NAMED(SIGTERM),
+    NAMED(SIGSTKFLT), NAMED(SIGCHLD), NAMED(SIGCONT),  NAMED(SIGSTOP), NAMED(SIGTSTP),
+    NAMED(SIGTTIN),   NAMED(SIGTTOU), NAMED(SIGURG),   NAMED(SIGXCPU), NAMED(SIGXFSZ),
+    NAMED(SIGVTALRM), NAMED(SIGPROF), NAMED(SIGWINCH), NAMED(SIGPOLL), NAMED(SIGPWR),
+    NAMED(SIGSYS),
+};
+
+bool signal_has_name(int sig)
+{
+    return sig > 0 && (size_t)sig < sizeof names / sizeof *names && names[sig];
+}
 
 const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES])
 {
-    const char *name = sigabbrev_np(sig);
-
-    if (name)
-        snprintf(out, SIGNAL_NAME_BYTES, "SIG%s", name);
+    if (signal_has_name(sig))
+        snprintf(out, SIGNAL_NAME_BYTES, "%s", names[sig]);
     else
         snprintf(out, SIGNAL_NAME_BYTES, "SIG%d", sig);
     return out;

@@ -3,11 +3,13 @@
 #define WORKER_EXEC_EXIT_STATUS_H
 
 #include <muster/worker.h>
+#include <stdbool.h>
 
 #define SIGNAL_NAME_BYTES 32
 #define EXIT_TEXT_BYTES   (SIGNAL_NAME_BYTES + 16)
 
-/* "SIGKILL". Returns `out`, like the next two functions. */
+bool signal_has_name(int sig);
+/* "SIGKILL", or "SIG40". Returns `out`, like the next two functions. */
 const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES]);
 /* For people: "ended by SIGKILL", "exit status 3". */
 const char *exit_status_words(int status, char out[EXIT_TEXT_BYTES]);

@@ -29,8 +29,13 @@ struct start {
     pid_t parent;
 };
 
+/* By errno. The child must not call strerror(), which may take locks and allocate. */
+static const char *error_texts[ELIBBAD + 1];
+
 int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 {
+    for (int error = 0; error <= ELIBBAD; error++)
+        error_texts[error] = strerror(error);
     l->commands = commands;
     l->count = count;
     l->words = calloc(count + 1, sizeof *l->words);
@@ -77,7 +82,7 @@ static int become_command(void *arg)
     /* also if it cannot be executed: the shell says why, and runs scripts without #! */
     error = -execute("/bin/sh", shell, s->environment);
     write_text("/bin/sh cannot be executed: ");
-    write_text(strerrordesc_np((int)error));
+    write_text(error <= ELIBBAD ? error_texts[error] : "unknown error");
     write_text("\n");
     return 127;
 }
@@ -103,6 +108,10 @@ pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const 
     start.parent = getpid();
     memcpy(start.streams, streams, sizeof start.streams);
     pid = clone(become_command, stack + sizeof stack, RAW_SYSCALL_MEMORY | SIGCHLD, &start);
+    if (pid < 0 && errno == EINVAL) /* qemu-user shares memory only between threads */
+        pid = fork();
+    if (pid == 0)
+        _exit(become_command(&start));
     if (pid > 0)
         (void)setpgid(pid, pid); /* both sides do this: the next request may be for the group */
     return pid;

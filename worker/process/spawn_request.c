@@ -24,7 +24,7 @@ int spawn_request_send(int socket, uint32_t command, const struct job_env *job, 
     struct msghdr m = {.msg_iov = parts,
                        .msg_iovlen = 2,
                        .msg_control = control.bytes,
-                       .msg_controllen = CMSG_SPACE(sizeof(int) * count)};
+                       .msg_controllen = (socklen_t)CMSG_SPACE(sizeof(int) * count)};
     struct cmsghdr *c;
     ssize_t n;
 
@@ -32,7 +32,7 @@ int spawn_request_send(int socket, uint32_t command, const struct job_env *job, 
     c = CMSG_FIRSTHDR(&m);
     c->cmsg_level = SOL_SOCKET;
     c->cmsg_type = SCM_RIGHTS;
-    c->cmsg_len = CMSG_LEN(sizeof(int) * count);
+    c->cmsg_len = (socklen_t)CMSG_LEN(sizeof(int) * count);
     memcpy(CMSG_DATA(c), fds, sizeof(int) * count);
     do {
         n = sendmsg(socket, &m, MSG_NOSIGNAL);

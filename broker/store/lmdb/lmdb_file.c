@@ -14,6 +14,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -183,12 +184,13 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* Btrfs writes changed data to new blocks. A full disk has none, so jobs could not end. */
+/* Btrfs writes changed data to new blocks. A full disk has none, so jobs could not end.
+ * The number of this request is too large for the int that musl's ioctl() takes. */
 static bool takes_new_blocks(int fd, int *ret_flags)
 {
     struct statfs fs;
     return fstatfs(fd, &fs) == 0 && (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC &&
-           ioctl(fd, FS_IOC_GETFLAGS, ret_flags) == 0 && !(*ret_flags & FS_NOCOW_FL);
+           syscall(SYS_ioctl, fd, FS_IOC_GETFLAGS, ret_flags) == 0 && !(*ret_flags & FS_NOCOW_FL);
 }
 
 /* New files inherit this from their directory. It also disables btrfs checksums, but the store has

@@ -11,6 +11,19 @@
 #include "client/alerts/send/delivery.h"
 #include "proto/base/text/clean.h"
 
+#define CLOSED_FDS 4096 /* far more than muster-alerts opens; the limit may be a billion */
+
+/* libcurl's descriptors, and those that we have inherited, lack FD_CLOEXEC. Numbers that are not
+ * open are closed too, since another thread may open one at any moment. */
+static bool close_others(posix_spawn_file_actions_t *files)
+{
+    long limit = sysconf(_SC_OPEN_MAX);
+    for (int fd = STDERR_FILENO + 1; fd < limit && fd < CLOSED_FDS; fd++)
+        if (posix_spawn_file_actions_addclose(files, fd))
+            return false;
+    return true;
+}
+
 /* In a process group of its own, so that a timeout ends all of it. Returns an errno. */
 static int spawn(struct delivery *d, int in, int err)
 {
@@ -31,7 +44,7 @@ static int spawn(struct delivery *d, int in, int err)
         !posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO) &&
         !posix_spawn_file_actions_adddup2(&files, err, STDERR_FILENO) &&
         !posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0) &&
-        !posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+        close_others(&files);
     int error = prepared ? posix_spawn(&d->pid, shell, &files, &attr, words, environ) : ENOMEM;
     (void)posix_spawnattr_destroy(&attr);
     (void)posix_spawn_file_actions_destroy(&files);

@@ -18,6 +18,8 @@
 #include "proto/base/os/notify.h"
 #include "proto/base/os/signals.h"
 
+#define STATUS_OF_EXIT(code) ((code) << 8) /* as waitpid() reports it */
+
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 10000 /* a part that has run this long starts again at once */
 #define STOP_MS        10000 /* from SIGTERM to SIGKILL; the worker has its own limit */
@@ -87,7 +89,7 @@ void part_start(struct up *up, enum part_id id)
         up->failed_start = (struct failed_start){0};
     p->pid = pid;
     if (pid < 0)
-        part_ended(up, id, W_EXITCODE(EXIT_FAILURE, 0));
+        part_ended(up, id, STATUS_OF_EXIT(EXIT_FAILURE));
 }
 
 /* ---- output ---- */
@@ -241,7 +243,7 @@ void part_ended(struct up *up, enum part_id id, int status)
         return;
     /* wrong defaults or limits at a reload change nothing, and wait for the next one */
     if (part_runs_once(id) &&
-        (status == 0 || (!up->dev && up->announced && status == W_EXITCODE(EXIT_USAGE, 0)))) {
+        (status == 0 || (!up->dev && up->announced && status == STATUS_OF_EXIT(EXIT_USAGE)))) {
         p->state = PART_IDLE;
         p->proven = true;
     } else if (is_hopeless(up, p, status)) {

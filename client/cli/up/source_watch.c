@@ -2,9 +2,9 @@
  * inotify only says when to scan; without it, scans are regular. */
 #include "client/cli/up/source_watch.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
-#include <fts.h>
 #include <stdio.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -62,47 +62,61 @@ static void stop_notifications(struct source_watch *w)
                  "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
 }
 
-/* A directory is watched before it is read, so nothing is missed. */
-static void take_directory(struct source_watch *w, FTS *walk, FTSENT *entry)
-{
-    if (entry->fts_level > 0 && !is_source_directory(entry->fts_name, entry->fts_level == 1))
-        (void)fts_set(walk, entry, FTS_SKIP);
-    else if (w->fd >= 0 && inotify_add_watch(w->fd, entry->fts_path, EVENTS) < 0 && errno == ENOSPC)
-        stop_notifications(w);
-}
-
-static void take_file(struct source_watch *w, const FTSENT *entry)
+static void scan_file(struct source_watch *w, const char *path, const char *name)
 {
     struct stat about;
-    if (!may_be_source(entry->fts_name) || stat(entry->fts_path, &about) ||
-        !S_ISREG(about.st_mode) || (!strchr(entry->fts_name, '.') && !(about.st_mode & S_IXUSR)))
+    if (!may_be_source(name) || stat(path, &about) || !S_ISREG(about.st_mode) ||
+        (!strchr(name, '.') && !(about.st_mode & S_IXUSR)))
         return;
     struct file_stamp stamp = file_stamp_of(&about);
-    w->sum += hash_bytes(slice_str(entry->fts_path)) ^ hash_bytes(slice_of(&stamp, sizeof stamp));
+    w->sum += hash_bytes(slice_str(path)) ^ hash_bytes(slice_of(&stamp, sizeof stamp));
     if (stamp.changed_ns <= w->newest_ns)
         return;
     w->newest_ns = stamp.changed_ns;
-    (void)snprintf(w->newest, sizeof w->newest, "%s", entry->fts_path + strlen("./"));
+    (void)snprintf(w->newest, sizeof w->newest, "%s", path + strlen("./"));
+}
+
+/* Links are not followed. Some filesystems do not report the type of an entry. */
+static bool is_directory(const char *path, const struct dirent *entry)
+{
+    struct stat about;
+    if (entry->d_type != DT_UNKNOWN)
+        return entry->d_type == DT_DIR;
+    return lstat(path, &about) == 0 && S_ISDIR(about.st_mode);
+}
+
+/* A directory is watched before it is read, so nothing is missed. Overwrites the end of `path`. */
+static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *count)
+{
+    size_t len = strlen(path), room = PATH_MAX - len;
+    if (w->fd >= 0 && inotify_add_watch(w->fd, path, EVENTS) < 0 && errno == ENOSPC)
+        stop_notifications(w);
+    DIR *directory = opendir(path);
+    if (!directory)
+        return;
+    for (struct dirent *entry; *count < ENTRIES_MAX && (entry = readdir(directory));) {
+        ++*count;
+        if ((size_t)snprintf(path + len, room, "/%s", entry->d_name) >= room)
+            continue;
+        if (!is_directory(path, entry))
+            scan_file(w, path, entry->d_name);
+        else if (is_source_directory(entry->d_name, len == strlen(".")))
+            scan_directory(w, path, count);
+    }
+    (void)closedir(directory);
 }
 
 static void scan(struct source_watch *w)
 {
-    FTS *walk = fts_open((char *[]){".", NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    char path[PATH_MAX] = ".";
     size_t count = 0;
     w->sum = 0;
     w->newest[0] = '\0';
-    for (FTSENT *entry; walk && count < ENTRIES_MAX && (entry = fts_read(walk)); count++) {
-        if (entry->fts_info == FTS_D)
-            take_directory(w, walk, entry);
-        else if (entry->fts_info != FTS_DP)
-            take_file(w, entry);
-    }
+    scan_directory(w, path, &count);
     if (count == ENTRIES_MAX && !w->cut)
         w->trouble = "there are too many files below this folder to watch them all; run muster dev "
                      "in your project's folder";
     w->cut = count == ENTRIES_MAX;
-    if (walk)
-        (void)fts_close(walk);
 }
 
 /* ---- notifications ---- */
