@@ -39,7 +39,7 @@ CHECKS = {
     "sdk-biome": sdk.biome,
     "ruby-rubocop": ruby.rubocop,
     "ruby-types": ruby.types,
-    "clang": tools.clang,
+    "musl": tools.musl,
     "clang-tidy": tools.clang_tidy,
     "includes": includes.direction,
     "include-cycles": includes.cycles,

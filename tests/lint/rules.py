@@ -14,6 +14,7 @@ BANNED = {
     "vsprintf": "vsnprintf", "gets": "fgets or read", "strtok": "the functions of base/text/text.h",
     "atoi": "the parsers of base/text/text.h", "atol": "the parsers of base/text/text.h",
     "atoll": "the parsers of base/text/text.h", "rand": "base/rng.h", "srand": "base/rng.h",
+    "fts_open": "opendir, since musl has no fts (only Debian adds it)",
     "alloca": "a fixed buffer or malloc",
     "sleep": "a wait on the condition, with a deadline",
     "usleep": "a wait on the condition, with a deadline",

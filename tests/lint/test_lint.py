@@ -105,6 +105,9 @@ echo '  -s, --slots=N     n'
 echo 'Exit status: 0 done.'
 """,
 }
+NEEDS_MUSL = unittest.skipUnless(
+    shutil.which("clang") and any(pathlib.Path("/usr/include").glob("*-linux-musl")),
+    "clang or musl-dev is not installed")
 
 
 class Lint(unittest.TestCase):
@@ -186,19 +189,27 @@ class Lint(unittest.TestCase):
             self.assertEqual(status, 1, output)
             self.assertIn("proto/base/a.c:1: is not formatted", output)
 
-    @unittest.skipUnless(shutil.which("clang"), "clang is not installed")
+    @NEEDS_MUSL
     def test_clang(self):
         self.put("proto/base/a.c", CLEAN["proto/base/a.c"] +
                  "int b(long x);\nint b(long x)\n{\n    return x;\n}\n")
-        self.assertFault("clang", "proto/base/a.c:10", "loses integer precision")
+        self.assertFault("musl", "proto/base/a.c:10", "loses integer precision")
 
-    @unittest.skipUnless(shutil.which("clang"), "clang is not installed")
+    @NEEDS_MUSL
+    def test_what_only_glibc_has(self):
+        self.put("proto/base/b.c",
+                 "#include <malloc.h>\nvoid b(void);\nvoid b(void) { malloc_trim(0); }\n")
+        self.assertFault("musl", "proto/base/b.c:3", "malloc_trim")
+        self.put("proto/base/b.c", "#include <argp.h>\n")
+        self.assertFault("musl", "proto/base/b.c:1", "argp.h")
+
+    @NEEDS_MUSL
     def test_a_header_has_changed(self):
         """Files that had no fault are looked at again."""
         for _ in range(2):
-            self.assertEqual(self.lint("clang")[0], 0)
+            self.assertEqual(self.lint("musl")[0], 0)
         self.put("proto/base/a.h", CLEAN["proto/base/a.h"].replace("int x", "long x"))
-        self.assertFault("clang", "proto/base/a.c:3", "conflicting types")
+        self.assertFault("musl", "proto/base/a.c:3", "conflicting types")
 
     def test_shellcheck(self):
         self.put("x.sh", "#!/bin/sh\necho $1\n")

@@ -2,6 +2,7 @@
 import concurrent.futures
 import hashlib
 import os
+import platform
 import re
 import shutil
 
@@ -111,13 +112,19 @@ def each(tree, files, *command):
             yield from findings
 
 
-def clang(tree):
-    """The second compiler: it looks at the programs and the library, and makes no code."""
-    if not shutil.which("clang"):
-        raise Skip("clang is not installed")
+def musl(tree):
+    """The second compiler with the second C library: clang looks at the programs and the library,
+    with the headers of musl, and makes no code. One pass does both, since each takes its time."""
+    machine = platform.machine()
+    headers = f"/usr/include/{machine}-linux-musl"
+    if not shutil.which("clang") or not os.path.isdir(headers):
+        raise Skip("it needs Debian's packages clang and musl-dev")
+    # The headers of the kernel and of other libraries lie among glibc's, which do not compile here.
+    folders = ["-nostdlibinc", "-isystem", headers, "-idirafter", "/usr/include",
+               "-idirafter", f"/usr/include/{machine}-linux-gnu"]
     files = [path for path in tree.named(".c") if path.split("/")[0] in SOURCES]
     yield from each(tree, files, "clang", *COMPILE, *CLANG_WARNINGS, "-fsyntax-only",
-                    *compile_flags(), None)
+                    "-Werror=implicit-function-declaration", *folders, *compile_flags(), None)
 
 
 def clang_tidy(tree):
