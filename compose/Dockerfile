@@ -23,7 +23,8 @@ RUN CFLAGS="$(dpkg-buildflags --get CPPFLAGS) $(dpkg-buildflags --get CFLAGS)" \
     LDFLAGS="$(dpkg-buildflags --get LDFLAGS)" \
     cmake -S . -B build -G Ninja -DCMAKE_BUILD_TYPE=$MUSTER_BUILD_TYPE -DMUSTER_TESTS=OFF \
     && ninja -C build programs \
-    && sh client/package/portable.sh build/bin /opt/muster
+    && sh client/package/bundle_programs.sh build/bin bundle \
+    && sh client/package/prefix.sh bundle /opt/muster
 
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates \

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Copies muster's programs into a folder in which they need nothing but the C library: bin/, their
-# shared libraries in lib/, time zones in zoneinfo/, and the licenses of both in licenses/.
-# There are no symbolic links, because npm drops them.
-# usage: bundle_programs.sh PROGRAMS FOLDER
+# Makes a bundle (see bundle_data.sh) of programs that were built for this machine. They get copies
+# of their shared libraries, so that they need nothing but glibc.
+# usage: bundle_programs.sh PROGRAMS BUNDLE
 set -eu
+umask 022
 export LC_ALL=C
 programs=$1 folder=$2
 GLIBC='^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv))\.so'
@@ -19,7 +19,7 @@ libraries() {
         cut -d ' ' -f 2- | sort -u
 }
 
-mkdir -p "$folder/bin" "$folder/lib" "$folder/licenses" "$folder/zoneinfo"
+mkdir -p "$folder/bin" "$folder/lib" "$folder/licenses"
 folder=$(cd "$folder" && pwd -P)
 for name in muster musterd muster-worker muster-web muster-alerts; do
     strip -o "$folder/bin/$name" "$programs/$name"
@@ -39,9 +39,6 @@ if libraries "$folder"/bin/* | grep -vF "$folder/" >&2; then
     die "the programs still load the libraries above from this system"
 fi
 
-tar -C /usr/share/zoneinfo -ch --hard-dereference --exclude=./posix --exclude=./right \
-    --exclude=./localtime . | tar -C "$folder/zoneinfo" -x
-
 owners=$(dpkg-query --search "$@" 2>/dev/null | grep -v '^diversion ')
 for library in "$folder"/lib/*; do
     case $owners in
@@ -49,11 +46,10 @@ for library in "$folder"/lib/*; do
     *) die "${library##*/} belongs to no package, so its license is not known" ;;
     esac
 done
-packages="$(echo "$owners" | sed 's/: .*//' | sort -u) tzdata"
+packages=$(echo "$owners" | sed 's/: .*//' | sort -u)
 for package in $packages; do
     cp "/usr/share/doc/${package%:*}/copyright" "$folder/licenses/${package%:*}"
 done
-cp -RL /usr/share/common-licenses "$folder/licenses/"
 {
     # shellcheck disable=SC1091
     . /etc/os-release
@@ -61,5 +57,7 @@ cp -RL /usr/share/common-licenses "$folder/licenses/"
     printf 'There, the commands below fetch their source.\n\n'
     # shellcheck disable=SC2086  # a list of words
     dpkg-query --show -f '${Package}: apt-get source ${source:Package}=${source:Version}\n' \
-        $packages
+        $packages tzdata
 } >"$folder/licenses/README"
+glibc=$(getconf GNU_LIBC_VERSION)
+sh "$(dirname "$0")/bundle_data.sh" "$folder" "$(uname -m) ${glibc#glibc }"

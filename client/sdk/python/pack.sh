@@ -1,24 +1,44 @@
 #!/bin/sh
-# Makes two wheels: the library alone, and the library with the programs for this machine's Linux.
-# usage: pack.sh PROGRAMS FOLDER
+# Makes a wheel of the library alone, and for each bundle one that also has its programs.
+# client/package/pack.sh calls it, and explains MUSTER_PUBLIC and MUSTER_REPOSITORY.
+# usage: pack.sh FOLDER [BUNDLE...]
 set -eu
 umask 022
 here=$(cd "$(dirname "$0")" && pwd)
 python=/usr/bin/python3 # Debian's, with setuptools and wheel
-mkdir -p "$2"
-folder=$(cd "$2" && pwd)
-rm -f "$folder"/muster_jobs-*.whl
+version=$(sh "$here/../../package/version.sh")
+mkdir -p "$1"
+folder=$(cd "$1" && pwd)
+shift
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
 cp -R "$here/pyproject.toml" "$here/muster" "$here/../../../LICENSE" "$stage/"
-(cd "$stage" && $python -W ignore -c 'from setuptools import setup; setup()' --quiet \
-    bdist_wheel --dist-dir "$folder")
+cd "$stage"
+sed -i "s/^dynamic = .*/version = \"$version\"/" pyproject.toml
+if [ -n "${MUSTER_PUBLIC:-}" ]; then
+    sed -i 's/"Private :: Do Not Upload", //' pyproject.toml
+    [ -z "${MUSTER_REPOSITORY:-}" ] ||
+        printf '\n[project.urls]\nRepository = "%s"\n' "$MUSTER_REPOSITORY" >>pyproject.toml
+fi
+$python -W ignore -c 'from setuptools import setup; setup()' --quiet \
+    bdist_wheel --dist-dir "$folder"
+cd - >/dev/null
 
-$python -m wheel unpack --dest "$stage/unpacked" "$folder"/muster_jobs-*.whl >/dev/null
-set -- "$1" "$stage"/unpacked/*
-sh "$here/../../package/bundle_programs.sh" "$1" "$2/muster/_programs"
-platform=manylinux_$(getconf GNU_LIBC_VERSION | sed 's/.* //; s/\./_/')_$(uname -m)
-sed -i "s/^Tag: .*/Tag: py3-none-$platform/; s/^\(Root-Is-Purelib:\) true/\1 false/" \
-    "$2"/*.dist-info/WHEEL
-$python -m wheel pack --dest-dir "$folder" "$2" >/dev/null
+$python -m wheel unpack --dest "$stage" "$folder/muster_jobs-$version-py3-none-any.whl" >/dev/null
+tree=$stage/muster_jobs-$version
+facts=$tree/muster_jobs-$version.dist-info/WHEEL
+for bundle; do
+    read -r arch libc <"$bundle/platform"
+    case $libc in
+    static) platforms="manylinux_2_17 musllinux_1_1" ;;
+    *) platforms=manylinux_$(echo "$libc" | tr . _) ;;
+    esac
+    sed -i '/^Tag: /d; /^$/d; s/^\(Root-Is-Purelib:\) true/\1 false/' "$facts"
+    for platform in $platforms; do
+        echo "Tag: py3-none-${platform}_$arch" >>"$facts"
+    done
+    rm -rf "$tree/muster/_programs"
+    cp -R "$bundle" "$tree/muster/_programs"
+    $python -m wheel pack --dest-dir "$folder" "$tree" >/dev/null
+done

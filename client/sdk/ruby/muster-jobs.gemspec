@@ -9,12 +9,17 @@ Gem::Specification.new do |spec|
   spec.authors = ["The muster authors"]
   spec.license = "MPL-2.0"
   spec.required_ruby_version = ">= 3.1"
-  spec.metadata["allowed_push_host"] = "none"
+  if ENV.fetch("MUSTER_PUBLIC", "").empty?
+    spec.metadata["allowed_push_host"] = "none"
+  elsif !ENV.fetch("MUSTER_REPOSITORY", "").empty?
+    spec.homepage = spec.metadata["source_code_uri"] = ENV.fetch("MUSTER_REPOSITORY")
+  end
 
-  # pack.sh adds the license, and for the gem of this platform the programs.
+  # pack.sh adds the license, and for the gem of a platform the programs.
   spec.files = Dir.glob(["{exe,lib,sig,programs}/**/*", "LICENSE"], base: __dir__)
                   .select { File.file?(File.join(__dir__, _1)) }
-  spec.platform = "#{Gem::Platform.local.cpu}-linux" if File.directory?("#{__dir__}/programs")
+  platform = "#{__dir__}/programs/platform"
+  spec.platform = "#{File.read(platform).split.first}-linux" if File.exist?(platform)
   spec.bindir = "exe"
   spec.executables = %w[muster muster-from-sidekiq]
 end

@@ -1,26 +1,27 @@
 #!/bin/sh
-# Makes two gems: the library alone, and for this platform the library with the programs.
-# usage: pack.sh PROGRAMS FOLDER
+# Makes a gem of the library alone, and for each bundle one that also has its programs.
+# client/package/pack.sh calls it, and explains MUSTER_PUBLIC and MUSTER_REPOSITORY.
+# usage: pack.sh FOLDER [BUNDLE...]
 set -eu
 umask 022
-here=$(cd "$(dirname "$0")" && pwd)
-programs=$1 folder=$2
-version=$("$programs/muster" --version | cut -d ' ' -f 2)
-if ! grep -qF "\"$version\"" "$here/lib/muster/version.rb"; then
-    echo "pack.sh: the programs are $version; write that into lib/muster/version.rb" >&2
-    exit 1
-fi
+here=$(dirname "$0")
+folder=$1
+shift
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cp -R "$here/exe" "$here/lib" "$here/sig" "$here"/*.gemspec "$here/../../../LICENSE" "$stage"
+sed -i "/^  #/d; s/VERSION = .*/VERSION = \"$(sh "$here/../../package/version.sh")\"/" \
+    "$stage/lib/muster/version.rb"
 
 build() {
     (cd "$stage" && gem build --silent muster-jobs.gemspec)
 }
 
 build
-sh "$here/../../package/bundle_programs.sh" "$programs" "$stage/programs"
-build
+for bundle; do
+    rm -rf "$stage/programs"
+    cp -R "$bundle" "$stage/programs"
+    build
+done
 mkdir -p "$folder"
-rm -f "$folder"/muster-jobs-*.gem
 mv "$stage"/*.gem "$folder"

@@ -1,4 +1,5 @@
 """The TypeScript library for tests: its tools, its tarballs, and projects that install them."""
+import fcntl
 import os
 import pathlib
 import shutil
@@ -9,6 +10,7 @@ from lib.programs import bin_folder
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 LIBRARY = TOP / "client/sdk/typescript"
+PACKAGE = TOP / "client/package"
 
 
 def need_tools():
@@ -31,13 +33,44 @@ def run(*command, cwd=None):
     return done.stdout
 
 
+def plain_programs():
+    """A sanitizer's libraries are not to be bundled."""
+    return pathlib.Path(os.environ.get("PLAIN_PROGRAMS") or bin_folder())
+
+
+def shared(name, sources, make):
+    """A folder that all tests share. `make(folder)` fills it again when a source has changed."""
+    folder = plain_programs().parent / "packed" / name
+    folder.parent.mkdir(exist_ok=True)
+    files = sorted(path for source in sources for path in (source, *source.rglob("*")))
+    inputs = "".join(f"{path} {path.stat().st_mtime_ns}\n" for path in files)
+    with open(folder.with_suffix(".inputs"), "a+", encoding="utf-8") as stamp:
+        fcntl.flock(stamp, fcntl.LOCK_EX)
+        stamp.seek(0)
+        if stamp.read() != inputs:
+            stamp.truncate(0)
+            shutil.rmtree(folder, ignore_errors=True)
+            make(folder)
+            stamp.write(inputs)
+    return folder
+
+
+def bundle():
+    """The bundle of the programs. `./run release` leaves one beside its own."""
+    programs = plain_programs()
+    if (programs.parent / "static-bundle").exists():
+        return programs.parent / "static-bundle"
+    return shared("bundle", [programs, PACKAGE],
+                  lambda folder: run("sh", PACKAGE / "bundle_programs.sh", programs, folder))
+
+
 def tarballs():
-    """The paths of the library's tarball and the programs'. All tests share them: they are made
-    again only when a source or a program has changed."""
+    """The paths of the library's tarball and the programs'."""
     need_tools()
-    programs = pathlib.Path(os.environ.get("PLAIN_PROGRAMS") or bin_folder())
-    folder = programs.parent / "npm"
-    run("sh", LIBRARY / "scripts/pack.sh", programs, folder)
+    programs = bundle()
+    folder = shared("npm",
+                    [programs, LIBRARY / "scripts", LIBRARY / "src", LIBRARY / "package.json"],
+                    lambda folder: run("sh", LIBRARY / "scripts/pack.sh", folder, programs))
     return sorted(folder.glob("*.tgz"))
 
 

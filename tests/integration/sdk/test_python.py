@@ -150,8 +150,7 @@ class Installed(Case):
         need("pip", "setuptools", "wheel")
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
-        sdk.run("sh", LIBRARY / "pack.sh", programs, cls.top)
+        sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.bundle())
         words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
         cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
         cls.bare = install(cls.top / "bare", *cls.from_page)
@@ -159,6 +158,7 @@ class Installed(Case):
         source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
         cls.addClassCleanup(shutil.rmtree, source)
         shutil.copytree(LIBRARY, source / "client/sdk/python")
+        shutil.copy(TOP / "CMakeLists.txt", source)
         for words in ["init"], ["add", "."], ["commit", "--message=all"]:
             sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@a.test", *words, cwd=source)
         cls.full = install(cls.top / "full", "--no-build-isolation",
@@ -196,6 +196,7 @@ class Installed(Case):
     def test_first_example_with_the_programs_of_the_wheel(self):
         version = sdk.run(bin_folder() / "muster", "--version").split()[1]
         self.assertTrue((self.top / f"muster_jobs-{version}-py3-none-any.whl").exists())
+        self.assertTrue(list(self.full.parent.rglob(f"muster_jobs-{version}.dist-info")), "git")
         dev = self.dev(self.bare, "jobs", "ours.py", MUSTER_BIN="")
         self.assertIn("_programs", os.readlink(f"/proc/{dev.pid}/exe"))
         submit = self.start(self.bare / "python", "submit.py")

@@ -133,8 +133,7 @@ class Page(Case):
 
     def test_from_the_gem(self):
         source = self.project / ".source"
-        programs = os.environ.get("PLAIN_PROGRAMS") or bin_folder()
-        sdk.run("sh", LIBRARY / "pack.sh", programs, source / "build/packages")
+        sdk.run("sh", LIBRARY / "pack.sh", source / "build/packages", sdk.bundle())
         self.variables["MUSTER_BIN"] = ""
         install = INSTALL["gem"].replace("/path/to/muster", str(source))
         self.output("sh", "-ec", install)
@@ -156,6 +155,7 @@ class Page(Case):
     def test_from_git(self):
         source = self.project / ".source"
         shutil.copytree(LIBRARY, source / LIBRARY.relative_to(TOP))
+        shutil.copy(TOP / "CMakeLists.txt", source)
         sdk.run("sh", "-ec", "git init -q; git add .; git -c user.name=a -c user.email=a@a.invalid"
                 " -c commit.gpgsign=false commit -qm gem", cwd=source)
         (self.project / "Gemfile").write_text(

@@ -65,7 +65,7 @@ def _execute(name: str, arguments: Sequence[str]) -> NoReturn:
         sys.exit(f"muster: MUSTER_BIN is {chosen}, which has no compiled program {name}")
     if not path:
         sys.exit("muster: the programs are not installed. On Linux, install the manylinux wheel "
-                 "that `./run package` builds in muster's source, or set MUSTER_BIN to their "
+                 "that `./run release` builds in muster's source, or set MUSTER_BIN to their "
                  'folder. Elsewhere, see "macOS and Windows" in muster\'s docs/python.md')
     for ignored_by_python in signal.SIGPIPE, signal.SIGXFSZ:
         signal.signal(ignored_by_python, signal.SIG_DFL)

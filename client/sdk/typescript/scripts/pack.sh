@@ -1,32 +1,31 @@
 #!/bin/sh
-# Makes the npm tarballs of the library and of the programs, with the version of those programs.
-# If FOLDER has them, and no source or program has changed since, it does nothing.
-# usage: pack.sh PROGRAMS FOLDER
+# Makes the npm tarball of the library, and for each bundle one of its programs.
+# client/package/pack.sh calls it, and explains MUSTER_PUBLIC and MUSTER_REPOSITORY.
+# usage: pack.sh FOLDER [BUNDLE...]
 set -eu
 umask 022
 scripts=$(dirname "$0")
-programs=$1 folder=$2
+version=$(sh "$scripts/../../../package/version.sh")
+folder=$1
+shift
 mkdir -p "$folder"
-exec 9>"$folder/lock"
-flock 9
-inputs=$(find "$programs"/muster* "$scripts" "$scripts/../src" "$scripts"/../*.json \
-    "$scripts/../../../package/bundle_programs.sh" -type f -printf '%f %T@\n' | LC_ALL=C sort)
-[ "$inputs" != "$(cat "$folder/inputs" 2>/dev/null)" ] || exit 0
-rm -f "$folder/inputs" "$folder"/muster-jobs-*.tgz
-
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
-version=$("$programs/muster" --version | cut -d ' ' -f 2)
-mkdir -p "$stage/library/package" "$stage/programs/package"
 
-node "$scripts/build.js" "$stage/library/package/dist"
-chmod +x "$stage/library/package/dist/esm/cli/main.js"
-sh "$scripts/../../../package/bundle_programs.sh" "$programs" "$stage/programs/package"
-for part in library programs; do
-    cp "$scripts/../../../../LICENSE" "$stage/$part/package/"
-    name=$(node "$scripts/manifest.js" $part "$version" "$stage/$part/package")
+# pack library|programs BUNDLE...: what is in $stage/package
+pack() {
+    cp "$scripts/../../../../LICENSE" "$stage/package/"
+    name=$(node "$scripts/manifest.js" "$stage/package" "$version" "$@")
     # Several times faster than `npm pack`.
-    tar -C "$stage/$part" --sort=name --owner=0 --group=0 --numeric-owner -cz package \
+    tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner -cz package \
         >"$folder/$name-$version.tgz"
+    rm -r "$stage/package"
+}
+
+node "$scripts/build.js" "$stage/package/dist"
+chmod +x "$stage/package/dist/esm/cli/main.js"
+pack library "$@"
+for bundle; do
+    cp -R "$bundle" "$stage/package"
+    pack programs "$bundle"
 done
-echo "$inputs" >"$folder/inputs"

@@ -94,7 +94,8 @@ module Muster
         path = find(name)
         exec([path, path], *args)
       rescue SystemCallError => e
-        raise Error, "cannot start #{name}, which needs Linux with glibc: #{e.message}"
+        raise Error, "cannot start #{name}: #{e.message}. The programs of `./run release` run on " \
+                     "any Linux; others need glibc"
       end
 
       def find(name)
@@ -105,7 +106,7 @@ module Muster
         raise Error, "MUSTER_BIN is #{own}, which lacks the program #{name}" unless own.empty?
 
         raise Error, "muster's programs are not installed. Install the gem for Linux, which " \
-                     "`./run package` builds in muster's source, or set MUSTER_BIN to their folder"
+                     "`./run release` builds in muster's source, or set MUSTER_BIN to their folder"
       end
 
       # This command is on PATH too: as a script, or as a link to a version manager.

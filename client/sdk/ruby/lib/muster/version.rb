@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
 module Muster
-  VERSION = "0.1.0"
+  # Only CMakeLists.txt has the number. In a gem, pack.sh has written it here.
+  VERSION = File.read("#{__dir__}/../../../../../CMakeLists.txt")[/\(muster VERSION (\S+)/, 1]
 end

@@ -62,8 +62,8 @@ function find(name: string): string {
     onPath.find(isCompiled) ??
     fail(
       `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
-        "`./run package` builds in muster's source, or set MUSTER_BIN to their folder. " +
-        "npm leaves that file out on Alpine, and with --omit=optional",
+        "`./run release` builds in muster's source, or set MUSTER_BIN to their folder. " +
+        "npm leaves that file out with --omit=optional",
     )
   );
 }
@@ -95,7 +95,7 @@ export function runProgram(name: string, args: string[]): void {
   const child = spawn(path, args, { stdio: "inherit", detached: true });
   child.on("error", (error: NodeJS.ErrnoException) => {
     const why =
-      error.code === "ENOENT" ? "it needs a Linux with glibc, such as Debian" : error.code;
+      error.code === "ENOENT" ? "it needs glibc; use the programs of `./run release`" : error.code;
     fail(`cannot start ${path}: ${why}`);
   });
   if (child.pid === undefined) return;
