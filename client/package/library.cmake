@@ -4,8 +4,10 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(map ${PROJECT_SOURCE_DIR}/client/package/libmuster.map)
+set(objects $<TARGET_OBJECTS:muster_client> $<TARGET_OBJECTS:muster_worker>
+            $<TARGET_OBJECTS:muster_commit>)
 
-add_library(muster SHARED $<TARGET_OBJECTS:muster_client> $<TARGET_OBJECTS:muster_worker>)
+add_library(muster SHARED ${objects})
 add_library(muster::muster ALIAS muster)
 set_target_properties(
   muster PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS ${map})
@@ -22,13 +24,12 @@ set(object ${CMAKE_CURRENT_BINARY_DIR}/muster-all.o)
 add_custom_command(
   OUTPUT ${archive}
   COMMAND
-    ${CMAKE_LINKER} -r -o ${object} $<TARGET_OBJECTS:muster_client>
-    $<TARGET_OBJECTS:muster_worker> $<TARGET_FILE:muster_conn> $<TARGET_FILE:muster_proto> $<TARGET_FILE:muster_base>
+    ${CMAKE_LINKER} -r -o ${object} ${objects}
+    $<TARGET_FILE:muster_conn> $<TARGET_FILE:muster_proto> $<TARGET_FILE:muster_base>
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=muster_* ${object}
   COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
   COMMAND ${CMAKE_AR} qcs ${archive} ${object}
-  DEPENDS muster_client muster_worker muster_conn muster_proto muster_base
-          $<TARGET_OBJECTS:muster_client> $<TARGET_OBJECTS:muster_worker>
+  DEPENDS muster_client muster_worker muster_commit muster_conn muster_proto muster_base ${objects}
   COMMAND_EXPAND_LISTS VERBATIM
   COMMENT "Linking libmuster.a")
 add_custom_target(muster_static ALL DEPENDS ${archive})
@@ -41,8 +42,9 @@ configure_package_config_file(
   ${PROJECT_SOURCE_DIR}/client/package/musterConfig.cmake.in ${PROJECT_BINARY_DIR}/musterConfig.cmake
   INSTALL_DESTINATION ${package}
   PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
+# Later versions keep every function, so a project that asks for 0.1 accepts 0.2.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/musterConfigVersion.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 # For programs that link libzmq.a too. Some of libzmq's .pc files name an archive that the linker does
 # not find.
 list(TRANSFORM ZMQ_STATIC_LDFLAGS REPLACE "^lib(.+)\\.a$" "-l\\1" OUTPUT_VARIABLE zmq_private)
