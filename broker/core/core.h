@@ -101,7 +101,7 @@ struct slot_count {
 };
 
 struct worker_view {
-    struct slice session, name, host;
+    struct slice session, name, host, version, commit;
     enum session_state state;
     bool drained; /* drained by a person, whatever its state */
     uint32_t pid, slots, credit, out;

@@ -48,7 +48,7 @@ struct event {
             const uint8_t *session;
             uint64_t number, results_next;
             uint32_t part, parts;
-            struct slice name, host;
+            struct slice name, host, version, commit;
             uint32_t pid, slots;
             bool strict, draining;
             bool shows_logs; /* it accepts LOG */

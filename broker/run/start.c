@@ -25,6 +25,7 @@
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/pg.h"
 #include "broker/store/store.h"
+#include "proto/base/commit.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 #include "proto/conn/transport.h"
@@ -316,9 +317,10 @@ static void say_ready(const struct broker *b)
     fflush(stdout);
     notify_state("READY=1\nSTATUS=serving");
     log_write(LEVEL_INFO, "ready",
-              LOG_FIELDS(log_text("version", MUSTER_VERSION), log_number("epoch", b->epoch),
-                         log_text("data", b->config->data), log_text("frontend", frontend),
-                         log_text("backend", backend), log_text("feed", feed_endpoint(b->feed))));
+              LOG_FIELDS(log_text("version", MUSTER_VERSION), log_text("commit", build_commit),
+                         log_number("epoch", b->epoch), log_text("data", b->config->data),
+                         log_text("frontend", frontend), log_text("backend", backend),
+                         log_text("feed", feed_endpoint(b->feed))));
 }
 
 static void say_shared(const struct broker *b, bool handed_over)

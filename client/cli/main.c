@@ -7,6 +7,7 @@
 #include "client/cli/bench/bench.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands.h"
+#include "proto/base/commit.h"
 #include "proto/base/os/signals.h"
 #include "proto/base/text/nearest.h"
 
@@ -116,7 +117,7 @@ static int check_words(const struct cli *cli, const struct line *l)
 static bool print_info(const struct cli *cli, const struct line *l)
 {
     if (cli->version)
-        printf("muster %s\n", MUSTER_VERSION);
+        printf("muster %s (commit %s)\n", MUSTER_VERSION, build_commit);
     else if (!cli->help && !l->help_word)
         return false;
     else if (l->command)

@@ -90,7 +90,7 @@ def measure(bench, chosen, rounds):
 
 
 def versions(bench, chosen, skipped):
-    found = {"muster": report.output(str(bench.programs / "muster"), "--version").split(" ")[-1],
+    found = {"muster": report.output(str(bench.programs / "muster"), "--version").split(" ", 1)[-1],
              "libzmq": report.output("pkg-config", "--modversion", "libzmq"),
              "LMDB": report.output("pkg-config", "--modversion", "lmdb")}
     for language in {run.on_library.language for run in chosen

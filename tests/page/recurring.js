@@ -52,6 +52,9 @@ await browse(address, async (page, more) => {
 
     await go("Workers");
     await page.getByRole("heading", { level: 1, name: "1 worker connected" }).waitFor();
+    const { version, commit } = await page.evaluate(async () => (await fetch("v1/stats")).json());
+    await page.getByRole("cell", { name: `${version} (${commit})` }).waitFor();
+    await page.locator("footer").getByText(`musterd ${version} (${commit})`).waitFor();
     await button("worker").click();
     await page.getByText("4 free slots").waitFor();
     await button("Drain").first().click();

@@ -53,6 +53,8 @@ bool core_worker_next(const struct core *core, const void **cursor, struct slice
         .session = slice_of(s->id, SESSION_ID_BYTES),
         .name = s->name,
         .host = s->host,
+        .version = s->version,
+        .commit = s->commit,
         .state = s->drained && s->state == SESSION_ALIVE ? SESSION_DRAINING : s->state,
         .drained = s->drained,
         .pid = s->pid,

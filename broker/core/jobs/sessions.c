@@ -70,12 +70,14 @@ void session_labels_free(struct core *core, struct session *s)
     free(s->queue_slots);
     text_disown(s->name);
     text_disown(s->host);
+    text_disown(s->version);
+    text_disown(s->commit);
     s->kinds = s->queue_names = NULL;
     s->queues = NULL;
     s->queue_slots = NULL;
     s->kind_count = s->queue_count = 0;
     s->handled = s->apart_seen = 0;
-    s->name = s->host = SLICE_EMPTY;
+    s->name = s->host = s->version = s->commit = SLICE_EMPTY;
     strmap_fini(&s->kind_set);
     strmap_init(&s->kind_set);
 }

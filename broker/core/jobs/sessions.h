@@ -38,11 +38,12 @@ struct start_failure {
 
 struct session {
     uint8_t id[SESSION_ID_BYTES];
-    struct slice name, host; /* own memory */
-    struct list link;        /* core->sessions, by `heard`, or core->lapsed */
-    struct list hungry;      /* core->hungry: may be given jobs */
-    route_t route;           /* 0: none */
-    uint64_t owner;          /* identifies its key; 0: none, or silent since the broker started */
+    struct slice name, host, version, commit; /* own memory */
+
+    struct list link;   /* core->sessions, by `heard`, or core->lapsed */
+    struct list hungry; /* core->hungry: may be given jobs */
+    route_t route;      /* 0: none */
+    uint64_t owner;     /* identifies its key; 0: none, or silent since the broker started */
     const struct access *access;
     uint8_t state;     /* enum session_state */
     bool welcomed;     /* its WELCOME was sent on this route */

@@ -86,6 +86,8 @@ static bool label(struct core *core, struct session *s, const struct event *e)
     session_labels_free(core, s);
     s->name = core_own(core, e->worker_hello.name);
     s->host = core_own(core, e->worker_hello.host);
+    s->version = core_own(core, e->worker_hello.version);
+    s->commit = core_own(core, e->worker_hello.commit);
     s->pid = e->worker_hello.pid;
     s->slots = e->worker_hello.slots;
     s->strict = e->worker_hello.strict;

@@ -132,6 +132,8 @@ int take_worker_hello(struct request *r)
     event->worker_hello.parts = hello->parts ? (uint32_t)hello->parts : 1;
     event->worker_hello.name = worker_name(r, hello->name);
     event->worker_hello.host = hello->host;
+    event->worker_hello.version = hello->version;
+    event->worker_hello.commit = hello->commit;
     event->worker_hello.pid = (uint32_t)hello->pid;
     event->worker_hello.slots = hello->slots ? (uint32_t)hello->slots : 1;
     event->worker_hello.strict = hello->strict != 0;

@@ -559,6 +559,8 @@ static void put_worker(struct buf *out, const struct core *core, const void *cur
     put_text(&map, "state", slice_str(session_states[view->state]));
     put_text(&map, "host", view->host);
     put_number(&map, "pid", view->pid);
+    put_text(&map, "version", view->version);
+    put_text(&map, "commit", view->commit);
     put_names(&map, "queues", view->queues, view->queue_count);
     put_names(&map, "kinds", view->kinds, view->kind_count);
     put_number(&map, "slots", view->slots);

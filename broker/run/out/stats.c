@@ -8,6 +8,7 @@
 #include "broker/run/out/pairs.h"
 #include "broker/run/out/reply.h"
 #include "broker/run/resources.h"
+#include "proto/base/commit.h"
 #include "proto/base/text/text.h"
 
 struct figure {
@@ -197,6 +198,7 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     put_text(map, "topic", slice_str("broker.stats"));
     put_text(map, "time", slice_str(time));
     put_text(map, "version", slice_str(MUSTER_VERSION));
+    put_text(map, "commit", slice_str(build_commit));
     put_number(map, "shard", b->config->shard);
     put_number(map, "epoch", b->epoch);
     put_text(map, "host", slice_str(host));

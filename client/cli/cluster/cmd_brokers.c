@@ -27,7 +27,7 @@ static int ask_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_t 
 /* Returns a row for one broker, from its figures. */
 static json_t *ask_broker(struct cli *cli, size_t index)
 {
-    static const char *const told[] = {"shard", "epoch", "host", "standbys", "version"};
+    static const char *const told[] = {"shard", "epoch", "host", "standbys", "version", "commit"};
     json_t *stats, *row = json_object();
     (void)ask_stats(cli, index, cli_timeout_ms(cli), &stats);
     (void)json_object_set_new(row, "endpoint", json_string(brokers_at(cli->client, index)));
@@ -40,13 +40,25 @@ static json_t *ask_broker(struct cli *cli, size_t index)
     return row;
 }
 
+static void print_brokers(const struct cli *cli, const json_t *rows)
+{
+    struct table_column columns[] = {{"ENDPOINT", "endpoint", TABLE_TEXT},
+                                     {"SHARD", "shard", TABLE_NUMBER},
+                                     {"STATE", "state", TABLE_TEXT},
+                                     {"HOST", "host", TABLE_TEXT},
+                                     {"STANDBYS", "standbys", TABLE_TEXT},
+                                     {"EPOCH", "epoch", TABLE_NUMBER},
+                                     {"VERSION", "version", TABLE_TEXT},
+                                     {"COMMIT", "commit", TABLE_TEXT},
+                                     {0}};
+    table_drop_if_wide(cli, columns, rows, "epoch");
+    table_squeeze(cli, columns, rows, "endpoint", 16);
+    table_drop_if_wide(cli, columns, rows, "commit");
+    table_print(cli, columns, rows);
+}
+
 static int run_brokers(struct cli *cli, const void *values, char **args, int count)
 {
-    static const struct table_column columns[] = {
-        {"ENDPOINT", "endpoint", TABLE_TEXT}, {"SHARD", "shard", TABLE_NUMBER},
-        {"STATE", "state", TABLE_TEXT},       {"HOST", "host", TABLE_TEXT},
-        {"STANDBYS", "standbys", TABLE_TEXT}, {"EPOCH", "epoch", TABLE_NUMBER},
-        {"VERSION", "version", TABLE_TEXT},   {0}};
     struct muster_broker_info info;
     (void)values;
     (void)args;
@@ -64,7 +76,7 @@ static int run_brokers(struct cli *cli, const void *values, char **args, int cou
     if (cli->json)
         table_print_json(rows);
     else
-        table_print(cli, columns, rows);
+        print_brokers(cli, rows);
     json_decref(rows);
     return 0;
 }
@@ -178,7 +190,8 @@ static int run_handover(struct cli *cli, const void *values, char **args, int co
 const struct cli_command cmd_brokers = {
     .run = run_brokers,
     .details = "STANDBYS are the hosts of brokers that are ready to take over; this needs\n"
-               "PostgreSQL (musterd --store).",
+               "PostgreSQL (musterd --store). A narrow terminal shows fewer columns; --json has\n"
+               "everything.",
 };
 const struct cli_command cmd_brokers_handover = {
     .run = run_handover,

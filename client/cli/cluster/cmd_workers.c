@@ -24,6 +24,8 @@ static const struct table_column columns[] = {
     {"KINDS", "kinds", TABLE_TEXT},
     {"JOBS", "jobs", TABLE_TEXT},
     {"SESSION", "session", TABLE_TEXT},
+    {"VERSION", "version", TABLE_TEXT},
+    {"COMMIT", "commit", TABLE_TEXT},
     {0},
 };
 
@@ -66,19 +68,6 @@ static void add_queue_slots(json_t *worker)
     }
 }
 
-/* Leaves out a column if the table is too wide. */
-static void drop_if_wide(const struct cli *cli, struct table_column *shown, const json_t *workers,
-                         const char *key)
-{
-    if (table_width(shown, workers) <= table_room(cli))
-        return;
-    while (strcmp(shown->key, key) != 0)
-        shown++;
-    do
-        shown[0] = shown[1];
-    while ((++shown)->title);
-}
-
 static void print_workers(const struct cli *cli, const json_t *workers)
 {
     struct table_column shown[sizeof columns / sizeof columns[0]];
@@ -91,10 +80,12 @@ static void print_workers(const struct cli *cli, const json_t *workers)
         add_queue_slots(worker);
         join(worker, "queues");
     }
-    drop_if_wide(cli, shown, workers, "jobs");
+    table_drop_if_wide(cli, shown, workers, "jobs");
     table_trim(cli, shown, workers, "kinds", 24);
-    drop_if_wide(cli, shown, workers, "pid");
-    drop_if_wide(cli, shown, workers, "host");
+    table_drop_if_wide(cli, shown, workers, "pid");
+    table_drop_if_wide(cli, shown, workers, "commit");
+    table_drop_if_wide(cli, shown, workers, "version");
+    table_drop_if_wide(cli, shown, workers, "host");
     table_trim(cli, shown, workers, "kinds", 12);
     table_trim(cli, shown, workers, "queues", 7);
     table_squeeze(cli, shown, workers, "name", 14);

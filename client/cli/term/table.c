@@ -218,6 +218,13 @@ bool table_drop_unused(struct table_column *columns, const json_t *array, const 
     return stays;
 }
 
+void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
+                        const char *key)
+{
+    if (table_width(columns, array) > table_room(cli))
+        (void)table_drop_unused(columns, NULL, (const char *const[]){key, NULL});
+}
+
 int table_width(const struct table_column *columns, const json_t *array)
 {
     struct layout l = {.columns = columns};

@@ -32,6 +32,9 @@ void table_print_part(const struct cli *cli, const struct table_column *columns,
 /* Removes the columns with these keys if they would show only "-", 0 or no. NULL ends the keys.
  * Without an array, all of them go. Returns whether one of them stays. */
 bool table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys);
+/* Removes the column with this key if the table is too wide for the terminal. */
+void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
+                        const char *key);
 /* Returns the width of the table on a terminal. */
 int table_width(const struct table_column *columns, const json_t *array);
 /* Returns the first layout that fits the terminal, or the last one. Without a terminal, returns the

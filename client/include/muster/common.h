@@ -22,7 +22,7 @@ extern "C" {
 #define MUSTER_FOREVER       UINT64_MAX /* as a timeout */
 #define MUSTER_ID_TEXT_BYTES 14         /* 13 characters and NUL */
 
-/* The library's version, "0.1.0". A static string; any thread. */
+/* The library's version, such as "0.2.0". A static string; any thread. */
 MUSTER_API const char *muster_version(void);
 
 /* Job IDs are 64-bit numbers that sort by time. People see 13 characters. These functions work in

@@ -207,14 +207,19 @@ static void write_waiting(struct page *p, const struct metric *m, const struct g
         put_line(p, m, g, field_bool(queue, "paused", false) ? 0 : age);
 }
 
-static void write_info(struct page *p, const struct metric *m, const struct group *g)
+static void write_build_info(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct slice text = field_text(g->list->map, m->where);
-    if (!text.len)
+    struct slice version = field_text(g->list->map, "version");
+    struct slice commit = field_text(g->list->map, "commit");
+    if (!version.len)
         return;
     begin_line(p, m, "", g);
     put(p->out, ",");
-    put_label(p->out, m->labels, text);
+    put_label(p->out, "version", version);
+    if (commit.len) { /* brokers before 0.2.0 report none */
+        put(p->out, ",");
+        put_label(p->out, "commit", commit);
+    }
     end_line(p, 1);
 }
 

@@ -7,7 +7,7 @@ import { Keys, useKeys, VIEWS } from "./keys.js";
 import { html, visible } from "./parts.js";
 import { go, link, pageOf, route } from "./router.js";
 import { describeMissing } from "./shards.js";
-import { databaseAway, hold, store, tryAgain, useStore } from "./store.js";
+import { brokerVersions, databaseAway, hold, store, tryAgain, useStore } from "./store.js";
 import { seconds, setUtc, usesUtc, zone } from "./text.js";
 import { changeTheme, isDark } from "./theme.js";
 import { useEffect, useRef } from "./vendor/hooks.js";
@@ -78,6 +78,7 @@ function Missing() {
 /** @param {{keys: () => void}} $ */
 function Bottom({ keys }) {
     const { session } = store;
+    const versions = useStore(brokerVersions);
     const draw = () => go(location.href, true);
     const change = () => { setUtc(!usesUtc()); draw(); };
     const turn = () => { changeTheme(); draw(); };
@@ -88,6 +89,7 @@ function Bottom({ keys }) {
         <button class="quiet" onClick=${turn}>${isDark() ? "Light" : "Dark"} mode</button>
         <button class="quiet mid" onClick=${keys}>Shortcuts: ?</button>
         <a href=${link("orders")}>Audit log</a>
+        ${versions && html`<span>musterd ${versions}</span>`}
         ${session && html`<span>Role: ${session.role}</span>`}
         ${session?.user ? html`<span>${visible(session.user)}</span>` : session?.name &&
             html`<button class="quiet" onClick=${leave}>Sign out ${session.name}</button>`}

@@ -5,7 +5,7 @@
 // same figures are asked for. So the page's work does not grow with the number of jobs.
 
 import { get, hangUp, hooks, listen, Problem, restartStreams } from "./api.js";
-import { now, setClock } from "./text.js";
+import { describeVersion, now, setClock } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const LATE_MS = 2000;    // a pulse of the stream was left out
@@ -159,6 +159,10 @@ let stream = null;
 
 /** The latest figures of each broker, by shard. @type {Map<number, {stats: Stats, at: number}>} */
 const brokers = new Map();
+
+/** The different versions that the brokers run, as text. */
+export const brokerVersions = () =>
+    [...new Set([...brokers.values()].map(one => describeVersion(one.stats)))].sort().join(", ");
 
 /** The figures of all brokers that still tell theirs, as those of one. @param {Stats} newest */
 function together(newest) {

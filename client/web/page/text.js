@@ -148,3 +148,7 @@ export function axis(ms, last = now(), least = MINUTE) {
         x: time => Math.min(Math.max((time - begin) / (end - begin), 0), 1) * 100,
     };
 }
+
+/** "0.2.0 (abc1234)", or as much of it as a broker or worker reports. @param {Stats | Worker} of */
+export const describeVersion = ({ version, commit }) =>
+    commit ? `${version} (${commit})` : version ?? "";

@@ -162,6 +162,8 @@ interface Worker {
     state: "alive" | "suspect" | "draining";
     host: string;
     pid: number;
+    version?: string | null;
+    commit?: string | null;
     queues: string[];
     kinds: string[];
     slots: number;
@@ -175,6 +177,7 @@ interface Worker {
 interface Stats {
     time: string;
     version: string;
+    commit?: string;
     shard: number;
     epoch: number;
     host: string;

@@ -6,7 +6,7 @@ import { Act, Command, Filter, Head, html, visible, Waiting } from "./parts.js";
 import { Key, lanesOf, Picture, together } from "./roster.js";
 import { link, route } from "./router.js";
 import { useGet, useRead } from "./store.js";
-import { axis, count, counted, howFar, matches, now, span, when } from "./text.js";
+import { axis, count, counted, describeVersion, howFar, matches, now, span, when } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 const SHOWN_MS = 25 * 60000;
@@ -179,7 +179,8 @@ function Slots({ worker }) {
             running. </small>`}${free > 0 && `${counted(free, "free slot")}. `}
         <small>${worker.kinds.length > 0 && `It handles ${list(worker.kinds)}${
             worker.queues.length > 0 ? ` from ${list(worker.queues)}` : ""}. `}Process ${
-            worker.pid} on ${worker.host}.</small></p>`;
+            worker.pid} on ${worker.host}${worker.version ? `, version ${describeVersion(worker)}`
+            : ""}.</small></p>`;
 }
 
 /** @param {string[]} words */
@@ -198,8 +199,9 @@ function WorkerRow({ row, time }) {
         <td class="n">${worker && `${count(worker.running)} of ${count(worker.slots)}`}</td>
         <td class="time"><${Picture} busy=${row.busy} marks=${row.marks} time=${time} /></td>
         <td class="mid"><${RunsNow} row=${row} /></td>
+        <td class="mid"><small>${worker && describeVersion(worker)}</small></td>
         <td class="acts mid">${worker && html`<${Drain} worker=${worker} />`}</td></tr>
-        ${open && worker && html`<tr class="more"><td class="fill" colspan="5">
+        ${open && worker && html`<tr class="more"><td class="fill" colspan="6">
             <${Slots} worker=${worker} /></td></tr>`}`;
 }
 
@@ -223,20 +225,21 @@ function HostRow({ host, rows, time }) {
             time=${time} /></td>
         <td class="mid">${busiest.map(([kind, number]) => `${kind} ${count(number)}`)
             .join(", ")}</td>
-        <td class="mid"></td></tr>
+        <td class="mid" colspan="2"></td></tr>
         ${open && rows.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
             row=${row} time=${time} />`)}`;
 }
 
 /** @param {Row} row @param {string} words */
 const fits = ({ name, host, state, worker }, words) => matches([name, host, state, worker?.session,
-    ...worker?.queues ?? [], ...worker?.kinds ?? []].join(" "), words);
+    worker?.version, worker?.commit, ...worker?.queues ?? [], ...worker?.kinds ?? []].join(" "),
+    words);
 
 /** @param {{rows: Row[], time: Axis, title?: any, children: any}} $ */
 const Table = ({ time, title, children }) => html`<table class="stack"><thead><tr>
         <th>${title ?? "Worker"}</th><th class="n">Busy</th>
         <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
-        <th class="mid">Running</th><td class="mid"></td></tr></thead>
+        <th class="mid">Running</th><th class="mid">Version</th><td class="mid"></td></tr></thead>
     <tbody>${children}</tbody></table>`;
 
 const WORST = ["lost", "failed", "suspect", "draining"];
@@ -285,7 +288,7 @@ export function Workers() {
         ${!workers.length && html`<p>Jobs wait until you start one, with a command for each
             kind of job:</p><${Command} text="muster-worker --exec 'word.count=wc -w'" />`}
         ${(all.length > 20 || words) && html`<${Filter} view="workers" value=${typed}
-            by="name, host, state, kind or queue" />`}
+            by="name, host, state, kind, queue or version" />`}
         ${rows.length > MANY && html`<${Hosts} rows=${rows} time=${time} />`}
         ${rows.length > 0 && rows.length <= MANY && html`<${Table} time=${time}>
             ${rows.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name} row=${row}

@@ -26,8 +26,8 @@ QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "failing
          "oldest_waiting_s", "holds", "submitted_per_s", "completed_per_s", "failed_per_s",
          "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m", "wait_ms", "run_ms",
          "total_ms"]
-WORKER = ["name", "session", "state", "host", "pid", "queues", "kinds", "slots", "queue_slots",
-          "running", "drained", "jobs", "progress", "failing"]
+WORKER = ["name", "session", "state", "host", "pid", "version", "commit", "queues", "kinds",
+          "slots", "queue_slots", "running", "drained", "jobs", "progress", "failing"]
 ID = re.compile(r"^[0-9a-hjkmnp-tv-z]{13}$")
 TIME = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
 

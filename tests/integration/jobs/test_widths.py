@@ -37,6 +37,15 @@ class Widths(Case):
         self.assertIn("JOBS", titles[400])
         self.assertEqual(self.muster("workers").out.splitlines()[0].split(), titles[400])
 
+    def test_brokers(self):
+        """The commit stays when a long endpoint makes the table too wide."""
+        endpoint = self.cluster.endpoints["frontend"]
+        pair = ",".join([endpoint] + [endpoint.removeprefix("tcp://")] * 2)
+        for width in (80, 100):
+            lines = seen(self.cluster, width, "--broker", pair, "brokers")[1]
+            self.assertLessEqual(max(map(len, lines)), width, "\n".join(lines))
+            self.assertEqual(lines[0].split()[-2:], ["VERSION", "COMMIT"])
+
     def test_progress(self):
         for width in (80, 120):
             lines = seen(self.cluster, width, "monitor", "progress", "--count=5")[1][-5:]

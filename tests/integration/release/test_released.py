@@ -185,6 +185,21 @@ class Newer(Case):
                 self.assertIn("too old", self.cluster.muster(*command, flag).err, command)
         self.assertEqual(self.json("list") + self.json("schedule", "list"), [])
 
+    def test_versions(self):
+        """A released broker or worker reports no commit, and a released worker no version."""
+        for old in "worker", "musterd":
+            with self.subTest(old=old):
+                self.cluster.old = frozenset([old])
+                self.cluster.data = self.cluster.folder / f"data-{old}"
+                self.cluster.start_broker()
+                worker = self.cluster.start_worker(kinds=KINDS)
+                [listed] = self.json("workers")
+                self.assertEqual((listed.get("version"), listed.get("commit")), (None, None))
+                self.assertRegex(self.muster("workers").out, r" - +-\n$")
+                self.assertEqual(self.json("brokers")[0]["commit"] is None, old == "musterd")
+                worker.stop()
+                self.cluster.broker.stop()
+
     def test_trace(self):
         """A released worker or broker runs the job; who knows nothing of a trace tells none."""
         command = {"trace": "printenv TRACEPARENT || true"}

@@ -103,7 +103,7 @@ class Figures(Page):
                           told["muster_worker_busy_slots", "worker"]), (4, 1))
         self.assertEqual((told["muster_workers", "alive"], told["muster_workers", "draining"]),
                          (1, 0))
-        self.assertEqual(told["muster_build_info", stats["version"]], 1)
+        self.assertEqual(told["muster_build_info", stats["commit"], stats["version"]], 1)
         self.assertEqual((told["muster_healthy",], told["muster_schedule_times_total", "missed"]),
                          (1, 0))
         self.assertLessEqual(told["muster_uptime_seconds",], stats["uptime_s"])

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/commit.h"
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
 #include "proto/model/backoff.h"
@@ -79,6 +80,8 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
     h->name = who->name;
     h->host = who->host;
     h->pid = who->pid;
+    h->version = slice_str(MUSTER_VERSION);
+    h->commit = slice_str(build_commit);
     h->slots = who->slots;
     h->queues = (struct strs){.items = who->queues, .count = who->queue_count};
     if (who->weights)
