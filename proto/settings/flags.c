@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/commit.h"
 #include "proto/base/text/help.h"
 #include "proto/settings/option_hints.h"
 
@@ -95,7 +96,7 @@ static enum flags_result print_common(const struct parser *p, const struct flag 
     else if (f == &common[USAGE])
         print_usage(p);
     else
-        printf("%s " MUSTER_VERSION "\n", p->line->program);
+        printf("%s %s (commit %s)\n", p->line->program, MUSTER_VERSION, build_commit);
     return FLAGS_PRINTED;
 }
 

@@ -95,7 +95,7 @@ class Settings(Start):
         self.assertEqual(status, 0)
         for key in ("frontend", "restart-grace", "parked-bytes", "disk-reserve", "check-config"):
             self.assertIn(f"--{key}", out)
-        self.assertRegex(self.musterd("--version")[1], r"^musterd \d+\.\d+\.\d+\n$")
+        self.assertRegex(self.musterd("--version")[1], r"^musterd \d+\.\d+\.\d+ \(commit \w+\)\n$")
 
     def test_flag_before_environment_before_file(self):
         path = self.config("lease: 31s\nheartbeat: 2s\nmax-payload: 2KiB\n")

@@ -11,7 +11,7 @@ from lib.programs import bin_folder
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 SCRIPT = "proto/base/commit.cmake"
-PROGRAMS = ("muster",)
+PROGRAMS = ("muster", "musterd", "muster-worker", "muster-web", "muster-alerts")
 
 
 def run(*command: object) -> str:
