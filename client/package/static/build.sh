@@ -6,7 +6,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 arch=$1 cache=$2 build=$3
 shift 3
-prefix=$cache/$arch jobs=$(nproc)
+prefix=$cache/$arch
 # shellcheck source=client/package/static/toolchain.sh
 . "$here/toolchain.sh"
 

@@ -49,7 +49,9 @@ build_all() {
 }
 
 case $cache in
-*[!A-Za-z0-9/._+-]*) die "the libraries cannot be built in $cache; set XDG_CACHE_HOME to a plain path" ;;
+*[!A-Za-z0-9/._+-]*)
+    die "cannot build in $cache; set XDG_CACHE_HOME to a path without spaces or symbols"
+    ;;
 esac
 mkdir -p "$cache"
 exec 9>"$cache/lock"

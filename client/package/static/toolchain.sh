@@ -22,6 +22,8 @@ make_tool ranlib
 export CC="$prefix/tools/cc" CXX="$prefix/tools/c++" AR="$prefix/tools/ar"
 export RANLIB="$prefix/tools/ranlib" CPATH="$prefix/include"
 export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
+MAKEFLAGS=-j$(nproc)
+export MAKEFLAGS
 unset CFLAGS CXXFLAGS CPPFLAGS LDFLAGS PKG_CONFIG_PATH
 
 # cross_cmake OPTION...: configures a build that finds nothing of this machine's own libraries
@@ -33,14 +35,10 @@ cross_cmake() {
         -DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY "$@"
 }
 
-# archive NAME ARGUMENT...: compiles the source files among the arguments, and puts all objects
-# of this folder into libNAME.a
+# archive NAME: installs the objects of this folder as libNAME.a
 archive() {
-    library=$prefix/lib/lib$1.a
-    shift
-    [ $# -eq 0 ] || $CC -w -c "$@"
-    rm -f "$library"
-    $AR rcs "$library" ./*.o
+    rm -f "$prefix/lib/lib$1.a"
+    $AR rcs "$prefix/lib/lib$1.a" ./*.o
 }
 
 # print_defines NAME[=VALUE]...: the header that a library's configure script would write

@@ -4,5 +4,5 @@ cross_cmake -S "$source" -B . -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DOPENSSL_ROO
     -DCURL_CA_BUNDLE=none -DCURL_CA_PATH=none \
     $(printf -- '-D%s=OFF ' BUILD_CURL_EXE BUILD_TESTING PICKY_COMPILER CURL_USE_LIBPSL \
         CURL_USE_LIBSSH2 USE_LIBIDN2 CURL_ZLIB)
-ninja -j"$jobs" install
+ninja install
 write_pc libcurl '-lcurl -lssl -lcrypto'

@@ -3,6 +3,7 @@
 cp "$source"/include/*.h "$prefix/include"
 cp -R "$source/src" .
 print_defines HAVE_NET_IF_H >src/platform.h
-archive czmq src/zloop.c src/zlistx.c src/zlist.c src/zclock.c src/zsys.c src/zsock.c \
+$CC -w -c src/zloop.c src/zlistx.c src/zlist.c src/zclock.c src/zsys.c src/zsock.c \
     src/zactor.c src/zstr.c src/zrex.c src/zmsg.c src/zframe.c
+archive czmq
 write_pc libczmq '-lczmq -lzmq -lsodium -lc++'

@@ -5,5 +5,6 @@ print_defines USE_URANDOM HAVE_STDINT_H HAVE_UNISTD_H HAVE_FCNTL_H HAVE_SYS_TYPE
 sed 's/@json_inline@/inline/; s/@json_have_[a-z_]*@/1/' "$source/src/jansson_config.h.in" \
     >"$prefix/include/jansson_config.h"
 cp "$source/src/jansson.h" "$prefix/include"
-archive jansson -DHAVE_CONFIG_H -I. "$source"/src/*.c
+$CC -w -c -DHAVE_CONFIG_H -I. "$source"/src/*.c
+archive jansson
 write_pc jansson -ljansson

@@ -13,8 +13,9 @@
         REAL_BOOL POLL INET6 CLOCK_GETTIME GMTIME_R SNPRINTF CALLOC SENDMSG WRITEV PREAD ASSERT \
         SYSCONF MESSAGES)
 } >MHD_config.h
-archive microhttpd -I. -I"$source/src/include" $(printf "$source/src/microhttpd/%s.c " connection \
+$CC -w -c -I. -I"$source/src/include" $(printf "$source/src/microhttpd/%s.c " connection \
     reason_phrase daemon internal memorypool response sysfdsetsize mhd_mono_clock mhd_itc \
     mhd_sockets mhd_str mhd_send mhd_threads mhd_compat)
+archive microhttpd
 cp "$source/src/include/microhttpd.h" "$prefix/include"
 write_pc libmicrohttpd -lmicrohttpd

@@ -1,12 +1,12 @@
 # shellcheck shell=sh disable=SC2154
-# Only libpq, with TLS, and without Kerberos and LDAP. Sockets are where Debian has them.
+# Only libpq, with TLS, and without Kerberos and LDAP. Its paths are those of Debian's.
 "$source/configure" --host="$host" --without-readline --without-zlib --without-icu \
     --with-ssl=openssl --with-includes="$prefix/include" --with-libraries="$prefix/lib" \
-    --with-system-tzdata=/usr/share/zoneinfo
+    --with-system-tzdata=/usr/share/zoneinfo --sysconfdir=/etc/postgresql-common
 make -C src/backend generated-headers
-make -j"$jobs" -C src/common libpgcommon_shlib.a
-make -j"$jobs" -C src/port libpgport_shlib.a
-make -j"$jobs" -C src/interfaces/libpq libpq.a SHLIB_PREREQS=
+make -C src/common libpgcommon_shlib.a
+make -C src/port libpgport_shlib.a
+make -C src/interfaces/libpq libpq.a SHLIB_PREREQS=
 cp src/interfaces/libpq/libpq.a src/common/libpgcommon_shlib.a src/port/libpgport_shlib.a \
     "$prefix/lib"
 cp "$source/src/interfaces/libpq/libpq-fe.h" "$source/src/include/postgres_ext.h" \

@@ -1,4 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-archive z -DHAVE_UNISTD_H -DHAVE_STDARG_H "$source"/*.c
+$CC -w -c -DHAVE_UNISTD_H -DHAVE_STDARG_H "$source"/*.c
+archive z
 cp "$source/zlib.h" "$source/zconf.h" "$prefix/include"
 write_pc zlib -lz

@@ -1,0 +1,90 @@
+# Publishes the version of a tag such as v1.2.3. CONTRIBUTING.md has the steps.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    container: debian:12
+    timeout-minutes: 90
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global safe.directory "$PWD" && ./run release
+        env:
+          MUSTER_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: build/release/packages
+
+  gate:
+    needs: build
+    strategy:
+      matrix:
+        include:
+          - { target: x86_64, runner: ubuntu-24.04, system: bookworm }
+          - { target: aarch64, runner: ubuntu-24.04-arm, system: bookworm }
+          - { target: alpine, runner: ubuntu-24.04, system: alpine }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+          path: packages
+      - name: Install the packages, and run jobs
+        run: >-
+          docker run --rm --init --volume "$PWD:/src" --workdir /src node:22-${{ matrix.system }}
+          sh tests/integration/release/gate.sh packages
+      - name: Build the image
+        if: matrix.target != 'alpine'
+        run: |
+          docker build -f compose/Dockerfile --build-arg MUSTER_COMMIT="$GITHUB_SHA" -t muster .
+          docker run --rm muster muster --version
+          docker save --output packages/image-${{ matrix.target }}.tar muster
+      - uses: actions/upload-artifact@v4
+        with:
+          name: gate-${{ matrix.target }}
+          path: |
+            packages/passed-*
+            packages/image-*
+
+  publish:
+    needs: gate
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    permissions:
+      contents: write # the release
+      packages: write # the image
+      id-token: write # trusted publishing
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: packages
+          merge-multiple: true
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24 # its npm has trusted publishing
+          registry-url: https://registry.npmjs.org
+      - uses: rubygems/configure-rubygems-credentials@v1.0.0
+      - run: pipx install 'twine>=6.1'
+      - name: Publish
+        run: |
+          echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          MUSTER_IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}" sh client/package/publish.sh packages
+        env:
+          GH_TOKEN: ${{ github.token }}
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

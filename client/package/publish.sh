@@ -1,0 +1,113 @@
+#!/bin/sh
+# Publishes the packages of ./run release: a draft release on GitHub, the registries, and last the
+# release itself. What is published already is skipped, so after a failure it can be run again.
+# CONTRIBUTING.md says which credentials it needs.
+# usage: publish.sh PACKAGES [STEP...]    (default: all of STEPS)
+set -eu
+STEPS='check draft npm pypi rubygems image release'
+# Where tests/integration/release/gate.py must have passed.
+TARGETS='x86_64 aarch64 alpine'
+top=$(cd "$(dirname "$0")/../.." && pwd)
+version=$(sh "$top/client/package/version.sh")
+tag=v$version
+
+say() { printf 'publish: %s\n' "$*"; }
+die() {
+    printf 'publish: %s\n' "$*" >&2
+    exit 1
+}
+
+print_notes() {
+    awk -v heading="## $version" '/^## / { inside = $0 == heading; next } inside' \
+        "$top/CHANGELOG.md"
+}
+
+print_release_state() {
+    gh release view "$tag" --json isDraft --jq 'if .isDraft then "draft" else "public" end' \
+        2>/dev/null || echo none
+}
+
+step_check() {
+    [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
+    sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
+    [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
+    tar -xOf "muster-jobs-$version.tgz" package/package.json | grep -q '"repository"' ||
+        die "the packages name no repository; build them with MUSTER_REPOSITORY set to its address"
+    for target in $TARGETS; do
+        cmp -s SHA256SUMS "passed-$target" || die "the packages have not passed the gate on $target"
+    done
+    [ -n "$(print_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
+    git -C "$top" tag --points-at HEAD | grep -qxF "$tag" || die "this commit lacks the tag $tag"
+    : "${MUSTER_IMAGE:?is the name under which the image is published}"
+}
+
+step_draft() {
+    case $(print_release_state) in
+    public) say "the release $tag is there already" && return ;;
+    none) print_notes | gh release create "$tag" --draft --verify-tag --notes-file - ;;
+    esac
+    gh release upload "$tag" --clobber SHA256SUMS muster-*.tar* muster-*.tgz muster-*.gem ./*.whl
+}
+
+# The programs go first, so that the library never depends on something that is not there.
+step_npm() {
+    for file in muster-jobs-linux-*.tgz "muster-jobs-$version.tgz"; do
+        if [ -n "$(npm view "${file%-"$version".tgz}@$version" version 2>/dev/null)" ]; then
+            say "$file is there already"
+        else
+            npm publish "./$file"
+        fi
+    done
+}
+
+# Here and for gems, the library alone goes last: until then, Linux would get it without programs.
+step_pypi() {
+    twine upload --non-interactive --skip-existing ./*linux*.whl ./*-any.whl
+}
+
+step_rubygems() {
+    for file in muster-jobs-*-linux.gem "muster-jobs-$version.gem"; do
+        platform=$(basename "$file" .gem | cut -d - -f 4-)
+        rm -rf fetched && mkdir fetched
+        (cd fetched && gem fetch muster-jobs -v "$version" --platform "${platform:-ruby}") \
+            >/dev/null 2>&1 || true
+        if [ -e "fetched/$file" ]; then say "$file is there already"; else gem push "$file"; fi
+    done
+    rm -r fetched
+}
+
+# Each architecture's image was built on such a machine, and saved as image-ARCHITECTURE.tar.
+step_image() {
+    if docker manifest inspect "$MUSTER_IMAGE:$version" >/dev/null 2>&1; then
+        say "$MUSTER_IMAGE:$version is there already"
+        return
+    fi
+    set --
+    for arch in x86_64 aarch64; do
+        docker load --input "image-$arch.tar"
+        docker tag muster "$MUSTER_IMAGE:$version-$arch"
+        docker push "$MUSTER_IMAGE:$version-$arch"
+        set -- "$@" "$MUSTER_IMAGE:$version-$arch"
+    done
+    for name in latest "$version"; do
+        docker manifest create --amend "$MUSTER_IMAGE:$name" "$@"
+        docker manifest push --purge "$MUSTER_IMAGE:$name"
+    done
+}
+
+step_release() {
+    [ "$(print_release_state)" = public ] || gh release edit "$tag" --draft=false
+}
+
+[ -d "${1:-}" ] || die "usage: publish.sh PACKAGES [STEP...]; the steps are: $STEPS"
+cd "$1"
+shift
+# shellcheck disable=SC2086  # a list of words
+[ $# -gt 0 ] || set -- $STEPS
+for step; do
+    case " $STEPS " in
+    *" $step "*) say "$step" ;;
+    *) die "no such step: $step; there are: $STEPS" ;;
+    esac
+    "step_$step"
+done

@@ -1,0 +1,182 @@
+"""The packages of ./run release, installed from registries of our own as users will install them.
+
+usage: gate.py PACKAGES. It is no part of ./run test, since that build takes long."""
+import json
+import os
+import pathlib
+import platform
+import re
+import shutil
+import signal
+import sys
+import tempfile
+import unittest
+
+from lib import sdk
+from lib.pages import FENCED, PART, TOP
+from lib.programs import Program, free_ports, wait_for
+from lib.up import ANY_PORT, UpCase
+
+ARCH = platform.machine()
+VERDACCIO = """
+storage: storage
+packages:
+  "muster-jobs*": {access: $all, publish: $all}
+"""
+MORE_JOBS = """
+export const slow = job("slow", { run: () => { for (;;); } });
+export const word = job("word", { run: () => "old" });
+"""
+
+
+def saved_files(page):
+    """{name: text} of the files that a guide's reader saves."""
+    text = (TOP / page).read_text(encoding="utf-8")
+    return {part["file"]: part["text"] for part in PART.finditer(text) if part["file"]}
+
+
+def run_with(environment, *command, cwd=None):
+    return sdk.run("env", *map("=".join, environment.items()), *command, cwd=cwd)
+
+
+class Installed(UpCase):
+    def sh(self, script):
+        return run_with(self.cluster.environment, "sh", "-ec", script, cwd=self.folder)
+
+    def serve(self, *command):
+        program = self.ready(self.cluster.start("muster", [*command, *ANY_PORT]))
+        self.cluster.environment["MUSTER_URL"] = self.url
+        return program
+
+    def assertPrograms(self, folder, *expected):
+        found = [path.read_text().strip() for path in folder.rglob("platform")
+                 if (path.parent / "bin/musterd").exists()]
+        self.assertEqual(found, list(expected))
+
+
+class Npm(Installed):
+    @classmethod
+    def setUpClass(cls):
+        cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster-registry-"))
+        cls.addClassCleanup(shutil.rmtree, cls.top)
+        sdk.run("npm", "install", "--prefix", cls.top, "--ignore-scripts", "--no-audit",
+                "verdaccio@6.1.6", "tsx")
+        (cls.top / "config.yaml").write_text(VERDACCIO)
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        server = Program("verdaccio", [cls.top / "node_modules/.bin/verdaccio", "--config",
+                                       "config.yaml", "--listen", address], cls.top)
+        cls.addClassCleanup(server.stop)
+        server.wait_ready("http address")
+        (cls.top / "npmrc").write_text(f"//{address}/:_authToken=none\naudit=false\n")
+        cls.settings = {"npm_config_userconfig": str(cls.top / "npmrc"),
+                        "npm_config_registry": f"http://{address}/",
+                        "npm_config_cache": str(cls.top / "cache")}
+        cls.publish()
+
+    @classmethod
+    def publish(cls):
+        return run_with(cls.settings, "sh", sdk.PACKAGE / "publish.sh", PACKAGES, "npm")
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.environment |= self.settings
+        self.save("package.json", "{}")
+
+    def install_readme(self):
+        self.sh("npm install muster-jobs")
+        for language, code in FENCED.findall((TOP / "README.md").read_text(encoding="utf-8")):
+            if language == "ts":
+                self.save(re.match("// (.*)", code)[1], code)
+        os.symlink(self.top / "node_modules/tsx", self.folder / "node_modules/tsx")
+        self.jobs = (self.folder / "jobs.ts").read_text() + MORE_JOBS
+        self.save("jobs.ts", self.jobs)
+
+    def test_the_job_of_the_readme_a_timeout_and_a_reload(self):
+        self.install_readme()
+        self.assertPrograms(self.folder, f"{ARCH} static")
+        self.serve("node_modules/.bin/muster", "dev", "jobs.ts")
+        self.assertEqual(self.sh("node --import tsx submit.mts"), "Hello, Ada\n")
+        endless = self.send("slow", timeout="200ms", max_attempts=1)
+        self.assertIn("timeout", json.dumps(self.reaches(endless, "parked")["error"]))
+        self.assertEqual(self.result("word"), "old")
+        self.save("jobs.ts", self.jobs.replace('"old"', '"new"'))
+        wait_for(lambda: self.result("word") == "new", "the new code runs")
+
+    def test_a_job_survives_kill_9(self):
+        self.install_readme()
+        command = "node_modules/.bin/muster", "dev", "jobs.ts"
+        dev = self.serve(*command)
+        job = self.send("word", delay="1h")
+        for pid in dev.tree():
+            os.kill(pid, signal.SIGKILL)
+        self.assertNothingRuns()
+        self.serve(*command)
+        self.http(f"jobs/{job}/run-now", {})
+        self.assertEqual(self.reaches(job, "completed")["result"], "old")
+
+    def test_each_system_gets_its_programs(self):
+        for options, programs in [("--os=linux --cpu=arm64 --libc=glibc", ["aarch64 static"]),
+                                  ("--os=linux --cpu=x64 --libc=musl", ["x86_64 static"]),
+                                  ("--os=linux --cpu=s390x", []), ("--os=darwin --cpu=arm64", [])]:
+            with self.subTest(options):
+                self.sh(f"rm -rf node_modules package-lock.json; npm install {options} muster-jobs")
+                self.assertPrograms(self.folder, *programs)
+                self.sh("node -e 'require(\"muster-jobs\").job.name'")
+
+    def test_publishing_again_skips_everything(self):
+        self.assertEqual(self.publish().count("is there already"), 3)
+
+
+class Gems(Installed):
+    def setUp(self):
+        super().setUp()
+        self.cluster.environment["BUNDLE_PATH"] = "installed"
+        self.sh(f"mkdir -p index/gems; cp '{PACKAGES}'/*.gem index/gems")
+        self.sh("gem generate_index --directory index")
+        self.save("Gemfile", f'source "file://{self.folder}/index"\n')
+
+    def test_the_first_job(self):
+        self.sh("bundle add muster-jobs")
+        self.assertPrograms(self.folder / "installed", f"{ARCH} static")
+        for name, text in saved_files("docs/ruby.md").items():
+            self.save(name, text)
+        self.serve("bundle", "exec", "muster", "dev", "jobs.rb")
+        self.assertEqual(self.sh("bundle exec ruby submit.rb"), "Hello, Ada\n")
+
+    def test_each_system_gets_its_programs(self):
+        for system, programs in [("aarch64-linux", ["aarch64 static"]), ("arm64-darwin-23", []),
+                                 ("x86_64-linux-musl", ["x86_64 static"])]:
+            with self.subTest(system):
+                self.sh(f"rm -rf gems; gem install muster-jobs --platform {system} --no-document "
+                        "--install-dir gems --clear-sources --source file://$PWD/index")
+                self.assertPrograms(self.folder / "gems", *programs)
+
+
+class Wheels(Installed):
+    def setUp(self):
+        super().setUp()
+        self.cluster.environment |= {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": PACKAGES.as_uri()}
+        sdk.run(sys.executable, "-m", "venv", self.folder / "venv")
+
+    def test_the_first_job(self):
+        self.sh("venv/bin/pip install muster-jobs")
+        self.assertPrograms(self.folder / "venv/lib", f"{ARCH} static")
+        for name, text in saved_files("docs/python.md").items():
+            self.save(name, text)
+        self.serve("venv/bin/muster", "dev", "jobs")
+        self.assertEqual(self.sh("venv/bin/python submit.py"), "Hello, Ada\n")
+
+    def test_each_system_gets_its_programs(self):
+        for system, programs in [("manylinux_2_17_aarch64", ["aarch64 static"]),
+                                 ("musllinux_1_1_x86_64", ["x86_64 static"]),
+                                 ("macosx_14_0_arm64", [])]:
+            with self.subTest(system):
+                self.sh(f"venv/bin/pip install --platform {system} --only-binary :all: "
+                        f"--target {system} muster-jobs")
+                self.assertPrograms(self.folder / system, *programs)
+
+
+if __name__ == "__main__":
+    PACKAGES = pathlib.Path(sys.argv.pop(1)).resolve()
+    os.environ["MUSTER_BIN"] = ""  # the packages bring their own
+    unittest.main(verbosity=2)

@@ -1,0 +1,19 @@
+#!/bin/sh
+# The gate of a release, as root on Debian 12 or Alpine with Node.js: installs what gate.py needs,
+# and runs it. If it passes, a copy of the packages' checksums says so to client/package/publish.sh.
+# usage: gate.sh PACKAGES
+set -eu
+here=$(dirname "$0")
+if [ -e /etc/alpine-release ]; then
+    target=alpine
+    apk add bash python3 py3-pyzmq py3-msgpack ruby ruby-bundler
+    gem install rubygems-generate_index
+else
+    target=$(uname -m)
+    apt-get -qq update
+    apt-get -qq install --no-install-recommends python3-venv python3-zmq python3-msgpack \
+        ruby-bundler
+fi
+rm -f "$1/passed-$target"
+PYTHONPATH=$here/.. /usr/bin/python3 -B "$here/gate.py" "$1"
+cp "$1/SHA256SUMS" "$1/passed-$target"

@@ -1,0 +1,118 @@
+"""client/package/publish.sh, with stand-ins for the registries' tools that write down each upload.
+
+gate.py runs its step for npm with the real npm."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from lib import sdk
+from lib.main import main
+
+VERSION = sdk.run("sh", sdk.PACKAGE / "version.sh").strip()
+TOOL = r"""#!/bin/sh
+has() { grep -qxF -- "$1" "$UPLOADS"; }
+add() { [ "$1" != "${FAILING:-}" ] && echo "$1" >>"$UPLOADS"; }
+case "${0##*/} $1 $2" in
+"gh release view") if has release; then echo public; else has draft && echo draft; fi ;;
+"gh release create") cat >"$UPLOADS.notes" && add draft ;;
+"gh release upload") ! has release && shift 4 && ls "$@" >/dev/null ;;
+"gh release edit") add release ;;
+"npm view"*) has "./${2%@*}-${2#*@}.tgz" && echo "${2#*@}" ;;
+"npm publish"* | "gem push"*) add "$2" ;;
+"gem fetch"*) file=$(echo "$2-$4-$6.gem" | sed s/-ruby//) && has "$file" && : >"$file" ;;
+"twine upload"*) shift 3 && for file; do has "$file" || add "$file" || exit; done ;;
+"docker manifest inspect") has "$3" ;;
+"docker manifest push") has "$4" || add "$4" ;;
+"docker load"*) [ -e "$3" ] ;;
+esac
+"""
+FILES = [name.replace("V", VERSION) for name in (
+    "./muster-jobs-linux-arm64-V.tgz", "./muster-jobs-linux-x64-V.tgz", "./muster-jobs-V.tgz",
+    "./muster_jobs-V-py3-none-manylinux_2_17_x86_64.whl", "./muster_jobs-V-py3-none-any.whl",
+    "muster-jobs-V-aarch64-linux.gem", "muster-jobs-V-x86_64-linux.gem", "muster-jobs-V.gem")]
+EVERYTHING = ["draft", *FILES, "image:latest", f"image:{VERSION}", "release"]
+
+
+class Publish(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(tempfile.mkdtemp(prefix="muster publish "))
+        self.addCleanup(shutil.rmtree, self.top)
+        for name in "CMakeLists.txt", "CHANGELOG.md":
+            shutil.copy(sdk.TOP / name, self.top)
+        shutil.copytree(sdk.PACKAGE, self.top / "client/package")
+        (self.top / "tools").mkdir()
+        for name in "gh", "npm", "gem", "twine", "docker":
+            (self.top / "tools" / name).write_text(TOOL)
+            (self.top / "tools" / name).chmod(0o755)
+        (self.top / "uploads").touch()
+        (self.top / "packages").mkdir()
+        self.sh(f"""
+            git -C .. init -q
+            git -c user.name=a -c user.email=a@a.test -c commit.gpgsign=false commit -q \\
+                --allow-empty -m release
+            git tag v{VERSION}
+            touch {" ".join(FILES)} muster-{VERSION}-linux-x86_64.tar.gz""")
+        self.build('{"repository": {}}')
+
+    def sh(self, script):
+        sdk.run("sh", "-ec", script, cwd=self.top / "packages")
+
+    def build(self, manifest):
+        self.sh(f"""
+            mkdir -p package && echo '{manifest}' >package/package.json
+            tar -czf muster-jobs-{VERSION}.tgz package
+            sha256sum muster* >SHA256SUMS
+            for target in x86_64 aarch64 alpine; do cp SHA256SUMS passed-$target; done
+            touch image-x86_64.tar image-aarch64.tar""")
+
+    def publish(self, **more):
+        settings = {"PATH": f"{self.top}/tools:{os.environ['PATH']}", "MUSTER_IMAGE": "image",
+                    "UPLOADS": str(self.top / "uploads"), **more}
+        return subprocess.run(["sh", "client/package/publish.sh", "packages"], cwd=self.top,
+                              env=os.environ | settings, capture_output=True, text=True, check=False)
+
+    def uploads(self):
+        return (self.top / "uploads").read_text().splitlines()
+
+    def assertRefused(self, words, **more):
+        done = self.publish(**more)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(words, done.stderr)
+        self.assertEqual(self.uploads(), [])
+
+    def test_programs_go_before_their_library_and_the_release_goes_last(self):
+        for _ in range(2):
+            done = self.publish()
+            self.assertEqual((done.returncode, self.uploads()), (0, EVERYTHING), done.stderr)
+        notes = (self.top / "uploads.notes").read_text()
+        self.assertIn("Action needed", notes)
+        self.assertNotRegex(notes, "(?m)^## ")
+
+    def test_a_second_run_goes_on_where_the_first_failed(self):
+        for count, failing in enumerate(EVERYTHING):
+            self.assertNotEqual(self.publish(FAILING=failing).returncode, 0, failing)
+            self.assertEqual(self.uploads(), EVERYTHING[:count])
+        self.assertEqual((self.publish().returncode, self.uploads()), (0, EVERYTHING))
+
+    def test_nothing_is_published_unless_all_is_ready(self):
+        for change, words in [
+                (f"git tag -d v{VERSION}", "lacks the tag"),
+                ("echo >../CHANGELOG.md", "CHANGELOG.md has no section"),
+                ("echo other packages >passed-alpine", "gate on alpine"),
+                ("rm passed-aarch64", "gate on aarch64"),
+                (f"echo >>{FILES[0]}", "have changed"),
+                ("touch OUTDATED", "security updates")]:
+            self.sh(change)
+            self.assertRefused(words)
+
+    def test_it_needs_the_addresses_of_the_image_and_the_repository(self):
+        self.assertRefused("MUSTER_IMAGE", MUSTER_IMAGE="")
+        self.build("{}")
+        self.assertRefused("MUSTER_REPOSITORY")
+
+
+if __name__ == "__main__":
+    main()
