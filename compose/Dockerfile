@@ -1,12 +1,28 @@
 # One image for everything (docs/containers.md): docker build -f compose/Dockerfile -t muster .
 
+# The packages of the libraries, without programs. The image does not depend on these two stages:
+# docker build -f compose/Dockerfile --target libraries --output build/packages .
+FROM debian:bookworm-slim AS pack
+RUN apt-get update && apt-get install -y --no-install-recommends \
+        ca-certificates npm ruby python3-setuptools python3-wheel
+WORKDIR /src
+COPY client/sdk/typescript/package*.json client/sdk/typescript/
+RUN npm ci --prefix client/sdk/typescript --no-audit --no-fund --ignore-scripts --omit=optional
+COPY CMakeLists.txt LICENSE ./
+COPY client/package client/package
+COPY client/sdk client/sdk
+RUN sh client/package/pack.sh /packages
+
+FROM scratch AS libraries
+COPY --from=pack /packages /
+
 FROM debian:bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
         cmake ninja-build gcc libc6-dev pkg-config dpkg-dev patchelf tzdata \
         libzmq3-dev libmsgpack-dev liblmdb-dev libjansson-dev libyaml-dev libsodium-dev \
         libmicrohttpd-dev libczmq-dev libpq-dev zlib1g-dev libcurl4-openssl-dev
 WORKDIR /src
-# Only what is compiled, so that other changes do not cause a new build.
+# Only the source, so that changes of tests and pages do not cause a new build.
 COPY CMakeLists.txt LICENSE ./
 COPY proto proto
 COPY broker broker
@@ -17,11 +33,14 @@ COPY docs/man docs/man
 COPY tests/bench tests/bench
 # None compiles three times as fast, without optimization.
 ARG MUSTER_BUILD_TYPE=Release
+# For --version: git's files are not copied.
+ARG MUSTER_COMMIT=
 # Hardened as Debian's own programs are.
 ENV DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_STRIP="-g -O2"
 RUN CFLAGS="$(dpkg-buildflags --get CPPFLAGS) $(dpkg-buildflags --get CFLAGS)" \
     LDFLAGS="$(dpkg-buildflags --get LDFLAGS)" \
     cmake -S . -B build -G Ninja -DCMAKE_BUILD_TYPE=$MUSTER_BUILD_TYPE -DMUSTER_TESTS=OFF \
+        -DMUSTER_COMMIT="$MUSTER_COMMIT" \
     && ninja -C build programs \
     && sh client/package/bundle_programs.sh build/bin bundle \
     && sh client/package/prefix.sh bundle /opt/muster

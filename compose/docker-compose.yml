@@ -20,6 +20,7 @@ services:
       dockerfile: compose/Dockerfile
       args:
         MUSTER_BUILD_TYPE: ${MUSTER_BUILD_TYPE:-Release}
+        MUSTER_COMMIT: ${MUSTER_COMMIT:-}
     command: [sh, /usr/share/muster/keys.sh]
     restart: "no"
     network_mode: none

@@ -1,6 +1,6 @@
 """The cluster in compose/: what its containers may do, what they bear under load, and its page.
 
-Needs a Docker engine on this machine. MUSTER_COMPOSE="docker compose" takes v2 where both are.
+Needs a Docker engine on this machine. MUSTER_COMPOSE=docker-compose chooses 1.29 over v2.
 MUSTER_IMAGE names an image that is built already. MUSTER_KILLS sets the number of kills.
 """
 import collections

@@ -8,12 +8,10 @@ import unittest
 import urllib.error
 import urllib.request
 
-from lib.compose import FOLDER, IMAGE, Containers, build_image
+from lib.compose import BLOCKS, IMAGE, Containers, build_image
 from lib.main import main
 from lib.programs import free_ports, wait_for
 
-PAGE = (FOLDER.parent / "docs/containers.md").read_text(encoding="utf-8")
-BLOCKS = dict(re.findall(r"<!-- tested: (.*?) -->\n```\w+\n(.*?)```", PAGE, re.S))
 IMAGE_MAX_BYTES = 130_000_000
 
 

@@ -3,6 +3,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import sys
@@ -12,7 +13,10 @@ from lib.load import HANDLER
 from lib.programs import free_ports, quiet_time, wait_for
 
 FOLDER = pathlib.Path(__file__).resolve().parents[3] / "compose"
-KINDS = ("docker-compose", "docker compose")  # 1.29 and v2
+# The code in docs/containers.md, by the names in its comments.
+BLOCKS = dict(re.findall(r"(?s)<!-- tested: (.*?) -->\n```\w+\n(.*?)```",
+                         (FOLDER.parent / "docs/containers.md").read_text(encoding="utf-8")))
+KINDS = ("docker compose", "docker-compose")  # v2 and 1.29
 IMAGE = os.environ.get("MUSTER_IMAGE") or "muster-test"
 LABEL = "label=com.docker.compose.project="
 PORTS = ("MUSTER_PORT", "MUSTER_FEED_PORT", "MUSTER_WEB_PORT", "MUSTER_STANDBY_PORT",
