@@ -1,3 +1,4 @@
+# docs/testing.md says what these jobs skip.
 name: test
 on:
   push:
@@ -9,8 +10,24 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
+    container:
+      # Debian 12, with Node.js 20 and with git, without which the checkout has no history.
+      image: node:20-bookworm
+      # The tests need a first process that reaps orphans, and the right to make namespaces.
+      options: --init --privileged --shm-size=1g
+      env:
+        LANG: C.UTF-8
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # the tests build the released commits
-      - run: ./run test
+      # The clone belongs to the runner's user, and git refuses it to root.
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+  # These tests share ports and folders with the Docker engine, so they run beside it.
+  containers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: ./run test -L containers

@@ -1,6 +1,7 @@
 """The Debian packages on a bare Debian 12, in a container: installed, used by hand, then started by
 systemd after a restart, upgraded, removed and purged. Then the steps of docs/install.md.
 
+BUILT_PACKAGES names a folder that `./run package` has filled already.
 Exit 77: no Docker engine answers, or it has no such image."""
 import os
 import pathlib
@@ -62,15 +63,20 @@ def why_not():
 
 
 class Package(unittest.TestCase):
-    def setUp(self):
+    def build_packages(self):
+        """Returns their folder."""
         build = subprocess.run([TOP / "run", "package"], capture_output=True, text=True,
                                env={**os.environ, "MUSTER_DEPS": "skip"}, check=False)
         self.assertEqual(build.returncode, 0, build.stdout[-3000:] + build.stderr)
+        return str(TOP / "build/packages")
+
+    def setUp(self):
+        packages = os.environ.get("BUILT_PACKAGES") or self.build_packages()
         started = docker("run", "--detach", *FOR_SYSTEMD, *HOSTS, IMAGE, "sh", "-c", INIT)
         self.assertEqual(started.returncode, 0, started.stderr)
         self.container = started.stdout.strip()
         self.addCleanup(docker, "rm", "--force", "--volumes", self.container)
-        copied = docker("cp", str(TOP / "build/packages"), f"{self.container}:/packages")
+        copied = docker("cp", packages, f"{self.container}:/packages")
         self.assertEqual(copied.returncode, 0, copied.stderr)
 
     # ---- in the container ----
