@@ -24,10 +24,21 @@ static const struct flag common[COMMON_COUNT] = {
     [VERSION] = {"version", 'V', .about = "print the version and exit"},
 };
 
+/* Abbreviations that worked in a release, before a newer flag began with the same letters. */
+static const struct {
+    const char *abbreviation, *name;
+} released[] = {
+    {"com", "commit-limit"}, {"retain-a", "retain-age"},
+    {"s", "shard"},          {"st", "strict"},
+    {"q", "queue"},          {"qu", "queue"},
+    {"que", "queue"},        {"queu", "queue"},
+};
+#define RELEASED_COUNT (sizeof released / sizeof released[0])
+
 struct parser {
     const struct command_line *line;
     size_t count; /* of the program's flags and the common ones */
-    struct option names[FLAGS_MAX + COMMON_COUNT + 1];
+    struct option names[FLAGS_MAX + COMMON_COUNT + RELEASED_COUNT + 1];
     char letters[2 * (FLAGS_MAX + COMMON_COUNT) + sizeof "+:"];
     void *user;
     char *why;
@@ -175,6 +186,19 @@ static void prepare_getopt(struct parser *p)
     }
 }
 
+static void add_released_abbreviations(struct parser *p)
+{
+    struct option *end = p->names + p->count;
+    for (size_t i = 0; i < p->count; i++) {
+        for (size_t r = 0; r < RELEASED_COUNT; r++) {
+            if (strcmp(p->names[i].name, released[r].name) != 0)
+                continue;
+            *end = p->names[i];
+            end++->name = released[r].abbreviation;
+        }
+    }
+}
+
 static size_t index_of(const struct parser *p, int code)
 {
     size_t i = 0;
@@ -216,6 +240,7 @@ enum flags_result flags_parse(const struct command_line *line, int argc, char **
     bool only_arguments = false;
     assert(line->count <= FLAGS_MAX);
     prepare_getopt(&p);
+    add_released_abbreviations(&p);
     for (int at = 1; at < argc && result == FLAGS_PARSED; at++) {
         const char *word = argv[at];
         if (!only_arguments && strcmp(word, "--") == 0)
