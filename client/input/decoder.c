@@ -16,6 +16,7 @@
 #define UTF8_GROWTH  4                /* bytes of UTF-8 for a byte of any encoding */
 #define HELD_LETTERS 4  /* that a converter keeps until it sees whether an accent follows */
 #define SHOWN_BYTES  80 /* of a line in a message */
+#define SAMPLE_BYTES (SHOWN_BYTES * UTF8_GROWTH + 1)
 
 #define BYTES(text)                                                                                \
     {                                                                                              \
@@ -56,10 +57,76 @@ int decoder_fail(struct decoder *d, int error, const char *format, ...)
     return error;
 }
 
-static bool open_converter(const char *encoding, iconv_t *ret)
+static bool open_iconv(const char *encoding, iconv_t *ret)
 {
     *ret = iconv_open("UTF-8", encoding);
     return (intptr_t)*ret != -1;
+}
+
+/* Converts a short text as far as it goes. Returns whether all of it was valid. */
+static bool convert_sample(const char *encoding, struct slice text, char out[SAMPLE_BYTES])
+{
+    char *from = (char *)(uintptr_t)text.data;
+    size_t room = SAMPLE_BYTES - 1;
+    iconv_t converter;
+    *out = '\0';
+    if (!open_iconv(encoding, &converter))
+        return false;
+    (void)iconv(converter, &from, &text.len, &out, &room);
+    (void)iconv_close(converter);
+    *out = '\0';
+    return text.len == 0;
+}
+
+/* musl's Shift JIS returns wrong characters for bytes that it does not know, among them 345 of
+ * CP932. Such a converter also accepts a newline as the second byte of a character. */
+static bool makes_up_characters(const char *encoding)
+{
+    char out[SAMPLE_BYTES];
+    return convert_sample(encoding, slice_str("\n"), out) && *out == '\n' &&
+           convert_sample(encoding, slice_str("\x81\n"), out) && !strchr(out, '\n');
+}
+
+/* For a name without a byte order, glibc assumes the processor's, and musl big-endian. */
+static const char *with_byte_order(const char *encoding)
+{
+    static const char *const names[][2] = {
+        {"UTF-16", "UTF-16LE"}, {"UTF16", "UTF-16LE"}, {"UTF-32", "UTF-32LE"},
+        {"UTF32", "UTF-32LE"},  {"UCS-2", "UCS-2LE"},  {"UCS2", "UCS-2LE"},
+    };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcasecmp(encoding, names[i][0]) == 0)
+            return names[i][1];
+    return encoding;
+}
+
+static bool open_converter(const char *encoding, iconv_t *ret)
+{
+    return !makes_up_characters(encoding) && open_iconv(with_byte_order(encoding), ret);
+}
+
+/* iconv cannot list its encodings, and they depend on the C library, so common ones are tried. */
+static int refuse_encoding(struct decoder *d, const char *encoding)
+{
+    static const char *const common[] = {
+        "UTF-16LE",   "UTF-16BE",   "WINDOWS-1250", "WINDOWS-1251", "WINDOWS-1252",
+        "ISO-8859-1", "ISO-8859-2", "ISO-8859-15",  "CP437",        "CP850",
+        "CP852",      "MACINTOSH",  "KOI8-R",       "WINDOWS-874",  "CP932",
+        "EUC-JP",     "GB18030",    "BIG5",         "EUC-KR",
+    };
+    char known[DECODER_WHY_BYTES / 2] = "UTF-8";
+    for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
+        iconv_t converter;
+        size_t len = strlen(known);
+        if (!open_converter(common[i], &converter))
+            continue;
+        (void)iconv_close(converter);
+        (void)snprintf(known + len, sizeof known - len, ", %s", common[i]);
+    }
+    return decoder_fail(d, MUSTER_EIO,
+                        "unknown encoding \"%.60s\"; this program reads %s and some others. If "
+                        "yours is missing, convert the file: iconv -f %.60s -t UTF-8",
+                        encoding, known, encoding);
 }
 
 static void drop(struct buf *b, size_t bytes)
@@ -215,8 +282,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
         d->encoding = encoding;
         d->unit = strstr(encoding, "-16") ? 2 : strstr(encoding, "-32") ? 4 : 1;
     } else {
-        return decoder_fail(d, MUSTER_EIO, "unknown encoding \"%s\"; iconv -l lists the known ones",
-                            encoding);
+        return refuse_encoding(d, encoding);
     }
     return convert(d);
 }
@@ -262,26 +328,21 @@ static bool has_utf8_letter(struct slice text)
 
 int decoder_refuse(struct decoder *d, struct slice line)
 {
-    char part[SHOWN_BYTES], shown[SHOWN_BYTES * UTF8_GROWTH + 1] = "", *from = part, *to = shown;
+    char shown[SAMPLE_BYTES];
     if (memchr(line.data, 0, line.len))
         return decoder_fail(d, MUSTER_EINVAL, "a NUL byte, which text does not have");
     if (d->encoding)
         return decoder_fail(d, MUSTER_EINVAL, "bytes that are not %s; check --encoding",
                             d->encoding);
-    size_t first = 0, room = sizeof shown - 1;
+    size_t first = 0;
     while (first < line.len && line.data[first] < 0x80)
         first++;
     slice_skip(&line, first > SHOWN_BYTES / 2 ? first - SHOWN_BYTES / 2 : 0);
-    size_t left = line.len < sizeof part ? line.len : sizeof part;
-    memcpy(part, line.data, left);
     const char *likely = likely_encoding(line);
     if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_letter(buf_slice(&d->text)))
         return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
-    iconv_t converter;
-    if (open_converter(likely, &converter)) {
-        (void)iconv(converter, &from, &left, &to, &room); /* as far as it goes */
-        (void)iconv_close(converter);
-    }
+    (void)convert_sample(
+        likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);
     return decoder_fail(d, MUSTER_EINVAL,
                         "not UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s",
                         likely, shown, likely);
