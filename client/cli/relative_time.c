@@ -1,6 +1,7 @@
 /* relative_time.c: the words of --since and --until. */
 #include "client/cli/relative_time.h"
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,9 +41,21 @@ static int read_whole(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY
     return error;
 }
 
+/* libc knows nothing of the zones that come with the program, and musl nothing of TZDIR. */
+static int set_zone_file(const char *directory, const char *name)
+{
+    char absolute[PATH_MAX], path[2 * PATH_MAX];
+    (void)snprintf(path, sizeof path, ":%s/%s",
+                   realpath(directory, absolute) ? absolute : directory, name);
+    if (setenv("TZ", path, 1))
+        return MUSTER_ENOMEM;
+    tzset();
+    return 0;
+}
+
 /* libc silently takes the time in UTC if it does not find the zone of TZ, which would select other
- * jobs. Rules such as CET-1CEST and paths need no name. */
-static int check_zone(char why[TIME_WHY_SIZE])
+ * jobs. So TZ becomes the path of the zone's file. Rules such as CET-1CEST need none. */
+static int resolve_zone(char why[TIME_WHY_SIZE])
 {
     const char *name = getenv("TZ");
     const struct zone *zone;
@@ -57,6 +70,8 @@ static int check_zone(char why[TIME_WHY_SIZE])
     error = zones_find(zones, slice_str(name), &zone);
     if (error)
         (void)snprintf(why, TIME_WHY_SIZE, "TZ: %s", zones_error(zones));
+    else
+        error = set_zone_file(zones_directory(zones), name);
     zones_free(zones);
     return error;
 }
@@ -72,6 +87,7 @@ int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
         *ret_unix_ms = now_ms - ago_ms;
         return 0;
     }
+    int zone_error = resolve_zone(why); /* matters only for a local time */
     (void)localtime_r(&now, &at);
     at.tm_hour = at.tm_min = at.tm_sec = 0;
     bool clock = has_form(text, "%H:%M", &at) || has_form(text, "%H:%M:%S", &at);
@@ -80,9 +96,8 @@ int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
         at.tm_mday--;
     else if (!clock && !date && strcmp(text, "today") != 0)
         return read_whole(text, ret_unix_ms, why);
-    int error = check_zone(why);
-    if (error)
-        return error;
+    if (zone_error)
+        return zone_error;
     at.tm_isdst = -1;
     struct tm asked = at;
     time_t found = mktime(&at);

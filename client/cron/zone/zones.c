@@ -78,6 +78,11 @@ int zones_new(struct zones **ret, const char *directory)
     return 0;
 }
 
+const char *zones_directory(const struct zones *zs)
+{
+    return zs->directory;
+}
+
 static void forget_missing(struct zones *zs)
 {
     size_t cursor = 0;

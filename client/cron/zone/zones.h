@@ -12,6 +12,7 @@ struct zones;
  * MUSTER_ETOOBIG (the path). */
 int zones_new(struct zones **ret, const char *directory);
 void zones_free(struct zones *zs); /* frees its zones; NULL is allowed */
+const char *zones_directory(const struct zones *zs);
 /* Returns the zone with that name, valid until zones_free(). MUSTER_ENOTFOUND; MUSTER_EINVAL: not a
  * possible name ("../x", "localtime"), or the file counts leap seconds; MUSTER_EDAMAGED,
  * MUSTER_EIO, MUSTER_ETOOBIG (the file); MUSTER_ENOMEM. zones_error() has the reason. Unknown names

@@ -124,6 +124,19 @@ static void test_local_time_needs_its_zone(void **state)
     unsetenv("TZDIR");
 }
 
+/* With musl, or with the zones that come with the program, libc would not find the file. */
+static void test_local_time_uses_the_file_that_was_found(void **state)
+{
+    uint64_t at;
+    (void)state;
+    assert_int_equal(setenv("TZDIR", "/usr/share/zoneinfo/Asia", 1), 0);
+    assert_int_equal(setenv("TZ", "Tokyo", 1), 0);
+    assert_int_equal(relative_time_read("1970-01-02", 1766442600000, &at, why), 0);
+    assert_int_equal(at, (24 - 9) * 3600000);
+    assert_non_null(strstr(getenv("TZ"), "/Asia/Tokyo"));
+    unsetenv("TZDIR");
+}
+
 static void test_leaves_words(void **state)
 {
     (void)state;
@@ -232,10 +245,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup(name, setup)
-        TEST(test_takes_values),       TEST(test_leaves_words),
-        TEST(test_says_what_is_wrong), TEST(test_near_words),
-        TEST(test_finds_commands),     TEST(test_exit_status),
-        TEST(test_past_times),         TEST(test_local_time_needs_its_zone),
+        TEST(test_takes_values),
+        TEST(test_leaves_words),
+        TEST(test_says_what_is_wrong),
+        TEST(test_near_words),
+        TEST(test_finds_commands),
+        TEST(test_exit_status),
+        TEST(test_past_times),
+        TEST(test_local_time_needs_its_zone),
+        TEST(test_local_time_uses_the_file_that_was_found),
     };
     return cmocka_run_group_tests_name("options", tests, NULL, NULL);
 }
