@@ -105,7 +105,8 @@ def each(tree, files, *command):
         found = [Finding(match[1], int(match[2]), match[3]) for match in said.finditer(text)]
         if not found and not status:
             mark.touch()
-        return found or ([Finding(path, 1, f"{command[0]}: {text.strip()}")] if status else [])
+        beginning = " ".join(text.split())[:300]
+        return found or ([Finding(path, 1, f"{command[0]}: {beginning}")] if status else [])
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for findings in pool.map(look, files):
