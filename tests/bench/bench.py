@@ -44,8 +44,9 @@ def options():
                        help="measure limits, groups and batches")
     group.add_argument("--import", action="store_const", const="import", dest="imports",
                        help="compare muster import with Miller; --jobs counts rows")
-    parser.add_argument("--older", type=pathlib.Path, metavar="DIR",
-                        help="with --flow: the programs of another build, to compare plain jobs")
+    parser.add_argument("--older", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
+                        help="build/bin of another checkout, to compare with: plain jobs for "
+                        "--flow, and its programs with its library for --language")
     parser.add_argument("--json", action="store_true", help="print JSON")
     parser.add_argument("--data", default="build", metavar="DIR",
                         help="where to put the data: not tmpfs (build)")
@@ -58,8 +59,14 @@ def options():
         parser.error(str(why))
     if not os.path.isdir(args.data):
         parser.error(f"--data {args.data}: no such folder")
-    if args.older and not (args.flow and (args.older / "muster").is_file()):
-        parser.error(f"--older {args.older}: needs --flow, and muster and musterd in this folder")
+    if args.older and not ((args.flow or args.language) and (args.older / "muster").is_file()):
+        parser.error(f"--older {args.older}: needs --flow or --language, and muster and musterd in "
+                     "this folder")
+    if args.language and not args.older:
+        args.runs = [run for run in args.runs if not run.name.endswith(runs.OLDER)]
+    elif args.language and not on_library.sdk_around(args.older):
+        parser.error(f"--older {args.older}: no folder above it has client/sdk; name the build/bin "
+                     "of a checkout")
     return parser, args
 
 
@@ -96,6 +103,8 @@ def versions(bench, chosen, skipped):
     for language in {run.on_library.language for run in chosen
                      if run.on_library and run.name not in skipped}:
         found.update(on_library.LANGUAGES[language].versions(bench))
+        if bench.older:
+            found["the older library from"] = str(on_library.sdk_around(bench.older))
     for run in chosen:
         if run.server and run.name not in skipped and run.server not in found:
             found[run.server] = servers.version(bench.packages, run.server)
@@ -128,6 +137,7 @@ def main():
              "references": report.add_ratios(results, args.runs), "results": results}
     table = report.flow_table if args.flow or args.imports else report.table
     if args.language:
+        report.add_processor_time(results, bench.processor_us)
         table = functools.partial(report.library_table, language=args.language)
     print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0

@@ -1,7 +1,7 @@
 // Both sides of `./run bench --language node`, for muster's library and for BullMQ:
 // node node_jobs.mjs submit|work SETTINGS, the JSON that on_library.py writes.
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { createRequire } from "node:module";
 import { json } from "node:stream/consumers";
@@ -9,12 +9,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const role = process.argv[2];
 const settings = JSON.parse(process.argv[3]);
-const { jobs, warmUp, callers, batch, slots, sleepMs } = settings;
-const text = "x".repeat(settings.payload - '{"n":100000,"text":""}'.length);
+const { jobs, warmUp, callers, batch, slots, sleepMs, groups } = settings;
+const data = settings.order ?? "x".repeat(settings.payload - '{"n":100000,"data":""}'.length);
 
 async function muster() {
     const { job } = await import(`${settings.library}/node.js`);
-    const empty = job("empty");
+    const empty = job("empty", groups ? { groupKey: ({ n }) => `tenant-${n % groups}` } : {});
     return {
         submit: (args) => empty.submit(args),
         submitMany: (all) => empty.submitMany(all),
@@ -53,7 +53,7 @@ async function bullmq() {
 /** Submits the jobs `from` up to `to`, and returns when the server has stored all their ends. */
 async function pass(system, from, to) {
     let next = from;
-    const args = () => ({ n: next++, text });
+    const args = () => ({ n: next++, data });
     async function caller() {
         while (next < to) {
             if (batch === 1) await system.submit(args());
@@ -64,11 +64,18 @@ async function pass(system, from, to) {
     while (!(await system.isDone(to))) await sleep(10);
 }
 
+/** Waits until on_library.py has read the processor times. */
+function report(line) {
+    console.log(line);
+    readSync(0, Buffer.alloc(1));
+}
+
 async function submit(system) {
     await pass(system, 0, warmUp);
+    report("warm");
     const began = performance.now();
     await pass(system, warmUp, warmUp + jobs);
-    console.log(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
+    report(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
     process.exit();
 }
 

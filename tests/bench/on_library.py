@@ -1,7 +1,8 @@
 """muster's libraries beside BullMQ and its kin: one process submits, and another one works.
 
 The time runs from the first submit until the server has stored the end of the last job. A tenth as
-many jobs go first and do not count, so that code is loaded and compiled.
+many jobs go first and do not count, so that code is loaded and compiled. The caller prints a line
+before and after that time, and waits for a byte, so that each process's processor time can be read.
 """
 import contextlib
 import dataclasses
@@ -9,13 +10,18 @@ import functools
 import json
 import os
 import pathlib
+import random
 import re
 import shlex
 import shutil
+import string
+import subprocess
 import sys
+import threading
 from collections.abc import Callable
 from typing import Any
 
+import on_postgres
 import packages
 import servers
 
@@ -27,6 +33,7 @@ from lib.rails import NEWER as NEWER_GEMS  # noqa: E402
 SDK = HERE.parents[1] / "client/sdk"
 PYTHON = "/usr/bin/python3"  # the one that has Debian's Celery
 RUN_S = 300
+PROCESSES = ("caller", "web", "broker", "worker", "handler", "postgres")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,34 +46,79 @@ class Load:
     slots: int
     sleep_ms: int = 0
     rails: bool = False  # Active Job, within an application
+    order_bytes: int = 0  # the args have an order of about this size, instead of one string
+    groups: int = 0
+    postgres: bool = False
+
+
+def make_order(size: int) -> dict[str, Any]:
+    """Args as applications have them. They are the same in each run."""
+    seeded = random.Random(1)
+
+    def word(letters: int) -> str:
+        return "".join(seeded.choices(string.ascii_lowercase, k=letters))
+
+    order: dict[str, Any] = {"user_id": 4_711_815, "email": f"{word(8)}@example.org",
+                             "locale": "en-GB", "urgent": False, "items": []}
+    while len(json.dumps(order, separators=(",", ":"))) < size - 80:  # half an item
+        order["items"].append({
+            "sku": word(10), "title": " ".join(word(seeded.randint(3, 9)) for _ in range(5)),
+            "quantity": seeded.randint(1, 9), "price": seeded.randint(100, 99_999) / 100,
+            "tags": [word(4), word(6)]})
+    return order
+
+
+def sdk_around(programs: pathlib.Path) -> pathlib.Path | None:
+    """The libraries of the checkout in which these programs were built."""
+    folders = (parent / "client/sdk" for parent in programs.resolve().parents)
+    return next(filter(pathlib.Path.is_dir, folders), None)
 
 
 @functools.cache
-def build_typescript(folder: pathlib.Path) -> str:
-    """Returns the folder of its ES modules."""
-    if not (SDK / "typescript/node_modules/typescript").exists():
+def build_typescript(sdk: pathlib.Path, folder: pathlib.Path) -> str:
+    """Returns the folder of its ES modules. An older library, too, gets today's compiler."""
+    modules = SDK / "typescript/node_modules"
+    if not (modules / "typescript").exists():
         raise packages.Unavailable("npm ci --prefix client/sdk/typescript has not been done")
-    servers.call(["node", str(SDK / "typescript/scripts/build.js"), str(folder)], RUN_S)
+    servers.call(["node", str(sdk / "typescript/scripts/build.js"), str(folder)], RUN_S,
+                 {**os.environ, "NODE_PATH": str(modules)})
     (folder / "package.json").write_text('{"type": "module"}\n')
     return str(folder / "esm")
+
+
+def thread_ns(schedstat: pathlib.Path) -> int:
+    with contextlib.suppress(OSError):  # the thread has ended
+        return int(schedstat.read_text().split()[0])
+    return 0
 
 
 class Stage(contextlib.ExitStack):
     """The processes of one run, which end in reverse order."""
 
-    def __init__(self, bench: Any, folder: pathlib.Path, settings: dict[str, Any]) -> None:
+    def __init__(self, bench: Any, folder: pathlib.Path, settings: dict[str, Any],
+                 programs: pathlib.Path, sdk: pathlib.Path) -> None:
         super().__init__()
         self.bench, self.folder, self.settings = bench, folder, settings
+        self.programs, self.sdk = programs, sdk
         self.environment: dict[str, str] = {}
+        self.pids: dict[str, list[int]] = {}  # by a name in PROCESSES
 
     def start(self, name: str, *command: Any, **environment: str) -> Program:
         program = Program(name, command, self.folder, {**self.environment, **environment})
         self.callback(servers.stop, program.process)
+        self.pids[name] = [program.pid]
         return program
 
     def start_worker(self, *command: Any) -> None:
         worker = self.start("worker", *command, WORKS_IN=str(self.folder))
         worker.wait_ready("^working$")
+        self.pids["handler"] = worker.tree()[1:]
+
+    def processor_ns(self) -> dict[str, int]:
+        """How long the threads of each process have run."""
+        return {name: sum(thread_ns(path) for pid in pids
+                          for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
+                for name, pids in self.pids.items()}
 
     def worker_megabytes(self) -> float:
         """The sum of the peaks of all the worker's processes. What they share counts for each."""
@@ -89,7 +141,8 @@ class Language:
 def prepare_node(stage: Stage) -> None:
     found = stage.bench.packages
     if stage.settings["system"] == "muster":
-        stage.settings["library"] = build_typescript(found.folder / "muster-jobs")
+        name = "muster-jobs" if stage.sdk == SDK else "muster-jobs-older"
+        stage.settings["library"] = build_typescript(stage.sdk, found.folder / name)
     else:
         stage.settings["modules"] = str(found.npm("bullmq", "ioredis"))
 
@@ -103,7 +156,7 @@ def node_versions(bench: Any) -> dict[str, str]:
 
 
 def prepare_python(stage: Stage) -> None:
-    stage.environment["PYTHONPATH"] = str(SDK / "python")
+    stage.environment["PYTHONPATH"] = str(stage.sdk / "python")
     if stage.settings["system"] == "celery" and \
             packages.run(PYTHON, "-c", "import celery, redis")[0]:
         raise packages.Unavailable("apt-get install python3-celery python3-redis has not been done")
@@ -114,9 +167,9 @@ def python_versions(_bench: Any) -> dict[str, str]:
     return {"Python": packages.run(PYTHON, "--version")[1].split()[-1], "Celery": celery.strip()}
 
 
-def ruby_path() -> str:
+def ruby_path(sdk: pathlib.Path = SDK) -> str:
     """Sidekiq 7 and Rails 7.2 if frameworks.sh has got them; otherwise those that are installed."""
-    return ":".join(map(str, [SDK / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
+    return ":".join(map(str, [sdk / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
 
 
 def ruby_version(library: str, constant: str) -> str:
@@ -125,7 +178,7 @@ def ruby_version(library: str, constant: str) -> str:
 
 
 def prepare_ruby(stage: Stage) -> None:
-    stage.environment["RUBYLIB"] = ruby_path()
+    stage.environment["RUBYLIB"] = ruby_path(stage.sdk)
     if stage.settings["system"] == "sidekiq" and not ruby_version("sidekiq", "Sidekiq::VERSION"):
         raise packages.Unavailable("apt-get install ruby-sidekiq has not been done")
     if stage.settings["rails"] and not ruby_version("rails", "Rails.version"):
@@ -147,8 +200,12 @@ LANGUAGES = {
 
 
 def start_muster(stage: Stage, language: Language) -> None:
-    programs = stage.bench.programs
-    broker = stage.start("musterd", programs / "musterd", "--data=data", *(
+    programs, server = stage.programs, None
+    if stage.settings["postgres"]:
+        server = stage.enter_context(on_postgres.serving(stage.folder))
+        stage.environment["MUSTERD_STORE"] = server.address
+        on_postgres.migrate(programs, server.address, stage.folder / "data")
+    broker = stage.start("broker", programs / "musterd", "--data=data", *(
         f"--{socket}=tcp://127.0.0.1:*" for socket in ("frontend", "backend", "feed")))
     frontend, backend = broker.wait_ready(r"ready frontend=(\S+) backend=(\S+)").groups()
     web = stage.start("web", programs / "muster-web", "--listen=127.0.0.1:*",
@@ -156,6 +213,8 @@ def start_muster(stage: Stage, language: Language) -> None:
     stage.environment["MUSTER_URL"] = web.wait_ready(r"ready url=(\S+)")[1]
     stage.start_worker(programs / "muster-worker", f"--broker={backend}",
                        "--app=exec " + shlex.join(language.command("work", stage)))
+    if server:
+        stage.pids["postgres"] = server.family()
 
 
 def start_peer(stage: Stage, language: Language) -> None:
@@ -164,21 +223,48 @@ def start_peer(stage: Stage, language: Language) -> None:
     stage.start_worker(*language.command("work", stage))
 
 
-def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
+def run_caller(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
+    """Returns the caller's result, and the processor time of each process after the warm-up."""
+    log = stage.folder / "caller.log"
+    caller = stage.enter_context(subprocess.Popen(
+        language.command("submit", stage), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        stderr=stage.enter_context(log.open("w")), env={**os.environ, **stage.environment},
+        start_new_session=True, preexec_fn=servers.die_with_parent))
+    stage.callback(servers.stop, caller)
+    stage.pids["caller"] = [caller.pid]
+    limit = threading.Timer(RUN_S, caller.kill)
+    stage.callback(limit.cancel)
+    limit.start()
+
+    def next_line() -> tuple[str, dict[str, int]]:
+        if not (line := caller.stdout.readline().decode()):
+            raise servers.Failed(f"the caller ended with {caller.wait()}: {log.read_text()[-500:]}")
+        spent = stage.processor_ns()
+        os.write(caller.stdin.fileno(), b"\n")
+        return line, spent
+
+    (_, before), (result, after) = next_line(), next_line()
+    return result, {name: after[name] - before[name] for name in PROCESSES if name in after}
+
+
+def measure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
+            payload: int) -> float:
     """Jobs a second, or megabytes if that is the run's unit."""
     load, jobs = run.on_library, bench.jobs(run)
     language = LANGUAGES[load.language]
     settings = {"system": load.system, "jobs": jobs, "warmUp": max(1, jobs // 10),
                 "payload": payload, "callers": load.callers, "batch": load.batch,
-                "slots": load.slots, "sleepMs": load.sleep_ms, "rails": load.rails}
+                "slots": load.slots, "sleepMs": load.sleep_ms, "rails": load.rails,
+                "order": make_order(load.order_bytes) if load.order_bytes else None,
+                "groups": load.groups, "postgres": load.postgres}
     if not shutil.which(language.script[0]):
         raise packages.Unavailable(f"{language.script[0]} is not installed")
+    sdk = sdk_around(programs) if programs == bench.older else SDK
     try:
-        with Stage(bench, folder, settings) as stage:
+        with Stage(bench, folder, settings, programs, sdk) as stage:
             language.prepare(stage)
             (start_muster if load.system == "muster" else start_peer)(stage, language)
-            printed = servers.call(language.command("submit", stage), RUN_S,
-                                   {**os.environ, **stage.environment})
+            printed, spent = run_caller(stage, language)
             megabytes = stage.worker_megabytes()
         tally = json.loads((folder / "tally.json").read_text())
     except (AssertionError, OSError) as why:
@@ -187,4 +273,6 @@ def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
         raise servers.Failed(f"{tally['wrong']} jobs ran twice or never")
     if run.unit == "MB" and tally["at_once"] < min(load.slots, jobs):
         raise servers.Failed(f"only {tally['at_once']} jobs ran at once")
+    if load.system == "muster" and run.unit != "MB":
+        bench.processor_us[run.name].append({name: ns / 1000 / jobs for name, ns in spent.items()})
     return megabytes if run.unit == "MB" else float(bench.rate(run, printed))

@@ -2,10 +2,11 @@
 
 graphile-worker and pg-boss need node and npm, which installs them below the build folder.
 """
+import contextlib
 import os
 import pathlib
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import packages
@@ -20,10 +21,23 @@ RUN_S = 300
 SETTINGS = {"fsync": "on", "shared_buffers": "256MB", "max_wal_size": "4GB"}
 
 
+@contextlib.contextmanager
+def serving(folder: pathlib.Path) -> Iterator[postgres.Postgres]:
+    if not postgres.BINARIES:
+        raise packages.Unavailable("PostgreSQL is not installed (Debian: postgresql)")
+    folder.chmod(0o711)  # the server's user is another one when we are root
+    with contextlib.closing(postgres.Postgres(folder, **SETTINGS)) as server:
+        yield server
+
+
+def migrate(programs: pathlib.Path, address: str, data: pathlib.Path) -> None:
+    servers.call([str(programs / "musterd"), "--migrate", f"--data={data}"], RUN_S,
+                 {**os.environ, "MUSTERD_STORE": address})
+
+
 def muster(bench: Any, run: Any, address: str, folder: pathlib.Path) -> float:
-    env = {**os.environ, "MUSTERD_STORE": address}
-    servers.call([str(bench.programs / "musterd"), "--migrate", f"--data={folder}"], RUN_S, env)
-    return float(bench.muster(run, folder, env))
+    migrate(bench.programs, address, folder)
+    return float(bench.muster(run, folder, {**os.environ, "MUSTERD_STORE": address}))
 
 
 def skip_locked(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
@@ -46,11 +60,5 @@ QUEUES: dict[str, Callable[[Any, Any, str, pathlib.Path], float]] = {
 
 def measure(bench: Any, run: Any, folder: pathlib.Path) -> float:
     """Jobs a second."""
-    if not postgres.BINARIES:
-        raise packages.Unavailable("PostgreSQL is not installed (Debian: postgresql)")
-    folder.chmod(0o711)  # the server's user is another one when we are root
-    server = postgres.Postgres(folder, **SETTINGS)
-    try:
+    with serving(folder) as server:
         return QUEUES[run.on_postgres[0]](bench, run, server.address, folder)
-    finally:
-        server.close()

@@ -11,24 +11,26 @@ from typing import Any
 
 SETTINGS = json.loads(sys.argv[2])
 JOBS, WARM_UP, BATCH = SETTINGS["jobs"], SETTINGS["warmUp"], SETTINGS["batch"]
-TEXT = "x" * (SETTINGS["payload"] - len('{"n":100000,"text":""}'))
+DATA = SETTINGS["order"] or "x" * (SETTINGS["payload"] - len('{"n":100000,"data":""}'))
 RUNS = mmap.mmap(-1, WARM_UP + JOBS)  # shared, since Celery's pool is forked
 
 
-def empty(n: int, text: str) -> None:
+def empty(n: int, data: Any) -> None:
     RUNS[n] += 1
 
 
 class Muster:
     def __init__(self) -> None:
         import muster
-        self.muster, self.job = muster, muster.job("empty")(empty)
+        groups = SETTINGS["groups"]
+        options = {"group_key": lambda args: f"tenant-{args['n'] % groups}"} if groups else {}
+        self.muster, self.job = muster, muster.job("empty", **options)(empty)
 
     def submit(self, numbers: range) -> None:
         if BATCH == 1:
-            self.job.submit(numbers[0], TEXT)
+            self.job.submit(numbers[0], DATA)
         else:
-            self.muster.submit_many(self.job.prepare(n, TEXT) for n in numbers)
+            self.muster.submit_many(self.job.prepare(n, DATA) for n in numbers)
 
     def is_done(self, count: int) -> bool:
         with urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/queues") as answer:
@@ -55,7 +57,7 @@ class Celery:
         """Celery has no call for many jobs: a group, too, sends them one by one."""
         with self.app.producer_or_acquire() as producer:
             for n in numbers:
-                self.task.apply_async((n, TEXT), producer=producer)
+                self.task.apply_async((n, DATA), producer=producer)
 
     def is_done(self, _count: int) -> bool:
         return not self.redis.exists("celery", "unacked")
@@ -75,11 +77,18 @@ def run_pass(system: Any, numbers: range) -> None:
         time.sleep(0.01)
 
 
+def report(line: str) -> None:
+    """Waits until on_library.py has read the processor times."""
+    print(line, flush=True)
+    sys.stdin.readline()
+
+
 def submit(system: Any) -> None:
     run_pass(system, range(WARM_UP))
+    report("warm")
     began = time.perf_counter()
     run_pass(system, range(WARM_UP, WARM_UP + JOBS))
-    print(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
+    report(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
 
 
 def work(system: Any) -> None:

@@ -80,16 +80,42 @@ def add_ratios(results, chosen=runs.RUNS):
     return {key: reference["name"] for key, reference in references.items() if reference}
 
 
-def add_beside(results, chosen):
+def median_ratio(ours, theirs):
     """The median of the rounds' ratios: the machine may change from round to round."""
+    return round(statistics.median(one / other for one, other in zip(ours, theirs)), 4)
+
+
+def add_beside(results, chosen):
     rounds = {one["name"]: one[key]["rounds"] for one in results
               for key in ("jobs_per_s", "rows_per_s") if key in one}
+    by_name = {one["name"]: one for one in results}
     for run in chosen:
-        if run.beside in rounds and run.name in rounds:
-            ratios = [ours / theirs for ours, theirs in zip(rounds[run.name], rounds[run.beside])]
-            [result] = [one for one in results if one["name"] == run.name]
+        if run.name not in rounds:
+            continue
+        result, older = by_name[run.name], run.name + runs.OLDER
+        if run.beside in rounds:
             result["beside"] = run.beside
-            result["to_beside"] = round(statistics.median(ratios), 4)
+            result["to_beside"] = median_ratio(rounds[run.name], rounds[run.beside])
+        if run.on_library and older in rounds:
+            result["to_older"] = median_ratio(rounds[run.name], rounds[older])
+
+
+def add_processor_time(results, processor_us):
+    """The microseconds of each process for a job, and their ratio to those of --older."""
+    def by_process(name):
+        rounds = [{**one, "all": sum(one.values())} for one in processor_us[name]]
+        return {process: [one[process] for one in rounds] for process in rounds[0]}
+
+    for result in results:
+        if not processor_us.get(name := result["name"]):
+            continue
+        ours = by_process(name)
+        result["processor_us"] = {process: round(statistics.median(rounds), 1)
+                                  for process, rounds in ours.items()}
+        if "to_older" in result:
+            result["processor_to_older"] = {
+                process: median_ratio(ours[process], rounds)
+                for process, rounds in by_process(name + runs.OLDER).items()}
 
 
 def times(value):
@@ -109,12 +135,12 @@ def row(result):
                     times(result.get("to_redis_always")), percent(result.get("to_limit"))]
 
 
-def heading(report):
+def heading(report, jobs=f"Jobs of {runs.PAYLOAD} bytes"):
     head, versions = report["machine"], report["versions"]
     return [f"{head['cpu']}, {head['cores']} cores, {head['system']}, Linux {head['kernel']}, "
             f"{head['filesystem']}; load {head['load_before']} before.",
             ", ".join(f"{name} {text}" for name, text in versions.items()) + ".",
-            f"Jobs of {runs.PAYLOAD} bytes, one submitting and one working process, "
+            f"{jobs}; one submitting and one working process, "
             f"{report['rounds']} round{'s interleaved' if report['rounds'] > 1 else ''}.", ""]
 
 
@@ -137,20 +163,40 @@ def troubles(result):
             for key, word in (("skipped", "left out"), ("failed", "failed")) if key in result]
 
 
-def library_row(result, language):
+def library_run(result, language):
+    """The run, and the first cells of its rows."""
     [run] = [run for run in runs.LIBRARY_RUNS[language] if run.name == result["name"]]
-    cells, figure = [run.on_library.what, run.on_library.system], result.get(KEYS[run.unit])
-    if not figure:
-        return cells + ["failed" if "failed" in result else "left out", "", "", ""]
+    system = "older muster" if run.name.endswith(runs.OLDER) else run.on_library.system
+    return run, [run.on_library.what, system]
+
+
+def library_row(result, language):
+    run, cells = library_run(result, language)
+    if not (figure := result.get(KEYS[run.unit])):
+        return cells + ["failed" if "failed" in result else "left out", "", "", "", ""]
     return cells + [f"{figure['median']:,} {run.unit}", f"{figure['min']:,} to {figure['max']:,}",
-                    times(result.get("to_beside")), percent(result.get("to_ideal"))]
+                    times(result.get("to_beside")), times(result.get("to_older")),
+                    percent(result.get("to_ideal"))]
+
+
+def processor_table(results, language):
+    columns = [*on_library.PROCESSES, "all"]
+    rows = [["work", "system", *columns]]
+    for result in results:
+        _, cells = library_run(result, language)
+        if spent := result.get("processor_us"):
+            rows.append(cells + [str(spent.get(name, "")) for name in columns])
+        if ratios := result.get("processor_to_older"):
+            rows.append(["", "x older", *(times(ratios.get(name)) for name in columns)])
+    return ["Microseconds of processor time for a job:", "", *markdown(rows), ""]
 
 
 def library_table(report, language):
     peer = on_library.LANGUAGES[language].peer
-    rows = [["work", "system", "median", "min to max", f"x {peer}", "of the ideal"],
+    rows = [["work", "system", "median", "min to max", f"x {peer}", "x older", "of the ideal"],
             *(library_row(result, language) for result in report["results"])]
-    return "\n".join([*heading(report), *markdown(rows), "",
+    return "\n".join([*heading(report, f"Jobs other than orders have {runs.PAYLOAD} bytes"),
+                      *markdown(rows), "", *processor_table(report["results"], language),
                       "Redis has appendfsync always. A ratio is the median of the rounds' ratios.",
                       *(line for result in report["results"] for line in troubles(result))])
 

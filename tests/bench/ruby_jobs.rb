@@ -6,8 +6,8 @@ require "json"
 require "logger"
 
 ROLE = ARGV.first
-SETTINGS = JSON.parse(ARGV.last, symbolize_names: true)
-TEXT = "x" * (SETTINGS[:payload] - '[100000,""]'.size)
+SETTINGS = JSON.parse(ARGV.last).transform_keys(&:to_sym)
+DATA = SETTINGS[:order] || ("x" * (SETTINGS[:payload] - '[100000,""]'.size))
 $stdout.sync = true
 
 # Counts in the worker how often each job has run, and how many at once.
@@ -85,27 +85,36 @@ if SETTINGS[:rails]
   # The work, as an Active Job.
   class EmptyJob < ActiveJob::Base
     def self.perform_bulk(lists) = lists.each { perform_later(*_1) }
-    def perform(number, _text) = Tally.run(number)
+    def perform(number, _data) = Tally.run(number)
   end
 else
   # The work, as a plain job.
   class EmptyJob
     include PLAIN_JOB
 
-    def perform(number, _text) = Tally.run(number)
+    GROUPS = SETTINGS[:groups]
+    muster_options group_key: ->(number, _data) { "tenant-#{number % GROUPS}" } if GROUPS.positive?
+
+    def perform(number, _data) = Tally.run(number)
   end
 end
 
 # Submits these jobs, and returns when the server knows that all have run.
 def pass(numbers)
   numbers.each_slice(SETTINGS[:batch]) do |slice|
-    lists = slice.map { [_1, TEXT] }
+    lists = slice.map { [_1, DATA] }
     SETTINGS[:batch] == 1 ? EmptyJob.perform_async(*lists.first) : EmptyJob.perform_bulk(lists)
   end
   sleep 0.01 until SYSTEM.done?(numbers.end)
 end
 
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+# Waits until on_library.py has read the processor times.
+def report(line)
+  puts line
+  $stdin.gets
+end
 
 if ROLE == "work"
   at_exit { Tally.save }
@@ -114,7 +123,8 @@ if ROLE == "work"
 else
   jobs, warm_up = SETTINGS.values_at(:jobs, :warmUp)
   pass(0...warm_up)
+  report "warm"
   began = now
   pass(warm_up...(warm_up + jobs))
-  puts JSON.generate(jobs:, seconds: now - began)
+  report JSON.generate(jobs:, seconds: now - began)
 end

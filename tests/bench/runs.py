@@ -1,4 +1,5 @@
 """What is measured: each system with the batching that serves it best, and how a run is made."""
+import collections
 import dataclasses
 import functools
 import json
@@ -102,21 +103,34 @@ POSTGRES_RUNS = (
 
 
 def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s",
-         rails=False):
-    """muster and the language's peer with the same load; `jobs` has a number for each."""
-    def run(system, count, **more):
-        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms, rails)
-        return Run(f"{name}-{system}", count, "synced",
+         **details):
+    """muster, an older muster and the language's peer with the same load. `jobs` has a number for
+    muster, and one for the peer if that can do this work."""
+    def run(system, count, suffix="", **more):
+        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms, **details)
+        return Run(f"{name}-{system}{suffix}", count, "synced",
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
                    on_library=load, **more)
     peer = on_library.LANGUAGES[language].peer
-    return (run("muster", jobs[0], beside=f"{name}-{peer}"),
-            run(peer, jobs[1], server="redis-server"))
+    return (run("muster", jobs[0], beside=f"{name}-{peer}"), run("muster", jobs[0], OLDER),
+            *(run(peer, count, server="redis-server") for count in jobs[1:]))
+
+
+def orders(language, small_jobs, large_jobs, callers, slots):
+    """Structured args, in bulk. No peer has groups."""
+    load = {"callers": callers, "batch": 1000, "slots": slots}
+    return (*pair(language, "order-1kb", "orders of 1 KB, 1,000 in a call", small_jobs, **load,
+                  order_bytes=1000),
+            *pair(language, "order-10kb", "orders of 10 KB, 1,000 in a call", large_jobs, **load,
+                  order_bytes=10_000),
+            *pair(language, "order-groups", "orders of 1 KB, 100 groups, PostgreSQL",
+                  small_jobs[:1], **load, order_bytes=1000, groups=100, postgres=True))
 
 
 LIBRARY_RUNS = {
     "node": (
         *pair("node", "bulk", "empty jobs, 1,000 in a call", (150_000, 15_000), 2, 1000),
+        *orders("node", (40_000, 8_000), (6_000, 3_000), 2, 200),
         *pair("node", "callers", "empty jobs, 50 callers", (50_000, 12_000), 50, 1),
         *pair("node", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1),
         *pair("node", "sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
@@ -125,6 +139,7 @@ LIBRARY_RUNS = {
     ),
     "ruby": (
         *pair("ruby", "bulk", "empty jobs, 1,000 in a call", (60_000, 20_000), 1, 1000, 10),
+        *orders("ruby", (25_000, 10_000), (4_000, 3_000), 1, 10),
         *pair("ruby", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
         *pair("ruby", "one-slot", "a Rails worker with one slot", (200, 200), 1, 1000, 1, 20, "MB",
               rails=True),
@@ -133,6 +148,7 @@ LIBRARY_RUNS = {
     ),
     "python": (
         *pair("python", "bulk", "empty jobs, 1,000 in a call", (60_000, 3_000), 1, 1000, 10),
+        *orders("python", (25_000, 2_000), (4_000, 1_000), 1, 10),
         *pair("python", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
     ),
 }
@@ -212,6 +228,7 @@ class Bench:
         self.scale = scale
         self.older = older  # the programs of another build
         self.remarks = {}  # by the name of a run, from its last round
+        self.processor_us = collections.defaultdict(list)  # by run, round and process; for a job
 
     def jobs(self, run):
         return max(1, round(run.jobs * self.scale))
@@ -220,7 +237,7 @@ class Bench:
         """The figure, in the run's unit. Raises servers.Failed or packages.Unavailable."""
         with servers.data_folder(self.data) as folder:
             if run.on_library:
-                return on_library.measure(self, run, folder, PAYLOAD)
+                return on_library.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.flow:
                 return flow.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:

@@ -5,6 +5,7 @@ test_bench.py BUILD: the folder that holds bin/ and bench/. Exit 77 when it lies
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -80,6 +81,24 @@ class Smoke(unittest.TestCase):
         self.assertRegex(done.stdout, r"50 ms +\| muster +\| +[\d,]+ jobs/s .* [\d.]{1,3}% \|")
         self.assertRegex(done.stdout, r"at once +\| muster +\| +\d\d+ MB")
         self.assertEqual(list(self.data.iterdir()), [])
+
+    def test_orders_beside_an_older_library(self):
+        self.data.chmod(0o711)  # for the server's user, if we are root
+        checkout = self.data / "older"
+        shutil.copytree(HERE.parents[1] / "client/sdk/python", checkout / "client/sdk/python")
+        shutil.copytree(BUILD / "bin", checkout / "build/bin", copy_function=os.symlink)
+        with open(checkout / "client/sdk/python/muster/__init__.py", "a") as library:
+            library.write(f"open({str(checkout / 'imported')!r}, 'w').close()\n")
+        done = subprocess.run(
+            bench("--language", "python", "--only", "order-groups", "--jobs", "600", "--rounds",
+                  "1", "--older", str(checkout / "build/bin"), data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        if "left out" in done.stderr:
+            self.skipTest(done.stderr)
+        self.assertTrue((checkout / "imported").exists())
+        for system in ("muster", "x older", "older muster"):  # six processes, and their sum
+            self.assertRegex(done.stdout, rf"\| {system} +\|( +[\d.]*[1-9][\d.]* \|){{7}}")
 
     def test_commands_beside_xargs(self):
         done = subprocess.run(
@@ -257,6 +276,15 @@ class Report(unittest.TestCase):
         self.assertEqual(rows[0]["to_beside"], 0.9)
         self.assertNotIn("to_beside", rows[2])
         self.assertNotIn("to_limit", rows[0])
+
+    def test_processor_time_is_compared_round_by_round(self):
+        rows = [{"name": "bulk", "to_older": 2}, {"name": "bulk-older"}]
+        report.add_processor_time(rows, {
+            "bulk": [{"caller": 1, "web": 1}, {"caller": 6, "web": 2}, {"caller": 3, "web": 3}],
+            "bulk-older": [{"caller": 4, "web": 4}, {"caller": 8, "web": 8},
+                           {"caller": 12, "web": 3}]})
+        self.assertEqual(rows[0]["processor_us"], {"caller": 3, "web": 2, "all": 6})
+        self.assertEqual(rows[0]["processor_to_older"], {"caller": 0.25, "web": 0.25, "all": 0.4})
 
     def test_what_was_left_out_or_failed_says_why(self):
         rows = self.rows()
