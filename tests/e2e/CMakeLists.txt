@@ -17,6 +17,7 @@ muster_e2e(names)
 muster_e2e(partitions)
 muster_e2e(workers)
 set_tests_properties(e2e.compose PROPERTIES COST 1000 TIMEOUT 1200) # the first time it builds the image
-# Or each would build it.
+set_tests_properties(e2e.mac PROPERTIES TIMEOUT 1200) # and this one the libraries
+# Or each would build the image.
 set_tests_properties(e2e.image e2e.kubernetes e2e.mac PROPERTIES DEPENDS e2e.compose)
 set_property(TEST e2e.compose e2e.compose_file e2e.image e2e.kubernetes e2e.mac APPEND PROPERTY LABELS containers)

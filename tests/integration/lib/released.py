@@ -43,9 +43,10 @@ def released(commit=FIRST, targets=("programs", "muster")):
         fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may want it at once
         if not build.exists():  # also after an interrupted unpacking
             unpack(commit, folder)
-        # Without optimization it builds in a third of the time.
-        call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
-             "-DMUSTER_TESTS=OFF")
+        if not (build / "build.ninja").exists():
+            # Without optimization it builds in a third of the time.
+            call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
+                 "-DMUSTER_TESTS=OFF")
         call("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
     return folder
 
