@@ -22,6 +22,15 @@ print_notes() {
         "$top/CHANGELOG.md"
 }
 
+# absolute_links: the changelog's links are relative to the repository, and a release's page is not
+absolute_links() {
+    sed -E "s,\]\(([^):]*)\),]($(print_repository)/blob/$tag/\1),g"
+}
+
+print_repository() {
+    tar -xOf "muster-jobs-$version.tgz" package/package.json | sed -n 's/.*"git+\(.*\)\.git".*/\1/p'
+}
+
 print_release_state() {
     gh release view "$tag" --json isDraft --jq 'if .isDraft then "draft" else "public" end' \
         2>/dev/null || echo none
@@ -31,7 +40,7 @@ step_check() {
     [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
     sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
     [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
-    tar -xOf "muster-jobs-$version.tgz" package/package.json | grep -q '"repository"' ||
+    [ -n "$(print_repository)" ] ||
         die "the packages name no repository; build them with MUSTER_REPOSITORY set to its address"
     for target in $TARGETS; do
         cmp -s SHA256SUMS "passed-$target" || die "the packages have not passed the gate on $target"
@@ -44,7 +53,7 @@ step_check() {
 step_draft() {
     case $(print_release_state) in
     public) say "the release $tag is there already" && return ;;
-    none) print_notes | gh release create "$tag" --draft --verify-tag --notes-file - ;;
+    none) print_notes | absolute_links | gh release create "$tag" --draft --verify-tag -F - ;;
     esac
     gh release upload "$tag" --clobber SHA256SUMS muster-*.tar* muster-*.tgz muster-*.gem ./*.whl
 }

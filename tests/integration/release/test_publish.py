@@ -55,7 +55,7 @@ class Publish(unittest.TestCase):
                 --allow-empty -m release
             git tag v{VERSION}
             touch {" ".join(FILES)} muster-{VERSION}-linux-x86_64.tar.gz""")
-        self.build('{"repository": {}}')
+        self.build('{"repository": {"url": "git+https://git.test/muster.git"}}')
 
     def sh(self, script):
         sdk.run("sh", "-ec", script, cwd=self.top / "packages")
@@ -72,7 +72,8 @@ class Publish(unittest.TestCase):
         settings = {"PATH": f"{self.top}/tools:{os.environ['PATH']}", "MUSTER_IMAGE": "image",
                     "UPLOADS": str(self.top / "uploads"), **more}
         return subprocess.run(["sh", "client/package/publish.sh", "packages"], cwd=self.top,
-                              env=os.environ | settings, capture_output=True, text=True, check=False)
+                              env=os.environ | settings, capture_output=True, text=True,
+                              check=False)
 
     def uploads(self):
         return (self.top / "uploads").read_text().splitlines()
@@ -89,7 +90,8 @@ class Publish(unittest.TestCase):
             self.assertEqual((done.returncode, self.uploads()), (0, EVERYTHING), done.stderr)
         notes = (self.top / "uploads.notes").read_text()
         self.assertIn("Action needed", notes)
-        self.assertNotRegex(notes, "(?m)^## ")
+        self.assertIn(f"](https://git.test/muster/blob/v{VERSION}/docs/", notes)
+        self.assertNotRegex(notes, r"(?m)^## |\]\(docs")
 
     def test_a_second_run_goes_on_where_the_first_failed(self):
         for count, failing in enumerate(EVERYTHING):
