@@ -69,19 +69,6 @@ uint8_t *buf_reserve(struct buf *b, size_t more)
     return b->data + b->len;
 }
 
-/* Copies `len` bytes to the end. Returns 0 or the buffer's error. Either all of the bytes are
- * appended or none. */
-int buf_append(struct buf *b, const void *data, size_t len)
-{
-    uint8_t *to = buf_reserve(b, len);
-    if (!to)
-        return b->error;
-    if (len)
-        memcpy(to, data, len);
-    b->len += len;
-    return 0;
-}
-
 int buf_u32(struct buf *b, uint32_t value)
 {
     uint8_t bytes[4];
@@ -103,15 +90,14 @@ int buf_printf(struct buf *b, const char *format, ...)
     va_list args, again;
     va_start(args, format);
     va_copy(again, args);
-    int length = vsnprintf(NULL, 0, format, args);
+    /* vsnprintf needs a byte for the NUL, for which a full buffer has no room, so print
+     * elsewhere. */
+    char small[512];
+    int length = vsnprintf(small, sizeof(small), format, args);
     va_end(args);
     if (length < 0 && !b->error)
         b->error = MUSTER_EINVAL;
-    /* vsnprintf needs a byte for the NUL, for which a full buffer has no room, so print
-     * elsewhere. */
-    char small[128];
     if (length >= 0 && (size_t)length < sizeof(small)) {
-        vsnprintf(small, sizeof(small), format, again);
         va_end(again);
         return buf_append(b, small, (size_t)length);
     }

@@ -22,7 +22,18 @@ void buf_clear(struct buf *b, size_t kept);
 /* Makes room for `more` bytes and returns a pointer to it, or NULL (see b->error). Does not change
  * len. */
 uint8_t *buf_reserve(struct buf *b, size_t more);
-int buf_append(struct buf *b, const void *data, size_t len);
+/* Copies `len` bytes to the end: all of them or none. Returns 0 or the buffer's error. It is inline
+ * because encoders call it for single bytes. */
+static inline int buf_append(struct buf *b, const void *data, size_t len)
+{
+    bool has_room = !b->error && len < b->cap - b->len && b->cap <= b->max;
+    if (!has_room && !buf_reserve(b, len))
+        return b->error;
+    if (len)
+        memcpy(b->data + b->len, data, len);
+    b->len += len;
+    return 0;
+}
 int buf_u32(struct buf *b, uint32_t value); /* little-endian */
 int buf_u64(struct buf *b, uint64_t value);
 int buf_printf(struct buf *b, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -1,4 +1,5 @@
-/* json.c: converts JSON text to msgpack. jansson parses, and this file converts its tree.
+/* json.c: converts JSON text to msgpack. What json_direct.c leaves, jansson parses, and this file
+ * converts its tree.
  *
  * jansson cannot read integers above 2^63-1, which msgpack and handlers support. If one occurs, a
  * copy of the text is parsed in which every such integer is masked: it is replaced by a string of
@@ -13,6 +14,7 @@
 #include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/utf8.h"
+#include "proto/json/json_direct.h"
 #include "proto/json/json_repair.h"
 #include "proto/wire/wire.h"
 
@@ -335,9 +337,17 @@ static int parse(const char *text, size_t len, size_t flags, struct buf *out, ch
     return error;
 }
 
+int json_tree_to_msgpack(struct slice text, struct buf *out, char *why, size_t why_size)
+{
+    return parse((const char *)text.data, text.len, PARSE_FLAGS | JSON_REJECT_DUPLICATES, out, why,
+                 why_size);
+}
+
 int json_to_msgpack(const char *text, size_t len, struct buf *out, char *why, size_t why_size)
 {
-    return parse(text, len, PARSE_FLAGS | JSON_REJECT_DUPLICATES, out, why, why_size);
+    if (json_direct_to_msgpack(slice_of(text, len), out))
+        return 0;
+    return json_tree_to_msgpack(slice_of(text, len), out, why, why_size);
 }
 
 int json_to_msgpack_near(const char *text, size_t len, struct buf *out, char *why, size_t why_size)

@@ -1,4 +1,4 @@
-/* json.h: converts msgpack values to JSON text and back, with jansson. For the programs; the
+/* json.h: converts msgpack values to JSON text and back. For the programs; the
  * broker's core never uses it. */
 #ifndef PROTO_JSON_JSON_H
 #define PROTO_JSON_JSON_H

@@ -7,14 +7,16 @@
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
 #include "proto/json/json_big_int.h"
+#include "proto/json/json_direct.h"
 #include "proto/wire/wire.h"
 
 #define TREE_TEXT_MAX ((size_t)1 << 30) /* larger than the text of any frame */
 #define QUOTED_KEYS   3                 /* levels of keys within keys: each doubles the escapes */
+#define SHORT_PLACES  8
 
 static const char replacement[] = "\xef\xbf\xbd"; /* U+FFFD */
 
-static void put(struct buf *out, const char *text)
+static inline void put(struct buf *out, const char *text)
 {
     (void)buf_append(out, text, strlen(text));
 }
@@ -25,25 +27,18 @@ static void put_escape(struct buf *out, uint8_t byte)
     static const char names[] = {['"'] = '"',  ['\\'] = '\\', ['\b'] = 'b', ['\f'] = 'f',
                                  ['\n'] = 'n', ['\r'] = 'r',  ['\t'] = 't'};
     if (byte < sizeof(names) && names[byte])
-        (void)buf_printf(out, "\\%c", names[byte]);
+        (void)buf_append(out, (char[]){'\\', names[byte]}, 2);
     else
         (void)buf_printf(out, "\\u%04x", byte);
-}
-
-static bool is_special(uint8_t byte)
-{
-    return byte < 0x20 || byte == '"' || byte == '\\' || byte >= 0x80;
 }
 
 static void put_inside(struct buf *out, struct slice text)
 {
     size_t at = 0;
     while (at < text.len) {
-        size_t plain = at;
-        while (plain < text.len && !is_special(text.data[plain]))
-            plain++;
-        (void)buf_append(out, text.data + at, plain - at);
-        at = plain;
+        size_t plain = json_plain_length(slice_of(text.data + at, text.len - at));
+        (void)buf_append(out, text.data + at, plain);
+        at += plain;
         if (at == text.len)
             break;
         size_t length = utf8_sequence(slice_of(text.data + at, text.len - at));
@@ -84,6 +79,37 @@ static void put_base64(struct buf *out, struct slice bytes)
     put(out, "\"");
 }
 
+/* Writes `digits` with a point in front of the last `places`, several times faster than printf. */
+static void put_decimal(struct buf *out, bool negative, uint64_t digits, int places)
+{
+    char text[24];
+    size_t at = sizeof text;
+    for (int count = 0; digits > 0 || count <= places; count++, digits /= 10) {
+        if (count > 0 && count == places)
+            text[--at] = '.';
+        text[--at] = (char)('0' + digits % 10);
+    }
+    if (negative)
+        text[--at] = '-';
+    (void)buf_append(out, text + at, sizeof text - at);
+}
+
+/* Writes numbers such as prices and coordinates as put_real() would. Returns false for others: with
+ * many places, or where "%.15g" needs an exponent or more digits. */
+static bool put_short_real(struct buf *out, double value)
+{
+    double size = fabs(value), scale = 10;
+    for (int places = 1; places <= SHORT_PLACES && size >= 1e-4 && size * scale < 1e15; places++) {
+        uint64_t digits = (uint64_t)(size * scale + 0.5);
+        if ((double)digits / scale == size) {
+            put_decimal(out, value < 0, digits, places);
+            return true;
+        }
+        scale *= 10;
+    }
+    return false;
+}
+
 /* Writes the shortest form that is read as the same number, with a point or an exponent, so that it
  * stays a float. */
 static void put_real(struct buf *out, double value)
@@ -93,6 +119,8 @@ static void put_real(struct buf *out, double value)
         put(out, "null");
         return;
     }
+    if (put_short_real(out, value))
+        return;
     for (int digits = 15; digits <= 17; digits++) {
         snprintf(text, sizeof(text), "%.*g", digits, value);
         if (strtod(text, NULL) == value)
@@ -213,7 +241,7 @@ static void put_uint(const struct writer *w, uint64_t value)
     else if (w->for_jansson && value > INT64_MAX)
         put_real(w->out, (double)value);
     else
-        (void)buf_printf(w->out, "%llu", (unsigned long long)value);
+        put_decimal(w->out, false, value, 0);
 }
 
 static void put_scalar(const struct wire_token *token, const struct writer *w)
@@ -226,7 +254,7 @@ static void put_scalar(const struct wire_token *token, const struct writer *w)
         put_uint(w, token->uint);
         break;
     case WIRE_INT:
-        (void)buf_printf(w->out, "%lld", (long long)token->sint);
+        put_decimal(w->out, true, -(uint64_t)token->sint, 0);
         break;
     case WIRE_FLOAT:
         put_real(w->out, token->real);

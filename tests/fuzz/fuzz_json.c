@@ -1,6 +1,7 @@
-/* fuzz_json.c: the input as JSON text, with and without repair, and as a msgpack value. */
+/* fuzz_json.c: the input as JSON text, by both readers and with repair, and as a msgpack value. */
 #include "proto/base/wire_read.h"
 #include "proto/json/json.h"
+#include "proto/json/json_direct.h"
 #include "tests/fuzz/fuzz.h"
 
 #define MAX_BYTES  (1 << 20)
@@ -34,9 +35,16 @@ static void check_round_trip(struct slice value)
     buf_fini(&text);
 }
 
+static int read_by_tree(const char *text, size_t len, struct buf *out, char *why, size_t why_size)
+{
+    return json_tree_to_msgpack(slice_of(text, len), out, why, why_size);
+}
+
 static void as_text(struct slice text)
 {
-    struct buf exact = read_with(json_to_msgpack, text);
+    struct buf exact = read_with(json_to_msgpack, text), by_tree = read_with(read_by_tree, text);
+    CHECK(slice_eq(buf_slice(&exact), buf_slice(&by_tree)));
+    buf_fini(&by_tree);
     CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_open(text)));
     reader *const lenient[] = {json_to_msgpack_near, json_to_msgpack_wide};
     for (size_t i = 0; i < 2; i++) {

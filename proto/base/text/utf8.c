@@ -86,3 +86,14 @@ int utf8_mend(struct slice text, struct buf *out)
     }
     return out->error;
 }
+
+int utf8_append(struct buf *out, uint32_t character)
+{
+    static const uint8_t first_bits[TAILS_MAX + 1] = {0x00, 0xc0, 0xe0, 0xf0};
+    uint8_t bytes[TAILS_MAX + 1];
+    size_t tails = character < 0x80 ? 0 : character < 0x800 ? 1 : character < 0x10000 ? 2 : 3;
+    for (size_t i = tails; i > 0; i--, character >>= 6)
+        bytes[i] = (uint8_t)(0x80 | (character & 0x3f));
+    bytes[0] = (uint8_t)(first_bits[tails] | character);
+    return buf_append(out, bytes, tails + 1);
+}

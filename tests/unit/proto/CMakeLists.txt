@@ -1,4 +1,4 @@
-muster_unit("muster_proto;sweep" json/json wire/vectors)
+muster_unit("muster_proto;sweep" json/json json/json_direct wire/vectors)
 muster_unit(muster_proto base/text/utf8 base/wire_read wire/msg wire/wire)
 muster_unit(
   muster_base
