@@ -31,7 +31,7 @@ class Readme(unittest.TestCase):
         packages = sdk.tarballs()[0].parent
         for page in PAGES:
             with self.subTest(page), tempfile.TemporaryDirectory() as folder:
-                lines = re.findall(r"^(?:mkdir|npm install) .*vendor.*",
+                lines = re.findall(r"^(?:mkdir|npm) .*vendor.*",
                                    (TOP / page).read_text(encoding="utf-8"), re.M)
                 script = re.sub(r" (tsx|zod)\b", "", "\n".join(lines))  # these need a registry
                 project = pathlib.Path(folder)

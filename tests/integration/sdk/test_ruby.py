@@ -1,5 +1,4 @@
 """The Ruby library: its unit tests, its gems, and the examples of docs/ruby.md."""
-import os
 import pathlib
 import re
 import shlex

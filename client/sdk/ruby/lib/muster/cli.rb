@@ -105,8 +105,9 @@ module Muster
         return found if found
         raise Error, "MUSTER_BIN is #{own}, which lacks the program #{name}" unless own.empty?
 
-        raise Error, "muster's programs are not installed. Install the gem for Linux, which " \
-                     "`./run release` builds in muster's source, or set MUSTER_BIN to their folder"
+        raise Error, "muster's programs are not installed. On Linux, install the gem that " \
+                     "`./run release` builds in muster's source, or set MUSTER_BIN to their " \
+                     "folder. Elsewhere, see \"macOS and Windows\" in muster's docs/ruby.md"
       end
 
       # This command is on PATH too: as a script, or as a link to a version manager.
