@@ -2,7 +2,8 @@
 # Only libpq, with TLS, and without Kerberos and LDAP. Its paths are those of Debian's.
 "$source/configure" --host="$host" --without-readline --without-zlib --without-icu \
     --with-ssl=openssl --with-includes="$prefix/include" --with-libraries="$prefix/lib" \
-    --with-system-tzdata=/usr/share/zoneinfo --sysconfdir=/etc/postgresql-common
+    --with-system-tzdata=/usr/share/zoneinfo --sysconfdir=/etc/postgresql-common \
+    pgac_cv_sse42_crc32_intrinsics__msse4_2=no # for this check, zig would build musl again
 make -C src/backend generated-headers
 make -C src/common libpgcommon_shlib.a
 make -C src/port libpgport_shlib.a
