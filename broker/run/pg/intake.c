@@ -31,6 +31,7 @@
 #define HELD_MS   1000  /* so do jobs that the core refuses for at least this long */
 #define PASSED_MS 100   /* until a row is read again whose predecessor was not read with it */
 #define LINES_MAX 10    /* refusals that are logged one by one between two counts */
+#define PER_TAKEN 32    /* rows that are worth reading again for each one that was taken */
 
 struct submit {
     struct blob *frame;
@@ -66,6 +67,9 @@ struct intake {
     struct draft draft;
     uint64_t awaited[INBOX_ROWS]; /* for each row that this read has passed over, which one */
     uint32_t awaited_count;
+    uint32_t limit;           /* of the rows in a read */
+    uint32_t rows;            /* in this read */
+    uint32_t last_taken;      /* which of them, counted from 1 */
     bool follows;             /* as for a SUBMIT, of the draft */
     bool alone;               /* one job per SUBMIT, to find out which one is refused */
     bool found;               /* the last read found rows, so there may be more */
@@ -203,6 +207,7 @@ static int take_row(void *user, const struct inbox_row *row)
     char why[WHY_BYTES] = "";
     struct intake *x = user;
     x->found = true;
+    x->rows++;
     if (row->fault)
         return refuse_row(x, row->id, row->kind, row->fault);
     uint64_t awaited = awaited_by(x, row);
@@ -221,6 +226,7 @@ static int take_row(void *user, const struct inbox_row *row)
     if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
         return refuse_row(x, row->id, row->kind, why);
     x->follows = x->follows || *row->before;
+    x->last_taken = x->rows;
     return error ? error : buf_u64(&x->ids, row->id);
 }
 
@@ -307,14 +313,32 @@ static void drop_frames(struct intake *x)
     x->count = 0;
 }
 
+/* A chain of jobs may yield only one row per read. So while rows are read again, the limit follows
+ * what was taken; otherwise it doubles. A read that a lower limit has cut short is repeated before
+ * any of its rows are left for later: they may wait for one just behind it. */
+static void plan_next_read(struct intake *x)
+{
+    bool cut_short = x->rows == x->limit && x->limit < INBOX_ROWS;
+    uint64_t limit = 2 * (uint64_t)x->limit;
+    if (!x->alone && x->awaited_count && awaited_is_stored(x)) {
+        limit = min_u64(2 * (uint64_t)x->last_taken, PER_TAKEN * (x->ids.len / 8));
+        inbox_step_back(x->inbox);
+    } else if (x->alone || (x->awaited_count && cut_short)) {
+        inbox_step_back(x->inbox);
+    } else if (x->awaited_count) {
+        x->whole_ms = min_u64(x->whole_ms, clock_ms() + (x->held_ms ? HELD_MS : PASSED_MS));
+    }
+    x->limit = (uint32_t)min_u64(limit, INBOX_ROWS);
+}
+
 static int look(struct intake *x)
 {
     bool alone = false;
     x->found = x->follows = x->any_refused = false;
-    x->count = x->awaited_count = 0;
+    x->count = x->awaited_count = x->rows = 0;
     draft_reset(&x->draft);
     buf_reset(&x->ids);
-    int error = inbox_read(x->inbox, take_row, x);
+    int error = inbox_read(x->inbox, x->limit, take_row, x);
     if (!error)
         error = end_submit(x);
     if (error)
@@ -323,11 +347,8 @@ static int look(struct intake *x)
         return error;
     for (uint32_t i = 0; i < x->count && !error; i++)
         error = judge(x, &x->submits[i], &alone);
-    if (alone || (x->awaited_count && awaited_is_stored(x)))
-        inbox_step_back(x->inbox);
-    else if (x->awaited_count)
-        x->whole_ms = min_u64(x->whole_ms, clock_ms() + (x->held_ms ? HELD_MS : PASSED_MS));
     x->alone = alone;
+    plan_next_read(x);
     return error;
 }
 
@@ -501,6 +522,7 @@ int intake_start(struct intake **ret, const struct config *config, uint64_t max_
     pthread_cond_init(&x->answered, NULL);
     buf_init(&x->ids, sizeof(uint64_t) * INBOX_ROWS);
     draft_init(&x->draft, config->max_payload, max_memory);
+    x->limit = INBOX_ROWS;
     x->asleep = true;
     x->since_ms = clock_ms();
     x->given_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);

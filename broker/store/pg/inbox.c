@@ -171,7 +171,7 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
 }
 
 /* The keys are taken out of the options, so that jobs of different groups can share a SUBMIT. */
-int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
+int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
     int error = i->looks ? 0 : begin_look(i);
@@ -185,9 +185,9 @@ int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
             " coalesce(keyed ->> 'queue', 'default')),"
             " muster.row_before(%u, id, keyed)) FROM (SELECT *, CASE WHEN"
             " strpos(options, '_key\"') + strpos(options, '\"after\"') > 0 THEN options::jsonb END"
-            " AS keyed FROM muster.read_inbox(%u, $1, '%s', %llu, %d, %d, %u) OFFSET 0) r",
-            i->shard, i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, INBOX_ROWS,
-            ROWS_BYTES, i->args_max);
+            " AS keyed FROM muster.read_inbox(%u, $1, '%s', %llu, %u, %d, %u) OFFSET 0) r",
+            i->shard, i->shard, i->shard, i->at.tx, (unsigned long long)i->at.id, limit, ROWS_BYTES,
+            i->args_max);
     if (error)
         return error;
     error = take_rows(i, rows, row, user);

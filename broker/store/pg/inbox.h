@@ -42,11 +42,11 @@ const char *inbox_error(const struct inbox *i);
 
 /* Reconnects if necessary, and starts from the first row. */
 int inbox_begin(struct inbox *i) MUSTER_MUSTCHECK;
-/* Calls `row` for the next rows. Rows that the store has not taken by the next call are skipped
- * until inbox_begin(). A call that finds no row ends the pass; the next one also finds rows that
- * were committed since. */
-int inbox_read(struct inbox *i, inbox_row_fn *row, void *user) MUSTER_MUSTCHECK;
-/* Makes the next read return the same rows as the last one. */
+/* Calls `row` for the next rows, at most `limit`. Rows that the store has not taken by the next
+ * call are skipped until inbox_begin(). A call that finds no row ends the pass; the next one also
+ * finds rows that were committed since. */
+int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user) MUSTER_MUSTCHECK;
+/* Makes the next read start where the last one did. */
 void inbox_step_back(struct inbox *i);
 /* Keeps the row with the reason, and never reads it again. A row that somebody has locked is left
  * as it is. */

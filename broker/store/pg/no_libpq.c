@@ -84,9 +84,9 @@ int inbox_begin(struct inbox *i)
     return MUSTER_ENOTFOUND;
 }
 
-int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
+int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
 {
-    (void)i, (void)row, (void)user;
+    (void)i, (void)limit, (void)row, (void)user;
     return MUSTER_ENOTFOUND;
 }
 

@@ -114,6 +114,19 @@ class Groups(FromSql):
         wait_for(lambda: self.sql("SELECT batch FROM muster.jobs WHERE 'a' = ANY (after)") == "b",
                  "the view")
 
+    def test_a_chain_over_two_queues_reads_few_rows_for_each_step(self):
+        self.sql(f"ALTER DATABASE {self.database} SET track_functions = 'pl';"
+                 "SELECT muster.submit('k', batch => i::text, after => ARRAY[(i - 1)::text],"
+                 " expect => sign(i - 1)::int, queue => 'q' || i % 2)"
+                 " FROM generate_series(1, 100) i")
+        self.cluster.start_broker()
+        self.wait_empty()
+        self.cluster.broker.stop()
+        wait_for(lambda: not self.sql("SELECT pid FROM pg_stat_activity"
+                                      " WHERE application_name LIKE 'musterd inbox%'"), "its end")
+        rows_read = self.sql("SELECT pg_stat_get_function_calls('muster.members_before'::regproc)")
+        self.assertIn(int(rows_read), range(100, 500))
+
     def test_they_wait_for_the_lowest_shard(self):
         calls = ("SELECT muster.submit('k', group_key => i::text), muster.submit('k',"
                  " unique_key => i::text), muster.submit('k', batch => i::text), muster.submit('k',"

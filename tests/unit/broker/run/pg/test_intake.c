@@ -1,4 +1,5 @@
-/* test_intake.c: the intake of jobs from SQL when memory or descriptors are short. */
+/* test_intake.c: the intake of jobs from SQL: how much it reads, and when memory or descriptors
+ * are short. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +9,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -23,11 +25,20 @@
 
 static const struct config config = {.store = "", .sql_views = 10, .max_payload = 4096};
 
-/* ---- the inbox of this test has one row ---- */
+/* ---- the inbox of this test has one row, unless a test fills it ---- */
+
+#define ROWS_MAX 3000
 
 struct inbox {
-    bool read;
+    uint32_t at, before; /* the last row of this read, and of the one before */
 };
+
+static struct {
+    uint32_t count;
+    uint32_t awaited[ROWS_MAX + 1]; /* by ID: the row that has to leave before it; 0: none */
+    bool stored[ROWS_MAX + 1];
+    uint32_t read, passes; /* rows read; reads from the first row */
+} table = {.count = 1};
 
 static atomic_int refused;
 static atomic_bool hangs;
@@ -55,26 +66,37 @@ const char *inbox_error(const struct inbox *i)
 
 int inbox_begin(struct inbox *i)
 {
-    i->read = false;
+    i->at = 0;
+    table.passes++;
     return 0;
 }
 
-int inbox_read(struct inbox *i, inbox_row_fn *row, void *user)
+int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
 {
-    const struct inbox_row only = {.id = 7,
-                                   .before = "",
-                                   .kind = slice_str("mail"),
-                                   .args = slice_str("{\"to\": \"ada\"}"),
-                                   .key = slice_str("k"),
-                                   .options = slice_str("{}")};
-    bool again = i->read;
-    i->read = true;
-    return again ? 0 : row(user, &only);
+    int error = 0;
+    i->before = i->at;
+    while (!error && limit && i->at < table.count) {
+        char before[32] = "";
+        uint32_t awaited = table.awaited[++i->at];
+        if (table.stored[i->at])
+            continue;
+        if (awaited && !table.stored[awaited])
+            snprintf(before, sizeof before, "%u 0", awaited);
+        limit--;
+        table.read++;
+        error = row(user, &(struct inbox_row){.id = i->at,
+                                              .before = before,
+                                              .kind = slice_str("mail"),
+                                              .args = slice_str("{\"to\": \"ada\"}"),
+                                              .key = slice_str("k"),
+                                              .options = slice_str("{}")});
+    }
+    return error;
 }
 
 void inbox_step_back(struct inbox *i)
 {
-    i->read = false;
+    i->at = i->before;
 }
 
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
@@ -187,6 +209,71 @@ static void no_descriptor_is_left(void **state)
     }
 }
 
+/* The rows form chains of so many steps. */
+static void fill_chains(uint32_t count, uint32_t steps)
+{
+    memset(&table, 0, sizeof table);
+    table.count = count;
+    for (uint32_t id = 1; id <= count; id++)
+        table.awaited[id] = (id - 1) % steps ? id - 1 : 0;
+}
+
+/* Plays the loop until all rows are stored, which has to take one pass. Returns the commits. */
+static uint32_t store_all(void)
+{
+    static struct serving serving;
+    struct intake *intake = NULL;
+    uint32_t commits = 0;
+    assert_int_equal(intake_start(&intake, &config, MEMORY, &serving), 0);
+    for (uint32_t stored = 0; stored < table.count; commits++) {
+        struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
+        assert_int_equal(poll(&given, 1, 10000), 1);
+        for (uint32_t at = 0, count = intake_receive(intake); at < count; at++) {
+            struct intake_frame submit = intake_frame(intake, at);
+            for (size_t n = 0; n < submit.rows.len / 8; n++, stored++)
+                table.stored[slice_u64_at(submit.rows, n)] = true;
+            blob_unref(submit.frame);
+            intake_stored(intake, &(struct action){.submit_ack.number = submit.number});
+        }
+    }
+    intake_stop(&intake);
+    assert_int_equal(table.passes, 1);
+    return commits;
+}
+
+static void long_chains_are_read_in_small_pieces(void **state)
+{
+    (void)state;
+    fill_chains(200, 200);
+    (void)store_all();
+    assert_in_range(table.read, 200, 4 * 200);
+    fill_chains(400, 200);
+    (void)store_all();
+    assert_in_range(table.read, 400, 10 * 400);
+}
+
+static void unrelated_rows_share_a_commit(void **state)
+{
+    (void)state;
+    fill_chains(ROWS_MAX, 1);
+    assert_int_equal(store_all(), ROWS_MAX / INBOX_ROWS);
+    fill_chains(INBOX_ROWS, 10);
+    assert_int_equal(store_all(), 10);
+    fill_chains(10, 10);
+    table.count = ROWS_MAX; /* behind a chain */
+    assert_in_range(store_all(), 10, 25);
+}
+
+/* Rows are read by transaction, so a row may come long before the one that it follows. */
+static void a_small_read_skips_no_row(void **state)
+{
+    (void)state;
+    fill_chains(600, 600);
+    table.awaited[5] = 600;
+    table.awaited[600] = 4;
+    (void)store_all();
+}
+
 static void given(const char *args, const char *options, struct buf *ret_args,
                   struct msg_submit *ret)
 {
@@ -288,6 +375,9 @@ int main(void)
         cmocka_unit_test(memory_is_short_once),
         cmocka_unit_test(a_hanging_statement_is_reported),
         cmocka_unit_test(no_descriptor_is_left),
+        cmocka_unit_test(long_chains_are_read_in_small_pieces),
+        cmocka_unit_test(unrelated_rows_share_a_commit),
+        cmocka_unit_test(a_small_read_skips_no_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
