@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "broker/store/flow/flow.h"
+#include "broker/store/ops/id_walk.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"
 #include "proto/base/heap.h"
@@ -19,7 +20,7 @@
 #define VIEW_BYTES    (8u << 20) /* per page */
 #define ROW_SPREAD_MS 10000      /* a history row's jobs may have ended this much after its time */
 
-enum stream_kind { STREAM_LANE, STREAM_JOBS, STREAM_PARKED, STREAM_HISTORY };
+enum stream_kind { STREAM_LANE, STREAM_BY_ID, STREAM_HISTORY };
 
 struct stream {
     struct heap_node node;
@@ -37,7 +38,8 @@ struct listing {
     bool falling;
     uint64_t end; /* only lists ids below this one */
     struct page *page;
-    struct cursor ready, jobs, parked;
+    struct cursor ready;
+    struct id_walk by_id;
     struct stream *streams;
     size_t stream_count, stream_cap;
     struct heap heap;
@@ -252,17 +254,11 @@ static int seek_lane(struct listing *l, struct stream *x)
     return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(l->s, error);
 }
 
-static int seek_by_id(struct listing *l, struct cursor *c, struct stream *x)
+static int seek_by_id(struct listing *l, struct stream *x)
 {
-    struct key k;
-    int error =
-        l->falling ? cursor_before(c, key_u64(&k, x->id + 1)) : cursor_seek(c, key_u64(&k, x->id));
-    if (!error && c->key.len != 8)
-        return store_damaged(l->s, c->table, c->key);
+    int error = id_walk_seek(&l->by_id, l->looks - l->op->list.count, &x->id);
     x->over = error == MUSTER_ENOTFOUND;
     x->exact = true;
-    if (!error)
-        x->id = key_u64_at(c->key, 0);
     return x->over ? 0 : error;
 }
 
@@ -280,10 +276,8 @@ static int seek_any(struct listing *l, struct stream *x)
     switch (x->kind) {
     case STREAM_LANE:
         return seek_lane(l, x);
-    case STREAM_JOBS:
-        return seek_by_id(l, &l->jobs, x);
-    case STREAM_PARKED:
-        return seek_by_id(l, &l->parked, x);
+    case STREAM_BY_ID:
+        return seek_by_id(l, x);
     case STREAM_HISTORY:
         return seek_history(l, x);
     }
@@ -328,6 +322,12 @@ static int add_lanes(struct listing *l)
     return error;
 }
 
+static int add_by_id(struct listing *l, bool only_parked)
+{
+    int error = id_walk_open(&l->by_id, l->s, l->op, only_parked);
+    return error ? error : add_stream(l, (struct stream){.kind = STREAM_BY_ID});
+}
+
 static int add_streams(struct listing *l)
 {
     const struct op *op = l->op;
@@ -345,10 +345,9 @@ static int add_streams(struct listing *l)
     bool waiting = wants_state(op, JOB_READY) || wants_state(op, JOB_RUNNING);
     if (waiting && !op->list.search.failing) /* plain jobs have never failed */
         error = add_lanes(l);
-    if (!error && (waiting || wants_state(op, JOB_SCHEDULED)))
-        error = add_stream(l, (struct stream){.kind = STREAM_JOBS});
-    else if (!error && wants_state(op, JOB_PARKED))
-        error = add_stream(l, (struct stream){.kind = STREAM_PARKED});
+    bool pending = waiting || wants_state(op, JOB_SCHEDULED);
+    if (!error && (pending || wants_state(op, JOB_PARKED)))
+        error = add_by_id(l, !pending);
     bool finished = wants_state(op, JOB_COMPLETED) || wants_state(op, JOB_CANCELLED) ||
                     wants_state(op, JOB_EXPIRED);
     if (!error && finished)
@@ -496,17 +495,6 @@ static int merge(struct listing *l)
     return error;
 }
 
-static int open_cursors(struct listing *l)
-{
-    struct engine *e = l->s->engine;
-    int error = cursor_open(&l->ready, e, TABLE_READY);
-    if (!error)
-        error = cursor_open(&l->jobs, e, TABLE_JOB);
-    if (!error)
-        error = cursor_open(&l->parked, e, TABLE_PARKED);
-    return error ? store_failed(l->s, error) : 0;
-}
-
 /* Lists the job that holds a key; 0: none. */
 static int list_holder(struct listing *l, uint64_t id)
 {
@@ -570,7 +558,7 @@ static int list(struct listing *l)
         return list_by_key(l);
     if (l->op->list.search.unique_key.len)
         return list_by_unique_key(l);
-    error = open_cursors(l);
+    error = cursor_open(&l->ready, l->s->engine, TABLE_READY);
     if (!error)
         error = add_streams(l);
     return error ? error : merge(l);
@@ -586,8 +574,7 @@ int op_list(struct store *s, struct batch *b, struct op *op)
     heap_init(&l.heap, l.falling ? later : earlier);
     int error = list(&l);
     cursor_close(&l.ready);
-    cursor_close(&l.jobs);
-    cursor_close(&l.parked);
+    id_walk_close(&l.by_id);
     heap_fini(&l.heap);
     free(l.streams);
     return page_answer(l.page, op, error ? store_failed(s, error) : 0);

@@ -1,4 +1,5 @@
-/* test_find.c: lists of jobs that have words, or that have ended in a span of time. */
+/* test_find.c: lists of jobs that have words, that fail, or that have ended in a span of time. */
+#include "proto/base/rng.h"
 #include "tests/unit/broker/store/fixture.h"
 
 /* Commits and reads: by falling id, or by rising id. */
@@ -184,6 +185,209 @@ static void failing_jobs_by_failures_and_time(void **state)
     expect(fx, &(struct job_search){.failing = 1}, ids, 2);
 }
 
+/* ---- few among many ---- */
+
+#define MANY 3000
+
+static const struct engine_type *uncounted;
+static uint32_t jobs_read;
+
+static int counted_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
+{
+    jobs_read += table == TABLE_JOB;
+    return uncounted->get(e, table, key, ret);
+}
+
+/* The first page, newest first, is complete, and reads only a small part of MANY jobs. */
+static void expect_cheap(struct fixture *fx, int state, struct job_search search, uint32_t count)
+{
+    struct engine_type counting = *(uncounted = fx->engine->type);
+    counting.get = counted_get;
+    struct op *op = fx_op(fx, OP_LIST);
+    op->list.state = state;
+    op->list.before = UINT64_MAX;
+    op->list.limit = 100;
+    op->list.search = search;
+    jobs_read = 0;
+    fx->engine->type = &counting;
+    fx_commit(fx);
+    fx->engine->type = uncounted;
+    assert_int_equal(op->list.count, count);
+    assert_false(op->list.more);
+    assert_in_range(jobs_read, count, MANY / 10);
+}
+
+static uint64_t submit_scheduled(struct fixture *fx, uint32_t lane, uint32_t count)
+{
+    struct op *op = fx_submit(fx, lane, count, "");
+    op->submit.state = JOB_SCHEDULED;
+    op->submit.due_ms += 3600000;
+    return op->submit.first_id;
+}
+
+/* Returns the first ID. */
+static uint64_t park_new(struct fixture *fx, uint32_t count)
+{
+    uint64_t first = fx_submit(fx, 1, count, "")->submit.first_id;
+    for (uint64_t n = 0; n < count; n++)
+        park(fx, first + n * 256, fx->wall_ms, "");
+    fx_commit(fx);
+    return first;
+}
+
+static void failing_among_scheduled(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    fail_once(fx, submit(fx, 1, ""), JOB_SCHEDULED, 1, fx->wall_ms);
+    (void)park_new(fx, 1);
+    (void)submit_scheduled(fx, 1, MANY);
+    fail_once(fx, submit(fx, 1, ""), JOB_READY, 2, fx->wall_ms);
+    fx_commit(fx);
+    expect_cheap(fx, LIST_ANY, (struct job_search){.failing = 1}, 2);
+    expect_cheap(fx, LIST_ANY, (struct job_search){.failing = 2, .since_ms = fx->wall_ms}, 1);
+    expect_cheap(fx, LIST_WITH_FAILURES, (struct job_search){0}, 3);
+}
+
+static void recent_among_parked(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t oldest = submit(fx, 1, "");
+    (void)park_new(fx, MANY);
+    const struct job_search recent = {.ended = true, .since_ms = ++fx->wall_ms};
+    expect_cheap(fx, JOB_PARKED, recent, 0);
+    park(fx, oldest, fx->wall_ms, "");
+    (void)park_new(fx, 1);
+    expect_cheap(fx, JOB_PARKED, recent, 2);
+}
+
+/* One call cannot sort them all, and the one that was parked last comes first. */
+static void very_many_recent(void **state)
+{
+    struct fixture *fx = *state;
+    fx_lane(fx, 1, "default", "mail");
+    (void)park_new(fx, MANY / 10);
+    uint64_t first = submit(fx, 1, ""), since_ms = fx->wall_ms + 1;
+    fx_commit(fx);
+    fx->wall_ms = since_ms;
+    (void)park_new(fx, LOOK_MAX);
+    park(fx, first, ++fx->wall_ms, "");
+    struct op op = find(fx, &(struct job_search){.ended = true, .since_ms = since_ms}, 0, false);
+    assert_int_equal(op.list.count, 100);
+    assert_int_equal(op.list.views[0].id, first);
+    blob_unref(op.memory);
+}
+
+/* ---- searches against a list of all jobs ---- */
+
+#define SEEDED_JOBS 1200
+#define SEEDED_MS   40
+#define PAGE_JOBS   400
+
+/* In each millisecond, some jobs fail, are parked, are parked again, or end. */
+static void seed_store(struct fixture *fx, struct rng *rng)
+{
+    static const uint8_t states[] = {JOB_PARKED, JOB_PARKED,    JOB_PARKED,   JOB_PARKED,
+                                     JOB_READY,  JOB_SCHEDULED, JOB_COMPLETED};
+    bool ended[SEEDED_JOBS] = {0};
+    fx_lane(fx, 1, "default", "mail");
+    fx_lane(fx, 2, "other", "mail");
+    uint64_t first = submit_scheduled(fx, 1, SEEDED_JOBS / 2);
+    (void)submit_scheduled(fx, 2, SEEDED_JOBS / 2);
+    for (int ms = 0; ms < SEEDED_MS; ms++, fx->wall_ms++) {
+        for (int i = 0; i < (ms ? 8 : 2 * SEEDED_JOBS); i++) {
+            uint64_t n = rng_below(rng, SEEDED_JOBS), id = first + n * 256;
+            uint8_t state = states[rng_below(rng, sizeof states)];
+            if (ended[n])
+                continue;
+            ended[n] = state == JOB_COMPLETED;
+            if (ended[n])
+                (void)fx_end(fx, id, n < SEEDED_JOBS / 2 ? 1 : 2, state);
+            else /* without failures, it is as after a retry by hand */
+                fail_once(fx, id, state, (uint32_t)rng_below(rng, 3), fx->wall_ms);
+        }
+        fx_commit(fx);
+    }
+}
+
+static struct op random_search(const struct fixture *fx, struct rng *rng)
+{
+    struct op op = {.type = OP_LIST};
+    struct job_search *search = &op.list.search;
+    search->failing = rng_below(rng, 3) ? 0 : 1 + (uint32_t)rng_below(rng, 2);
+    search->ended = !search->failing && rng_below(rng, 4);
+    search->since_ms = rng_below(rng, 5) ? fx->wall_ms - rng_below(rng, SEEDED_MS) : 0;
+    search->until_ms = rng_below(rng, 3) ? 0 : fx->wall_ms - rng_below(rng, SEEDED_MS / 2);
+    search->end = rng_below(rng, 3) ? 0 : fx->id - rng_below(rng, SEEDED_JOBS * 256);
+    op.list.state = search->failing                      ? LIST_ANY
+                    : search->ended && rng_below(rng, 2) ? JOB_PARKED
+                                                         : LIST_WITH_FAILURES;
+    op.list.queue = slice_str(rng_below(rng, 3) ? "" : "other");
+    op.list.before = rng_below(rng, 2) ? UINT64_MAX : 0;
+    op.list.limit = 1 + (uint32_t)rng_below(rng, 100);
+    return op;
+}
+
+static bool selects(const struct op *op, const struct job_view *job)
+{
+    const struct job_search *search = &op->list.search;
+    bool parked = job->head.state == JOB_PARKED;
+    bool failing = job->head.state != JOB_COMPLETED && job_is_failing(&job->head);
+    uint64_t ms = job->attempt_count ? job->attempts[0].ended_ms : 0;
+    bool in_time = ms >= search->since_ms && (!search->until_ms || ms < search->until_ms);
+    if ((search->end && job->id >= search->end) ||
+        (op->list.queue.len && !slice_eq(op->list.queue, job->queue)))
+        return false;
+    if (search->failing)
+        return failing && job->head.failures >= search->failing && in_time;
+    return search->ended ? parked && in_time : parked || failing;
+}
+
+/* Reads all pages of the search, which have to be the part of `all` that it selects. */
+static void expect_selected(struct fixture *fx, struct op search, const struct job_view *all)
+{
+    uint64_t wanted[SEEDED_JOBS];
+    uint32_t count = 0, found = 0;
+    for (uint32_t i = 0; i < SEEDED_JOBS; i++) {
+        const struct job_view *job = &all[search.list.before ? SEEDED_JOBS - 1 - i : i];
+        if (selects(&search, job))
+            wanted[count++] = job->id;
+    }
+    for (bool more = true; more;) {
+        struct op *page = fx_op(fx, OP_LIST);
+        page->list = search.list;
+        fx_commit(fx);
+        assert_in_range(page->list.count, 0, count - found);
+        for (uint32_t i = 0; i < page->list.count; i++)
+            assert_int_equal(page->list.views[i].id, wanted[found++]);
+        *(search.list.before ? &search.list.before : &search.list.after) = page->list.last;
+        more = page->list.more;
+    }
+    assert_int_equal(found, count);
+}
+
+static void searches_select_from_all_jobs(void **state)
+{
+    static struct job_view all[SEEDED_JOBS];
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        struct rng rng = {seed};
+        struct op pages[SEEDED_JOBS / PAGE_JOBS];
+        fixture_again(state);
+        struct fixture *fx = *state;
+        seed_store(fx, &rng);
+        for (size_t i = 0; i < SEEDED_JOBS / PAGE_JOBS; i++) {
+            pages[i] = fx_list(fx, LIST_ANY, NULL, NULL, i ? pages[i - 1].list.last : 0, PAGE_JOBS);
+            assert_int_equal(pages[i].list.count, PAGE_JOBS);
+            memcpy(&all[i * PAGE_JOBS], pages[i].list.views, PAGE_JOBS * sizeof *all);
+        }
+        for (int i = 0; i < 40; i++)
+            expect_selected(fx, random_search(fx, &rng), all);
+        for (size_t i = 0; i < SEEDED_JOBS / PAGE_JOBS; i++)
+            blob_unref(pages[i].memory);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +395,11 @@ int main(void)
         BOTH(ends_are_found),
         BOTH(work_is_bounded),
         BOTH(failing_jobs_by_failures_and_time),
+        cmocka_unit_test_setup_teardown(failing_among_scheduled, fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(recent_among_parked, fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(very_many_recent, fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(searches_select_from_all_jobs, fixture_memory,
+                                        fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
