@@ -22,6 +22,7 @@ export interface EncodeOptions {
 const DEPTH_MAX = 31; // muster allows 32, and the line around the value is one of them
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;
+const QUICK_MAX = 1 << 20; // values and characters
 const HALF_SURROGATE = /\p{Surrogate}/u;
 
 /** "args", ["users", 0, "first name"] → args.users[0]["first name"] */
@@ -39,7 +40,40 @@ export function isPlainObject(value: unknown): boolean {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-class Encoder {
+/**
+ * Subtracts the rough size of the value from `room`. The result is negative if the value does not
+ * fit, or if JSON.stringify() might write it differently from the Encoder.
+ */
+function roomAfter(value: unknown, room: number, depth: number): number {
+  if (typeof value === "string") return room - 1 - value.length;
+  if (typeof value === "number")
+    return Math.abs(value) <= Number.MAX_SAFE_INTEGER && !Object.is(value, -0) ? room - 1 : -1;
+  if (typeof value === "boolean" || value === null) return room - 1;
+  if (typeof value !== "object" || depth === DEPTH_MAX || "toJSON" in value) return -1;
+  let left = room - 1;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length && left >= 0; i++) left = roomAfter(value[i], left, depth + 1);
+    return left;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return -1;
+  for (const key in value) {
+    const inner = (value as Record<string, unknown>)[key];
+    if (inner !== undefined) left = roomAfter(inner, left - key.length, depth + 1);
+    if (left < 0) break;
+  }
+  return left;
+}
+
+/** The quick way, for ordinary values. Undefined leaves the value to the Encoder. */
+export function encodeOrdinary(value: unknown, maxBytes = Infinity): string | undefined {
+  if (roomAfter(value, QUICK_MAX, 0) < 0) return undefined;
+  const text = JSON.stringify(value);
+  // NUL and half of a surrogate pair have become \u escapes.
+  return 3 * text.length > maxBytes || text.includes("\\u") ? undefined : text;
+}
+
+/** The careful way, which knows the place of each value. */
+export class Encoder {
   readonly #path: PropertyKey[] = [];
   readonly #root: string;
   readonly #options: EncodeOptions;
@@ -145,7 +179,7 @@ class Encoder {
 
 /** Returns JSON on one line, or throws an error that names the wrong value, beginning with `root`. */
 export function encode(value: unknown, root: string, options: EncodeOptions = {}): string {
-  return new Encoder(root, options).document(value);
+  return encodeOrdinary(value, options.maxBytes) ?? new Encoder(root, options).document(value);
 }
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;

@@ -24,6 +24,15 @@ export interface Stored {
   duplicate: boolean;
 }
 
+/** It has either `id` and the tokens, or `error`. */
+interface AnswerLine {
+  id?: string;
+  watch_token: string;
+  batch_watch_token?: string;
+  duplicate: boolean;
+  error: { code: string; message: string };
+}
+
 interface Entry {
   key: string;
   line: string;
@@ -63,9 +72,9 @@ function renewKey(entry: Entry): void {
 
 function readAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
   try {
-    const lines = text.trimEnd().split("\n");
+    const lines: AnswerLine[] = JSON.parse(`[${text.trimEnd().replaceAll("\n", ",")}]`);
     const answers = lines.map((line): Stored | Failure => {
-      const { id, watch_token, batch_watch_token, duplicate, error } = JSON.parse(line);
+      const { id, watch_token, batch_watch_token, duplicate, error } = line;
       if (typeof id === "string")
         return { id, watchToken: watch_token, batchWatchToken: batch_watch_token, duplicate };
       return failureOf(error.code, error.message);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
 import { job } from "../../src/index.js";
-import { decode, encode } from "../../src/json.js";
+import { decode, Encoder, encode, encodeOrdinary } from "../../src/json.js";
 import { OPTIONS } from "../../src/options.js";
 import { encodeChecked } from "../../src/schema.js";
 
@@ -45,6 +45,51 @@ test("other values are refused by name", () => {
   for (const [a, message] of cases) assert.throws(() => encode({ a }, "args"), message);
   for (const a of ["\0", 1e18])
     assert.throws(() => encode({ a }, "args", { jsonb: true }), /args\.a .*jsonb/);
+});
+
+/** The same values in each run: mostly ordinary ones, with odd ones anywhere within. */
+function* randomValues(count: number): Generator<unknown> {
+  let seed = 1;
+  function pick<T>(choices: readonly T[]): T {
+    seed = (seed * 48_271) % (2 ** 31 - 1);
+    return choices[seed % choices.length] as T;
+  }
+  const texts = ["", "a", "7", "é😀", '"\n\u2028', "__proto__"];
+  const oddTexts = ["\0", "\u0001", "\ud83d", "\\u", "toJSON"];
+  const ordinary = [...texts, 0, -7, 0.1, 1e-7, 2 ** 53 - 1, true, null];
+  const odd = [
+    ...oddTexts,
+    ...[-0, 2 ** 53, -1e18, 1e21, Number.NaN, Infinity, 5n, 2n ** 60n, undefined, Symbol()],
+    ...[() => 1, new Date(0), new Map(), Object(1), new Array(1), Object.create(null)],
+    ...[Object.create({ a: 1 }), Object.assign([1], { toJSON: () => 2 }), nested(30), nested(31)],
+  ];
+  const rarely = <T>(seldom: T[], usual: T[]) => pick(pick([seldom, usual, usual, usual]));
+  function make(depth: number): unknown {
+    const shape = depth < 3 ? pick(["leaf", "array", "object"]) : "leaf";
+    if (shape === "leaf") return rarely<unknown>(odd, ordinary);
+    const items = Array.from({ length: pick([0, 1, 2, 3]) }, () => make(depth + 1));
+    if (shape === "array") return items;
+    return Object.fromEntries(items.map((item) => [rarely(oddTexts, texts), item]));
+  }
+  for (let i = 0; i < count; i++) yield make(0);
+}
+
+test("the quick way writes what the careful way writes, and nothing that it refuses", () => {
+  let quick = 0;
+  for (const value of randomValues(20_000))
+    for (const options of [{}, { jsonb: true }, { maxBytes: 12 }]) {
+      const text = encodeOrdinary(value, options.maxBytes);
+      if (text === undefined) continue;
+      assert.equal(text, new Encoder("args", options).document(value));
+      quick++;
+    }
+  assert.ok(quick > 20_000, `only ${quick} values were ordinary`);
+});
+
+test("a value that would fill the memory is refused", () => {
+  let huge: unknown = "x".repeat(100);
+  for (let i = 0; i < 30; i++) huge = [huge, huge, huge];
+  assert.throws(() => encode(huge, "result", { maxBytes: 1000 }), /result is too large/);
 });
 
 test("a Date or a small BigInt needs a schema that restores it", async () => {
