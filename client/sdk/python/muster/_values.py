@@ -161,8 +161,38 @@ def _construct(data: Any, cls: Any, where: str) -> Any:
     return cls(data) if issubclass(cls, Enum) else data
 
 
+class _Unusual(Exception):
+    """A value needs dump(), which converts it or says what is wrong with it."""
+
+
+def _copy_ordinary(value: Any, depth: int) -> Any:
+    """The quick way, for a value that has only JSON's own types."""
+    cls = type(value)
+    if cls is dict and depth < _DEPTH_MAX:
+        copy = {}
+        for key, item in value.items():
+            if type(key) is not str or not key.isascii() or "\0" in key:
+                raise _Unusual
+            is_ascii = type(item) is str and item.isascii()  # saves most of the calls
+            copy[key] = item if is_ascii else _copy_ordinary(item, depth + 1)
+        return copy
+    if cls is list and depth < _DEPTH_MAX:
+        return [_copy_ordinary(item, depth + 1) for item in value]
+    if (cls is str and (value.isascii() or not _SURROGATE.search(value))
+            or cls is int and -2**63 <= value < 2**64 or cls is float and math.isfinite(value)
+            or cls is bool or value is None):
+        return value
+    raise _Unusual
+
+
 def carry(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
     """As dump(), but refuses what load() would not restore."""
+    try:
+        data = _copy_ordinary(value, depth)
+        if hint is Any or load(data, hint, where) == value:
+            return data
+    except _Unusual:
+        pass
     data = dump(value, where, depth)
     _compare(value, load(data, hint, where), where)
     return data

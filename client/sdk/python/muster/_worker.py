@@ -49,7 +49,7 @@ class _Worker:
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
         self._for_main: queue.SimpleQueue[Run | Exception | None] = queue.SimpleQueue()
         self._for_threads: queue.SimpleQueue[Callable[[], Line]] = queue.SimpleQueue()
-        self._idle_threads = threading.Semaphore(0)
+        self._idle_threads: list[None] = []  # one item for each; a Semaphore costs more
         self._unflushed: queue.SimpleQueue[bool] = queue.SimpleQueue()
 
     def run(self) -> None:
@@ -116,13 +116,15 @@ class _Worker:
 
     def _on_thread(self, answer: Callable[[], Line]) -> None:
         self._for_threads.put(answer)
-        if not self._idle_threads.acquire(blocking=False):
+        try:
+            self._idle_threads.pop()
+        except IndexError:
             threading.Thread(target=self._serve, name="muster-job", daemon=True).start()
 
     def _serve(self) -> None:
         while True:
             answer = self._for_threads.get()()
-            self._idle_threads.release()
+            self._idle_threads.append(None)
             self._answer(answer)
             if self._for_threads.empty():
                 self._channel.flush()

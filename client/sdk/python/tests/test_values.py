@@ -4,6 +4,7 @@ from __future__ import annotations
 import enum
 import functools
 import pickle
+import random
 import re
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone
@@ -16,6 +17,7 @@ import pydantic
 import pytest
 
 import muster
+from muster import _values
 from muster.testing import Fake
 
 if TYPE_CHECKING:
@@ -157,6 +159,48 @@ def test_a_decorator_may_supply_an_argument(job):
         assert job.submit(7, on=date.min).result() == job(7, date.min)
         assert job.submit(order=7).result() == job(7)
         assert muster.prepare("take", {"order": 7}).submit().result() == job(7)
+
+
+class Text(str):
+    pass
+
+
+def nested(depth: int, innermost: Any) -> Any:
+    return [nested(depth - 1, innermost)] if depth else innermost
+
+
+def random_value(seeded: random.Random, depth: int = 0) -> Any:
+    """Mostly ordinary values, with odd ones anywhere within."""
+    def rarely(seldom: list[Any], usual: list[Any]) -> Any:
+        return seeded.choice(seldom if seeded.random() < 0.25 else usual)
+
+    texts = ["", "a", "red", "planted", "2030-01-31"]
+    odd_texts = ["é😀", "\0", "\ud83d", Text("a"), Color.RED, 1, None]
+    if depth == 3 or seeded.random() < 0.3:
+        deep = [nested(levels, innermost) for levels in (29, 30, 31) for innermost in ([], {})]
+        return rarely([*odd_texts, *deep, 2**64 - 1, 2**64, -2**63, -2**63 - 1, float("nan"),
+                       float("inf"), (1,), {1}, b"a", NOON], [*texts, 0, -7, 0.1, -0.0, True, None])
+    items = [random_value(seeded, depth + 1) for _ in range(seeded.randrange(4))]
+    return items if seeded.random() < 0.5 else {rarely(odd_texts, texts): item for item in items}
+
+
+def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
+    def outcome(value: Any, hint: Any, depth: int) -> str:
+        try:
+            return _values.to_json(_values.carry(value, hint, "args", depth))
+        except muster.InvalidError as error:
+            return str(error)
+
+    def refuse(*_: object) -> None:
+        raise _values._Unusual
+
+    seeded = random.Random(1)
+    hints = [Any, Any, Any, dict, dict[str, Any], list[Any], set[int], tuple[Any, ...], float,
+             Optional[date], Color, Tree]
+    cases = [(random_value(seeded), seeded.choice(hints), seeded.randrange(2)) for _ in range(5000)]
+    quick = [outcome(*case) for case in cases]
+    monkeypatch.setattr(_values, "_copy_ordinary", refuse)
+    assert quick == [outcome(*case) for case in cases]
 
 
 def test_options():
