@@ -8,7 +8,8 @@ module Muster
     def initialize
       @runs = {}
       @lock = Mutex.new
-      @ready = Queue.new
+      @ready = [] # the runs that have no thread yet
+      @wakeups = Queue.new
       @threads = 0
       @draining = false
     end
@@ -69,12 +70,31 @@ module Muster
     # Threads start when they are needed, since the worker's --slots may replace our number.
     def start(line)
       run = Run.new(line, self) { @channel.write({ token: line["token"], **_1 }) }
-      running = @lock.synchronize { @runs.store(run.token, run) && @runs.size }
-      @ready << run
+      running = @lock.synchronize do
+        @runs[run.token] = run
+        @ready << run
+        wake_threads
+        @runs.size
+      end
       return if running <= @threads
 
       @threads += 1
-      Thread.new { perform(@ready.pop) until @ready.closed? }.abort_on_exception = true
+      Thread.new { perform_ready while @wakeups.pop }.abort_on_exception = true
+    end
+
+    # Waking a thread costs more than a short job. So one thread runs job after job, and a second
+    # one stands by. If that finds the first one still busy, each waiting job gets a thread.
+    def wake_threads
+      return if @ready.empty? || !@wakeups.empty?
+
+      busy = @runs.size - @ready.size
+      (busy > 1 ? @ready.size : 1).times { @wakeups << true }
+    end
+
+    def perform_ready
+      while (run = @lock.synchronize { @ready.shift.tap { wake_threads } })
+        perform(run)
+      end
     end
 
     def perform(run)
