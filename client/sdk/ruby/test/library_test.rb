@@ -178,3 +178,37 @@ class LibraryTest < Minitest::Test
     assert_match "without end", (refusal { Muster.wait(id) })
   end
 end
+
+# Compares the quick way of checking values with the careful one.
+class ValuesTest < Minitest::Test
+  TEXTS = ["", "a", "\"\n"].freeze
+  ODD_TEXTS = ["é😀", "\0", "\xff", "é".b, "é".encode("ISO-8859-1"), "a".encode("UTF-16LE"),
+               :a, :"\x00", 1, nil].freeze
+  ORDINARY = [*TEXTS, 0, -7, 0.1, -0.0, true, false, nil].freeze
+  DEEP = [29, 30, 31].flat_map do |depth|
+    [[], {}].map { |innermost| depth.times.reduce(innermost) { |inner, _| [inner] } }
+  end.freeze
+  SUBCLASSES = [[1], { "a" => 1 }].map do |items|
+    Class.new(items.class) { def [](_) = :other }.new.replace(items)
+  end.freeze
+  ODD = [*ODD_TEXTS, *DEEP, 2**63, 2**64, -(2**63), -(2**63) - 1, Float::NAN, Float::INFINITY, 1r,
+         Time.at(0), Object.new, *SUBCLASSES].freeze
+
+  def setup = @random = Random.new(1)
+
+  def rarely(seldom, usual) = (@random.rand(4).zero? ? seldom : usual).sample(random: @random)
+
+  def random_value(depth = 0)
+    return rarely(ODD, ORDINARY) if depth == 3 || @random.rand(3).zero?
+
+    items = Array.new(@random.rand(4)) { random_value(depth + 1) }
+    @random.rand(2).zero? ? items : items.to_h { [rarely(ODD_TEXTS, TEXTS), _1] }
+  end
+
+  def test_the_quick_way_accepts_nothing_that_has_a_fault
+    cases = Array.new(10_000) { random_value }.product([0], [true, false])
+    ordinary = cases.select { Muster::Values.send(:ordinary?, *_1) }
+    assert_operator ordinary.size, :>, cases.size / 3
+    assert_empty(ordinary.select { Muster::Values.send(:fault_in, *_1) }.first(3))
+  end
+end

@@ -130,8 +130,9 @@ module Muster
     def entry_for(submission)
       options = submission.options
       key = options[:idempotency_key] || next_key
+      grouped = GROUPING.any? { options[_1] && options[_1] != [] }
       Outbox::Entry.new(key, submission.line(idempotency_key: key), options[:idempotency_key].nil?,
-                        options.key?(:unique_key), GROUPING.any? { Array(options[_1]).any? }, 0)
+                        options.key?(:unique_key), grouped, 0)
     end
 
     # Keys that follow each other are cheaper for the broker than random ones.

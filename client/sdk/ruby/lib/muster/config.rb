@@ -40,6 +40,8 @@ module Muster
 
     # Calls the block within the hooks that have this method; the first is the outermost.
     def around(method, subject, &action)
+      return yield if hooks.empty?
+
       hooks.select { _1.respond_to?(method) }.reverse.reduce(action) do |inner, hook|
         proc do
           result = nil

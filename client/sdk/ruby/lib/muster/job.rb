@@ -44,7 +44,7 @@ module Muster
       def strict(args, name)
         raise Error, "#{@kind}: #{name} must be an array of arguments" unless args.is_a?(Array)
 
-        Values.check(args, "#{@kind}: #{name}", symbol_keys: false)
+        Values::Checked.new(Values.check(args, "#{@kind}: #{name}", symbol_keys: false))
       end
     end
 

@@ -79,7 +79,8 @@ module Muster
       path = "/v1/jobs#{entries.one? ? "?" : "/bulk?watch_tokens=true&"}" \
              "temporary_key=#{entries.first.temporary}"
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
-        answers = text.lines.map { read(_1) }
+        lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
+        answers = lines.map { read(_1) }
         answers if answers.size == entries.size || ends_early?(answers.last)
       end
     rescue HTTP::Failure => e
@@ -92,8 +93,10 @@ module Muster
     end
 
     def read(line)
-      case JSON.parse(line, symbolize_names: true)
-      in { id: String } => job then Submitted.new(**job.slice(*Submitted.members))
+      case line
+      in { id: String => id }
+        Submitted.new(id:, duplicate: line[:duplicate], watch_token: line[:watch_token],
+                      batch_watch_token: line[:batch_watch_token])
       in { error: { code: String => code, message: String => message } }
         HTTP::Failure.reported(code, message)
       end

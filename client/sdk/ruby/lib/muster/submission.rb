@@ -9,9 +9,9 @@ module Muster
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
       @kind = Options.to_name(kind, "the kind")
-      @args = args
+      @args = args.is_a?(Values::Checked) ? args.value : check(args, index)
       @awaited = []
-      @json = Values.dump(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
+      @json = JSON.generate(@args)
       @options = options.to_h { |name, value| [name, Options.key?(name) ? key(value) : value] }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
@@ -41,6 +41,10 @@ module Muster
     def line(changes) = %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
 
     private
+
+    def check(args, index)
+      Values.check(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
+    end
 
     def key(value)
       return value unless value.respond_to?(:call)

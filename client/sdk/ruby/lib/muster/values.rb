@@ -10,10 +10,15 @@ module Muster
     WIDTHS = [8, 16, 32, 64].freeze # of msgpack's integers, in bits
     SIGNED = WIDTHS.map(&:pred).freeze
 
+    # Args that have passed `check`, so that a Submission need not walk them again.
+    Checked = Struct.new(:value)
+
     class << self
       def dump(value, name, symbol_keys: true) = JSON.generate(check(value, name, symbol_keys:))
 
       def check(value, name, symbol_keys: true)
+        return value if ordinary?(value, 0, symbol_keys)
+
         fault = fault_in(value, 0, symbol_keys)
         fault ? raise(Error, "#{name}#{fault}") : value
       end
@@ -58,6 +63,33 @@ module Muster
       def header_size(number, inline, fields)
         bits = number.bit_length
         bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
+      end
+
+      # The quick way. Where it fails, `fault_in` decides, and finds the place of a fault.
+      def ordinary?(value, depth, symbol_keys)
+        case value
+        when String then value.ascii_only? || text?(value)
+        when Integer then value.bit_length < 64
+        when Hash then depth < MAX_DEPTH && ordinary_hash?(value, depth + 1, symbol_keys)
+        when Array then depth < MAX_DEPTH && ordinary_array?(value, depth + 1, symbol_keys)
+        when Float then value.finite?
+        when nil, true, false then true
+        end
+      end
+
+      def ordinary_array?(array, depth, symbol_keys)
+        array.instance_of?(Array) && array.all? { ordinary?(_1, depth, symbol_keys) }
+      end
+
+      def ordinary_hash?(hash, depth, symbol_keys)
+        return false unless hash.instance_of?(Hash)
+
+        hash.each_pair do |key, value|
+          key = key.name if symbol_keys && key.is_a?(Symbol)
+          return false unless key.is_a?(String) && key.ascii_only? && !key.include?("\0") &&
+                              ordinary?(value, depth, symbol_keys)
+        end
+        true
       end
 
       def fault_in(value, depth, symbol_keys)
