@@ -91,7 +91,7 @@ static void test_mutated_text(void **state)
     for (size_t round = 0; round < ROUNDS; round++) {
         char text[256];
         const char *original = ordinary[round % (sizeof ordinary / sizeof ordinary[0])];
-        size_t len = strlen(strcpy(text, original));
+        size_t len = (size_t)snprintf(text, sizeof text, "%s", original);
         for (uint64_t changes = 1 + rng_below(&rng, 2); changes > 0; changes--) {
             size_t at = rng_below(&rng, len), removed = rng_below(&rng, 2);
             size_t added = removed ? rng_below(&rng, 2) : 1;
@@ -134,7 +134,9 @@ static void test_numbers_are_read_and_printed_as_libc_does(void **state)
         for (int digits = 15; digits == 15 || strtod(text, NULL) != real; digits++)
             (void)snprintf(text, sizeof text, "%.*g", digits, real);
         wire_float(&value, real);
-        assert_printed(&value, strpbrk(text, ".e") ? text : strcat(text, ".0"));
+        if (!strpbrk(text, ".e"))
+            memcpy(text + strlen(text), ".0", sizeof ".0");
+        assert_printed(&value, text);
     }
     buf_fini(&value);
 }
