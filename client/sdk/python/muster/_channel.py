@@ -66,11 +66,11 @@ class Channel:
         """Yields the lines that have arrived together, until the channel closes."""
         rest = bytearray()
         with suppress(ConnectionError):
-            while data := self._socket.recv(1 << 18):
+            while data := self._socket.recv(1 << 16):  # malloc would map a larger buffer
                 rest += data
                 if b"\n" in data:
                     *lines, rest = rest.split(b"\n")
-                    yield [json.loads(line) for line in lines if line]
+                    yield json.loads(b"[%b]" % b",".join(filter(None, lines)))
 
     def report(self, line: Line) -> None:
         """Sends at once, since the job may go on to crash. Only progress may be held back."""

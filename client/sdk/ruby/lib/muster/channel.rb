@@ -21,13 +21,15 @@ module Muster
 
     # Yields each message until the channel closes.
     def each
-      @socket.each_line do |line|
-        next if !line.end_with?("\n") || line.strip.empty?
+      rest = String.new
+      part = String.new
+      while read_into(part)
+        rest << part
+        next unless part.include?("\n")
 
-        yield JSON.parse(line.force_encoding(Encoding::UTF_8))
+        *lines, rest = rest.split("\n", -1)
+        lines.each { yield JSON.parse(_1.force_encoding(Encoding::UTF_8)) unless _1.strip.empty? }
       end
-    rescue Errno::ECONNRESET
-      nil
     end
 
     # Sends at once, since the job may go on to block or crash the process.
@@ -53,6 +55,13 @@ module Muster
       end
     rescue SystemCallError, SocketError => e
       raise Error.new("no connection to the worker: #{e.message}", code: "unreachable")
+    end
+
+    # Reads much more than each_line's 8 KiB, since every read lets another thread take over.
+    def read_into(buffer)
+      @socket.readpartial(1 << 18, buffer)
+    rescue EOFError, Errno::ECONNRESET
+      nil
     end
 
     def send_unsent
