@@ -19,7 +19,12 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: git config --global safe.directory "$PWD" && ./run release
+      - name: Build the packages
+        run: |
+          git config --global safe.directory "$PWD"
+          sh client/package/publish.sh . check_tag
+          ./run release
+          test ! -e build/release/packages/OUTDATED
         env:
           MUSTER_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
       - uses: actions/upload-artifact@v4
@@ -50,7 +55,8 @@ jobs:
       - name: Build the image
         if: matrix.target != 'alpine'
         run: |
-          docker build -f compose/Dockerfile --build-arg MUSTER_COMMIT="$GITHUB_SHA" -t muster .
+          docker build -f compose/Dockerfile --build-arg MUSTER_COMMIT="$GITHUB_SHA" \
+            --provenance=false -t muster .
           docker run --rm muster muster --version
           docker save --output packages/image-${{ matrix.target }}.tar muster
       - uses: actions/upload-artifact@v4

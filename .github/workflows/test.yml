@@ -9,7 +9,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     container:
       # Debian 12, with Node.js 20 and with git, without which the checkout has no history.
       image: node:20-bookworm

@@ -27,6 +27,6 @@ sh "$here/../sdk/python/pack.sh" "$folder" "$@"
 if command -v node >/dev/null && [ -d "$here/../sdk/typescript/node_modules/typescript" ]; then
     sh "$here/../sdk/typescript/scripts/pack.sh" "$folder" "$@"
 else
-    echo "pack.sh: the npm tarballs are not built: that needs npm, and Node.js 20 or newer" >&2
+    echo "pack.sh: the npm tarballs are not built: that needs Node.js and npm" >&2
     [ -z "$MUSTER_PUBLIC" ]
 fi

@@ -4,7 +4,7 @@
 # CONTRIBUTING.md says which credentials it needs.
 # usage: publish.sh PACKAGES [STEP...]    (default: all of STEPS)
 set -eu
-STEPS='check draft npm pypi rubygems image release'
+STEPS='check_tag check_packages draft npm pypi rubygems image release'
 # Where tests/integration/release/gate.py must have passed.
 TARGETS='x86_64 aarch64 alpine'
 top=$(cd "$(dirname "$0")/../.." && pwd)
@@ -32,11 +32,21 @@ print_repository() {
 }
 
 print_release_state() {
-    gh release view "$tag" --json isDraft --jq 'if .isDraft then "draft" else "public" end' \
-        2>/dev/null || echo none
+    if answer=$(gh release view "$tag" --json isDraft --jq .isDraft 2>&1); then
+        if [ "$answer" = true ]; then echo draft; else echo public; fi
+    elif [ "$answer" = "release not found" ]; then
+        echo none
+    else
+        die "cannot look for the release $tag: $answer"
+    fi
 }
 
-step_check() {
+step_check_tag() {
+    [ -n "$(print_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
+    git -C "$top" tag --points-at HEAD | grep -qxF "$tag" || die "this commit lacks the tag $tag"
+}
+
+step_check_packages() {
     [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
     sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
     [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
@@ -45,13 +55,16 @@ step_check() {
     for target in $TARGETS; do
         cmp -s SHA256SUMS "passed-$target" || die "the packages have not passed the gate on $target"
     done
-    [ -n "$(print_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
-    git -C "$top" tag --points-at HEAD | grep -qxF "$tag" || die "this commit lacks the tag $tag"
     : "${MUSTER_IMAGE:?is the name under which the image is published}"
 }
 
 step_draft() {
-    case $(print_release_state) in
+    state=$(print_release_state)
+    # Two builds of a commit differ, and the registries may already have files of the first.
+    sums=$(gh release download "$tag" --pattern SHA256SUMS --output - 2>/dev/null || true)
+    [ -z "$sums" ] || [ "$sums" = "$(cat SHA256SUMS)" ] ||
+        die "the release $tag has the packages of another build; go on with those"
+    case $state in
     public) say "the release $tag is there already" && return ;;
     none) print_notes | absolute_links | gh release create "$tag" --draft --verify-tag -F - ;;
     esac
@@ -105,7 +118,8 @@ step_image() {
 }
 
 step_release() {
-    [ "$(print_release_state)" = public ] || gh release edit "$tag" --draft=false
+    state=$(print_release_state)
+    [ "$state" = public ] || gh release edit "$tag" --draft=false
 }
 
 [ -d "${1:-}" ] || die "usage: publish.sh PACKAGES [STEP...]; the steps are: $STEPS"

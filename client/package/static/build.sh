@@ -40,6 +40,7 @@ build_programs() {
     cross_cmake -S "$here/../../.." -B "$build" -DMUSTER_TESTS=OFF \
         -DCMAKE_C_FLAGS="'-ffile-prefix-map=$(cd "$here/../../.." && pwd)/='" \
         -DCMAKE_EXE_LINKER_FLAGS="-static -Wl,-z,stack-size=8388608 $prefix/lib/mimalloc.o"
+    rm -f "$build"/bin/* # ninja does not know all the libraries, and would not link again
     ninja -C "$build" programs
 }
 

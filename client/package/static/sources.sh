@@ -12,7 +12,7 @@ KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
 own_apt() {
     apt-get -qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- \
         -o Dir::State::Lists="$apt/lists" -o Dir::Cache="$apt/cache" \
-        -o Dir::State::Status=/dev/null -o APT::Sandbox::User="$(id -un)" "$@"
+        -o Dir::State::Status=/dev/null -o APT::Sandbox::User="$(id -un)" -o Acquire::Retries=3 "$@"
 }
 
 # download SUITES PACKAGE...: from the suites that match this regular expression

@@ -13,9 +13,9 @@ shift
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
-cp -R "$here/pyproject.toml" "$here/muster" "$here/../../../LICENSE" "$stage/"
+cp -R "$here/pyproject.toml" "$here/muster" "$here/../README.md" "$here/../../../LICENSE" "$stage/"
 cd "$stage"
-sed -i "s/^dynamic = .*/version = \"$version\"/" pyproject.toml
+sed -i "s/^dynamic = .*/version = \"$version\"\nreadme = \"README.md\"/" pyproject.toml
 if [ -n "${MUSTER_PUBLIC:-}" ]; then
     sed -i 's/"Private :: Do Not Upload", //' pyproject.toml
     [ -z "${MUSTER_REPOSITORY:-}" ] ||

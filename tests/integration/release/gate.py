@@ -176,6 +176,14 @@ class Wheels(Installed):
                 self.assertPrograms(self.folder / system, *programs)
 
 
+class Archive(Installed):
+    def test_a_command_runs(self):
+        self.sh(f"tar -xzf '{PACKAGES}'/muster-*-linux-{ARCH}.tar.gz --strip-components=1")
+        self.save("muster.yaml", "worker: {exec: {work: echo 7}}")
+        self.serve("bin/muster", "up", "--data=data")
+        self.assertEqual(self.result(), 7)
+
+
 if __name__ == "__main__":
     PACKAGES = pathlib.Path(sys.argv.pop(1)).resolve()
     os.environ["MUSTER_BIN"] = ""  # the packages bring their own

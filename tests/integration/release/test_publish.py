@@ -16,9 +16,11 @@ TOOL = r"""#!/bin/sh
 has() { grep -qxF -- "$1" "$UPLOADS"; }
 add() { [ "$1" != "${FAILING:-}" ] && echo "$1" >>"$UPLOADS"; }
 case "${0##*/} $1 $2" in
-"gh release view") if has release; then echo public; else has draft && echo draft; fi ;;
+"gh release view") has draft || { echo "${GH_ERROR:-release not found}" >&2 && exit 1; }
+    if has release; then echo false; else echo true; fi ;;
+"gh release download") cat "$UPLOADS.sums" ;;
 "gh release create") cat >"$UPLOADS.notes" && add draft ;;
-"gh release upload") ! has release && shift 4 && ls "$@" >/dev/null ;;
+"gh release upload") ! has release && shift 4 && ls "$@" >/dev/null && cp "$1" "$UPLOADS.sums" ;;
 "gh release edit") add release ;;
 "npm view"*) has "./${2%@*}-${2#*@}.tgz" && echo "${2#*@}" ;;
 "npm publish"* | "gem push"*) add "$2" ;;
@@ -33,6 +35,7 @@ FILES = [name.replace("V", VERSION) for name in (
     "./muster-jobs-linux-arm64-V.tgz", "./muster-jobs-linux-x64-V.tgz", "./muster-jobs-V.tgz",
     "./muster_jobs-V-py3-none-manylinux_2_17_x86_64.whl", "./muster_jobs-V-py3-none-any.whl",
     "muster-jobs-V-aarch64-linux.gem", "muster-jobs-V-x86_64-linux.gem", "muster-jobs-V.gem")]
+MANIFEST = '{"repository": {"url": "git+https://git.test/muster.git"}}'
 EVERYTHING = ["draft", *FILES, "image:latest", f"image:{VERSION}", "release"]
 
 
@@ -55,7 +58,7 @@ class Publish(unittest.TestCase):
                 --allow-empty -m release
             git tag v{VERSION}
             touch {" ".join(FILES)} muster-{VERSION}-linux-x86_64.tar.gz""")
-        self.build('{"repository": {"url": "git+https://git.test/muster.git"}}')
+        self.build(MANIFEST)
 
     def sh(self, script):
         sdk.run("sh", "-ec", script, cwd=self.top / "packages")
@@ -99,14 +102,23 @@ class Publish(unittest.TestCase):
             self.assertEqual(self.uploads(), EVERYTHING[:count])
         self.assertEqual((self.publish().returncode, self.uploads()), (0, EVERYTHING))
 
+    def test_two_builds_are_never_mixed(self):
+        self.publish(FAILING=FILES[1])
+        self.build(MANIFEST.replace("{", '{"other": 1, ', 1))
+        self.assertIn("another build", self.publish().stderr)
+        self.assertEqual(self.uploads(), ["draft", FILES[0]])
+
+    def test_an_error_is_not_taken_for_a_missing_release(self):
+        self.assertRefused("no connection", GH_ERROR="no connection")
+
     def test_nothing_is_published_unless_all_is_ready(self):
         for change, words in [
-                (f"git tag -d v{VERSION}", "lacks the tag"),
-                ("echo >../CHANGELOG.md", "CHANGELOG.md has no section"),
                 ("echo other packages >passed-alpine", "gate on alpine"),
                 ("rm passed-aarch64", "gate on aarch64"),
                 (f"echo >>{FILES[0]}", "have changed"),
-                ("touch OUTDATED", "security updates")]:
+                ("touch OUTDATED", "security updates"),
+                (f"git tag -d v{VERSION}", "lacks the tag"),
+                ("echo >../CHANGELOG.md", "CHANGELOG.md has no section")]:
             self.sh(change)
             self.assertRefused(words)
 

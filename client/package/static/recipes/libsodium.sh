@@ -10,7 +10,7 @@ print_defines CONFIGURED NATIVE_LITTLE_ENDIAN _GNU_SOURCE $(printf 'HAVE_%s ' TI
 [ "$arch" != x86_64 ] || print_defines HAVE_CPUID HAVE_AMD64_ASM HAVE_AVX_ASM \
     $(printf 'HAVE_%sINTRIN_H ' MM EMM PMM TMM SMM AVX AVX2) >>config.h
 # broker/handshake_memory.c replaces these functions; a static link allows that if they are weak.
-printf '#pragma weak sodium_%s\n' malloc allocarray free >>"$code/sodium/utils.c"
+printf '#pragma weak sodium_%s\n' malloc allocarray free >>config.h
 
 flags="-w -include config.h -I$prefix/include/sodium -fno-strict-aliasing -fno-strict-overflow"
 # Left out: what neither CURVE nor muster uses, and assembly that other files include.

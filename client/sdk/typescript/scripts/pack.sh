@@ -14,7 +14,7 @@ trap 'rm -rf "$stage"' EXIT
 
 # pack library|programs BUNDLE...: what is in $stage/package
 pack() {
-    cp "$scripts/../../../../LICENSE" "$stage/package/"
+    cp "$scripts/../../../../LICENSE" "$scripts/../../README.md" "$stage/package/"
     name=$(node "$scripts/manifest.js" "$stage/package" "$version" "$@")
     # Several times faster than `npm pack`.
     tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner -cz package \
