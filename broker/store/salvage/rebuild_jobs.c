@@ -60,18 +60,27 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
 
 /* ---- parking ---- */
 
-static int park(struct rebuild *r, struct found_job *job, const char *reason)
+/* Records the job's attempt number `head->attempts` as a failure with this reason. */
+static int put_attempt(struct rebuild *r, const struct job_head *head, const char *reason)
 {
-    char id[JOB_ID_TEXT_BYTES];
-    struct job_head *head = &job->record.head;
-    struct slice batch = job->record.spec.batch;
-    const struct attempt attempt = {.number = ++head->attempts,
-                                    .run = head->run++,
+    const struct attempt attempt = {.number = head->attempts,
+                                    .run = head->run,
                                     .outcome = ATTEMPT_FAILED,
                                     .exit_status = -1,
                                     .ended_ms = r->to->now_ms,
                                     .code = slice_str(PARK_CODE),
                                     .message = slice_str(reason)};
+    return attempt_put(r->to, head->id, &attempt);
+}
+
+static int park(struct rebuild *r, struct found_job *job, const char *reason)
+{
+    char id[JOB_ID_TEXT_BYTES];
+    struct job_head *head = &job->record.head;
+    struct slice batch = job->record.spec.batch;
+    head->attempts++;
+    int error = put_attempt(r, head, reason);
+    head->run++;
     job->has_row = true;
     head->state = JOB_PARKED;
     head->due_ms = r->to->now_ms;
@@ -79,7 +88,6 @@ static int park(struct rebuild *r, struct found_job *job, const char *reason)
     head->flags &= ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT);
     job_id_format(head->id, id);
     rebuild_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
-    int error = attempt_put(r->to, head->id, &attempt);
     return error || !batch.len
                ? error
                : job_batch_count(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
@@ -178,6 +186,17 @@ static int put_in_lane(struct store *s, struct lane *lane, const struct record *
     return error ? error : ready_put_inline(s, &job->head, &job->spec, job->args);
 }
 
+/* Lists find failing jobs by their attempts. */
+static int replace_lost_attempt(struct rebuild *r, const struct job_head *head)
+{
+    struct key k;
+    struct dec d;
+    if (!job_is_failing(head) || head->attempts == 0 ||
+        row_get(r->from, TABLE_ATTEMPT, key_pair(&k, head->id, head->attempts), &d) == 0)
+        return 0;
+    return put_attempt(r, head, "the record of this attempt was lost");
+}
+
 static int copy_job(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct found_job job;
@@ -194,6 +213,8 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     head->lane = lane->number;
     bool was_parked = head->state == JOB_PARKED;
     error = hold_back(r, lane, &job);
+    if (!error)
+        error = replace_lost_attempt(r, head);
     if (!error)
         error = gate_rejoin(r->to, lane, head, &job.record.spec);
     if (error)

@@ -30,6 +30,14 @@ class Rows(Salvaging):
                 if BEFORE.jobs[id]["state"] != "running":
                     self.assertEqual(job[key], BEFORE.jobs[id][key], job)
 
+    def test_a_job_that_lost_its_attempts_is_still_listed_as_failing(self):
+        failing = {job["id"] for job in jobs_with(kind="mail.send", state="scheduled")}
+        key = struct.pack(">QQ", wire.id_number(min(failing)), 1)
+        self.salvage(mdb=FILES["data.mdb"].replace(key, flipped(key, 8)))
+        self.assertIn("earlier attempts of jobs", self.report.text)
+        listed = self.json("list", "--failing", "--limit=1000")
+        self.assertLessEqual(failing, {job["id"] for job in listed})
+
     def test_only_the_key_of_a_lost_job_is_free(self):
         lost, kept = jobs_with(kind="crm.call")[10:12]
         self.salvage(mdb=spoil_args(lost))
