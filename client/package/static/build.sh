@@ -35,6 +35,21 @@ follow_recipe() {
     rm -rf "$work"
 }
 
+# list_names FOLDER: what its objects and archives define, but for weak names
+list_names() {
+    find "$1" -name '*.[ao]' -exec nm --extern-only --defined-only --quiet {} + |
+        awk 'NF == 3 && $2 !~ /[VW]/ { print $3 }' | sort -u
+}
+
+# check_names: if muster and a library define the same name, a static link silently takes either
+check_names() {
+    list_names "$prefix/lib" >"$build/names"
+    if list_names "$build" | grep -xFf "$build/names"; then
+        echo "muster and a library both define the names above; rename or remove one of each"
+        return 1
+    fi
+}
+
 build_programs() {
     # With musl, the stack size is also that of each thread, which otherwise gets 128 KiB.
     cross_cmake -S "$here/../../.." -B "$build" -DMUSTER_TESTS=OFF \
@@ -42,6 +57,7 @@ build_programs() {
         -DCMAKE_EXE_LINKER_FLAGS="-static -Wl,-z,stack-size=8388608 $prefix/lib/mimalloc.o"
     rm -f "$build"/bin/* # ninja does not know all the libraries, and would not link again
     ninja -C "$build" programs
+    check_names
 }
 
 make_bundle() {

@@ -8,6 +8,7 @@ make -C src/backend generated-headers
 make -C src/common libpgcommon_shlib.a
 make -C src/port libpgport_shlib.a
 make -C src/interfaces/libpq libpq.a SHLIB_PREREQS=
+$AR d src/common/libpgcommon_shlib.a hashfn_shlib.o # unused, and muster has a hash_bytes() too
 cp src/interfaces/libpq/libpq.a src/common/libpgcommon_shlib.a src/port/libpgport_shlib.a \
     "$prefix/lib"
 cp "$source/src/interfaces/libpq/libpq-fe.h" "$source/src/include/postgres_ext.h" \
