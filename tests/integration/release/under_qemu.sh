@@ -1,0 +1,16 @@
+#!/bin/sh
+# Fills FOLDER with scripts that run arm64 programs under qemu-user, also when they start each other.
+# usage: under_qemu.sh PROGRAMS FOLDER
+set -eu
+mkdir -p "$2"
+for program in "$1"/muster*; do
+    name=${program##*/}
+    cp "$program" "$2/$name.arm64"
+    # Without a limit, qemu can take all memory to keep track of the broker's map of 16 TiB.
+    cat >"$2/$name" <<SCRIPT
+#!/bin/sh
+ulimit -v 4000000
+exec qemu-aarch64-static -0 $name "\$0.arm64" "\$@"
+SCRIPT
+    chmod +x "$2/$name"
+done
