@@ -25,8 +25,12 @@ await browse(process.argv[2], async (page, more) => {
     await heading("3 things need attention");
     await row("No worker for nobody").waitFor();
     const bad = row("1 bad job failed"), again = bad.getByRole("button", { name: "Retry" });
+    // The job fails again at once, and the page would replace these words when it learns that.
+    const retried = bad.getByText("1 retried").waitFor();
+    await page.route(/\/v1\/errors/, route => retried.then(() => route.continue()));
     await again.click();
-    await bad.getByText("1 retried").waitFor();
+    await retried;
+    await page.unrouteAll({ behavior: "wait" });
     await again.waitFor();  // it has failed again
     await row("3 worse jobs failed").getByRole("button", { name: "Retry 3…" }).click();
 
