@@ -77,7 +77,7 @@ step_npm() {
         if [ -n "$(npm view "${file%-"$version".tgz}@$version" version 2>/dev/null)" ]; then
             say "$file is there already"
         else
-            npm publish "./$file"
+            npm publish "./$file" --loglevel=warn
         fi
     done
 }

@@ -20,6 +20,7 @@ from lib.up import ANY_PORT, UpCase
 ARCH = platform.machine()
 VERDACCIO = """
 storage: storage
+max_body_size: 100mb
 packages:
   "muster-jobs*": {access: $all, publish: $all}
 """

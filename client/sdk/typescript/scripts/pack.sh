@@ -16,9 +16,9 @@ trap 'rm -rf "$stage"' EXIT
 pack() {
     cp "$scripts/../../../../LICENSE" "$scripts/../../README.md" "$stage/package/"
     name=$(node "$scripts/manifest.js" "$stage/package" "$version" "$@")
-    # Several times faster than `npm pack`.
-    tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner -cz package \
-        >"$folder/$name-$version.tgz"
+    # Several times faster than `npm pack`. Like that, it lists only files, and no folders.
+    (cd "$stage" && find package -type f | LC_ALL=C sort |
+        tar --owner=0 --group=0 --numeric-owner -czT -) >"$folder/$name-$version.tgz"
     rm -r "$stage/package"
 }
 
