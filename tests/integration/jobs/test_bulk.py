@@ -7,7 +7,8 @@ import signal
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import quiet_time, wait_for
+from lib.programs import bin_folder, quiet_time, wait_for
+from lib.relay import Valve
 
 LINES = 20000
 LARGE = 1400  # lines, too much for a client: 16 MB may be under way, and the rest is left
@@ -125,10 +126,14 @@ class Bulk(Case):
         for number, words in ((signal.SIGINT, []), (signal.SIGTERM, ["--wait"])):
             with self.subTest(number):
                 queue = f"q{number}"
-                run = self.cluster.start_muster(queue, "submit", "--file", path, "--queue", queue,
-                                                *words)
+                frontend = self.cluster.endpoints["frontend"]
+                valve = Valve(frontend, 4 << 20)  # or it could be done before the signal
+                run = self.cluster.start(queue, [
+                    bin_folder() / "muster", f"--broker={valve.endpoint}", "submit", "--file", path,
+                    "--queue", queue, *words])
                 wait_for(lambda: self.jobs(queue=queue), "some jobs")
                 run.signal(number)
+                valve.opened.set()
                 self.assertEqual(run.wait(), -number)
                 sent = int(run.out().split()[0])
                 left, command = re.search(
@@ -137,7 +142,7 @@ class Bulk(Case):
                 self.assertEqual(sent + int(left), LARGE)
                 self.assertEqual(len(self.jobs(queue=queue)), sent)
                 if not words:
-                    self.paste(command)
+                    self.paste(command.replace(valve.endpoint, frontend))
                     self.assertEqual(sorted(job["args"][0] for job in self.jobs(queue=queue)),
                                      list(range(LARGE)))
 

@@ -1,4 +1,4 @@
-"""What may lie between a broker and its database: a firewall, or a proxy that ends TLS."""
+"""What may lie between two programs: a firewall, a proxy that ends TLS, or a slow network."""
 import contextlib
 import select
 import socket
@@ -63,3 +63,29 @@ class Relay:
         self.listener.close()
         for _, server in self.forgotten:
             server.close()
+
+
+class Valve:
+    """Passes one client's connection on to a TCP endpoint. After `budget` bytes from the client, it
+    holds the rest back until `opened` is set."""
+
+    def __init__(self, endpoint, budget):
+        self.target = endpoint.removeprefix("tcp://").rsplit(":", 1)
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.endpoint = f"tcp://127.0.0.1:{self.listener.getsockname()[1]}"
+        self.opened = threading.Event()
+        threading.Thread(target=self.serve, args=(budget,), daemon=True).start()
+
+    def serve(self, budget):
+        with self.listener, self.listener.accept()[0] as client, \
+                socket.create_connection(self.target) as server:
+            threading.Thread(target=self.pump, args=(server, client), daemon=True).start()
+            self.pump(client, server, budget)
+
+    def pump(self, source, sink, budget=float("inf")):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                budget -= len(data)
+                if budget < 0:
+                    self.opened.wait()
+                sink.sendall(data)

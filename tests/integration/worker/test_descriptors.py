@@ -1,6 +1,7 @@
 """Workers with too few file descriptors: jobs wait while others run, and fail only if none can."""
 import os
 import pathlib
+import re
 import resource
 import signal
 
@@ -9,6 +10,8 @@ from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import wait_for
 from lib.serve import SERVE, Served
+
+EMFILE = "(Too many open files|No file descriptors available)"  # glibc's words, and musl's
 
 
 class FewDescriptors(Served):
@@ -33,7 +36,7 @@ class FewDescriptors(Served):
         self.cluster.open_gate()
         self.muster("wait", *ids)
         self.assertEqual(self.json("stats")["failed"], 0)
-        self.assertIn("cannot run more jobs at once now: Too many open files", worker.log())
+        self.assertRegex(worker.log(), f"cannot run more jobs at once now: {EMFILE}")
 
     def start_limited(self, limit, commands, slots):
         flags = [f"--serve={SERVE}", *(f"--serve=k{n}{SERVE[1:]} {n}" for n in range(1, commands))]
@@ -57,9 +60,9 @@ class FewDescriptors(Served):
         child = self.pid()
         before = self.leave_room(worker, 0)
         os.kill(child, signal.SIGKILL)
-        wait_for(lambda: "Too many open files" in worker.log(), "it is told")
-        self.assertEqual(self.failed("echo")[:2],
-                         ("cannot_start", "the command could not be started: Too many open files"))
+        wait_for(lambda: re.search(EMFILE, worker.log()), "it is told")
+        self.assertRegex(" ".join(self.failed("echo")[:2]),
+                         f"^cannot_start the command could not be started: {EMFILE}$")
         resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, before)
         self.assertEqual(self.done("echo", 1)["result"], 1)
         self.assertEqual(worker.log().count("cannot be started here"), 1)
@@ -78,7 +81,7 @@ class FewDescriptors(Served):
         resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, (40, 40))
         for child in self.starts():
             os.kill(child, signal.SIGKILL)
-        wait_for(lambda: len(self.starts()) > 8 and "Too many open files" in worker.log(),
+        wait_for(lambda: len(self.starts()) > 8 and re.search(EMFILE, worker.log()),
                  "only some start again")
         self.check_that_jobs_wait(worker)
 

@@ -355,7 +355,7 @@ class Start(Case):
                 worker = self.cluster.start(f"few-{count}",
                                             ["prlimit", f"--nofile={count}", *command])
                 self.assertEqual(worker.wait(), 1)
-                self.assertRegex(worker.log(), "too few file descriptors|Too many open files")
+                self.assertRegex(worker.log(), "(too few|No) file descriptors|Too many open files")
 
 
 if __name__ == "__main__":
