@@ -97,7 +97,7 @@ class Npm(Installed):
         self.assertPrograms(self.folder, f"{ARCH} static")
         self.serve("node_modules/.bin/muster", "dev", "jobs.ts")
         self.assertEqual(self.sh("node --import tsx submit.mts"), "Hello, Ada\n")
-        endless = self.send("slow", timeout="200ms", max_attempts=1)
+        endless = self.send("slow", run_timeout="200ms", max_attempts=1)
         self.assertIn("timeout", json.dumps(self.reaches(endless, "parked")["error"]))
         self.assertEqual(self.result("word"), "old")
         self.save("jobs.ts", self.jobs.replace('"old"', '"new"'))
