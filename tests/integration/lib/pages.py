@@ -36,7 +36,7 @@ COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
 # Parts that differ between runs.
 CHANGES = re.compile(r"""
     \d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:\d\d))? | \d\d:\d\d:\d\d\.\d{3} |  # times
-    \b[0-9a-f]{64}\b |  # keys
+    \b[0-9a-f]{64}\b | \b[0-9a-f]{7}$ |  # keys, commits
     (?:tcp|ipc|http)://\S+ | \b6[0-9a-z]{12}\b | session=\w+ |
     (name|address)=\S+ |  # endpoints, ids
     \b(web-|host)\d\b |  # hosts
