@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fills FOLDER with scripts that run arm64 programs under qemu-user, also when they start each other.
+# Fills FOLDER with scripts that run arm64 programs under qemu-user, also when one starts another.
 # usage: under_qemu.sh PROGRAMS FOLDER
 set -eu
 mkdir -p "$2"

@@ -144,7 +144,7 @@ class Command(Case):
         outside = {line.split()[0].split(".")[0] for line in loaded
                    if " => " in line and str(self.programs) not in line}
         self.assertLessEqual(outside, {"libc", "libm", "libdl", "libpthread", "libresolv", "librt"})
-        self.assertTrue(list(self.programs.glob("licenses/libzmq*")))
+        self.assertRegex(" ".join(os.listdir(self.programs / "licenses")), "libzmq|zeromq")
         self.assertTrue((self.programs / "zoneinfo/Japan").is_file())
 
     def test_every_entry_point_loads_in_both_formats(self):

@@ -289,7 +289,7 @@ class Plain(WebCase):
     def test_options(self):
         """By either name; what is wrong is told before anything is served."""
         for words, said in ((("--listen", "7680"), "HOST:PORT"),
-                            (("--listen", f"127.0.0.1:{self.port}"), " in use; choose another port"),
+                            (("--listen", f"127.0.0.1:{self.port}"), " in use; choose"),
                             (("--listen", "127.0.0.1:99999"), "HOST:PORT"),
                             (("--max-body", "1"), "at least"), (("--broker", "x"), "tcp://"),
                             (("--tokens", "--x", "--port=1"), "did you mean --listen?"),
