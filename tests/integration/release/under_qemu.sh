@@ -9,8 +9,8 @@ for program in "$1"/muster*; do
     # Without a limit, qemu can take all memory to keep track of the broker's map of 16 TiB.
     cat >"$2/$name" <<SCRIPT
 #!/bin/sh
-ulimit -v 4000000
-exec qemu-aarch64-static -0 $name "\$0.arm64" "\$@"
+ulimit -v 15000000
+exec qemu-aarch64-static -0 $name "$(realpath "$2")/$name.arm64" "\$@"
 SCRIPT
     chmod +x "$2/$name"
 done
