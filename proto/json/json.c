@@ -24,6 +24,8 @@
 #define MASK_MAX    20 /* digits of 2^64-1 */
 #define MARK_BYTES  4
 #define DIGITS      13 /* of 2^63 and 2^64-1 in base 36 */
+/* Of each of a number's three runs of digits; together they count for less than nine bytes. */
+#define COUNTED_DIGITS 16
 
 _Static_assert(1 + MARK_BYTES + DIGITS + 1 == MASK_MIN, "a mask has quotes, too");
 
@@ -135,14 +137,16 @@ size_t json_string_end(const char *text, size_t len, size_t at)
     return at + 1;
 }
 
-/* Whitespace between values, which is all below '!', produces no output. */
+/* Whitespace between values, which is all below '!', produces no output. Nor do further digits of a
+ * long number, which has nine bytes at most. */
 size_t json_least(struct slice text)
 {
     const char *chars = (const char *)text.data;
-    size_t count = 0;
+    size_t count = 0, digits = 0;
     for (size_t at = 0; at < text.len;) {
         size_t end = chars[at] == '"' ? json_string_end(chars, text.len, at) : at + 1;
-        count += text.data[at] > ' ' ? end - at : 0;
+        digits = chars[at] >= '0' && chars[at] <= '9' ? digits + 1 : 0;
+        count += text.data[at] > ' ' && digits <= COUNTED_DIGITS ? end - at : 0;
         at = end;
     }
     return count / JSON_GROWTH;
