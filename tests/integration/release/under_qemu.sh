@@ -1,5 +1,6 @@
 #!/bin/sh
 # Fills FOLDER with scripts that run arm64 programs under qemu-user, also when one starts another.
+# $QEMU names the emulator. The worker needs subreapers, which qemu 7.2 lacks and 10.2 has.
 # usage: under_qemu.sh PROGRAMS FOLDER
 set -eu
 mkdir -p "$2"
@@ -10,7 +11,7 @@ for program in "$1"/muster*; do
     cat >"$2/$name" <<SCRIPT
 #!/bin/sh
 ulimit -v 15000000
-exec qemu-aarch64-static -0 $name "$(realpath "$2")/$name.arm64" "\$@"
+exec ${QEMU:-qemu-aarch64-static} -0 $name "$(realpath "$2")/$name.arm64" "\$@"
 SCRIPT
     chmod +x "$2/$name"
 done
