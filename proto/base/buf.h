@@ -2,6 +2,8 @@
 #ifndef PROTO_BASE_BUF_H
 #define PROTO_BASE_BUF_H
 
+#include <assert.h>
+
 #include "proto/base/slice.h"
 
 struct buf {
@@ -29,8 +31,10 @@ static inline int buf_append(struct buf *b, const void *data, size_t len)
     bool has_room = !b->error && len < b->cap - b->len && b->cap <= b->max;
     if (!has_room && !buf_reserve(b, len))
         return b->error;
-    if (len)
-        memcpy(b->data + b->len, data, len);
+    if (len == 0)
+        return 0;
+    assert(data);
+    memcpy(b->data + b->len, data, len);
     b->len += len;
     return 0;
 }
