@@ -82,7 +82,8 @@ step_npm() {
     done
 }
 
-# Here and for gems, the library alone goes last: until then, Linux would get it without programs.
+# The wheel and the gem without programs go last. If they went first, a Linux user could get them
+# before those with programs are there.
 step_pypi() {
     twine upload --non-interactive --skip-existing ./*linux*.whl ./*-any.whl
 }

@@ -14,7 +14,7 @@ prefix=$cache/$arch
 run_logged() {
     log=$1
     shift
-    # As a condition, the command would go on after an error.
+    # It runs in the background because the shell ignores set -e on the left of && or ||.
     (set -e && "$@") >"$log" 2>&1 &
     wait $! && return
     tail -n 30 "$log" >&2
@@ -35,7 +35,7 @@ follow_recipe() {
     rm -rf "$work"
 }
 
-# list_names FOLDER: what its objects and archives define, but for weak names
+# list_names FOLDER: the symbols that its objects and archives define, except weak ones
 list_names() {
     find "$1" -name '*.[ao]' -exec nm --extern-only --defined-only --quiet {} + |
         awk 'NF == 3 && $2 !~ /[VW]/ { print $3 }' | sort -u

@@ -14,7 +14,8 @@ bool utf8_is_text(struct slice text);
  * earlier character, and at its end that begin an incomplete one. */
 size_t utf8_cut_at_start(struct slice part);
 size_t utf8_cut_at_end(struct slice part);
-/* Appends a character up to U+10FFFF that is no surrogate. Returns 0 or the buffer's error. */
+/* Appends the character as UTF-8. It must be at most U+10FFFF, and must not be a surrogate.
+ * Returns 0 or the buffer's error. */
 int utf8_append(struct buf *out, uint32_t character);
 /* Appends the text, with U+FFFD for each invalid byte and each NUL. Returns 0 or an error. */
 int utf8_mend(struct slice text, struct buf *out);

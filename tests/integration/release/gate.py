@@ -1,6 +1,6 @@
 """The packages of ./run release, installed from registries of our own as users will install them.
 
-usage: gate.py PACKAGES. It is no part of ./run test, since that build takes long."""
+usage: gate.py PACKAGES. ./run test does not run this, because the packages take long to build."""
 import json
 import os
 import pathlib
