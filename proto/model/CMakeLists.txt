@@ -1,4 +1,5 @@
 # Nouns that both ends of the wire share.
 target_sources(
   muster_base PRIVATE
-  access.c backoff.c backoff_parse.c batch_names.c job_state.c rate.c schedule.c traceparent.c)
+  access.c backoff.c backoff_parse.c batch_names.c job_state.c rate.c schedule.c step.c
+  traceparent.c)

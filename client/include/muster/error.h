@@ -54,7 +54,8 @@ enum {
     MUSTER_EBATCH_CYCLE = -32,    /* "batch_cycle": the batches could wait for each other */
     MUSTER_EBATCH_CONFLICT = -33, /* "batch_conflict": the batch was made from another input */
     MUSTER_EQUEUE_FULL = -34,     /* "queue_full": the queue has reached its max_waiting */
-    MUSTER_ESHARD_AWAY = -35      /* "shard_away": the job's broker is away; only over HTTP */
+    MUSTER_ESHARD_AWAY = -35,     /* "shard_away": the job's broker is away; only over HTTP */
+    MUSTER_ETOOLATE = -36         /* "too_late": the step has timed out, and takes no signal */
 };
 #endif
 

@@ -1,0 +1,22 @@
+/* step.c: names of steps, and of their types and states. */
+#include "proto/model/step.h"
+
+#include "proto/base/text/text.h"
+
+const char *const step_type_names[STEP_TYPE_COUNT] = {
+    [STEP_RUN] = "run", [STEP_SLEEP] = "sleep", [STEP_WAIT] = "wait", [STEP_CALL] = "call"};
+
+const char *const step_state_names[STEP_STATE_COUNT] = {[STEP_OPEN] = "open",
+                                                        [STEP_DONE] = "done",
+                                                        [STEP_FAILED] = "failed",
+                                                        [STEP_TIMEOUT] = "timeout"};
+
+bool step_name_valid(struct slice name)
+{
+    if (name.len == 0 || name.len > STEP_NAME_MAX_BYTES)
+        return false;
+    for (; name.len > 0; slice_skip(&name, 1))
+        if (control_bytes(name) > 0)
+            return false;
+    return true;
+}

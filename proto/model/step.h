@@ -1,0 +1,25 @@
+/* step.h: the types and states of a job's durable steps, shared by the wire, the store and JSON. */
+#ifndef PROTO_MODEL_STEP_H
+#define PROTO_MODEL_STEP_H
+
+#include "proto/base/slice.h"
+
+#define STEP_NAME_MAX_BYTES 128
+#define STEP_NAME_RULE      "1 to 128 bytes without control characters"
+#define STEPS_MAX           1000       /* of one job */
+#define STEPS_MAX_BYTES     (4u << 20) /* values of one job, unless max-payload is more */
+
+/* These numbers are sent and stored, so they never change. */
+enum step_type { STEP_RUN, STEP_SLEEP, STEP_WAIT, STEP_CALL, STEP_TYPE_COUNT };
+
+/* A step is closed in every state except STEP_OPEN, and a closed step never changes. */
+enum step_state { STEP_OPEN, STEP_DONE, STEP_FAILED, STEP_TIMEOUT, STEP_STATE_COUNT };
+
+/* The names in JSON, by number. */
+extern const char *const step_type_names[STEP_TYPE_COUNT];
+extern const char *const step_state_names[STEP_STATE_COUNT];
+
+/* Whether UTF-8 text obeys STEP_NAME_RULE. */
+bool step_name_valid(struct slice name);
+
+#endif
