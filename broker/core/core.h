@@ -157,6 +157,9 @@ enum waits_reason {
     WAITS_TURN,
     WAITS_GROUP,
     WAITS_BATCH,
+    WAITS_SLEEP,
+    WAITS_SIGNAL,
+    WAITS_CALL,
     WAITS_COUNT
 };
 const char *waits_name(enum waits_reason reason);

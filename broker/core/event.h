@@ -86,6 +86,10 @@ struct event {
             struct slice values;
             struct blob *frame; /* contains the data of the slices */
         } checkpoint;
+        struct { /* STEPS, STEP, SIGNAL */
+            struct step_request request;
+            struct blob *frame; /* contains the data of the slices */
+        } step;
         struct {
             uint64_t offset;
             struct slice bytes; /* empty: nothing new */

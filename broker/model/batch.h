@@ -12,6 +12,7 @@
 #include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
+#include "broker/model/step.h"
 #include "broker/model/verdict.h"
 #include "proto/model/access.h"
 
@@ -81,6 +82,8 @@ struct job_view {
     uint32_t attempt_count;
     const struct group_view *group;       /* of a job in its line; otherwise NULL */
     const struct job_batch_view *awaited; /* one that keeps it blocked; otherwise NULL */
+    const struct step *open_step;         /* that it waits for, if JOB_ASLEEP; otherwise NULL */
+    struct step_list steps;               /* only if they were requested; without large values */
     /* filled in by the core for a job in memory */
     uint8_t waits;            /* enum waits_reason, 0: none */
     struct slice waits_text;  /* with figures; empty: the reason's own */
@@ -285,13 +288,13 @@ struct op {
             uint64_t old_seq;              /* lane row before this, if it has no row by ID */
             uint8_t cause;                 /* enum update_cause */
             bool never_expires;            /* it has no expiry, or a person removed it */
-            bool from_start;               /* delete its checkpoint */
+            bool from_start;               /* delete its checkpoint and steps */
             bool want;                     /* return the record with args, unless it is blocked */
             bool starts;                   /* it is handed out, if it is stored as ready */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             uint8_t batches;               /* as in end_row */
             const struct attempt *attempt; /* to record, or NULL */
-            struct job_head stored;        /* out, with a group or batches; else ID 0 */
+            struct job_head stored;        /* out, if the store may have changed it; else ID 0 */
             struct record *record;         /* out with want */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */
@@ -313,6 +316,16 @@ struct op {
             uint32_t count;
             const struct access *access; /* of the worker, in the arena; NULL: all queues */
         } checkpoint;
+        struct {
+            const struct step_request *request; /* in the arena */
+            bool known;    /* the core has the job in memory, and has checked a run; */
+            uint32_t lane; /* then these say where it is */
+            uint8_t priority;
+            struct step_list list;      /* out, for a run: all steps, or the one that it wrote */
+            bool duplicate;             /* out: the step had got this signal before */
+            const char *why;            /* out, static: explains `result`; may be NULL */
+            const struct record *woken; /* out, without args: the job, if it has become due */
+        } step;
         struct {
             uint32_t lane;
             uint8_t priority;
@@ -340,6 +353,7 @@ struct op {
             const uint64_t *ids;
             uint32_t count;
             bool lane_probe;        /* also look for plain waiting jobs in every lane */
+            bool with_steps;        /* also read the steps of the jobs */
             struct job_view *views; /* out: one per ID */
         } jobs;
         struct {

@@ -30,6 +30,8 @@ enum job_flag {
     JOB_AWAITS = 1 << 17,       /* its batches have not let it go; if blocked, it waits for them */
     JOB_BATCH_FAILED = 1 << 18, /* to be cancelled: one of them can no longer complete */
     JOB_NOT_NEEDED = 1 << 19,   /* to be cancelled: it waits for a failure, and all completed */
+    JOB_STEPS = 1 << 20,        /* it has steps, and so a row by ID; only the store knows this */
+    JOB_ASLEEP = 1 << 21,       /* scheduled, and waiting for a step; the same */
 };
 #define JOB_UNWANTED (JOB_BATCH_FAILED | JOB_NOT_NEEDED)
 /* The store sets these, and the core follows it. */

@@ -267,7 +267,14 @@ int checkpoint_drop(struct store *s, uint64_t id) MUSTER_MUSTCHECK;
 
 /* Removes a job from the index and the gauge of its state. */
 int place_leave(struct store *s, struct lane *lane, const struct job_head *head) MUSTER_MUSTCHECK;
-/* Adds it to them. `bytes` is the space that a parked job takes. */
+/* The same for a job that is about to be stored by ID, and may have had only its lane's row. */
+int place_leave_any(struct store *s, struct lane *lane, const struct job_head *head,
+                    bool has_row) MUSTER_MUSTCHECK;
+/* Adds to the space that a parked job takes. */
+int place_grow_parked(struct store *s, struct lane *lane, uint64_t id,
+                      uint64_t bytes) MUSTER_MUSTCHECK;
+/* Adds a job to the index and the gauge of its state. `bytes` is the space that a parked job takes.
+ */
 int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
                 uint64_t bytes) MUSTER_MUSTCHECK;
 

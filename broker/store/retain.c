@@ -3,6 +3,7 @@
  * limited amount, which grows with what it adds, so that no backlog builds up and no commit takes
  * long. */
 #include "broker/store/flow/flow.h"
+#include "broker/store/tables/steps.h"
 
 #define PARKED_SLICE  64
 #define PARKED_YOUNG  (7ull * 86400000) /* younger ones are never deleted to free space */
@@ -53,6 +54,8 @@ static int trim_job(struct store *s, uint64_t at_ms, uint64_t id)
         error = attempts_drop(s, id);
     if (!error)
         error = checkpoint_drop(s, id);
+    if (!error)
+        error = steps_drop(s, &head);
     if (!error)
         error = row_drop(s, TABLE_JOB, key_u64(&k, id));
     if (!error)

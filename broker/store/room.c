@@ -130,6 +130,14 @@ static void add_checkpoints(struct need *n, const struct op *op)
     n->places += op->checkpoint.count;
 }
 
+/* Writes the step and the totals, and may move the job as an update does. */
+static void add_step(struct need *n, const struct op *op)
+{
+    const struct step_request *r = op->step.request;
+    n->bytes += 2 * (2 * r->name.len + r->value.len + r->code.len + r->message.len) + 3 * ROW_BYTES;
+    n->places += 6;
+}
+
 static void add_end(struct need *n, const struct op *op)
 {
     for (uint32_t i = 0; i < op->end.count; i++) {
@@ -184,6 +192,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
         add_batch_changes(n, job_batch_is_exact(op->batch_cancel.name) ? 1 : BATCH_CANCEL_MAX);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
+    else if (op->type == OP_STEP)
+        add_step(n, op);
     else if (op->type == OP_STOPPED)
         add_stopped(n, op, s);
     else if (op->type == OP_SCHEDULE)

@@ -39,6 +39,7 @@ void request_read(struct core *core, struct request *r, const uint64_t *ids, uin
     op->jobs.ids = copy;
     op->jobs.count = count;
     op->jobs.lane_probe = true;
+    op->jobs.with_steps = (r->type == EV_GET || r->type == EV_WAIT) && r->route != 0;
     op->owner = r;
     core_add_read_cost(core, count + core->lane_count);
 }

@@ -22,6 +22,9 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_TURN] = "turn",
         [WAITS_GROUP] = "group",
         [WAITS_BATCH] = "batch",
+        [WAITS_SLEEP] = "sleep",
+        [WAITS_SIGNAL] = "signal",
+        [WAITS_CALL] = "call",
     };
     return reason < WAITS_COUNT ? names[reason] : "";
 }

@@ -1,5 +1,5 @@
-/* waits.c: says why a limit, hold, group, batch or worker keeps a job back, and what would let it
- * go. */
+/* waits.c: says why a limit, hold, group, batch, step or worker keeps a job back, and what would
+ * let it go. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -300,11 +300,36 @@ static void say_batch(const struct telling *t)
         SLICE_FMT(name), count_text(b->completed).text, count_text(b->members).text, parked);
 }
 
+/* ---- steps ---- */
+
+/* A step's name is any text, so it is not put into a command. */
+static void explain_step(const struct telling *t)
+{
+    const struct step *step = t->view->open_step;
+    char id[JOB_ID_TEXT_BYTES], until[TIME_TEXT_BYTES] = "";
+    job_id_format(t->view->id, id);
+    if (step->deadline_ms)
+        time_format(step->deadline_ms, until);
+    const char *before_time = *until ? " until " : "";
+    if (step->type == STEP_SLEEP)
+        say(t, WAITS_SLEEP, 0, "it sleeps in step %.*s%s%s; muster signal skips the rest",
+            SLICE_FMT(step->name), before_time, until);
+    else if (step->type == STEP_WAIT)
+        say(t, WAITS_SIGNAL, 0, "it waits for the signal %.*s%s%s; muster signal sends it",
+            SLICE_FMT(step->name), before_time, until);
+    else
+        say(t, WAITS_CALL, 0,
+            "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32 ".%" PRIu32,
+            SLICE_FMT(step->name), id, step->first_run, step->number);
+}
+
 void view_explain(struct core *core, struct job_view *view, bool whole)
 {
     const struct telling t = {core, view, whole};
     const struct lane *lane = view->error ? NULL : lane_at(core, view->head.lane);
-    if (lane && view->awaited)
+    if (lane && view->open_step)
+        explain_step(&t);
+    else if (lane && view->awaited)
         say_batch(&t);
     else if (lane && view->group)
         say_group(&t, lane);

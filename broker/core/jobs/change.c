@@ -437,6 +437,17 @@ void change_adopt(struct core *core, struct job *job)
         revived(core, job);
 }
 
+void change_forgive(struct core *core, struct job *job)
+{
+    bool granted = job->place == PLACE_OUT || job->place == PLACE_DOUBT;
+    if (!granted || job->head.failures + job->head.losses == 0)
+        return;
+    job->head.flags |= JOB_ADVANCED;
+    forgive(job);
+    if (job->head.failures + job->head.losses == 0)
+        update(core, job, job->head.seq, false);
+}
+
 void change_regrant(struct core *core, struct job *job)
 {
     struct band *band = lane_at(core, job->head.lane)->bands[job->head.priority];

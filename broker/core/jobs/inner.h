@@ -135,12 +135,15 @@ enum loss { LOSS_UNCOUNTED, LOSS_SHARED, LOSS_ALONE };
 void change_lapse(struct core *core, struct job *job, enum loss loss);
 void change_due(struct core *core, struct job *job);
 /* A person wants it to run: a parked job starts afresh, one that waits for its next attempt keeps
- * its failures, and neither expires any more. `from_start`: deletes its checkpoint. */
+ * its failures, and neither expires any more. `from_start`: deletes its checkpoint and steps. */
 void change_revive(struct core *core, struct job *job, bool from_start);
 void change_run_now(struct core *core, struct job *job, bool from_start);
 /* It is waiting, and its time is up: it expires, or is parked because of its total_timeout. */
 void change_overdue(struct core *core, struct job *job);
 void change_adopt(struct core *core, struct job *job); /* no longer spent: a session lists it */
+/* Its run has made progress in its steps. Forgives its failures and losses now, and not at the next
+ * one, because it may sleep for long and would be listed as failed meanwhile. */
+void change_forgive(struct core *core, struct job *job);
 /* A worker has or had its last run, which therefore does not count as a loss. */
 void change_not_lost(struct job *job);
 /* Commits a start: a new run number for a spent job, and whatever job_begins() stands for. If the

@@ -25,6 +25,20 @@ static inline void put_id(struct buf *out, uint64_t id)
     wire_cstr(out, id ? text : NULL);
 }
 
+/* {code, message}; nil if both are empty. */
+static inline void put_error(struct map_writer *map, struct slice code, struct slice message)
+{
+    struct buf *out = put_key(map, "error");
+    if (!code.len && !message.len) {
+        wire_nil(out);
+        return;
+    }
+    struct map_writer inner = wire_map_begin(out);
+    put_text(&inner, "code", code);
+    put_text(&inner, "message", message);
+    wire_map_end(&inner);
+}
+
 /* Names with commas between, as an array. */
 static inline void put_batch_names(struct buf *out, struct slice names)
 {

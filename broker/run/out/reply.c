@@ -107,19 +107,6 @@ static void put_attempt(struct buf *out, const struct attempt *a)
     wire_map_end(&map);
 }
 
-static void put_error(struct map_writer *map, struct slice code, struct slice message)
-{
-    struct buf *out = put_key(map, "error");
-    if (!code.len && !message.len) {
-        wire_nil(out);
-        return;
-    }
-    struct map_writer inner = wire_map_begin(out);
-    put_text(&inner, "code", code);
-    put_text(&inner, "message", message);
-    wire_map_end(&inner);
-}
-
 static void put_waits(struct map_writer *map, const struct job_view *view)
 {
     enum waits_reason waits = view->waits;
@@ -322,6 +309,8 @@ void reply_job(struct buf *out, const struct job_view *view)
     wire_array(put_key(&map, "attempts"), view->attempt_count);
     for (uint32_t i = 0; i < view->attempt_count; i++)
         put_attempt(out, &view->attempts[i]);
+    if (view->steps.count > 0)
+        reply_steps(put_key(&map, "steps"), &view->steps);
     put_changed(&map, view);
     wire_map_end(&map);
 }

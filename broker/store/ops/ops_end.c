@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/store/flow/flow.h"
+#include "broker/store/tables/steps.h"
 
 /* Data about a job that ends, in addition to its end_row. */
 struct ending {
@@ -120,7 +121,19 @@ static int gather_attempts(struct store *s, struct ending *x, uint64_t id)
     return error;
 }
 
-/* Deletes a job's row by id, its index entry and its attempts. MUSTER_ENOTFOUND: there is none. */
+/* Moves the job's steps to the history, after its attempts. Their values have the limit of args. */
+static int end_steps(struct store *s, struct ending *x, const struct job_head *head)
+{
+    size_t before = s->gather.len;
+    int error = 0;
+    if (x->row->state != JOB_STATE_COUNT)
+        error = steps_pack(s, head, s->args_room ? s->options.retain_args : 0);
+    x->history.steps = slice_of(NULL, s->gather.len - before);
+    return error ? error : steps_drop(s, head);
+}
+
+/* Deletes a job's row by id, its index entry, attempts and steps. MUSTER_ENOTFOUND: there is none.
+ */
 static int end_row_by_id(struct store *s, struct ending *x)
 {
     struct key k;
@@ -150,6 +163,8 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = gather_attempts(s, x, id);
     if (!error && head.attempts)
         error = attempts_drop(s, id);
+    if (!error)
+        error = end_steps(s, x, &head);
     if (!error)
         error = place_leave(s, x->lane, &head);
     if (!error)
@@ -187,11 +202,12 @@ static int tell(struct store *s, struct ending *x)
 
 static int add_history(struct store *s, struct ending *x)
 {
-    /* s->gather no longer moves, so pointers to the spec, args and attempts are valid from here
-     * on. */
+    /* s->gather no longer moves, so pointers to its parts are valid from here on. */
     x->history.spec.data = s->gather.data;
     x->history.args.data = s->gather.data ? s->gather.data + x->history.spec.len : NULL;
     x->history.earlier.data = s->gather.data ? x->history.args.data + x->history.args.len : NULL;
+    x->history.steps.data =
+        s->gather.data ? x->history.earlier.data + x->history.earlier.len : NULL;
     return history_add(s, &x->history);
 }
 

@@ -4,6 +4,10 @@
 #include "broker/store/boot.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
+#include "broker/store/tables/steps.h"
+
+#define SHOWN_VALUE_BYTES 1024       /* a step's value is left out of a view if it is larger */
+#define STEPS_PAGE_BYTES  (8u << 20) /* once an answer is this large, further jobs get no steps */
 
 /* The newest attempt has the reason why a job was parked or is retried. */
 static void tell_last_attempt(struct job_view *v)
@@ -36,6 +40,8 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
     error = checkpoint_read(s, r->head.id, page, &ret->checkpoint);
     if (!error && r->head.flags & JOB_HAS_ROW)
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
+    if (!error && r->head.flags & JOB_ASLEEP)
+        error = step_awaited(s, &r->head, page, &ret->open_step);
     if (!error)
         tell_last_attempt(ret);
     if (error || !(ret->head.flags & JOB_BLOCKED))
@@ -170,6 +176,19 @@ static int find_jobs(struct asking *a, const struct op *op)
     return error;
 }
 
+static int add_steps(struct asking *a, struct job_view *view)
+{
+    struct history_entry entry;
+    struct history_peek ended;
+    if (view->error || page_used(a->page) > STEPS_PAGE_BYTES)
+        return 0;
+    if (!history_find(a->s, view->id, &entry))
+        return steps_read(a->s, &view->head, SHOWN_VALUE_BYTES, a->page, &view->steps);
+    int error = history_peek(a->s, &entry, &ended);
+    return error ? error
+                 : steps_unpack(a->s, ended.steps, SHOWN_VALUE_BYTES, a->page, &view->steps);
+}
+
 int op_jobs(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
@@ -181,6 +200,9 @@ int op_jobs(struct store *s, struct batch *b, struct op *op)
         error = flow_flush(s);
     if (!error)
         error = find_jobs(&a, op);
+    bool with_steps = op->jobs.with_steps && s->format >= STORE_FORMAT_STEPS;
+    for (uint32_t i = 0; with_steps && i < op->jobs.count && !error; i++)
+        error = add_steps(&a, &a.views[i]);
     op->jobs.views = a.views;
     return page_answer(a.page, op, error);
 }

@@ -1,6 +1,7 @@
 /* ops_update.c: updates a job's head. The job gets a row by id, if it has none, and moves to the
  * index of its new state. */
 #include "broker/store/flow/flow.h"
+#include "broker/store/tables/steps.h"
 
 int job_fetch(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
 {
@@ -65,32 +66,24 @@ static int tell_parked(struct store *s, struct op *op, struct job_head *head,
     return client_end(s, spec->notify, &end, &op->update.done_number);
 }
 
-static int leave(struct store *s, struct lane *lane, const struct job_head *old, bool had_row)
-{
-    struct key k;
-    if (had_row)
-        return place_leave(s, lane, old);
-    queue_count_down(s, lane->queue, &lane->queue->record.counters.ready, 1, "ready jobs");
-    lane->rows++;
-    int error = lane_touch(s, lane);
-    return error ? error
-                 : row_drop(s, TABLE_READY, key_ready(&k, old->lane, old->priority, old->seq));
-}
-
 /* *ret_bytes: what a parked job stores in addition to its row. */
-static int record_attempt(struct store *s, const struct op *op, uint64_t *ret_bytes)
+static int record_attempt(struct store *s, const struct op *op, const struct job_head *head,
+                          uint64_t *ret_bytes)
 {
-    uint64_t id = op->update.head.id, checkpoint = 0;
+    uint64_t id = head->id, checkpoint = 0;
+    struct step_totals steps = {0};
     int error = 0;
     *ret_bytes = 0;
     if (op->update.attempt)
         error = attempt_put(s, id, op->update.attempt);
-    if (error || op->update.head.state != JOB_PARKED)
+    if (error || head->state != JOB_PARKED)
         return error;
     error = attempts_bytes(s, id, ret_bytes);
     if (!error)
         error = checkpoint_bytes(s, id, &checkpoint);
-    *ret_bytes += checkpoint;
+    if (!error)
+        error = step_totals_get(s, head, NULL, &steps);
+    *ret_bytes += checkpoint + step_totals_space(&steps);
     return error;
 }
 
@@ -145,14 +138,16 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (head.state == JOB_RUNNING)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
+    if (!error)
+        error = steps_update_head(s, op, &present.head, &head);
     if (!error && is_gated(&present.spec))
         error = update_gated(s, lane, op, &present, &head);
     if (!error)
-        error = leave(s, lane, &present.head, had_row);
+        error = place_leave_any(s, lane, &present.head, had_row);
     if (!error && op->update.from_start)
         error = checkpoint_drop(s, head.id);
     if (!error)
-        error = record_attempt(s, op, &bytes);
+        error = record_attempt(s, op, &head, &bytes);
     if (!error)
         error = tell_parked(s, op, &head, &present.spec);
     if (!error)

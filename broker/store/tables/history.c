@@ -140,7 +140,8 @@ static uint32_t mask_of(const struct history_job *j)
            (j->attempts ? HISTORY_ATTEMPTS : 0) | (j->worker.len ? HISTORY_WORKER : 0) |
            (j->code.len || j->message.len ? HISTORY_REASON : 0) |
            (j->result.len ? HISTORY_RESULT : 0) | (j->spec.len ? HISTORY_SPEC : 0) |
-           (j->last ? HISTORY_LAST : 0) | (j->earlier.len ? HISTORY_EARLIER : 0);
+           (j->last ? HISTORY_LAST : 0) | (j->earlier.len ? HISTORY_EARLIER : 0) |
+           (j->steps.len ? HISTORY_STEPS : 0);
 }
 
 static void encode(struct history *h, struct enc *e, const struct history_job *j)
@@ -176,6 +177,8 @@ static void encode(struct history *h, struct enc *e, const struct history_job *j
         attempt_encode(e, j->last);
     if (mask & HISTORY_EARLIER)
         enc_bytes(e, j->earlier);
+    if (mask & HISTORY_STEPS)
+        enc_bytes(e, j->steps);
     if (j->args.len)
         enc_bytes(e, j->args);
 }
@@ -183,7 +186,7 @@ static void encode(struct history *h, struct enc *e, const struct history_job *j
 static size_t job_size_bound(const struct history_job *j)
 {
     return PLAIN_MAX + j->code.len + j->message.len + j->result.len + j->spec.len + j->earlier.len +
-           j->args.len + (j->last ? attempt_bound(j->last) : 0);
+           j->steps.len + j->args.len + (j->last ? attempt_bound(j->last) : 0);
 }
 
 static size_t row_size(const struct history *h)

@@ -32,6 +32,7 @@ struct history_job {
     struct slice spec;          /* encoded by spec_encode(); empty: all defaults */
     const struct attempt *last; /* NULL: nothing but worker, started and finished */
     struct slice earlier;       /* encoded by attempt_encode(), each after its length */
+    struct slice steps;         /* encoded by steps_pack() */
     struct slice args;          /* encoded last, where older programs ignore them */
     bool log_follows;           /* its run goes on; gets a row of its own, for history_add_log() */
 };
@@ -133,6 +134,7 @@ struct history_peek {
     uint8_t state;
     uint64_t finished_ms;
     struct slice queue, kind, args, result, code, message, meta, group, batch, schedule, worker;
+    struct slice steps; /* for steps_unpack() */
 };
 int history_peek(struct store *s, const struct history_entry *entry,
                  struct history_peek *ret) MUSTER_MUSTCHECK;

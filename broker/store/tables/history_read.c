@@ -83,6 +83,7 @@ static void job_parse_rest(struct dec *d, struct packed_job *ret)
         d->bad = true;
     ret->last_packed = slice_of(last, (size_t)(d->at - last));
     j->earlier = mask & HISTORY_EARLIER ? dec_bytes(d) : SLICE_EMPTY;
+    j->steps = mask & HISTORY_STEPS ? dec_bytes(d) : SLICE_EMPTY;
     j->args = d->at < d->end ? dec_bytes(d) : SLICE_EMPTY;
 }
 
@@ -198,7 +199,8 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
                                  .meta = spec.meta,
                                  .group = spec.group_key,
                                  .batch = spec.batch,
-                                 .schedule = spec.schedule};
+                                 .schedule = spec.schedule,
+                                 .steps = j->steps};
     if (p.worker != UINT32_MAX)
         ret->worker = name_at(&row, p.worker);
     return 0;

@@ -17,7 +17,8 @@ enum history_mask {
     HISTORY_SPEC = 256,
     HISTORY_LAST = 512,
     HISTORY_EARLIER = 1024,
-    HISTORY_MASK_MAX = 2047,
+    HISTORY_STEPS = 2048,
+    HISTORY_MASK_MAX = 4095,
 };
 
 #endif

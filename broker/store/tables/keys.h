@@ -78,6 +78,21 @@ static inline struct slice key_pair(struct key *k, uint64_t first, uint64_t seco
     return key_slice(k);
 }
 
+/* STEP; the job's totals have the ID alone */
+static inline struct slice key_step(struct key *k, uint64_t id, struct slice name)
+{
+    key_u64(k, id);
+    key_add_bytes(k, name);
+    return key_slice(k);
+}
+
+/* The name in a key of STEP, which has at least 8 bytes. */
+static inline struct slice key_step_name(struct slice key)
+{
+    slice_skip(&key, sizeof(uint64_t));
+    return key;
+}
+
 /* MARK */
 static inline struct slice key_mark(struct key *k, uint32_t lane, uint8_t priority)
 {

@@ -25,21 +25,53 @@ static const char *gauge_name(const struct job_head *head)
                                           : "ready jobs";
 }
 
-static int leave_parked(struct store *s, struct queue *queue, uint64_t id)
+/* MUSTER_ENOTFOUND: the job is not in the list. */
+static int parked_get(struct store *s, uint64_t id, struct parked_record *ret)
 {
     struct key k;
     struct dec d;
-    struct parked_record r;
     struct slice key = key_u64(&k, id);
     int error = row_get(s, TABLE_PARKED, key, &d);
+    return error || parked_decode(&d, ret) ? error : store_damaged(s, TABLE_PARKED, key);
+}
+
+/* Stores the record, whose size has grown by `added` bytes. */
+static int parked_put(struct store *s, struct queue *queue, uint64_t id,
+                      const struct parked_record *r, uint64_t added)
+{
+    struct key k;
+    struct enc e;
+    int error = row_begin(s, PARKED_BOUND, &e);
+    if (error)
+        return error;
+    parked_encode(&e, r);
+    queue->record.parked_bytes += added;
+    s->parked_bytes += added;
+    return row_put(s, &e, TABLE_PARKED, key_u64(&k, id), PUT_SET);
+}
+
+int place_grow_parked(struct store *s, struct lane *lane, uint64_t id, uint64_t bytes)
+{
+    struct parked_record r;
+    int error = parked_get(s, id, &r);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!parked_decode(&d, &r))
-        return store_damaged(s, TABLE_PARKED, key);
+    r.bytes += bytes;
+    error = queue_touch(s, lane->queue);
+    return error ? error : parked_put(s, lane->queue, id, &r, bytes);
+}
+
+static int leave_parked(struct store *s, struct queue *queue, uint64_t id)
+{
+    struct key k;
+    struct parked_record r;
+    int error = parked_get(s, id, &r);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
     uint64_t before = queue->record.parked_bytes;
     queue_count_down(s, queue, &queue->record.parked_bytes, r.bytes, "parked bytes");
     s->parked_bytes -= before - queue->record.parked_bytes;
-    error = row_drop(s, TABLE_PARKED, key);
+    error = row_drop(s, TABLE_PARKED, key_u64(&k, id));
     return error ? error : row_drop(s, TABLE_PARKED_AT, key_pair(&k, r.at_ms, id));
 }
 
@@ -71,6 +103,18 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
     }
 }
 
+int place_leave_any(struct store *s, struct lane *lane, const struct job_head *head, bool has_row)
+{
+    struct key k;
+    if (has_row)
+        return place_leave(s, lane, head);
+    queue_count_down(s, lane->queue, &lane->queue->record.counters.ready, 1, "ready jobs");
+    lane->rows++;
+    int error = lane_touch(s, lane);
+    return error ? error
+                 : row_drop(s, TABLE_READY, key_ready(&k, head->lane, head->priority, head->seq));
+}
+
 static int enter_ready(struct store *s, struct lane *lane, const struct job_head *head)
 {
     struct key k;
@@ -89,17 +133,10 @@ static int enter_parked(struct store *s, struct lane *lane, const struct job_hea
                         uint64_t bytes)
 {
     struct key k;
-    struct enc e;
     struct parked_record r = {.at_ms = s->now_ms, .bytes = bytes, .lane = lane->number};
-    int error = row_begin(s, PARKED_BOUND, &e);
+    int error = parked_put(s, lane->queue, head->id, &r, bytes);
     if (error)
         return error;
-    parked_encode(&e, &r);
-    error = row_put(s, &e, TABLE_PARKED, key_u64(&k, head->id), PUT_SET);
-    if (error)
-        return error;
-    lane->queue->record.parked_bytes += bytes;
-    s->parked_bytes += bytes;
     count_parked(s, lane->queue, lane->queue->record.counters.parked - 1);
     return row_put_empty(s, TABLE_PARKED_AT, key_pair(&k, r.at_ms, head->id));
 }

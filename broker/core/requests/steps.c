@@ -1,0 +1,105 @@
+/* steps.c: requests about a job's durable steps. The store keeps the steps and decides when a job
+ * wakes up. The core only checks that a run is going on, and follows the store. */
+#include "broker/core/requests/inner.h"
+
+#define BYTES_PER_ROW 256 /* converts the size of a value to read cost, to limit what is queued */
+
+static bool is_failed_try(const struct step_request *request)
+{
+    return request->type == STEP_RUN && request->state == STEP_OPEN;
+}
+
+/* Returns false, and answers, if the job is in memory and this run of it is not going on. */
+static bool check_run(struct core *core, const struct event *e, const struct job *job)
+{
+    const struct step_request *request = &e->step.request;
+    enum ignore_reason why =
+        job ? result_refused(core, job, request->run, job->session, e->access) : WHY_NONE;
+    if (why == WHY_NONE)
+        return true;
+    ignore(core, why, request->id, request->run);
+    struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
+    a->reply.error = MUSTER_ESTATE;
+    a->reply.text = STEP_NOT_RUNNING_TEXT; /* the reason could reveal a job of another queue */
+    return false;
+}
+
+/* `job` is NULL if it is not in memory. */
+static void ask_store(struct core *core, const struct event *e, enum op_type type,
+                      const struct job *job)
+{
+    struct request *owner = request_new(core, e);
+    const struct access *access = access_for_store(core, e->access);
+    struct step_request *request = batch_alloc(core_batch(core), sizeof *request);
+    if (!owner || !request || batch_hold(core_batch(core), e->step.frame) != 0) {
+        core_fail(core, "out of memory for a step");
+        return;
+    }
+    *request = e->step.request;
+    struct op *op = core_op(core, type);
+    op->owner = owner;
+    op->access = access;
+    op->step.request = request;
+    if (job) {
+        op->step.known = true;
+        op->step.lane = job->head.lane;
+        op->step.priority = job->head.priority;
+    }
+    uint64_t rows = type == OP_STEPS ? STEPS_MAX : 1 + request->value.len / BYTES_PER_ROW;
+    core_add_read_cost(core, job ? rows : rows + core->lane_count);
+}
+
+void core_on_steps(struct core *core, const struct event *e)
+{
+    const struct job *job = job_find(core, e->step.request.id);
+    if (request_greeted(core, e) && check_run(core, e, job))
+        ask_store(core, e, OP_STEPS, job);
+}
+
+void core_on_step(struct core *core, const struct event *e)
+{
+    struct job *job = job_find(core, e->step.request.id);
+    if (!request_greeted(core, e) || !check_run(core, e, job))
+        return;
+    if (job && !is_failed_try(&e->step.request))
+        change_forgive(core, job);
+    ask_store(core, e, OP_STEP, job);
+}
+
+void core_on_signal(struct core *core, const struct event *e)
+{
+    if (request_greeted(core, e))
+        ask_store(core, e, OP_STEP, job_find(core, e->step.request.id));
+}
+
+static void reply(struct core *core, const struct op *op)
+{
+    const struct request *r = op->owner;
+    core_emit(core, ACT_REPLY_STEPS, r->route, r->request)->answer.read = op;
+}
+
+void on_stored_steps(struct core *core, struct op *op)
+{
+    reply(core, op);
+}
+
+/* The store has made a sleeping job due. Any later change of it has ended the sleep already. */
+static void wake(struct core *core, const struct record *woken)
+{
+    struct job *job = job_find(core, woken->head.id);
+    if (!job)
+        job = job_load(core, &woken->head, &woken->spec);
+    if (job && job->changes == 0)
+        due_early(core, job);
+}
+
+void on_stored_step(struct core *core, struct op *op)
+{
+    const struct step_request *request = op->step.request;
+    struct job *job = job_find(core, request->id);
+    if (job && request->run > 0 && op->result == 0)
+        job_set_expiry(core, job, 0); /* as the store has done */
+    if (op->step.woken)
+        wake(core, op->step.woken);
+    reply(core, op);
+}

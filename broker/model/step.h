@@ -1,0 +1,51 @@
+/* step.h: a durable step of a job, and what a run or a signal asks of it. Slices are borrowed. */
+#ifndef BROKER_MODEL_STEP_H
+#define BROKER_MODEL_STEP_H
+
+#include "proto/model/step.h"
+
+#define STEP_NO_TIMEOUT UINT64_MAX
+#define STEP_NOT_RUNNING_TEXT                                                                      \
+    "this run is not going on: the job has ended, waits, or has a later run"
+
+struct step {
+    struct slice name;
+    uint8_t type;         /* enum step_type */
+    uint8_t state;        /* enum step_state */
+    uint32_t number;      /* 1, 2, ... in the order in which the job's steps were made */
+    uint32_t first_run;   /* the run that made it; 0: a signal did */
+    uint32_t last_run;    /* the last run that tried it, or waited for it */
+    uint32_t tries;       /* runs that have tried a STEP_RUN */
+    uint64_t started_ms;  /* Unix ms */
+    uint64_t ended_ms;    /* Unix ms; 0: it is open */
+    uint64_t deadline_ms; /* by the clock for delays; 0: none */
+    uint64_t left_ms;     /* from the read until the deadline; not stored */
+    uint64_t signal_hash; /* of the signal that closed it, to recognize a repeat; 0: none did */
+    uint32_t value_bytes; /* size of the value, even if that is left out here */
+    struct slice value;   /* one msgpack value; empty: nil, or left out */
+    struct slice code, message; /* why it failed, or why its last try did */
+};
+
+struct step_list {
+    struct step *steps; /* by number */
+    uint32_t count;
+};
+
+/* STEPS, STEP or SIGNAL. STEPS has only `id` and `run`. */
+struct step_request {
+    uint64_t id;
+    uint32_t run; /* 0: a signal */
+    struct slice name, value, code, message;
+    uint8_t type, state; /* that the step is to have; a signal may also close other types */
+    uint64_t timeout_ms; /* or STEP_NO_TIMEOUT */
+    uint64_t took_ms;
+    uint32_t max_bytes; /* of all the values of the job's steps */
+};
+
+/* Whether the job can sleep until it closes. */
+static inline bool step_is_awaitable(const struct step *step)
+{
+    return step->state == STEP_OPEN && step->type != STEP_RUN;
+}
+
+#endif

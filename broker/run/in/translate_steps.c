@@ -1,0 +1,86 @@
+/* translate_steps.c: checks STEPS, STEP and SIGNAL, and converts them to events. */
+#include "broker/run/in/translate_parts.h"
+#include "proto/wire/wire.h"
+
+static void set_request(struct request *r, const struct step_request *request,
+                        const struct strs *queues)
+{
+    uint32_t payload = r->translator->max_payload;
+    r->event->step.request = *request;
+    r->event->step.request.max_bytes = payload > STEPS_MAX_BYTES ? payload : STEPS_MAX_BYTES;
+    r->event->step.frame = r->frame;
+    if (queues->count)
+        narrow_access(r, queues);
+}
+
+static int check_run(struct request *r, uint64_t run)
+{
+    return run > 0 ? 0 : refuse(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
+}
+
+static int check_content(struct request *r, const struct step_request *step)
+{
+    uint32_t max = r->translator->max_payload;
+    if (!step_name_valid(step->name))
+        return refuse(r, MUSTER_EINVAL, "name: the name of a step has " STEP_NAME_RULE);
+    if (step->value.len > max)
+        return refuse(r, MUSTER_ETOOBIG,
+                      "step %.*s: its value has %zu bytes; the limit is %u (max-payload)",
+                      SLICE_FMT(step->name), step->value.len, max);
+    if (step->value.len && wire_value_check(step->value))
+        return refuse(r, MUSTER_EINVAL, "step %.*s: its value is not exactly one msgpack value",
+                      SLICE_FMT(step->name));
+    bool has_error = step->code.len || step->message.len;
+    if (step->state == STEP_DONE ? has_error : step->value.len > 0)
+        return refuse(r, MUSTER_EINVAL,
+                      "step %.*s: a step that is done has no error, and others have no value",
+                      SLICE_FMT(step->name));
+    return 0;
+}
+
+int take_steps(struct request *r)
+{
+    const struct msg_steps *m = &r->msg->steps;
+    set_request(r, &(struct step_request){.id = m->id, .run = (uint32_t)m->run}, &m->queues);
+    return check_run(r, m->run);
+}
+
+int take_step(struct request *r)
+{
+    const struct msg_step *m = &r->msg->step;
+    const struct step_request step = {.id = m->id,
+                                      .run = (uint32_t)m->run,
+                                      .name = m->name,
+                                      .value = m->value,
+                                      .code = m->code,
+                                      .message = m->message,
+                                      .type = (uint8_t)m->type,
+                                      .state = (uint8_t)m->state,
+                                      .timeout_ms = MSG_OR(step, m, timeout_ms, STEP_NO_TIMEOUT),
+                                      .took_ms = m->took_ms};
+    set_request(r, &step, &m->queues);
+    int error = check_run(r, m->run);
+    return error ? error : check_content(r, &step);
+}
+
+int take_signal(struct request *r)
+{
+    static const uint8_t msgpack_true = 0xc3;
+    const struct msg_signal *m = &r->msg->signal;
+    bool fails = m->code.len || m->message.len;
+    const struct step_request step = {.id = m->id,
+                                      .name = m->name,
+                                      .value = fails || m->value.len ? m->value
+                                                                     : slice_of(&msgpack_true, 1),
+                                      .code = m->code,
+                                      .message = m->message,
+                                      .type = STEP_WAIT,
+                                      .state = fails ? STEP_FAILED : STEP_DONE,
+                                      .timeout_ms = STEP_NO_TIMEOUT};
+    char id[JOB_ID_TEXT_BYTES];
+    job_id_format(m->id, id);
+    about(r, "signal %s %.*s", id, SLICE_FMT(m->name));
+    r->translator->by_ids = true;
+    set_request(r, &step, &m->queues);
+    return check_content(r, &step);
+}

@@ -1,0 +1,361 @@
+/* ops_steps.c: runs write their steps, signals close them, and jobs sleep and wake up.
+ *
+ * Only the store decides about waking, so a snooze and a signal cannot miss each other: whichever
+ * comes second sees the first, and makes the job due in the same commit. */
+#include "broker/store/tables/steps.h"
+#include "broker/store/tables/value_hash.h"
+
+/* One request, and what has been read for it. */
+struct step_edit {
+    struct store *s;
+    struct op *op;
+    const struct step_request *request;
+    struct page *page;
+    struct record job;
+    struct lane *lane;
+    bool has_row;
+    struct step_totals totals;
+    struct step *step; /* in the page; number 0: it is not stored yet */
+};
+
+/* Answers the request with an error. That is not an error of the store, so this returns 0. */
+static int refuse(struct step_edit *x, int result, const char *why)
+{
+    x->op->result = result;
+    x->op->step.why = why;
+    return 0;
+}
+
+static bool may_access(const struct step_edit *x, struct slice queue)
+{
+    return access_covers(x->op->access, queue);
+}
+
+/* ---- finding the job ---- */
+
+static int fetch_from(struct step_edit *x, uint32_t lane, uint8_t priority)
+{
+    uint64_t id = x->request->id; /* also the sequence number of a job without a row by ID */
+    const struct job_head place = {.id = id, .seq = id, .lane = lane, .priority = priority};
+    return job_fetch(x->s, &place, &x->job, &x->has_row);
+}
+
+static int search_lanes(struct step_edit *x)
+{
+    size_t at = 0;
+    int error = MUSTER_ENOTFOUND;
+    for (const struct lane *lane; (lane = idmap_next(&x->s->lanes, &at, NULL)) != NULL;) {
+        for (uint8_t p = 0; p < PRIORITY_COUNT && error == MUSTER_ENOTFOUND; p++)
+            if (!lane->dropped && lane->priorities & 1u << p)
+                error = fetch_from(x, lane->number, p);
+    }
+    return error;
+}
+
+/* MUSTER_ENOTFOUND: no such job is alive in the queues of the sender. */
+static int find_job(struct step_edit *x)
+{
+    struct key k;
+    int error = fetch_from(x, x->op->step.lane, x->op->step.priority);
+    if (error == MUSTER_ENOTFOUND && x->request->run == 0)
+        error = search_lanes(x);
+    if (!error)
+        error = lane_of_record(x->s, x->job.head.lane, TABLE_JOB, key_u64(&k, x->request->id),
+                               &x->lane);
+    return error || may_access(x, x->lane->queue_name) ? error : MUSTER_ENOTFOUND;
+}
+
+/* Finds the job of a run, or refuses the request. The core has checked a job that it has in memory.
+ * Of the others, only one whose last run was lost may still be running. */
+static int find_running_job(struct step_edit *x)
+{
+    const struct job_head *head = &x->job.head;
+    int error = find_job(x);
+    if (error && error != MUSTER_ENOTFOUND)
+        return error;
+    bool runs = !error && head->run == x->request->run && head->state != JOB_SCHEDULED &&
+                (x->op->step.known || head->flags & JOB_SPENT);
+    return runs ? 0 : refuse(x, MUSTER_ESTATE, STEP_NOT_RUNNING_TEXT);
+}
+
+/* ---- changing the job ---- */
+
+/* With a delay of 0, the job is due after a restart whatever the clock says then. */
+static void make_due(const struct store *s, struct job_head *head)
+{
+    head->flags &= ~(uint32_t)JOB_ASLEEP;
+    head->due_ms = s->smooth_ms;
+    head->delay_ms = 0;
+}
+
+static int replace_head(struct step_edit *x, const struct job_head *head)
+{
+    struct store *s = x->s;
+    struct record *job = &x->job;
+    bool moves = !x->has_row || head->due_ms != job->head.due_ms;
+    int error = moves ? place_leave_any(s, x->lane, &job->head, x->has_row) : 0;
+    if (!error)
+        error = job_put(s, head, &job->spec, job->args);
+    if (!error && moves)
+        error = place_enter(s, x->lane, head, 0);
+    if (!error && (job->spec.expires_ms || head->begun_ms))
+        error = deadlines_add(s, head, &job->spec);
+    return error;
+}
+
+/* The core may not have the job in memory, so it gets the record. */
+static int report_woken(struct step_edit *x, const struct job_head *head)
+{
+    struct record *woken = page_alloc(x->page, sizeof *woken);
+    if (!woken)
+        return store_nomem(x->s);
+    *woken = (struct record){.head = *head, .spec = x->job.spec};
+    page_spec(x->page, &woken->spec);
+    x->op->step.woken = woken;
+    return 0;
+}
+
+/* Call this after a step has been written. A job that has begun its steps no longer expires. */
+static int update_job(struct step_edit *x)
+{
+    struct job_head head = x->job.head;
+    bool ends_expiry = x->request->run > 0 && x->job.spec.expires_ms;
+    bool wakes = head.flags & JOB_ASLEEP && slice_eq(x->totals.awaited, x->step->name);
+    head.flags |= JOB_STEPS | JOB_HAS_ROW;
+    if (ends_expiry)
+        x->job.spec.expires_ms = 0;
+    if (wakes)
+        make_due(x->s, &head);
+    if (head.flags == x->job.head.flags && !ends_expiry)
+        return 0;
+    int error = replace_head(x, &head);
+    return error || !wakes ? error : report_woken(x, &head);
+}
+
+int steps_update_head(struct store *s, struct op *op, const struct job_head *old,
+                      struct job_head *head)
+{
+    const struct attempt *attempt = op->update.attempt;
+    head->flags &= ~(uint32_t)(JOB_STEPS | JOB_ASLEEP);
+    if (op->update.from_start)
+        return steps_drop(s, old);
+    head->flags |= old->flags & JOB_STEPS;
+    if (!(head->flags & JOB_STEPS) || !attempt || attempt->outcome != ATTEMPT_SNOOZED)
+        return 0;
+    const struct step *awaited = NULL;
+    struct page *page = page_new();
+    int error = page ? step_awaited(s, head, page, &awaited) : store_nomem(s);
+    bool for_step = !error && awaited && awaited->last_run == attempt->run;
+    if (for_step && awaited->state == STEP_OPEN) {
+        head->flags |= JOB_ASLEEP;
+    } else if (for_step && awaited->signal_hash) {
+        make_due(s, head);
+        op->update.stored = *head;
+    }
+    page_free(page);
+    return error;
+}
+
+/* ---- changing the step ---- */
+
+/* Reads the step, or prepares a new one. */
+static int load_step(struct step_edit *x)
+{
+    const struct step_request *r = x->request;
+    uint64_t now_ms = x->s->now_ms;
+    int error = step_totals_get(x->s, &x->job.head, x->page, &x->totals);
+    if (!error)
+        error = step_get(x->s, r->id, r->name, x->page, x->step);
+    if (error != MUSTER_ENOTFOUND)
+        return error;
+    *x->step = (struct step){.name = r->name,
+                             .type = r->type,
+                             .first_run = r->run,
+                             .started_ms = now_ms > r->took_ms ? now_ms - r->took_ms : now_ms};
+    if (r->type != STEP_RUN && r->timeout_ms != STEP_NO_TIMEOUT)
+        x->step->deadline_ms = x->s->smooth_ms + r->timeout_ms;
+    return 0;
+}
+
+static bool has_timed_out(const struct step_edit *x)
+{
+    return step_is_awaitable(x->step) && step_left_ms(x->s, x->step) == 0;
+}
+
+/* A sleep is meant to reach its deadline. */
+static void close_by_time(struct step_edit *x)
+{
+    x->step->state = x->step->type == STEP_SLEEP ? STEP_DONE : STEP_TIMEOUT;
+    x->step->ended_ms = x->s->now_ms;
+}
+
+static void apply_request(struct step_edit *x)
+{
+    const struct step_request *r = x->request;
+    struct step *step = x->step;
+    step->state = r->state;
+    step->ended_ms = r->state == STEP_OPEN ? 0 : x->s->now_ms;
+    step->value = r->value;
+    step->value_bytes = (uint32_t)r->value.len;
+    step->code = r->code;
+    step->message = r->message;
+}
+
+/* Writes a step that was open or new, and so had no value before; or refuses it by the limits. */
+static int save_step(struct step_edit *x)
+{
+    struct step_totals *totals = &x->totals;
+    uint64_t space_before = step_totals_space(totals);
+    if (x->step->number == 0 && totals->count == STEPS_MAX)
+        return refuse(
+            x, MUSTER_ETOOBIG,
+            "a job can have at most 1,000 steps; give the rest of the work to other jobs");
+    if (x->step->value.len > 0 && totals->value_bytes + x->step->value.len > x->request->max_bytes)
+        return refuse(
+            x, MUSTER_ETOOBIG,
+            "the values of a job's steps can have at most 4 MiB together (or max-payload, "
+            "if that is more); store large data elsewhere, and return its name");
+    if (x->step->number == 0)
+        x->step->number = ++totals->count;
+    totals->value_bytes += x->step->value.len;
+    if (step_is_awaitable(x->step))
+        totals->awaited = x->step->name;
+    int error = step_totals_put(x->s, x->request->id, totals);
+    if (!error)
+        error = step_put(x->s, x->request->id, x->step);
+    if (!error && x->job.head.state == JOB_PARKED)
+        error = place_grow_parked(x->s, x->lane, x->request->id,
+                                  step_totals_space(totals) - space_before);
+    return error ? error : update_job(x);
+}
+
+/* ---- the write of a run ---- */
+
+static int write_for_run(struct step_edit *x)
+{
+    struct step *step = x->step;
+    int error = find_running_job(x);
+    if (!error && !x->op->result)
+        error = load_step(x);
+    if (error || x->op->result)
+        return error;
+    if (step->type != x->request->type)
+        return refuse(x, MUSTER_EINVAL,
+                      "the job has a step of another type with this name, or has got a signal "
+                      "with it; rename the step");
+    if (step->state != STEP_OPEN)
+        return 0;
+    if (step->type == STEP_RUN && step->last_run != x->request->run)
+        step->tries++;
+    step->last_run = x->request->run;
+    if (has_timed_out(x))
+        close_by_time(x);
+    else
+        apply_request(x);
+    step->left_ms = step_left_ms(x->s, step);
+    return save_step(x);
+}
+
+/* ---- signals ---- */
+
+/* Never 0. A failure is recognized by its code. */
+static int hash_signal(struct step_edit *x, uint64_t *ret)
+{
+    const struct step_request *r = x->request;
+    if (value_hash(r->state == STEP_DONE ? r->value : r->code, r->state, ret) != 0)
+        return store_nomem(x->s);
+    *ret |= 1;
+    return 0;
+}
+
+/* Answers a signal for a step that cannot change. */
+static int compare_signal(struct step_edit *x, const struct step *step, uint64_t hash)
+{
+    x->op->step.duplicate = step->signal_hash == hash;
+    if (x->op->step.duplicate)
+        return 0;
+    if (step->type == STEP_RUN)
+        return refuse(x, MUSTER_ECONFLICT, "it is a step that runs code, and takes no signal");
+    if (step->signal_hash)
+        return refuse(x, MUSTER_ECONFLICT, "it has already got a signal with another value");
+    return refuse(x, MUSTER_ETOOLATE, "its time was over before the signal came");
+}
+
+/* A sender whose answer was lost repeats the signal, and the job may have ended meanwhile. */
+static int signal_ended_job(struct step_edit *x, uint64_t hash)
+{
+    struct store *s = x->s;
+    struct history_entry entry;
+    struct history_peek job;
+    struct step_list list;
+    int error = history_flush(s);
+    bool kept = !error && history_find(s, x->request->id, &entry);
+    if (kept)
+        error = history_peek(s, &entry, &job);
+    if (error)
+        return error;
+    if (!kept || !may_access(x, job.queue))
+        return refuse(x, x->request->id <= s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND, NULL);
+    error = steps_unpack(s, job.steps, 0, x->page, &list);
+    for (uint32_t i = 0; i < list.count && !error; i++)
+        if (slice_eq(list.steps[i].name, x->request->name) && list.steps[i].state != STEP_OPEN)
+            return compare_signal(x, &list.steps[i], hash);
+    return error ? error : refuse(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
+}
+
+static int write_for_signal(struct step_edit *x)
+{
+    uint64_t hash = 0;
+    int error = hash_signal(x, &hash);
+    if (!error)
+        error = find_job(x);
+    if (error == MUSTER_ENOTFOUND)
+        return signal_ended_job(x, hash);
+    if (!error)
+        error = load_step(x);
+    if (!error && has_timed_out(x)) {
+        close_by_time(x);
+        error = save_step(x);
+    }
+    if (error)
+        return error;
+    if (!step_is_awaitable(x->step))
+        return compare_signal(x, x->step, hash);
+    if (x->s->refuse)
+        return refuse(x, x->s->refuse, "the broker's disk is nearly full; send the signal later");
+    apply_request(x);
+    x->step->signal_hash = hash;
+    return save_step(x);
+}
+
+/* ---- the operations ---- */
+
+static struct step_edit edit_begin(struct store *s, struct op *op)
+{
+    op->step.list = (struct step_list){0};
+    op->step.why = NULL;
+    op->step.duplicate = false;
+    op->step.woken = NULL;
+    return (struct step_edit){.s = s, .op = op, .request = op->step.request, .page = page_new()};
+}
+
+int op_step(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct step_edit x = edit_begin(s, op);
+    x.step = x.page ? page_alloc(x.page, sizeof *x.step) : NULL;
+    if (!x.step)
+        return page_answer(x.page, op, store_nomem(s));
+    op->step.list = (struct step_list){x.step, 1};
+    return page_answer(x.page, op, x.request->run ? write_for_run(&x) : write_for_signal(&x));
+}
+
+int op_steps(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    struct step_edit x = edit_begin(s, op);
+    int error = x.page ? find_running_job(&x) : store_nomem(s);
+    if (!error && !op->result)
+        error = steps_read(s, &x.job.head, SIZE_MAX, x.page, &op->step.list);
+    return page_answer(x.page, op, error);
+}

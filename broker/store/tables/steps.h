@@ -1,0 +1,54 @@
+/* steps.h: table step. A job with JOB_STEPS has one row of totals, and a row for each step. Other
+ * jobs have no rows. Functions that return steps copy their slices into `page`. */
+#ifndef BROKER_STORE_TABLES_STEPS_H
+#define BROKER_STORE_TABLES_STEPS_H
+
+#include "broker/store/inner.h"
+
+struct step_totals {
+    uint32_t count;
+    uint64_t value_bytes;
+    struct slice awaited; /* name of the step that a run last waited for; empty: none */
+};
+
+/* Decode the content of a row; false if it is invalid. The results borrow from it. */
+bool step_decode(struct dec *d, struct slice name, struct step *ret);
+bool step_totals_decode(struct dec *d, struct step_totals *ret);
+
+/* The time until the step's deadline; DELAY_MAX_MS if it has none. */
+uint64_t step_left_ms(const struct store *s, const struct step *step);
+
+/* MUSTER_ENOTFOUND: the job has no such step. */
+int step_get(struct store *s, uint64_t id, struct slice name, struct page *page,
+             struct step *ret) MUSTER_MUSTCHECK;
+int step_put(struct store *s, uint64_t id, const struct step *step) MUSTER_MUSTCHECK;
+int step_totals_put(struct store *s, uint64_t id, const struct step_totals *t) MUSTER_MUSTCHECK;
+/* What the steps add to the space of a parked job. */
+uint64_t step_totals_space(const struct step_totals *t);
+
+/* The following functions take any job's head, and treat a job without JOB_STEPS as empty. */
+
+/* If `page` is NULL, `awaited` is left out. */
+int step_totals_get(struct store *s, const struct job_head *job, struct page *page,
+                    struct step_totals *ret) MUSTER_MUSTCHECK;
+/* The step that a run last waited for. It may be closed by now. *ret is NULL if there is none. */
+int step_awaited(struct store *s, const struct job_head *job, struct page *page,
+                 const struct step **ret) MUSTER_MUSTCHECK;
+/* Leaves out each value that is larger than `value_max` bytes. */
+int steps_read(struct store *s, const struct job_head *job, size_t value_max, struct page *page,
+               struct step_list *ret) MUSTER_MUSTCHECK;
+int steps_drop(struct store *s, const struct job_head *job) MUSTER_MUSTCHECK;
+
+/* Appends the steps to s->gather for the history, with at most `values_max` bytes of values. */
+int steps_pack(struct store *s, const struct job_head *job, size_t values_max) MUSTER_MUSTCHECK;
+/* The reverse; `value_max` is as in steps_read(). */
+int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct page *page,
+                 struct step_list *ret) MUSTER_MUSTCHECK;
+
+/* For op_update(): keeps the flags of steps in the job's new head, which the core does not know.
+ * Puts the job to sleep if it snoozes for a step, and drops the steps for a retry from the start.
+ */
+int steps_update_head(struct store *s, struct op *op, const struct job_head *old,
+                      struct job_head *head) MUSTER_MUSTCHECK;
+
+#endif
