@@ -322,6 +322,7 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_BATCH] = verify_batch,
     [TABLE_UNFINISHED] = verify_unfinished,
     [TABLE_RESULT] = verify_result,
+    [TABLE_STEP] = verify_step,
 };
 
 int verify_row(struct verify *v, enum table table, struct slice key, struct slice value)

@@ -47,6 +47,10 @@ struct verify {
         uint32_t number;
         bool exists;
     } schedule; /* the last one looked up */
+    struct {
+        uint64_t id;
+        uint32_t left; /* rows that they count, and that have not come yet */
+    } steps;           /* the last totals, which come before the steps of their job */
 };
 
 /* Returns 0 even if there are problems. Errors: MUSTER_EDAMAGED (the engine cannot continue),
@@ -118,7 +122,9 @@ int verify_stopping(struct verify *v, struct slice key, struct slice value);
 int verify_batch(struct verify *v, struct slice key, struct slice value);
 int verify_unfinished(struct verify *v, struct slice key, struct slice value);
 int verify_result(struct verify *v, struct slice key, struct slice value);
+int verify_step(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
+int verify_job_steps(struct verify *v, struct slice key, const struct job_head *job);
 int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
                         struct queue_tally *q);
 int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,

@@ -57,6 +57,8 @@ static int check_whole_job(struct verify *v, struct slice key, const struct reco
         verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
     if (job->spec.group_key.len)
         verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
+    if (job->head.flags & (JOB_STEPS | JOB_ASLEEP))
+        verify_problem(v, TABLE_READY, key, "a job with steps that has no row by id");
     return verify_job_in_batches(v, key, job, NULL);
 }
 
@@ -128,6 +130,8 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     v->scheduled += h->state == JOB_SCHEDULED;
     v->parked += h->state == JOB_PARKED;
     int error = check_place(v, key, h);
+    if (!error)
+        error = verify_job_steps(v, key, h);
     if (!error)
         error = verify_job_in_batches(v, key, &r, lane->queue);
     return error ? error : verify_job_in_group(v, key, &r, lane->queue);

@@ -3,6 +3,7 @@
 
 #include "broker/store/inner.h"
 #include "broker/store/tables/history_row.h"
+#include "broker/store/tables/steps.h"
 
 struct packed_row {
     uint32_t count;
@@ -360,7 +361,7 @@ bool history_row_good(struct dec content, struct slice *ret_ids)
             return false;
     for (uint32_t i = 0; i < row.count; i++)
         if (!job_parse(&row, i, &p) || p.queue >= names || p.kind >= names ||
-            (p.worker != UINT32_MAX && p.worker >= names))
+            (p.worker != UINT32_MAX && p.worker >= names) || !steps_packed_good(p.job.steps))
             return false;
     *ret_ids = row.ids;
     return true;

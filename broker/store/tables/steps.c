@@ -52,6 +52,13 @@ bool step_decode(struct dec *d, struct slice name, struct step *ret)
            ret->number > 0 && name.len > 0 && name.len <= STEP_NAME_MAX_BYTES;
 }
 
+bool step_row_decode(struct slice key, struct slice value, struct step *ret)
+{
+    struct dec d;
+    return key.len > sizeof(uint64_t) && frame_open(TABLE_STEP, key, value, &d) &&
+           step_decode(&d, key_step_name(key), ret) && ret->value.len == ret->value_bytes;
+}
+
 bool step_totals_decode(struct dec *d, struct step_totals *ret)
 {
     ret->count = (uint32_t)dec_upto(d, STEPS_MAX);
@@ -253,6 +260,16 @@ int steps_pack(struct store *s, const struct job_head *job, size_t values_max)
         error = pack_list(s, &list, values_max);
     page_free(page);
     return error;
+}
+
+bool steps_packed_good(struct slice packed)
+{
+    struct dec d = dec_of(packed);
+    struct step step;
+    uint64_t count = packed.len ? dec_upto(&d, STEPS_MAX) : 0;
+    while (count > 0 && step_decode(&d, dec_bytes(&d), &step))
+        count--;
+    return count == 0 && !d.bad && d.at == d.end;
 }
 
 int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct page *page,

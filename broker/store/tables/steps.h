@@ -14,6 +14,15 @@ struct step_totals {
 /* Decode the content of a row; false if it is invalid. The results borrow from it. */
 bool step_decode(struct dec *d, struct slice name, struct step *ret);
 bool step_totals_decode(struct dec *d, struct step_totals *ret);
+/* Like step_decode(), for a row that a cursor has found. */
+bool step_row_decode(struct slice key, struct slice value, struct step *ret);
+
+/* Whether the job may have JOB_ASLEEP. `awaited` is as from step_awaited(). */
+static inline bool steps_allow_sleep(const struct job_head *job, const struct step *awaited)
+{
+    return job->state == JOB_SCHEDULED && !(job->flags & JOB_BLOCKED) && awaited &&
+           step_is_awaitable(awaited);
+}
 
 /* The time until the step's deadline; DELAY_MAX_MS if it has none. */
 uint64_t step_left_ms(const struct store *s, const struct step *step);
@@ -41,7 +50,9 @@ int steps_drop(struct store *s, const struct job_head *job) MUSTER_MUSTCHECK;
 
 /* Appends the steps to s->gather for the history, with at most `values_max` bytes of values. */
 int steps_pack(struct store *s, const struct job_head *job, size_t values_max) MUSTER_MUSTCHECK;
-/* The reverse; `value_max` is as in steps_read(). */
+/* Whether all steps in it can be decoded. An empty slice has none. */
+bool steps_packed_good(struct slice packed);
+/* The reverse of steps_pack(); `value_max` is as in steps_read(). */
 int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct page *page,
                  struct step_list *ret) MUSTER_MUSTCHECK;
 
