@@ -236,6 +236,7 @@ void losses_report(struct rebuild *r)
         [TABLE_GROUP] = "limits and holds of single groups",
         [TABLE_BATCH] = "batches that have no live jobs",
         [TABLE_RESULT] = "results that batches keep",
+        [TABLE_STEP] = "steps and signals of jobs",
     };
     if (r->remains->commits_lost)
         report_commits(r);

@@ -15,6 +15,8 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
 
 /* ---- between the files of this folder. Functions return 0 or a fatal error. ---- */
 
+#define SALVAGED_CODE "salvaged" /* of attempts and steps that are made up here */
+
 /* How many jobs a queue had, and how many were found. */
 struct queue_balance {
     bool known;                              /* its row was intact */
@@ -47,6 +49,8 @@ struct found_job {
     struct record record;
     enum origin origin;
     bool has_row;
+    bool lacks_steps;    /* a step or a signal is lost, or may be */
+    uint64_t step_bytes; /* what its steps add to the space of a parked job */
 };
 
 /* ---- rebuild.c ---- */
@@ -76,6 +80,11 @@ int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, stru
                      struct found_job *ret) MUSTER_MUSTCHECK;
 /* After the batches: groups, jobs, and what belongs to jobs. */
 int rebuild_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
+
+/* ---- rebuild_steps.c ---- */
+
+/* Call before the job is stored. Copies its steps, and adjusts `job` to them. */
+int rebuild_steps(struct rebuild *r, struct found_job *job) MUSTER_MUSTCHECK;
 
 /* ---- rebuild_batches.c ---- */
 

@@ -6,7 +6,6 @@
 #include "broker/store/salvage/rebuild.h"
 #include "proto/base/text/text.h"
 
-#define PARK_CODE    "salvaged"
 #define REASON_BYTES 320
 
 /* A job that has a row by ID never loses it, so one in READY beside that is outdated. */
@@ -68,7 +67,7 @@ static int put_attempt(struct rebuild *r, const struct job_head *head, const cha
                                     .outcome = ATTEMPT_FAILED,
                                     .exit_status = -1,
                                     .ended_ms = r->to->now_ms,
-                                    .code = slice_str(PARK_CODE),
+                                    .code = slice_str(SALVAGED_CODE),
                                     .message = slice_str(reason)};
     return attempt_put(r->to, head->id, &attempt);
 }
@@ -85,7 +84,8 @@ static int park(struct rebuild *r, struct found_job *job, const char *reason)
     head->state = JOB_PARKED;
     head->due_ms = r->to->now_ms;
     head->delay_ms = 0;
-    head->flags &= ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT);
+    head->flags &=
+        ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT | JOB_ASLEEP);
     job_id_format(head->id, id);
     rebuild_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     return error || !batch.len
@@ -106,22 +106,46 @@ static int hold_back_queue(struct rebuild *r, const struct lane *lane)
     return rebuild_pause(r, lane);
 }
 
-/* A job whose time has not come cannot have run, and would lose that time by being parked. An
- * ordered one could be overtaken while it is parked. So these two pause their queue. */
-static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
+/* A job whose time has not come cannot have run, and would lose that time by being parked. */
+static bool is_early(const struct rebuild *r, const struct job_head *head)
+{
+    return head->state == JOB_SCHEDULED && head->due_ms > r->to->now_ms && !head->attempts;
+}
+
+static void note_still(struct rebuild *r, const struct job_head *head, const char *reason)
 {
     char id[JOB_ID_TEXT_BYTES];
+    job_id_format(head->id, id);
+    rebuild_note(r, NOTE_STILL, "still %s: job %s: %s", job_state_name((enum job_state)head->state),
+                 id, reason);
+}
+
+/* An early job is not parked, and an ordered one could be overtaken while it is. So these two pause
+ * their queue. */
+static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
+{
     const struct job_head *head = &job->record.head;
-    bool early = head->state == JOB_SCHEDULED && head->due_ms > r->to->now_ms && !head->attempts;
+    bool early = is_early(r, head);
     int error = early || job->record.spec.ordered ? hold_back_queue(r, lane) : 0;
     if (error)
         return error;
     if (!early && head->state != JOB_PARKED)
         return park(r, job, "only an older copy was left, so it may have ended since");
-    job_id_format(head->id, id);
-    rebuild_note(r, NOTE_STILL,
-                 "still %s: job %s: only an older copy was left, so it may have been %s",
-                 job_state_name((enum job_state)head->state), id, early ? "cancelled" : "deleted");
+    note_still(r, head,
+               early ? "only an older copy was left, so it may have been cancelled"
+                     : "only an older copy was left, so it may have been deleted");
+    return 0;
+}
+
+static int keep_job_that_lacks_steps(struct rebuild *r, struct found_job *job)
+{
+    static const char reason[] =
+        "steps or signals may be lost; a retry runs such steps again, and waits for such signals";
+    const struct job_head *head = &job->record.head;
+    bool early = is_early(r, head);
+    if (!early && head->state != JOB_PARKED)
+        return park(r, job, reason);
+    note_still(r, head, early ? "signals may be lost; send them again" : reason);
     return 0;
 }
 
@@ -150,22 +174,26 @@ static int hold_back(struct rebuild *r, const struct lane *lane, struct found_jo
 
 /* Alerts and the limits of age go by the time at which a job was parked. */
 static int enter_place(struct rebuild *r, struct lane *lane, const struct job_head *head,
-                       bool was_parked)
+                       bool was_parked, uint64_t step_bytes)
 {
     struct key k;
     struct dec d;
     struct store *s = r->to;
-    struct parked_record now = {.at_ms = s->now_ms, .bytes = s->scratch.len}, then;
+    struct parked_record now = {.at_ms = s->now_ms, .bytes = s->scratch.len + step_bytes};
+    struct parked_record then;
     bool known = was_parked && row_get(r->from, TABLE_PARKED, key_u64(&k, head->id), &d) == 0 &&
                  parked_decode(&d, &then);
     s->now_ms = known ? then.at_ms : now.at_ms;
-    int error = place_enter(s, lane, head, known ? then.bytes : now.bytes);
+    int error =
+        place_enter(s, lane, head, known && then.bytes > now.bytes ? then.bytes : now.bytes);
     s->now_ms = now.at_ms;
     return error;
 }
 
-static int put_with_row(struct rebuild *r, struct lane *lane, struct record *job, bool was_parked)
+static int put_with_row(struct rebuild *r, struct lane *lane, struct found_job *found,
+                        bool was_parked)
 {
+    struct record *job = &found->record;
     struct job_head *head = &job->head;
     head->flags |= JOB_HAS_ROW;
     lane->rows++;
@@ -174,7 +202,7 @@ static int put_with_row(struct rebuild *r, struct lane *lane, struct record *job
         error = unique_claim(r->to, head->lane, job->spec.unique_key, head->id);
     if (!error)
         error = job_put(r->to, head, &job->spec, job->args);
-    return error ? error : enter_place(r, lane, head, was_parked);
+    return error ? error : enter_place(r, lane, head, was_parked, found->step_bytes);
 }
 
 static int put_in_lane(struct store *s, struct lane *lane, const struct record *job)
@@ -199,7 +227,7 @@ static int replace_lost_attempt(struct rebuild *r, const struct job_head *head)
 
 static int copy_job(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
-    struct found_job job;
+    struct found_job job = {0};
     struct job_head *head = &job.record.head;
     struct lane *lane;
     int error = rebuild_find_job(r, table, key, value, &job);
@@ -212,14 +240,18 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     idmap_remove(&r->remains->unreadable, head->id);
     head->lane = lane->number;
     bool was_parked = head->state == JOB_PARKED;
-    error = hold_back(r, lane, &job);
+    error = rebuild_steps(r, &job);
+    if (!error)
+        error = hold_back(r, lane, &job);
+    if (!error && job.lacks_steps)
+        error = keep_job_that_lacks_steps(r, &job);
     if (!error)
         error = replace_lost_attempt(r, head);
     if (!error)
         error = gate_rejoin(r->to, lane, head, &job.record.spec);
     if (error)
         return error;
-    return job.has_row ? put_with_row(r, lane, &job.record, was_parked)
+    return job.has_row ? put_with_row(r, lane, &job, was_parked)
                        : put_in_lane(r->to, lane, &job.record);
 }
 
