@@ -158,6 +158,10 @@ GROUPS 53 1:queue:STR 2:after:STR 3:limit:NUM 4:group_key:STR 5:limited:NUM
 BATCHES 54 1:name:STR 2:after:STR 3:limit:NUM 4:state:STR 5:totals:NUM
 BATCH_RESULTS 55 1:name:STR 2:after:NUM 3:limit:NUM
 DELETE 56 1:ids:COL64 2:queues:STRS
+STEPS 57 1:id:NUM 2:run:NUM 3:queues:STRS
+STEP 58 1:id:NUM 2:run:NUM 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:message:STR 8:type:NUM
+    9:state:NUM 10:timeout_ms:NUM 11:took_ms:NUM
+SIGNAL 59 1:id:NUM 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:message:STR
 """
 
 

@@ -390,8 +390,19 @@ def make_rules():
     )
 
 
+def make_steps():
+    step = dict(id=ID, run=1, name="charge")
+    bad_message("steps without a run", "malformed", "STEPS", dict(id=ID))
+    bad_message("step without a name", "malformed", "STEP", step, drop=["name"])
+    bad_message("step with a name over its limit", "too_big", "STEP", step, name="n" * 129)
+    bad_message("step of type 4", "too_big", "STEP", step, type=4)
+    bad_message("step that says it has timed out", "too_big", "STEP", step, state=3)
+    bad_message("signal without a job", "malformed", "SIGNAL", dict(name="approved"))
+
+
 make_frames()
 make_headers()
 make_fields()
 make_schedules()
 make_rules()
+make_steps()

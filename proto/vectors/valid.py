@@ -2,6 +2,7 @@
 import struct
 
 from encode import (
+    ARGS,
     CHECKPOINT,
     DETAIL,
     DONE,
@@ -381,6 +382,21 @@ def make_schedules():
     )
 
 
+def make_steps():
+    run = dict(id=ID, run=2)
+    good("all steps of a job", "STEPS", 65, **run, queues=["shop.*"])
+    good("a step is done", "STEP", 66, **run, name="charge", value=ARGS, state=1, took_ms=120)
+    good("a try of a step has failed", "STEP", 67, **run, name="charge", code="declined",
+         message="the card was declined")
+    good("a wait with a timeout", "STEP", 68, **run, queues=["shop.*"], name="approved", type=2,
+         timeout_ms=604_800_000)
+    good("a signal without a value", "SIGNAL", 69, id=ID, name="approved")
+    good("a signal with a value", "SIGNAL", 70, id=ID, queues=["shop.*"], name="n" * 128,
+         value=ARGS)
+    good("a signal with an error", "SIGNAL", 71, id=ID, name="ship", code="batch_failed",
+         message="a job was cancelled")
+
+
 def make_feed():
     item = mapping([(text("topic"), text("job.completed.mail")), (text("id"), text("1k8dmk"))])
     good("events", "EVENTS", epoch=5, turn=99, previous=80, count=1, items=array([item]))
@@ -463,3 +479,4 @@ make_client()
 make_schedules()
 make_feed()
 make_forms()
+make_steps()
