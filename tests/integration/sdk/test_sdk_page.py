@@ -60,6 +60,15 @@ export async function wrong() {
   });
   // @ts-expect-error: and the handler of a definition
   (await import("./definitions.js")).exportOrders.handle(() => 1);
+  report.handle(async (_, { step }) => {
+    (await step.run("a", async () => {})) satisfies null;
+    (await step.callMany("b", greet, [{ name: "Ada" }])) satisfies string[];
+    // @ts-expect-error: and the args of a call
+    await step.call("c", greet, {});
+    // @ts-expect-error: a wait may time out
+    (await step.wait<string>("d")).trim();
+    return [];
+  });
 }
 """,
     "transactions.ts": """import pg from "pg";

@@ -2,6 +2,8 @@
 import { inspect, types } from "node:util";
 import { CAUSES_MAX, classNameOf } from "./errors.js";
 
+export const TEXT_MAX = 65_536; // muster keeps no more of a log
+const CODE_MAX = 256;
 const INSPECT_LEVELS = 3;
 const INSPECT_ITEMS = 100;
 const OWN_FRAMES = /\n +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]$/gm;
@@ -57,6 +59,18 @@ export function bare(thrown: unknown): BareError {
   } catch {
     return new BareError("the thrown value cannot be read");
   }
+}
+
+/** An error as muster stores it. */
+export function describeError(error: unknown): { code: string; message: string } {
+  const { code, name } = Object(error);
+  const { message, cause, errors } = bare(error);
+  const isText = (value: unknown) => typeof value === "string" && value.trim();
+  // A refused connection to "localhost" is an AggregateError without a message.
+  let text: string = [message, errors?.[0]?.message].find(isText) ?? String(name ?? message);
+  if (isError(cause) && !text.includes(cause.message)) text += `: ${cause.message}`;
+  const word: string = [code, name].find(isText) ?? "Error";
+  return { code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) };
 }
 
 /** A value to log, in which errors are bare, also those in arrays and plain objects. */

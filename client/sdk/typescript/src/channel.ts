@@ -35,6 +35,8 @@ function die(message: string): never {
 }
 
 export class Channel implements Reporter {
+  draining = false;
+
   readonly #socket: net.Socket;
   #unsent = "";
 
@@ -53,6 +55,7 @@ export class Channel implements Reporter {
         if (!line.trim()) continue;
         const message = parse(line);
         if ("refused" in message) die(`the worker refused this process: ${message.refused}`);
+        if ("draining" in message) this.draining = true;
         receive(message);
       }
     });

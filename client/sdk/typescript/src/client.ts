@@ -1,12 +1,13 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
-import { Call, foreignFailure, type Request, type Wait } from "./http.js";
+import { Call, foreignFailure, type Request, TOO_OLD_CODES, type Wait } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
-import { type Reader, tryToRead } from "./json.js";
+import { encode, FOR_LINE, type Reader, tryToRead } from "./json.js";
 import { checkName } from "./options.js";
 import { resultError } from "./result.js";
 import { state } from "./state.js";
+import { checkStepName, type StepChange, type StepOutcome, type StepRow } from "./steps.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 
 /** Where the jobs are: in muster, or in the fake. */
@@ -17,6 +18,17 @@ export interface Backend {
   cancel(id: string): Promise<JobInfo>;
   batch(name: string): Promise<BatchInfo>;
   results(name: string, after: string | undefined): Promise<ResultPage>;
+  replay(run: SteppingRun): Promise<StepRow[]>;
+  /** Returns the row as it is stored. */
+  writeStep(run: SteppingRun, change: StepChange): Promise<StepRow>;
+  signal(id: string, name: string, outcome: StepOutcome): Promise<{ duplicate: boolean }>;
+}
+
+/** A run that reads and writes its steps. */
+export interface SteppingRun {
+  readonly id: string;
+  readonly token: string;
+  readonly stopped: boolean;
 }
 
 export interface ResultPage {
@@ -42,11 +54,16 @@ function camelCase(object: object): object {
 
 export const readJob: Reader<JobInfo> = (job) => {
   const progress = job.progress && camelCase(job.progress);
-  return { ...camelCase(job), progress, attempts: job.attempts.map(camelCase) } as JobInfo;
+  const steps = job.steps && { steps: job.steps.map(camelCase) };
+  const attempts = job.attempts.map(camelCase);
+  return { ...camelCase(job), progress, attempts, ...steps } as JobInfo;
 };
 const readBatch: Reader<BatchInfo> = (batch) =>
   "members" in batch && (camelCase(batch) as BatchInfo);
 const readResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
+const readRows: Reader<{ steps: StepRow[] }> = (reply) => Array.isArray(reply.steps) && reply;
+const readRow: Reader<StepRow> = (row) => "origin" in row && row;
+const readSignal: Reader<{ duplicate: boolean }> = (reply) => "duplicate" in reply && reply;
 
 interface RequestOptions {
   wait?: Wait | undefined;
@@ -54,15 +71,17 @@ interface RequestOptions {
   token?: string | undefined;
   /** It is repeated only if it has not been sent. */
   once?: boolean;
+  /** It is repeated until this run is stopped, however long that takes. */
+  run?: SteppingRun;
 }
 
 export async function request<Value>(
   read: Reader<Value>,
   method: Request["method"],
   path: string,
-  { wait, body, token, once }: RequestOptions = {},
+  { wait, body, token, once, run }: RequestOptions = {},
 ): Promise<Value> {
-  const call = new Call(wait);
+  let call = new Call(wait);
   // A retry does not wait again: the call would run out of time although muster is back.
   for (let query = wait?.ms ? `?wait=${wait.ms}ms` : ""; ; query = "") {
     let reply = await call.send(method, path + query, body, token);
@@ -72,7 +91,11 @@ export async function request<Value>(
     if (value) return value;
     const failure = typeof reply === "string" ? foreignFailure(call.url, 200) : reply;
     const wasSent = failure.unsure || failure.error.code !== "unreachable";
-    if (!failure.temporary || (once && wasSent) || !(await call.retry())) throw failure.error;
+    const givesUp = run && (run.stopped || TOO_OLD_CODES.includes(failure.error.code));
+    if (!failure.temporary || (once && wasSent) || givesUp) throw failure.error;
+    if (await call.retry()) continue;
+    if (!run) throw failure.error;
+    call = new Call();
   }
 }
 
@@ -87,6 +110,12 @@ function batchPathOf(name: string): string {
   return `/v1/batches/${encodeURIComponent(name)}`;
 }
 
+/** An object as JSON, with one more key whose value is JSON already. */
+function bodyWith(fields: object, key: string, json: string | undefined): string {
+  const body = JSON.stringify(fields);
+  return json === undefined ? body : `${body.slice(0, -1)},"${key}":${json}}`;
+}
+
 const overHttp: Backend = {
   submit: submitOverHttp,
   get: (id, wait) => request(readJob, "GET", pathOf(id), { wait }),
@@ -94,6 +123,18 @@ const overHttp: Backend = {
   batch: (name) => request(readBatch, "GET", batchPathOf(name)),
   results: (name, after) =>
     request(readResults, "GET", `${batchPathOf(name)}/results${after ? `?after=${after}` : ""}`),
+  async replay(run) {
+    const body = JSON.stringify({ token: run.token });
+    return (await request(readRows, "POST", `${pathOf(run.id)}/replay`, { body, run })).steps;
+  },
+  writeStep(run, { result, ...change }) {
+    const body = bodyWith({ token: run.token, ...change }, "result", result);
+    return request(readRow, "POST", `${pathOf(run.id)}/steps`, { body, run });
+  },
+  signal(id, name, { result, error }) {
+    const body = bodyWith({ name, error }, "value", result);
+    return request(readSignal, "POST", `${pathOf(id)}/signals`, { body });
+  },
 };
 
 export function backend(): Backend {
@@ -139,6 +180,20 @@ export async function waitFor<Result = unknown>(
 /** Cancels a job, and aborts its signal if it is running. Throws `wrong_state` if it has ended. */
 export async function cancel(id: string): Promise<JobInfo> {
   return backend().cancel(id);
+}
+
+/**
+ * Ends the job's wait of this name with a value, also if the job has not reached it yet. Resolves
+ * when that is stored, and is safe to repeat. Throws `too_late` after the wait's timeout,
+ * `key_conflict` if it has another value, and `wrong_state` if the job has ended.
+ */
+export async function sendSignal(
+  id: string,
+  name: string,
+  value: unknown = true,
+): Promise<{ duplicate: boolean }> {
+  checkStepName(name);
+  return backend().signal(id, name, { result: encode(value, `step ${name}: value`, FOR_LINE) });
 }
 
 function checkResult<Result>(id: string, result: unknown): Result {

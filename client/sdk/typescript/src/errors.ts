@@ -70,6 +70,18 @@ export class JobFailedError extends MusterError {
 }
 share(JobFailedError, "JobFailedError");
 
+/** A step has failed for good. `code` is that of its last error. Every run gets the same one. */
+export class StepError extends MusterError {
+  /** The step's name. */
+  readonly step: string;
+
+  constructor(step: string, error: JobInfo["error"]) {
+    super(error?.code ?? "Error", `step ${step} has failed: ${error?.message ?? error?.code}`);
+    this.step = step;
+  }
+}
+share(StepError, "StepError");
+
 /** Throw this if retrying cannot help: the job is kept until somebody retries or deletes it. */
 export class Park extends Error {
   readonly code: string;
@@ -91,6 +103,9 @@ export class Snooze extends Error {
   }
 }
 share(Snooze, "Snooze");
+
+/** Gives a job back between two steps, so that another process goes on with it. */
+export class Release extends Snooze {}
 
 /**
  * Throw this if an API has answered 429. The job is snoozed, and for as long no job of its group

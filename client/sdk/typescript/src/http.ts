@@ -44,6 +44,8 @@ const PERMANENT_CODES = [
   "too_many_lanes",
   "queue_full",
 ];
+/** The broker does not know what `muster web` has asked of it. */
+export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
 export const DOTS = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 // As Node, Bun and Deno say it. Other runtimes leave the doubt.
@@ -107,7 +109,7 @@ export function headers(body: string | undefined, token?: string): Record<string
 
 /** For an error that muster has reported. */
 export function failureOf(code: string, message: string): Failure {
-  const vague = code === "too_big" && !message.includes("max-");
+  const vague = code === "too_big" && !message.includes("max-") && !message.startsWith("step ");
   const text = vague ? "its args exceed the broker's max-payload" : message.replace(FATE, "");
   const error = new MusterError(code, text.replace(/set allow_empty$/, "set allowEmpty"));
   return { error, temporary: !PERMANENT_CODES.includes(code), unsure: code === "timeout" };

@@ -6,6 +6,7 @@ export {
   getBatch,
   getJob,
   type Submitted,
+  sendSignal,
   type WaitOptions,
   waitFor,
 } from "./client.js";
@@ -17,6 +18,7 @@ export {
   MusterError,
   Park,
   Snooze,
+  StepError,
   SubmitError,
   SubmitManyError,
 } from "./errors.js";
@@ -29,6 +31,7 @@ export type {
   JobState,
   Progress,
   QueueInfo,
+  StepInfo,
 } from "./info.js";
 export {
   type AnyJob,
@@ -47,3 +50,4 @@ export { deleteSchedule, putSchedule, type Schedule, syncSchedules } from "./sch
 export type { Schema } from "./schema.js";
 export type { Sql, SubmittedInSql } from "./sql.js";
 export { type Config, configure } from "./state.js";
+export type { Steps } from "./steps.js";

@@ -20,11 +20,29 @@ export interface Attempt {
   log: string | null;
 }
 
+export interface StepInfo {
+  name: string;
+  type: "run" | "sleep" | "wait" | "call";
+  /** Only an open step can change. */
+  state: "open" | "done" | "failed" | "timeout";
+  /** Of the type `run`: how often its work has returned or thrown. */
+  tries: number;
+  /** Also null if it is longer than 1 KiB, or no longer kept. */
+  result: unknown;
+  /** Why it has failed, or why its last try has. */
+  error: { code: string; message: string | null } | null;
+  startedAt: string;
+  endedAt: string | null;
+  /** The deadline of a sleep or wait. */
+  until: string | null;
+}
+
 export interface JobInfo<Result = unknown> {
   id: string;
   kind: string;
   queue: string;
   groupKey: string | null;
+  ordered?: boolean;
   uniqueKey: string | null;
   batch: string | null;
   /** The batches that it waits, or has waited for. */
@@ -38,6 +56,8 @@ export interface JobInfo<Result = unknown> {
   checkpoint: unknown;
   failures: number;
   attempts: Attempt[];
+  /** In the order of their making. Jobs without steps, and those of a list, lack it. */
+  steps?: StepInfo[];
   createdAt: string;
   startedAt: string | null;
   finishedAt: string | null;

@@ -15,6 +15,7 @@ import {
 import { encodeChecked, type Schema } from "./schema.js";
 import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
+import type { Steps } from "./steps.js";
 import { keyOf, type NewJobs } from "./submit.js";
 
 /** One attempt of a job, as its handler sees it. All members may be destructured. */
@@ -44,6 +45,8 @@ export interface Run {
   readonly checkpoint: unknown;
   /** Says that everything up to here is done. The value has up to 64 KiB. */
   readonly saveCheckpoint: (value: NonNullable<unknown>) => void;
+  /** Work that is not repeated once it is done, and waits that hold no slot. */
+  readonly step: Steps;
   readonly progress: (report: ProgressReport) => void;
   /** Writes a line to the job's log, as `console.log` does while the job runs. */
   readonly log: (...values: unknown[]) => void;
@@ -77,8 +80,8 @@ export interface JobSpec<Args, Result, Input> extends Omit<JobOptions<Input>, "o
   onFailure?: FailureHandler<Args> | boolean | string | undefined;
 }
 
-/** A handler that returns nothing has the result null. */
-type StoredResult<Result> = Result extends void ? null : Result;
+/** A handler or step that returns nothing has the result null. */
+export type StoredResult<Result> = Result extends void ? null : Result;
 
 type InSql<Input = unknown> = SubmitOptions<Input> & { sql: Sql };
 
@@ -184,7 +187,7 @@ function parseFailure(meta = ""): JobFailure {
   throw new Park("the job's meta names no failure; only muster submits a failure handler");
 }
 
-async function store(jobs: NewJobs): Promise<Submitted[]> {
+export async function store(jobs: NewJobs): Promise<Submitted[]> {
   const outcomes = await backend().submit(jobs);
   const results = outcomes.map((outcome) => ("id" in outcome ? new Submitted(outcome) : outcome));
   const first = results.find((result) => result instanceof SubmitError);

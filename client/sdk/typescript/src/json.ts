@@ -19,6 +19,9 @@ export interface EncodeOptions {
   maxBytes?: number;
 }
 
+/** For what a job sends: the worker would end the process for a much longer line. */
+export const FOR_LINE: EncodeOptions = { maxBytes: 15 << 20 };
+
 const DEPTH_MAX = 31; // muster allows 32, and the line around the value is one of them
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;

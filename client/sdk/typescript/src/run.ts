@@ -1,15 +1,27 @@
 // Runs one attempt of a job, for the worker and for the fake.
 import { AsyncResource } from "node:async_hooks";
 import { format } from "node:util";
-import { bare, isError, withBareErrors } from "./bare-error.js";
+import { bare, describeError, isError, TEXT_MAX, withBareErrors } from "./bare-error.js";
+import { collector } from "./call.js";
 import { parseDuration } from "./duration.js";
-import { findVerdict, Hold, invalid, isFailure, MusterError, Park, Snooze } from "./errors.js";
+import {
+  findVerdict,
+  Hold,
+  invalid,
+  isFailure,
+  MusterError,
+  Park,
+  Release,
+  Snooze,
+} from "./errors.js";
 import { around, type Hooks } from "./hooks.js";
 import type { AnyJob, ProgressReport, Run } from "./job.js";
-import { encode } from "./json.js";
+import { encode, FOR_LINE } from "./json.js";
 import { notStored } from "./result.js";
 import { type Schema, validate } from "./schema.js";
 import { state } from "./state.js";
+import { StepRunner } from "./step-runner.js";
+import type { Steps } from "./steps.js";
 
 /** A job as the worker hands it out. */
 export interface JobLine {
@@ -41,13 +53,12 @@ export type Answer = [
 export interface Reporter {
   /** Reports are written faster than they are read. */
   readonly congested: boolean;
+  /** The process gets no more jobs, and ends after the last one. */
+  readonly draining?: boolean;
   report(token: string, report: Report): void;
 }
 
 const HOLD_MS = 100;
-const CODE_MAX = 256;
-const TEXT_MAX = 65_536; // muster keeps no more of a log
-const FOR_LINE = { maxBytes: 15 << 20 }; // the worker would end the process for a much longer one
 const STOP_MESSAGES: Record<string, string> = {
   timeout: "the job has reached its time limit",
   cancel: "the job was cancelled",
@@ -59,17 +70,7 @@ const STOP_MESSAGES: Record<string, string> = {
 const toNumber = (count: unknown) => (count == null ? undefined : Number(count));
 
 function errorAnswer(type: "error" | "park", error: unknown): Answer {
-  const { code, name } = Object(error);
-  const { message, cause, errors } = bare(error);
-  const isText = (value: unknown) => typeof value === "string" && value.trim();
-  // A refused connection to "localhost" is an AggregateError without a message.
-  let text: string = [message, errors?.[0]?.message].find(isText) ?? String(name ?? message);
-  if (isError(cause) && !text.includes(cause.message)) text += `: ${cause.message}`;
-  const word: string = [code, name].find(isText) ?? "Error";
-  return [
-    type,
-    JSON.stringify({ code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) }),
-  ];
+  return [type, JSON.stringify(describeError(error))];
 }
 
 /** Args that do not fit are no reason to park: in a rolling deploy, newer code may accept them. */
@@ -117,8 +118,12 @@ export class JobRun implements Run {
   #signalWasRead = false;
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
-  /** What AsyncLocalStorage had when the handler threw, such as an error tracker's scope. */
-  #errorScope: AsyncResource | undefined;
+  #steps: StepRunner | undefined;
+  /** Settle the call of the handler. */
+  #resolve: ((result: unknown) => void) | undefined;
+  #reject: ((error: unknown) => void) | undefined;
+  /** The first error, and what AsyncLocalStorage had then, such as an error tracker's scope. */
+  #thrown: { error: unknown; scope: AsyncResource } | undefined;
   #failure: Error | undefined;
   #heldLog = "";
   #heldCheckpoint = "";
@@ -150,6 +155,21 @@ export class JobRun implements Run {
     this.#signalWasRead = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
+  }
+
+  /** Made on first use, so that a job without steps does not pay for them. */
+  get step(): Steps {
+    if (!this.#reject) throw invalid("steps are for the handler, not for a hook");
+    this.#steps ??= new StepRunner(this);
+    return this.#steps;
+  }
+
+  get stopped(): boolean {
+    return this.#stopped !== undefined;
+  }
+
+  get draining(): boolean {
+    return this.#reporter.draining === true;
   }
 
   readonly log = (...values: unknown[]): void =>
@@ -224,11 +244,22 @@ export class JobRun implements Run {
     this.#controller.abort(reason);
   }
 
+  /** Unlike `signal.throwIfAborted()`, this does not count as a use of the signal. */
+  throwIfStopped(): void {
+    this.#controller?.signal.throwIfAborted();
+  }
+
+  /** For work that has returned: it may have left a loop `while (!signal.aborted)`, half done. */
+  throwIfInterrupted(): void {
+    if (this.#signalWasRead) this.throwIfStopped();
+  }
+
   /** Never rejects. `onFailure` is called after the hooks `failure`. */
   async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
-      const result = await around("run", this, () => this.#call(job));
+      const call = () => this.#call(job);
+      const result = await (job === collector ? call() : around("run", this, call));
       if (this.#unhandled) throw this.#unhandled.error;
       answer = this.#answerToResult(result);
     } catch (error) {
@@ -242,26 +273,57 @@ export class JobRun implements Run {
   }
 
   #reportFailure(error: Error, onFailure: Hooks["failure"]): void {
-    const scope = this.#errorScope ?? new AsyncResource("muster.failure");
+    const scope = this.#thrown?.scope ?? new AsyncResource("muster.failure");
     for (const hooks of [...(state.config.hooks ?? []), { failure: onFailure }])
       scope
         .runInAsyncScope(async () => hooks.failure?.(this, error))
         .catch((second) => process.emitWarning(`a failure hook threw ${bare(second).stack}`));
   }
 
-  async #call(job: AnyJob | undefined): Promise<unknown> {
-    if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
+  /** Not an async function, because a step must be able to end it while the handler hangs. */
+  #call(job: AnyJob | undefined): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
+      this.#resolve = resolve;
+      this.#reject = reject;
+      this.#steps = this.#thrown = undefined; // a hook may call the handler again
+      if (!job.schema) this.#start(job, this.#args);
+      else parseArgs(job.schema, this.#args).then((args) => this.#start(job, args), this.end);
+    });
+  }
+
+  #start(job: AnyJob, args: unknown): void {
     try {
-      const args = job.schema ? await parseArgs(job.schema, this.#args) : this.#args;
-      const result = await job.handler(args as never, this);
-      // It may have left a loop such as `while (!signal.aborted)`, with its work half done.
-      if (this.#signalWasRead) this.signal.throwIfAborted();
-      // These fail the attempt whatever it returns, and the hooks should see that.
-      if (this.#unhandled || this.#stopped === "timeout") this.signal.throwIfAborted();
-      return result;
+      Promise.resolve(job.handler?.(args as never, this)).then(this.#finish, this.end);
     } catch (error) {
-      this.#errorScope = new AsyncResource("muster.failure");
-      throw error;
+      this.end(error);
+    }
+  }
+
+  /** Ends the run as if the handler had thrown this. The first error counts. */
+  readonly end = (error: unknown): void => {
+    this.#thrown ??= { error, scope: new AsyncResource("muster.failure") };
+    this.#finish();
+  };
+
+  /** Steps that are under way are finished and stored first. */
+  readonly #finish = (result?: unknown): void => {
+    if (this.#steps) void this.#steps.close().then(() => this.#settle(result));
+    else this.#settle(result);
+  };
+
+  #settle(result: unknown): void {
+    if (this.#thrown) {
+      this.#reject?.(this.#thrown.error);
+      return;
+    }
+    try {
+      this.throwIfInterrupted();
+      // These fail the attempt whatever it returns, and the hooks should see that.
+      if (this.#unhandled || this.#stopped === "timeout") this.throwIfStopped();
+      this.#resolve?.(result);
+    } catch (error) {
+      this.end(error);
     }
   }
 
@@ -280,6 +342,7 @@ export class JobRun implements Run {
     try {
       const verdict = findVerdict(error);
       if (verdict instanceof Hold) return hold(verdict);
+      if (verdict instanceof Release) return ["release", "true"];
       if (verdict instanceof Snooze) return snooze(verdict);
       if (verdict instanceof Park) return this.#fail(error, errorAnswer("park", verdict));
       if (verdict) return ["discard", "true"];

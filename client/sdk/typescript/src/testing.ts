@@ -1,10 +1,11 @@
 // A fake for unit tests: jobs stay in memory, and run when the test says so.
 import { isDeepStrictEqual } from "node:util";
 import type { Filter } from "./api.js";
-import type { ResultPage } from "./client.js";
+import type { ResultPage, SteppingRun } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
 import { FakeBatch, judge } from "./fake-batch.js";
 import { FakeSchedules } from "./fake-schedules.js";
+import { FakeSteps } from "./fake-steps.js";
 import type { Wait } from "./http.js";
 import { type Attempt, type BatchInfo, hasEnded, type JobInfo, type JobState } from "./info.js";
 import { type AnyJob, Job } from "./job.js";
@@ -13,6 +14,7 @@ import type { CheckedOptions } from "./options.js";
 import { type Answer, byKind, JobRun, type Report } from "./run.js";
 import type { ScheduleEntry } from "./schedules.js";
 import { type FakeBackend, state } from "./state.js";
+import type { StepChange, StepOutcome, StepRow } from "./steps.js";
 import { keyOf, type NewJobs, type Stored } from "./submit.js";
 
 export interface FakeJob extends JobInfo {
@@ -28,7 +30,8 @@ export interface FakeJobs extends Disposable {
   /**
    * Gives each waiting job one attempt, whatever its delay, and also the jobs that these submit.
    * Returns the jobs that ran. Those that failed or snoozed wait for the next call, and so do
-   * the jobs that wait for them, in an ordered group or with `after`.
+   * the jobs that wait for them, in an ordered group or with `after`. A step's sleep is skipped.
+   * If no job can run at all, the wait with the earliest deadline times out first.
    */
   run(): Promise<FakeJob[]>;
   /** While this is true, a submit gives its job one attempt, and throws what the handler throws. */
@@ -51,10 +54,12 @@ interface Entry {
   /** What its handler threw last, and the job that its failure for good has made. */
   error?: Error;
   failureEntry?: Entry;
+  steps?: FakeSteps;
 }
 
 const MAX_ATTEMPTS = 25;
 const RUNS_MAX = 10_000;
+const SNOOZES_MAX = 100;
 const OUTCOMES: Record<Answer[0], [Attempt["outcome"], JobState]> = {
   ok: ["completed", "completed"],
   error: ["failed", "scheduled"],
@@ -72,6 +77,7 @@ function newJob(id: string, kind: string, args: string, options: CheckedOptions)
   const { uniqueKey = null, groupKey = uniqueKey, batch = null } = keys;
   return {
     ...{ groupKey, uniqueKey, batch, after: options.after?.length ? options.after : null },
+    ordered: options.ordered === true,
     ...{ id, kind, options, queue: String(options.queue ?? "default"), args: decode(args) },
     state: options.delay || options.at || options.debounce ? "scheduled" : "ready",
     ...{ result: null, error: null, progress: null, checkpoint: null, failures: 0, attempts: [] },
@@ -254,11 +260,31 @@ class Fake implements FakeBackend {
   }
 
   canRun(entry: Entry): boolean {
-    return !hasEnded(entry.job.state) && !this.#waiters.has(entry) && firstOf(entry) === entry;
+    const waits = this.#waiters.has(entry) || entry.steps?.blocker;
+    return !hasEnded(entry.job.state) && !waits && firstOf(entry) === entry;
   }
 
-  /** A job that can run now and brings this one nearer to its end, if there is one. */
-  #nextFor(entry: Entry, seen = new Set<Entry>()): Entry | undefined {
+  /** Ends the wait with the earliest deadline, and returns its job, if there is one. */
+  timeOutWait(): Entry | undefined {
+    const deadline = ({ steps }: Entry) => steps?.blocker?.until ?? "";
+    const waiting = [...this.entries.values()].filter(deadline);
+    const [first] = waiting.sort((a, b) => deadline(a).localeCompare(deadline(b)));
+    first?.steps?.timeOut();
+    return first;
+  }
+
+  /** Any job may end a step's wait, so all run before it times out; those that poll, not forever. */
+  #nextForStep(snoozes: Map<Entry, number>): Entry | undefined {
+    for (const entry of this.entries.values()) {
+      const hasHandler = this.#handlers.has(entry.job.kind) || entry.definition.handler;
+      const polls = (snoozes.get(entry) ?? 0) >= SNOOZES_MAX;
+      if (hasHandler && !polls && !entry.running && this.canRun(entry)) return entry;
+    }
+    return this.timeOutWait();
+  }
+
+  /** A job that can run now and brings this one nearer to its end. `seen` gets those that wait. */
+  #nextFor(entry: Entry, seen: Set<Entry>): Entry | undefined {
     if (hasEnded(entry.job.state) || seen.has(entry)) return undefined;
     if (this.canRun(entry)) return entry;
     seen.add(entry);
@@ -275,10 +301,19 @@ class Fake implements FakeBackend {
   async get(id: string, wait?: Wait): Promise<JobInfo> {
     const entry = this.#find(id);
     const limit = this.entries.size + RUNS_MAX;
+    const snoozes = new Map<Entry, number>();
     this.settle();
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
       if (runs === limit) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
-      const next = this.#nextFor(entry);
+      const waiting = new Set<Entry>();
+      let next = this.#nextFor(entry, waiting);
+      const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blocker);
+      if (asleep) next = this.#nextForStep(snoozes);
+      if (!next && asleep)
+        throw new Error(
+          `job ${asleep.job.id} waits at step ${asleep.steps?.blocker?.name}, ` +
+            "which has no timeout, and no other job can end it",
+        );
       if (!next && this.#waiters.has(entry))
         throw new Error(`job ${id} waits for ${entry.job.after}, which a parked job holds up`);
       if (!next)
@@ -286,6 +321,8 @@ class Fake implements FakeBackend {
           `job ${id} waits behind job ${firstOf(entry).job.id} of its group, which is parked`,
         );
       await this.attempt(next);
+      if (next.job.attempts.at(-1)?.outcome === "snoozed" && !next.steps?.blocker)
+        snoozes.set(next, (snoozes.get(next) ?? 0) + 1);
       this.settle();
     }
     return { ...entry.job };
@@ -335,6 +372,24 @@ class Fake implements FakeBackend {
       job.state = "cancelled";
     }
     return { ...job };
+  }
+
+  async replay({ id }: SteppingRun): Promise<StepRow[]> {
+    return this.#stepsOf(id).replay();
+  }
+
+  async writeStep({ id }: SteppingRun, change: StepChange): Promise<StepRow> {
+    return this.#stepsOf(id).write(change);
+  }
+
+  async signal(id: string, name: string, outcome: StepOutcome): Promise<{ duplicate: boolean }> {
+    return this.#stepsOf(id).signal(name, outcome);
+  }
+
+  #stepsOf(id: string): FakeSteps {
+    const entry = this.#find(id);
+    entry.steps ??= new FakeSteps(entry.job);
+    return entry.steps;
   }
 
   #find(id: string): Entry {
@@ -422,6 +477,8 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
     async run() {
       const ran = new Set<FakeJob>();
       const limit = fake.entries.size + RUNS_MAX;
+      fake.settle();
+      if (![...fake.entries.values()].some((entry) => fake.canRun(entry))) fake.timeOutWait();
       for (let before = -1; before !== ran.size; ) {
         before = ran.size;
         fake.settle();

@@ -1,5 +1,6 @@
 // Runs jobs as a child of muster-worker, which takes care of leases, time limits and reconnects.
 import { AsyncResource } from "node:async_hooks";
+import { collector } from "./call.js";
 import { Channel } from "./channel.js";
 import { catchStrayErrors, currentRun, printFailure, runningJob, teeConsole } from "./context.js";
 import { invalid } from "./errors.js";
@@ -44,7 +45,8 @@ function hello(
   if (!Array.isArray(queues) || !queues.length) throw invalid("queues must be an array of names");
   for (const queue of queues) checkName(queue, "the queue");
   queues = [...new Set(queues)];
-  return { hello: 1, slots, queue_slots: queueSlots, kinds: [...kinds.keys()], queues };
+  const names = [...kinds.keys(), collector.kind];
+  return { hello: 1, slots, queue_slots: queueSlots, kinds: names, queues };
 }
 
 /** Without a resource of its own, a value of `enterWith()` would stick to the channel's socket. */
@@ -57,14 +59,14 @@ function serve(kinds: Map<string, AnyJob>, greeting: object): void {
 
   function start(line: JobLine): void {
     const run = new JobRun(line, channel);
+    const job = run.kind === collector.kind ? collector : kinds.get(run.kind);
     running.set(run.token, run);
-    void within(run, () => run.perform(kinds.get(run.kind), printFailure)).then((answer) => {
+    void within(run, () => run.perform(job, printFailure)).then((answer) => {
       running.delete(run.token);
       channel.answer(run.token, answer);
     });
   }
 
-  // `draining` needs no action: the worker sends no more jobs, and then closes the channel.
   function receive(message: Message): void {
     const { token, stop, kind } = message;
     if (token === undefined) return;

@@ -2,5 +2,6 @@
 import "./library/values.js";
 import "./library/submit.js";
 import "./library/fake.js";
+import "./library/steps.js";
 import "./library/worker.js";
 import "./library/applications.js";

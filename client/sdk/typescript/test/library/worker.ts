@@ -19,7 +19,7 @@ test("a process keeps its jobs apart", { timeout: 60_000 }, async (t) => {
   const read = async () => decode((await lines.next()).value) as Record<string, string>;
   const start = (token: string, kind: string, args = "{}") =>
     channel.write(`{"id":"1","token":"${token}","kind":"${kind}","args":${args}}\n`);
-  const kinds = ["talk", "wait", "forget", "leave", "flood", "late"];
+  const kinds = ["talk", "wait", "forget", "leave", "flood", "late", "muster.collect"];
   assert.deepEqual(await read(), { hello: 1, slots: 10, kinds, queues: ["q", "default"] });
 
   start("late", "late");

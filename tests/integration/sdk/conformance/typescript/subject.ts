@@ -1,5 +1,5 @@
 // The subject of the TypeScript library: see ../README.md.
-import { appendFileSync, existsSync, writeSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -19,7 +19,9 @@ import {
   page,
   putSchedule,
   Snooze,
+  StepError,
   SubmitManyError,
+  sendSignal,
   syncSchedules,
   waitFor,
 } from "muster-jobs";
@@ -32,6 +34,45 @@ async function awaitFile(file, signal) {
 
 const [role, value, settings = "{}"] = process.argv.slice(2);
 const met = [];
+
+/** Performs an action of the kind `steps`. */
+async function perform(action, file, run) {
+  const { step, id } = run;
+  const { name, kind, args, options = {} } = action;
+  const inner = (next) => perform(next, file, run);
+  const note = (line) => appendFileSync(file, `${line}\n`);
+  const actions = {
+    async run() {
+      const work = ({ key }) => note(`begin ${key}`) ?? inner(action.work);
+      const value = await step.run(name, work, { attempts: action.attempts });
+      note(`end ${id}/${name}`);
+      return value;
+    },
+    sleep: () => step.sleep(name, action.time),
+    wait: () => step.wait(name, { timeout: action.timeout }),
+    call: () => step.call(name, job(kind), args, camelCase(options)),
+    call_many: () => step.callMany(name, job(kind), args, camelCase(options)),
+    together: () => Promise.all(action.actions.map(inner)),
+    try: () =>
+      inner(action.action).catch((error) => {
+        note("caught");
+        const { step, code, message } = error;
+        return error instanceof StepError ? { step, code, message } : "other";
+      }),
+    first() {
+      note("first");
+      const count = readFileSync(file, "utf8").match(/^first$/gm).length;
+      return inner(count <= action.times ? action.then : action.else);
+    },
+    value: () => action.value,
+    not_json: () => ({ at: new Date() }),
+    throw: () => handlers.fail({ times: Infinity }, run),
+    park: handlers.park,
+    crash: handlers.crash,
+    hold: () => handlers.hold(action, run),
+  };
+  return (await actions[action.do]()) ?? null;
+}
 
 const handlers = {
   echo: (args) => args,
@@ -97,6 +138,11 @@ const handlers = {
   },
   ignore_stop: () => new Promise(() => {}),
   crash: () => process.kill(process.pid, "SIGKILL"),
+  async steps({ script, file }, run) {
+    const values = [];
+    for (const action of script) values.push(await perform(action, file, run));
+    return values;
+  },
 };
 const jobs = Object.entries(handlers).map(([kind, run]) => job(kind, { run }));
 jobs.push(
@@ -173,6 +219,7 @@ const commands = {
   get: ({ id }) => getJob(id),
   wait: ({ id }) => waitFor(id),
   cancel: ({ id }) => cancel(id),
+  signal: ({ id, name, value }) => sendSignal(id, name, value),
   async batch({ name }) {
     const results = [];
     for await (const { result } of batchResults(name)) results.push(result);

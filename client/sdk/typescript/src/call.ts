@@ -1,0 +1,118 @@
+// A step that calls other jobs. They form a batch, and the collector, which waits for that batch,
+// sends their results to the caller as a signal. Each library's collector serves all the others.
+import { backend, batchResults, getBatch, getJob } from "./client.js";
+import { invalid, MusterError, Snooze } from "./errors.js";
+import { Job, type Run, store } from "./job.js";
+import { encode, FOR_LINE } from "./json.js";
+import { checkOptions, type JobOptions, keysOf, mergeOptions } from "./options.js";
+import type { StepOutcome, StepRow } from "./steps.js";
+
+interface Children<Args, Result, Input> {
+  job: Job<Args, Result, Input>;
+  args: Input[];
+  options: JobOptions<Input>;
+}
+
+/** The collector's args: the caller, its step, and the children in the order of their results. */
+interface Collection {
+  id: string;
+  name: string;
+  ids: string[];
+}
+
+const HIDDEN = "[hidden]";
+/** The results cannot reach the caller, whose step then fails. */
+const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
+/** The caller has ended, or its step has. */
+const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", "gone"];
+
+/** A waiting job holds up its ordered group, so a child in that group would never start. */
+export async function checkGroup<Args, Result, Input>(
+  caller: Run,
+  { job, args, options }: Children<Args, Result, Input>,
+): Promise<void> {
+  const merged = mergeOptions(job.options, options as JobOptions);
+  if (caller.groupKey === undefined || (merged.queue ?? "default") !== caller.queue) return;
+  const shared = checkOptions(job.kind, merged);
+  const groups = (keysOf(job.kind, merged, args) ?? [{}]).map((own) => {
+    const { groupKey, uniqueKey } = { ...shared, ...own };
+    return groupKey ?? uniqueKey;
+  });
+  if (!groups.includes(caller.groupKey)) return;
+  const { ordered, uniqueKey } = await getJob(caller.id);
+  if (ordered || uniqueKey === caller.groupKey)
+    throw invalid(
+      `${job.kind} would wait behind its caller in the ordered group ${caller.groupKey}; ` +
+        "give it another group or queue",
+    );
+}
+
+/** Safe to repeat: each job has a key, and the collector, which comes last, seals the batch. */
+export async function submitChildren<Args, Result, Input>(
+  { id, queue }: Run,
+  { name, origin }: StepRow,
+  { job, args, options }: Children<Args, Result, Input>,
+): Promise<void> {
+  const batch = `${id}/${origin}`;
+  const known = await getBatch(batch).catch((error: MusterError) => {
+    if (error.code !== "not_found") throw error;
+  });
+  if (known && known.state !== "open") return;
+  const sent = await job.submitMany(args, {
+    ...options,
+    batch,
+    keepResult: true,
+    idempotencyKey: batch,
+  });
+  const collection: Collection = { id, name, ids: sent.map((child) => child.id) };
+  // Not through submit(), since the application's hooks are for its own jobs.
+  await store({
+    definition: collector,
+    args: [encode(collection, "args")],
+    options: { queue, after: [batch], expect: sent.length, runIf: "ended", idempotencyKey: batch },
+    keys: undefined,
+    many: false,
+  });
+}
+
+function hasHidden(value: unknown): boolean {
+  if (typeof value !== "object" || !value) return value === HIDDEN;
+  return Object.values(value).some(hasHidden);
+}
+
+/** The results as JSON, in the order of `ids`. */
+async function readResults(batch: string, ids: readonly string[]): Promise<string> {
+  const { state, lost } = await getBatch(batch);
+  if (lost || state === "failed")
+    throw new MusterError("batch_failed", `a job of ${batch} was cancelled, expired or deleted`);
+  if (state !== "completed") throw new Snooze("1m"); // somebody may retry a parked child
+  const results = new Map<string, unknown>();
+  for await (const { id, result } of batchResults(batch)) {
+    if (hasHidden(result))
+      throw new MusterError(
+        "hidden_result",
+        `\`muster web --hide\` masks a key in the result of job ${id}; rename that key`,
+      );
+    results.set(id, result);
+  }
+  const inOrder = ids.map((id) => results.get(id));
+  return encode(inOrder, "results", FOR_LINE);
+}
+
+async function collect({ id, name, ids }: Collection, { after: [batch = ""] }: Run): Promise<void> {
+  const signal = (outcome: StepOutcome) =>
+    backend()
+      .signal(id, name, outcome)
+      .catch((error: MusterError) => {
+        if (!UNWANTED_CODES.includes(error.code)) throw error;
+      });
+  try {
+    await signal({ result: await readResults(batch, ids) });
+  } catch (error) {
+    const { code, message } = error as MusterError;
+    if (!UNDELIVERABLE_CODES.includes(code)) throw error;
+    await signal({ error: { code, message } });
+  }
+}
+
+export const collector = new Job("muster.collect", { run: collect });

@@ -1,0 +1,84 @@
+// The steps of one job in the fake. Sleeps end at once, and a wait times out when the fake says so.
+import { isDeepStrictEqual } from "node:util";
+import { MusterError } from "./errors.js";
+import { hasEnded, type JobInfo, type StepInfo } from "./info.js";
+import { decode, encode } from "./json.js";
+import type { StepChange, StepOutcome, StepRow } from "./steps.js";
+
+type Row = StepRow & StepInfo;
+
+const timeIn = (ms: number) => new Date(Date.now() + ms).toISOString();
+
+/** A handler may change the value that it gets. */
+const copy = (row: Row): Row => ({ ...row, result: decode(encode(row.result, "result")) });
+
+export class FakeSteps {
+  readonly #job: JobInfo;
+  readonly #rows = new Map<string, Row>();
+  /** The wait or call with which the last run has ended. */
+  #awaited = "";
+
+  constructor(job: JobInfo) {
+    this.#job = job;
+  }
+
+  /** The step that keeps the job from running, if there is one. */
+  get blocker(): Row | undefined {
+    const row = this.#rows.get(this.#awaited);
+    const { state, attempts } = this.#job;
+    const isAsleep = state === "scheduled" && attempts.at(-1)?.outcome === "snoozed";
+    return isAsleep && row?.state === "open" ? row : undefined;
+  }
+
+  replay(): Row[] {
+    this.#awaited = "";
+    return Array.from(this.#rows.values(), copy);
+  }
+
+  write({ name, type, state, timeout_ms, ...outcome }: StepChange): Row {
+    let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms);
+    if (row.state !== "open") return copy(row);
+    if (type === "run") row = { ...row, tries: row.tries + 1 };
+    else this.#awaited = name;
+    row = this.#put(row, type === "sleep" ? "done" : state, outcome);
+    if (row.state !== "open") this.#job.failures = 0; // progress forgives them
+    return copy(row);
+  }
+
+  signal(name: string, { result = "true", error }: StepOutcome): { duplicate: boolean } {
+    const row = this.#rows.get(name) ?? this.#newRow(name, "wait");
+    const refuse = (code: string, why: string) => new MusterError(code, `step ${name}: ${why}`);
+    const isSame = error
+      ? isDeepStrictEqual(row.error, error)
+      : row.state === "done" && isDeepStrictEqual(row.result, decode(result));
+    if (isSame && row.type !== "run") return { duplicate: true };
+    const { id, state } = this.#job;
+    if (hasEnded(state) && state !== "parked") throw refuse("wrong_state", `job ${id} is ${state}`);
+    if (row.state === "timeout" || row.type === "sleep") throw refuse("too_late", "its time is up");
+    if (row.type === "run") throw refuse("key_conflict", "it does work, and takes no signal");
+    if (row.state !== "open") throw refuse("key_conflict", "it has ended with another value");
+    this.#put(row, error ? "failed" : "done", error ? { error } : { result });
+    return { duplicate: false };
+  }
+
+  timeOut(): void {
+    if (this.blocker) this.#put(this.blocker, "timeout", {});
+  }
+
+  #newRow(name: string, type: Row["type"], timeoutMs?: number): Row {
+    return {
+      ...{ name, type, state: "open", tries: 0, result: null, error: null },
+      ...{ origin: String(this.#rows.size + 1), left_ms: timeoutMs ?? 0 },
+      ...{ startedAt: timeIn(0), endedAt: null },
+      until: timeoutMs === undefined ? null : timeIn(timeoutMs),
+    };
+  }
+
+  #put(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
+    const endedAt = state === "open" ? null : timeIn(0);
+    const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
+    this.#rows.set(row.name, row);
+    this.#job.steps = [...this.#rows.values()];
+    return row;
+  }
+}

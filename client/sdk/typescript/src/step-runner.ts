@@ -1,0 +1,239 @@
+// The steps of one run: replays those that have ended, performs the others, and ends the run to wait.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { describeError } from "./bare-error.js";
+import { checkGroup, submitChildren } from "./call.js";
+import { backend } from "./client.js";
+import { type Duration, parseDuration } from "./duration.js";
+import { findVerdict, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
+import { TOO_OLD_CODES } from "./http.js";
+import type { Job, StoredResult } from "./job.js";
+import { encode, FOR_LINE } from "./json.js";
+import { checkCount, type JobOptions } from "./options.js";
+import type { JobRun } from "./run.js";
+import { checkStepName, type StepChange, type StepRow, type Steps } from "./steps.js";
+
+/** The work of a `run` step while it is being done. */
+interface Work {
+  name: string;
+  /** It has begun another step. That counts even if it catches the error. */
+  misuse?: Park;
+}
+
+/** Does what a step that has not ended needs. `row` is what earlier runs have stored. */
+type Perform = (row: StepRow | undefined) => Promise<StepRow>;
+
+const STEPS_MAX = 1000;
+/** Errors that no retry can cure. */
+const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
+const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
+const currentWork = new AsyncLocalStorage<Work>();
+
+const never = () => new Promise<never>(() => {});
+
+function misuse(name: string, why: string): Park {
+  return new Park(why.startsWith("step ") ? why : `step ${name}: ${why}`, { code: "invalid_step" });
+}
+
+/** For what the library and muster refuse; errors of a step's own work must not pass here. */
+async function parkIfRefused<T>(name: string, action: () => T | Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    const isMisuse = error instanceof MusterError && MISUSE_CODES.includes(error.code);
+    throw isMisuse ? misuse(name, error.message) : error;
+  }
+}
+
+export class StepRunner implements Steps {
+  readonly #run: JobRun;
+  readonly #names = new Set<string>();
+  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #working = new Set<Work>();
+  #rows: Promise<Map<string, StepRow>> | undefined;
+  #newRows = 0;
+  /** The step that began last is a sleep, wait or call. */
+  #lastWaits = false;
+  #hasWorked = false;
+  #closed = false;
+
+  constructor(run: JobRun) {
+    this.#run = run;
+  }
+
+  /** No more steps begin. Resolves when those under way are stored. */
+  close(): Promise<unknown> {
+    this.#closed = true;
+    return Promise.all(this.#underWay);
+  }
+
+  run<Value>(
+    name: string,
+    work: (step: { key: string }) => Value | PromiseLike<Value>,
+    { attempts }: { attempts?: number | undefined } = {},
+  ): Promise<StoredResult<Value>> {
+    return this.#step(name, "run", async (row) => {
+      if (typeof work !== "function") throw misuse(name, "its work is not a function");
+      if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
+      // Each run does at least one step, so that a job gets on even if every process is drained.
+      if (this.#hasWorked && this.#run.draining) throw new Release();
+      return this.#work(name, work, (row?.tries ?? 0) + 1 >= (attempts ?? Infinity));
+    });
+  }
+
+  async sleep(name: string, time: Duration): Promise<void> {
+    await this.#step(name, "sleep", () =>
+      parkIfRefused(name, () => this.#open(name, "sleep", parseDuration(time, "the time"))),
+    );
+  }
+
+  wait<Value>(
+    name: string,
+    { timeout }: { timeout?: Duration | undefined } = {},
+  ): Promise<Value | undefined> {
+    const toMs = () => (timeout === undefined ? undefined : parseDuration(timeout, "timeout"));
+    return this.#step(name, "wait", () =>
+      parkIfRefused(name, () => this.#open(name, "wait", toMs())),
+    );
+  }
+
+  async call<Args, Result, Input>(
+    name: string,
+    job: Job<Args, Result, Input>,
+    args: Input,
+    options?: JobOptions<Input>,
+  ): Promise<StoredResult<Result>> {
+    return (await this.callMany(name, job, [args], options))[0] as StoredResult<Result>;
+  }
+
+  callMany<Args, Result, Input>(
+    name: string,
+    job: Job<Args, Result, Input>,
+    args: Iterable<Input>,
+    options: JobOptions<Input> = {},
+  ): Promise<StoredResult<Result>[]> {
+    return this.#step(name, "call", (stored) =>
+      parkIfRefused(name, async () => {
+        const children = { job, args: [...args], options };
+        if (!stored && !children.args.length) return { state: "done", result: [] } as StepRow;
+        await checkGroup(this.#run, children);
+        const row = await this.#open(name, "call");
+        if (row.state === "open") await submitChildren(this.#run, row, children);
+        return row;
+      }),
+    );
+  }
+
+  async #step<Value>(name: string, type: StepRow["type"], perform: Perform): Promise<Value> {
+    const outer = currentWork.getStore();
+    if (outer && this.#working.has(outer)) {
+      outer.misuse = misuse(name, `it is inside of step ${outer.name}; move it out`);
+      throw outer.misuse;
+    }
+    if (this.#closed || this.#run.ended) return this.#ignore(name);
+    const outcome = this.#settle(name, type, perform).catch((error) => this.#run.end(error));
+    this.#underWay.add(outcome);
+    const row = await outcome;
+    this.#underWay.delete(outcome);
+    if (!row) return never();
+    if (row.state === "failed") throw new StepError(name, row.error);
+    return (row.state === "timeout" ? undefined : row.result) as Value;
+  }
+
+  #ignore(name: string): Promise<never> {
+    const advice = "await all other work before a sleep, wait or call, and before returning";
+    if (this.#lastWaits || this.#run.ended)
+      console.warn(`muster: step ${name} of job ${this.#run.id} came after its run; ${advice}`);
+    return never();
+  }
+
+  /** Returns the row of a step that has ended, or throws what ends the run. */
+  async #settle(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
+    this.#admit(name, type);
+    this.#rows ??= this.#replay();
+    const rows = await this.#rows;
+    const stored = rows.get(name);
+    if (stored && stored.type !== type)
+      throw misuse(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
+    if (stored && stored.state !== "open") return stored;
+    if (!stored && rows.size + ++this.#newRows > STEPS_MAX)
+      throw misuse(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
+    await parkIfRefused(name, () => checkStepName(name));
+    this.#run.throwIfStopped();
+    const row = await perform(stored);
+    const waits = row.state === "open" && type !== "run";
+    this.#run.write(`step ${name}: ${waits ? WAITING[type] : row.state}\n`);
+    if (waits) throw new Snooze(`${row.left_ms}ms`);
+    return row;
+  }
+
+  #admit(name: string, type: StepRow["type"]): void {
+    if (this.#underWay.size && (type !== "run" || this.#lastWaits))
+      throw misuse(name, "it overlaps another step, but a sleep, wait or call must run alone");
+    if (this.#names.has(name))
+      throw misuse(name, "the name is used twice; in a loop, put a number into it");
+    this.#names.add(name);
+    this.#lastWaits = type !== "run";
+  }
+
+  /** Returns the row if it is closed. Otherwise it throws what the work has thrown. */
+  async #work(
+    name: string,
+    action: (step: { key: string }) => unknown,
+    isLastTry: boolean,
+  ): Promise<StepRow> {
+    const work: Work = { name };
+    const began = performance.now();
+    const write = (change: () => Omit<StepChange, "name" | "type">) => {
+      const took_ms = Math.round(performance.now() - began);
+      return parkIfRefused(name, () => this.#write({ name, type: "run", took_ms, ...change() }));
+    };
+    let value: unknown;
+    this.#working.add(work);
+    try {
+      value = await currentWork.run(work, action, { key: `${this.#run.id}/${name}` });
+      if (work.misuse) throw work.misuse;
+      this.#run.throwIfInterrupted();
+    } catch (thrown) {
+      const error = work.misuse ?? thrown;
+      const verdict = findVerdict(error);
+      const isTry = verdict ? verdict instanceof Park && !work.misuse : !this.#run.stopped;
+      if (!isTry) throw error;
+      const state = isLastTry && !verdict ? "failed" : "open";
+      const row = await write(() => ({ state, error: describeError(error) }));
+      if (row.state !== "open") return row;
+      this.#run.write(`step ${name}: failed in try ${row.tries}\n`);
+      throw error;
+    } finally {
+      this.#working.delete(work);
+      this.#hasWorked = true;
+    }
+    return write(() => ({ state: "done", result: encode(value ?? null, "result", FOR_LINE) }));
+  }
+
+  /** Every run that waits must write this: a signal ends only the snooze that follows it. */
+  #open(name: string, type: StepRow["type"], timeout_ms?: number): Promise<StepRow> {
+    return this.#write({ name, type, state: "open", timeout_ms });
+  }
+
+  #write(change: StepChange): Promise<StepRow> {
+    return backend().writeStep(this.#run, change).catch(this.#rethrow);
+  }
+
+  async #replay(): Promise<Map<string, StepRow>> {
+    try {
+      return new Map((await backend().replay(this.#run)).map((row) => [row.name, row]));
+    } catch (error) {
+      const { code, message } = error as MusterError;
+      if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#rethrow(error);
+      const advice = "if muster web or the broker is too old for steps, upgrade it";
+      throw new MusterError(code, `the job's steps cannot be read: ${message}; ${advice}`);
+    }
+  }
+
+  readonly #rethrow = (error: unknown): never => {
+    // This run no longer counts, so its end is no failure for an error tracker.
+    if ((error as MusterError).code === "wrong_state" && !this.#run.stopped)
+      this.#run.stop("abandon");
+    throw error;
+  };
+}

@@ -1,0 +1,110 @@
+// What is particular to TypeScript. The conformance suite has the cases of all libraries.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { configure, getJob, job, type Run, Snooze, sendSignal } from "../../src/index.js";
+import { fakeJobs } from "../../src/testing.js";
+
+const define = <Result>(run: (run: Run) => Promise<Result>) =>
+  job<void, Result>("steps", { run: (_, context) => run(context) });
+
+test("neither `finally` nor an error tracker sees a wait, and no hook sees a collector", async (t) => {
+  using jobs = fakeJobs();
+  const seen: unknown[] = [];
+  t.after(() => configure({ hooks: undefined }));
+  configure({
+    hooks: [
+      {
+        submit: ({ kind }, next) => next().finally(() => seen.push(`submit ${kind}`)),
+        run: ({ kind }, next) =>
+          next().then(
+            (result) => (seen.push(`${kind} returns`) && result) as typeof result,
+            (error) => Promise.reject(seen.push(error instanceof Snooze && "snooze") && error),
+          ),
+        failure: (_, error) => seen.push(error),
+      },
+    ],
+  });
+  const child = job("child", { run: (n: number) => n + 1 });
+  const caller = define(({ step }) =>
+    step.call("add", child, 1).finally(() => seen.push("finally")),
+  );
+  assert.equal(await (await caller.submit()).result(), 2);
+  assert.equal(seen.join(), "submit steps,submit child,snooze,child returns,finally,steps returns");
+  assert.equal(jobs.all.length, 3);
+});
+
+test("hooks get the error of a step as it was thrown", async () => {
+  using jobs = fakeJobs();
+  jobs.inline = true;
+  const error = new RangeError("declined");
+  const failing = define(({ step }) => step.run("charge", () => Promise.reject(error)));
+  await assert.rejects(failing.submit(), (thrown) => thrown === error);
+  assert.match(jobs.all[0]?.attempts[0]?.log ?? "", /^step charge: failed in try 1\nRangeError/);
+});
+
+test("run() stops at a wait, and the next call lets the earliest deadline pass", async () => {
+  using jobs = fakeJobs();
+  const waiter = job("waiter", {
+    async run(timeout: string, { step }) {
+      const list = await step.run("list", () => [1]);
+      list.push(2); // the next run must not see this
+      await step.sleep("week", "7d");
+      return [list, (await step.wait("go", { timeout })) ?? "timeout"];
+    },
+  });
+  const [late, , signalled] = await waiter.submitMany(["2d", "1d", "1h"]);
+  const results = async () => (await jobs.run()).map(({ result }) => result);
+  assert.deepEqual(await results(), [null, null, null]);
+  await sendSignal(signalled?.id ?? "", "go");
+  assert.deepEqual(await results(), [[[1, 2], true]]);
+  assert.deepEqual(await results(), [[[1, 2], "timeout"]]);
+  const { state, attempts } = await getJob(late?.id ?? "");
+  assert.equal(state, "scheduled");
+  assert.equal(
+    attempts[0]?.log,
+    "step list: done\nstep week: done\nstep go: waiting for a signal\n",
+  );
+});
+
+test("another job may send the signal before the wait times out", async () => {
+  using _ = fakeJobs();
+  const waiter = await define(({ step }) => step.wait("go", { timeout: "1s" })).submit();
+  await job("poller", { run: () => Promise.reject(new Snooze("1s")) }).submit();
+  await job("sender", { run: () => sendSignal(waiter.id, "go", 7) }).submit();
+  assert.equal(await waiter.result(), 7);
+});
+
+test("steps that nobody awaits are finished, and those after the run are not begun", async (t) => {
+  using jobs = fakeJobs();
+  const warn = t.mock.method(console, "warn", () => {});
+  await define(async ({ step }) => {
+    void step.run("slow", () => setImmediate(1));
+    void setImmediate().then(() => setImmediate().then(() => step.run("late", assert.fail)));
+  }).submit();
+  const [ran] = await jobs.run();
+  while (!warn.mock.callCount()) await setImmediate();
+  assert.deepEqual([ran?.state, ran?.steps?.map(({ result }) => result)], ["completed", [1]]);
+  assert.match(warn.mock.calls[0]?.arguments[0], /step late of job \d+ came after its run/);
+});
+
+test("work that returns because its signal was aborted is not stored", async () => {
+  using jobs = fakeJobs();
+  const sent = await define(({ step, signal }) =>
+    step.run("loop", async () => {
+      await sent.cancel();
+      while (!signal.aborted) await setImmediate();
+    }),
+  ).submit();
+  const [ran] = await jobs.run();
+  assert.deepEqual([ran?.state, ran?.steps], ["cancelled", undefined]);
+});
+
+test("only an ordered caller is kept from calling into its own group", async () => {
+  using _ = fakeJobs();
+  const child = job("child", { groupKey: (tenant: string) => tenant, ordered: true, run: () => 1 });
+  const caller = define(({ step }) => step.call("sync", child, "acme"));
+  assert.equal(await (await caller.submit(undefined, { groupKey: "acme" })).result(), 1);
+  const unique = await caller.submit(undefined, { uniqueKey: "acme" });
+  await assert.rejects(unique.result(), /step sync: child would wait behind its caller/);
+});
