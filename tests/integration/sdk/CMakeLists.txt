@@ -1,2 +1,5 @@
 muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit sidekiq)
-muster_integration(released_conformance released_libraries sdk_shards typescript)
+muster_integration(conformance_steps released_conformance released_libraries released_library_steps sdk_shards typescript)
+if(PQ_FOUND)
+  muster_integration(postgres_step_kills)
+endif()

@@ -1,0 +1,61 @@
+"""A proxy before a real muster web, which makes trouble at the writes of a job's steps."""
+import collections
+import http.client
+import json
+from collections.abc import Callable
+
+from conformance import peers
+
+
+class Proxy(peers.Web):
+    """The first time that a write comes, it calls `trouble` and hangs up. The second time it does
+    so after muster web has answered. `writes` counts how often each has come."""
+
+    def __init__(self, host: str, port: int, trouble: Callable[[], object] | None = None) -> None:
+        self.target, self.trouble = (host, port), trouble
+        self.writes: collections.Counter[str] = collections.Counter()
+        self.replaced: dict[bytes, bytes] = {}  # in the bodies of requests
+        super().__init__(["forward"], Forwarded)
+
+
+class Forwarded(peers.Request):
+    server: Proxy
+
+    def count(self, body: bytes) -> int:
+        """How often this write has come; 0 for a read."""
+        if self.command == "GET" or self.path.endswith("/replay"):
+            return 0
+        line = json.loads(body.splitlines()[0])
+        route = self.path.rpartition("/")[2]
+        write = f"submit {line['kind']}" if "kind" in line else f"{route} {line['name']}"
+        with self.server.lock:
+            self.server.writes[write] += 1
+            return self.server.writes[write]
+
+    def is_cut(self, is_due: bool) -> bool:
+        if not (is_due and self.server.trouble):
+            return False
+        self.server.trouble()
+        self.drop()
+        return True
+
+    def forward(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        count = self.count(body)
+        if self.is_cut(count == 1):
+            return
+        for old, new in self.server.replaced.items():
+            body = body.replace(old, new)
+        headers = {name: value for name, value in self.headers.items()
+                   if name.lower() not in ("host", "content-length")}
+        web = http.client.HTTPConnection(*self.server.target, timeout=60)
+        try:
+            web.request(self.command, self.path, body or None, headers)
+            reply = web.getresponse()
+            answer = reply.read()
+        finally:
+            web.close()
+        if not self.is_cut(count == 2):
+            self.write(reply.status, answer)
+
+    do_GET = do_POST = forward

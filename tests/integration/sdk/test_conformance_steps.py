@@ -1,0 +1,392 @@
+"""Durable steps in every library, whatever its language: see conformance/README.md."""
+import contextlib
+import os
+import pathlib
+import shlex
+import signal
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from conformance import peers, scripts
+from conformance.cases import SOON, Has
+from conformance.proxy import Proxy
+from conformance.scripts import (PARK, THROW, Action, call, call_many, completed, first, hold, nap,
+                                 outcomes, refused, run, together, value, wait)
+from lib.cluster import Case
+from lib.kills import KILLS, Kills
+from lib.main import main
+from lib.programs import Program, free_ports, marked, wait_for
+from lib.web import WebCase
+from test_conformance import SUBJECTS, Checks, setUpModule
+
+__all__ = ["setUpModule"]
+Job = dict[str, Any]
+
+
+class StepChecks(Checks):
+    """For the real programs and for the fake."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.files: dict[str, pathlib.Path] = {}
+        self.started = 0
+
+    def start(self, client: peers.Client, *script: Action, **options: Any) -> str:
+        self.started += 1
+        file = self.cluster.folder / f"notes{self.started}"
+        file.touch()
+        job = client.submit("steps", {"script": script, "file": str(file)}, **SOON, **options)
+        self.files[job] = file
+        return job
+
+    def notes(self, job: str) -> list[str]:
+        """Without the job's ID in the keys."""
+        return self.files[job].read_text().replace(f" {job}/", " ").splitlines()
+
+    def begun(self, job: str) -> list[str]:
+        return [line[6:] for line in self.notes(job) if line.startswith("begin ")]
+
+    def check_cases(self, client: peers.Client, table: dict[str, scripts.Case]) -> None:
+        jobs = [self.start(client, *case.script, **case.options) for case in table.values()]
+        for job, case in zip(jobs, table.values()):
+            if case.signal:
+                self.wait_asleep(job)
+                self.assertEqual(client.ask("signal", id=job, **case.signal), {"duplicate": False})
+        for job, (name, case) in zip(jobs, table.items()):
+            with self.subTest(name):
+                self.assertFits(self.ended(client, job), case.job)
+                self.assertEqual(self.begun(job), case.begun)
+                if case.caught is not None:
+                    self.assertEqual("caught" in self.notes(job), case.caught)
+
+    def check_signals(self, client: peers.Client) -> None:
+        """The sender and the job always agree."""
+        def send(name: str, **more: Any) -> Any:
+            answer = client.ask("signal", id=job, name=name, **more)
+            return answer.get("thrown", {}).get("code") or answer
+        job = self.start(client, run("work"), wait("late", timeout="1ms"), PARK)
+        self.assertFits(self.ended(client, job), {"state": "parked"})
+        self.assertEqual(
+            [send("late"), send("work"), send("early", value=[1]), send("early", value=[1]),
+             send("early", value=[2]), send("")],
+            ["too_late", "key_conflict", {"duplicate": False}, {"duplicate": True},
+             "key_conflict", "invalid"])
+
+        job = self.start(client, wait("go"))
+        send("go", value=1)
+        self.assertFits(self.ended(client, job), completed(1))
+        self.assertEqual([send("go", value=1), send("other")], [{"duplicate": True}, "wrong_state"])
+        job = "7zzzzzzzzzzzz"
+        self.assertEqual(send("go"), "not_found")
+
+
+class Fake(StepChecks, Case):
+    broker_first = False
+
+    def wait_asleep(self, job: str) -> None:
+        """Nothing runs before somebody waits for it, so a signal comes first."""
+
+    def ended(self, client: peers.Client, job: str) -> Job:
+        return client.ask("wait", id=job)
+
+    def test_fake(self) -> None:
+        for language, subject in SUBJECTS.items():
+            with self.subTest(language):
+                client = peers.Client(self.cluster, [subject, "fake"])
+                self.check_cases(client, scripts.CASES)
+                self.check_signals(client)
+                job = self.start(client, nap("week", "7d"), wait("approved", timeout="7d"))
+                self.assertFits(self.ended(client, job), completed(None, None))
+                job = self.start(client, wait("never"))
+                self.assertIn("thrown", self.ended(client, job))
+
+
+class RealCase(StepChecks, WebCase):
+    """A broker, muster web, and the worker of one language at a time."""
+
+    broker_first = False
+
+    def setUp(self) -> None:
+        # The address stays the same after a kill.
+        self.flags = (f"--listen=127.0.0.1:{free_ports(1)[0]}", "--hide=secret")
+        super().setUp()
+        self.gate = self.cluster.folder / "gate"
+
+    def start_web(self, *flags: str) -> None:
+        if not self.cluster.broker:
+            self.cluster.start_broker()
+        super().start_web(*flags)
+
+    def start_worker(self, subject: pathlib.Path, *flags: str, url: str = "") -> Program:
+        app = f"--app=exec {shlex.quote(str(subject))} work 20"
+        self.worker = self.cluster.start_worker(app, *flags, slots=20,
+                                                environment={"MUSTER_URL": url or self.url})
+        return self.worker
+
+    def connect(self, subject: pathlib.Path) -> peers.Client:
+        return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
+
+    def languages(self) -> Iterator[tuple[pathlib.Path, peers.Client]]:
+        """Yields each subject and its client, while its worker runs."""
+        for language, subject in SUBJECTS.items():
+            print(language, end=" ", flush=True)
+            self.start_worker(subject)
+            yield subject, self.connect(subject)
+            self.assertEqual(self.worker.stop(), 0)
+
+    def kill_handlers(self) -> None:
+        for pid, command in marked(self.cluster.marker):
+            if command.rstrip().endswith(" work 20"):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+
+    def job(self, job: str) -> Job:
+        return self.get(f"/v1/jobs/{job}")
+
+    def wait_until(self, job: str, condition: Any) -> None:
+        wait_for(lambda: condition(self.job(job)), lambda: f"{self.job(job)} {self.notes(job)}")
+
+    def wait_asleep(self, job: str, reason: str = "signal") -> None:
+        self.wait_until(job, lambda found: (found["waits"] or {}).get("reason") == reason)
+
+    def ended(self, client: peers.Client, job: str) -> Job:
+        self.get(f"/v1/jobs/{job}?wait=30s")  # the library would wait without end
+        return client.ask("get", id=job)
+
+    def children(self, job: str) -> list[Job]:
+        return self.get(f"/v1/jobs?batch={job}/*")["jobs"]
+
+    def collectors(self, job: str) -> list[Job]:
+        found = self.get("/v1/jobs?kind=muster.collect&limit=1000")["jobs"]
+        return [one for one in found if one["after"][0].startswith(f"{job}/")]
+
+    def assert_no_repeat(self, job: str) -> None:
+        """No step's work has begun after the step had returned."""
+        returned = set()
+        for what, _, name in (line.partition(" ") for line in self.notes(job)):
+            self.assertFalse(what == "begin" and name in returned, f"{job}: {self.notes(job)}")
+            if what == "end":
+                returned.add(name)
+
+
+class Real(RealCase):
+    def test_cases(self) -> None:
+        for _, client in self.languages():
+            self.check_cases(client, scripts.CASES | scripts.REAL_CASES)
+            self.check_signals(client)
+
+    def test_edges(self) -> None:
+        for subject, client in self.languages():
+            for check in (self.check_parallel_steps, self.check_wait_beside_step,
+                          self.check_woken_for_nothing, self.check_cancel, self.check_hidden,
+                          self.check_parked_child, self.check_from_start, self.check_drain):
+                self.gate.unlink(missing_ok=True)
+                with self.subTest(check.__name__):
+                    check(client)
+            self.start_worker(subject)
+            self.assertFits(self.ended(client, self.drained), completed(None, "next"))
+            self.assertEqual(self.begun(self.drained), ["slow", "next"])
+
+    def check_parallel_steps(self, client: peers.Client) -> None:
+        """When one fails, the other is finished and stored."""
+        job = self.start(client, together(run("slow", hold(self.gate)),
+                                          run("flaky", first(1, THROW, value(2)))))
+        self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun(job))
+        self.gate.touch()
+        self.assertFits(self.ended(client, job),
+                        completed([None, 2], attempts=outcomes("failed", "completed")))
+        self.assertCountEqual(self.begun(job), ["slow", "flaky", "flaky"])
+
+    def check_wait_beside_step(self, client: peers.Client) -> None:
+        job = self.start(client, together(run("step-a", hold(self.gate)), first(1, wait("step-b"))))
+        self.wait_until(job, lambda _: "first" in self.notes(job))
+        self.gate.touch()
+        self.assertFits(self.ended(client, job), refused("step-"))
+
+    def check_woken_for_nothing(self, client: peers.Client) -> None:
+        """A run that finds its step still open waits again, and a signal still wakes the job."""
+        job = self.start(client, nap("week", "7d"), wait("go"),
+                         call("child", "echo", 1, delay="1h"))
+        for reason, name in ("sleep", "week"), ("signal", "go"), ("call", None):
+            self.wait_asleep(job, reason)
+            before = self.job(job)["attempts"]
+            self.muster("run-now", job)
+            self.wait_until(job, lambda found, before=before: found["attempts"] != before)
+            self.wait_asleep(job, reason)
+            if name:
+                self.assertEqual(client.ask("signal", id=job, name=name), {"duplicate": False})
+        child, = self.children(job)
+        self.muster("run-now", child["id"])
+        self.assertFits(self.ended(client, job), completed(None, True, 1, failures=0))
+
+    def check_cancel(self, client: peers.Client) -> None:
+        asleep = self.start(client, first(1, wait("go")), run("never"))
+        busy = self.start(client, run("slow", hold(self.gate)), run("never"))
+        self.wait_asleep(asleep)
+        self.wait_until(busy, lambda found: found["progress"])
+        for job, notes in (asleep, ["first"]), (busy, ["begin slow"]):
+            client.ask("cancel", id=job)
+            self.assertFits(self.ended(client, job), {"state": "cancelled", "failures": 0})
+            self.assertEqual(self.notes(job), notes)
+
+    def check_hidden(self, client: peers.Client) -> None:
+        """`muster show` does not hide, so it shows what the handler has got."""
+        secret = {"secret": 4711}
+        job = self.start(client, run("read", value(secret)), wait("go"))
+        self.wait_asleep(job)
+        self.assertFits(client.ask("signal", id=job, name="go", value="x" * 300_000),
+                        {"thrown": {"code": "too_big", "message": Has("go")}})
+        client.ask("signal", id=job, name="go", value=secret)
+        self.ended(client, job)
+        self.assertEqual(self.show(job)["result"], [secret, secret])
+
+    def check_parked_child(self, client: peers.Client) -> None:
+        """The caller keeps waiting, and gets the result after a retry."""
+        args = {"script": [first(1, PARK, value(7))], "file": str(self.gate)}
+        job = self.start(client, call("child", "steps", args))
+        collector, = wait_for(lambda: self.collectors(job), "a collector")
+        wait_for(lambda: self.job(collector["id"])["attempts"], "the collector has looked")
+        self.assertFits(self.job(collector["id"]), {"attempts": outcomes("snoozed")})
+        self.wait_asleep(job, "call")
+        child, = self.children(job)
+        self.muster("retry", child["id"])
+        self.wait_state(child["id"], "completed")
+        self.muster("run-now", collector["id"])
+        self.assertFits(self.ended(client, job), completed([7]))
+
+    def check_from_start(self, client: peers.Client) -> None:
+        """A retry keeps the steps, unless it is from the start."""
+        job = self.start(client, run("work"), call("child", "echo", 1), first(2, PARK))
+        for flags, count in ((), 1), (("--from-start",), 2):
+            self.assertFits(self.ended(client, job), {"state": "parked"})
+            self.muster("retry", *flags, job)
+            self.ended(client, job)
+            self.assertEqual((len(self.begun(job)), len(self.children(job))), (count, count))
+        self.assertFits(self.job(job), completed("work", 1, None))
+
+    def check_drain(self, client: peers.Client) -> None:
+        """The running step is finished and stored, and the next one is left to another worker."""
+        job = self.drained = self.start(client, run("slow", hold(self.gate)), run("next"))
+        self.wait_until(job, lambda found: found["progress"])
+        self.worker.signal(signal.SIGTERM)
+        wait_for(lambda: "waiting up to" in self.worker.log(), "the drain")
+        self.gate.touch()
+        self.assertEqual(self.worker.wait(), 0)
+        self.assertFits(self.job(job), {"state": "ready", "attempts": outcomes("released"),
+                                        "steps": [{"name": "slow", "state": "done"}]})
+
+    def test_each_language_goes_on_for_another(self) -> None:
+        """The next language runs the children, collects their results, and replays the caller."""
+        subjects = list(SUBJECTS.values())
+        client, previous = self.connect(subjects[0]), None
+        for turn, subject in enumerate([*subjects, subjects[0]]):
+            self.start_worker(subject, "--queue=default", f"--queue=turn{turn}")
+            if previous:
+                self.assertFits(self.ended(client, previous), completed("work", scripts.VALUES))
+                self.assertEqual(self.begun(previous), ["work"])
+            previous = self.start(client, run("work"),
+                                  call_many("all", "echo", scripts.VALUES, queue=f"turn{turn + 1}"))
+            self.wait_asleep(previous, "call")
+            self.assertEqual(self.worker.stop(), 0)
+
+    # ---- trouble at each write ----
+
+    def check_trouble(self, subject: pathlib.Path, trouble: Any, begun: list[str]) -> Job:
+        """Each write is cut off once before muster has it, and once after."""
+        proxy = Proxy(self.host, self.port, trouble)
+        self.cluster.peers.append(proxy)
+        self.start_worker(subject, url=proxy.url)
+        client = self.connect(subject)
+        job = self.start(client, run("a"), nap("nap"), wait("go"), call_many("all", "echo", [1, 2]),
+                         run("b"), max_attempts=100)
+        self.wait_asleep(job)
+        client.ask("signal", id=job, name="go")
+        ended = self.ended(client, job)
+        self.assertFits(ended, completed("a", None, True, [1, 2], "b"))
+        self.assertEqual(self.begun(job), begun)
+        self.assert_no_repeat(job)
+        self.assertEqual((len(self.children(job)), len(self.collectors(job))), (2, 1))
+        self.assertCountEqual([write for write, count in proxy.writes.items() if count > 1],
+                              ["steps a", "steps nap", "steps go", "steps all", "submit echo",
+                               "submit muster.collect", "signals all", "steps b"])
+        proxy.replaced[b"small value"] = b"x" * 300_000  # args cannot carry one that is too large
+        proxy.trouble = None
+        large = self.start(client, run("large", value("small value")))
+        self.assertFits(self.ended(client, large), refused("large"))
+        self.assertEqual(self.worker.stop(), 0)
+        return ended
+
+    def test_a_write_is_retried(self) -> None:
+        for language, subject in SUBJECTS.items():
+            with self.subTest(language):
+                job = self.check_trouble(subject, lambda: None, ["a", "b"])
+                self.assertNotIn("failed", [attempt["outcome"] for attempt in job["attempts"]])
+
+    def test_a_crash_before_and_after_each_write(self) -> None:
+        self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")  # of collectors
+        for language, subject in SUBJECTS.items():
+            with self.subTest(language):
+                self.check_trouble(subject, self.kill_handlers, ["a", "a", "b", "b"])
+
+
+class StepKills(Kills):
+    """For a RealCase. Each kill meets two new jobs, and those that it has just signalled."""
+
+    def kill(self, victim: str, subject: pathlib.Path) -> None:
+        if victim == "handler":
+            self.kill_handlers()
+        elif victim == "worker":
+            self.worker.kill()
+            self.start_worker(subject)
+        elif victim == "web":
+            self.web.kill()
+            self.start_web(*self.flags)
+        else:
+            self.kill_broker()
+
+    def start_order(self, client: peers.Client) -> tuple[str, list[Any]]:
+        """Returns a new job, and the result that it must have."""
+        before, after = ([f"{word}{n}" for n in range(self.chance.randrange(1, 12))]
+                         for word in ("before", "after"))
+        job = self.start(client, *map(run, before), call_many("all", "echo", [1, 2]), nap("nap"),
+                         wait("go"), *map(run, after), call("one", "echo", 3), max_attempts=1000)
+        return job, [*before, [1, 2], None, job, *after, 3]
+
+    def test_kills(self) -> None:
+        self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")
+        for subject, client in self.languages():
+            results, unsignalled = {}, []
+            victims = (["handler", "worker", "web", "broker"] * KILLS)[:KILLS]
+            self.chance.shuffle(victims)
+            for victim in victims:
+                new = dict(self.start_order(client) for _ in range(2))
+                results |= new
+                wait_for(lambda new=new: any(map(self.notes, new)), "a new job has begun")
+                unsignalled += new
+                self.chance.shuffle(unsignalled)
+                sent = [client.begin("signal", id=job, name="go", value=job)
+                        for job in unsignalled[2:]]
+                del unsignalled[2:]
+                for _ in range(self.chance.randrange(20)):
+                    time.sleep(0.002)  # the kill meets jobs at every stage
+                self.kill(victim, subject)
+                for number in sent:
+                    self.assertIn("duplicate", client.answer(number))
+            for job in unsignalled:
+                client.ask("signal", id=job, name="go", value=job)
+            for job, result in results.items():
+                self.assertFits(self.ended(client, job), completed(*result))
+                self.assert_no_repeat(job)
+                self.assertEqual((len(self.children(job)), len(self.collectors(job))), (3, 2))
+            repeated = sum(len(self.begun(job)) - len(set(self.begun(job))) for job in results)
+            print(f"{KILLS} kills, {len(results)} jobs, {repeated} interrupted steps")
+        self.verify("backup")
+
+
+class Killed(StepKills, RealCase):
+    pass
+
+
+if __name__ == "__main__":
+    main()
