@@ -61,5 +61,9 @@ await browse(shop, async (page, more) => {
     await fetch(`${muster}/v1/queues/default/resume`, { method: "POST" });
     await page.getByText("6 of 6 slices done").waitFor();
     await page.getByRole("heading", { name: "Shop: 2500 customers" }).waitFor();
+
+    await page.getByRole("button", { name: "Order" }).click();
+    await page.getByRole("button", { name: "Approve" }).click();
+    await page.getByText("Shipped, as approved by ada").waitFor();
 });
 end();

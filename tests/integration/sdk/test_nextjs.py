@@ -49,7 +49,7 @@ class Shop(unittest.TestCase):
         sdk.run("npm", "run", "build", cwd=cls.shop)
 
     def test_unit_tests_pass(self):
-        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 7\b")
+        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 8\b")
 
     def test_web_process_lacks_the_dependencies_of_the_handlers(self):
         built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
@@ -76,7 +76,18 @@ class Shop(unittest.TestCase):
         self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
 
         self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
+        self.check_order()
         self.check_mounted_page()
+
+    def check_order(self):
+        """The browser has approved it. The route may be called again."""
+        order = self.newest("order.fulfil")
+        self.assertEqual({step["name"]: step["state"] for step in order["steps"]},
+                         dict.fromkeys(("charge", "cool-off", "approved", "ship"), "done"))
+        logs = "".join(attempt["log"] or "" for attempt in order["attempts"])
+        self.assertEqual((logs.count("charging"), logs.count("shipping")), (1, 1))
+        with urllib.request.urlopen(f"{self.url}/orders/{order['id']}/approve", b"", 60) as answer:
+            self.assertEqual(json.load(answer), {"duplicate": True})
 
     def check_mounted_page(self):
         """A mail fails, and its retry runs for as long as the browser needs to see its log."""

@@ -1,5 +1,5 @@
 "use server";
-import { exportCustomers, type NewCustomer, syncCustomers, updateTiers } from "@/jobs";
+import { exportCustomers, fulfilOrder, type NewCustomer, syncCustomers, updateTiers } from "@/jobs";
 import { readCustomers, submitImport } from "@/lib/upload";
 
 // Where browsers reach `muster web`. A watch token lets them read only its job or batch.
@@ -17,6 +17,11 @@ export async function startTiers() {
 
 export async function startExport() {
   const { id, watchToken } = await exportCustomers.submit();
+  return { url, id, watchToken };
+}
+
+export async function placeOrder() {
+  const { id, watchToken } = await fulfilOrder.submit({ yen: 4200 });
   return { url, id, watchToken };
 }
 

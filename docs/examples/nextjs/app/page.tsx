@@ -2,6 +2,7 @@ import { startSync, startTiers } from "@/app/actions";
 import { Export } from "@/app/export";
 import { Import } from "@/app/import";
 import { JobForm } from "@/app/job-form";
+import { Order } from "@/app/order";
 import { reports, totals } from "@/lib/db";
 
 export const dynamic = "force-dynamic";
@@ -39,6 +40,11 @@ export default function Page() {
         <h2>Export</h2>
         <p>Writes all customers to a CSV file.</p>
         <Export />
+      </section>
+      <section>
+        <h2>Order</h2>
+        <p>Charges the card, waits two seconds, waits for the approval, then ships.</p>
+        <Order />
       </section>
       <section>
         <h2>Daily reports</h2>

@@ -1,8 +1,9 @@
 // No broker runs here: the fake keeps the jobs in memory, and runs them when a test says so.
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import { sendSignal } from "muster-jobs";
 import { fakeJobs } from "muster-jobs/testing";
-import { dailyReport, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
+import { dailyReport, fulfilOrder, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
 import { customerPages, db, reports, writeAll } from "@/lib/db";
 import { readCustomers, submitImport } from "@/lib/upload";
 
@@ -81,4 +82,13 @@ test("an import skips duplicates, and is reported once however often it is uploa
     { to: notify, subject: "Import finished", text: "Customers added: 1. Duplicates skipped: 2." },
   ]);
   assert.throws(() => readCustomers("id,name,spent\n1,Ada,0\n2,Grace,\n"), /line 3, spent/);
+});
+
+test("an order is shipped once it is approved, and otherwise refunded", async () => {
+  using jobs = fakeJobs();
+  const [approved, forgotten] = await fulfilOrder.submitMany([{ yen: 700 }, { yen: 20 }]);
+  await jobs.run(); // both skip their sleep, and wait
+  await sendSignal(approved.id, "approved", { by: "grace" });
+  assert.equal(await approved.result(), "Shipped, as approved by grace");
+  assert.equal(await forgotten.result(), "Refunded"); // nothing else can run, so its wait times out
 });

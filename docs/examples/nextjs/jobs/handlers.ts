@@ -98,3 +98,20 @@ export const reportImport = jobs.reportImport.handle(async ({ notify }, { id, af
     { idempotencyKey: `imported-${id}` },
   );
 });
+
+// Every run starts at the top, and a step that has ended returns what is stored. While the job
+// sleeps or waits, it holds no slot, and survives restarts and deployments.
+export const fulfilOrder = jobs.fulfilOrder.handle(async ({ yen }, { step, log }) => {
+  const payment = await step.run("charge", ({ key }) => {
+    log(`charging ¥${yen} with the idempotency key ${key}`); // stands in for a payment provider
+    return { id: randomUUID() };
+  });
+  await step.sleep("cool-off", "2s"); // a real shop might write "1d"
+  const approval = await step.wait<{ by: string }>("approved", { timeout: "7d" });
+  if (!approval) {
+    await step.run("refund", () => log(`refunding payment ${payment.id}`));
+    return "Refunded";
+  }
+  await step.run("ship", () => log(`shipping for payment ${payment.id}`));
+  return `Shipped, as approved by ${approval.by}`;
+});

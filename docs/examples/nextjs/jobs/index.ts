@@ -33,5 +33,9 @@ export const importSlice = job("customers.import", {
 
 export const reportImport = job("report.import", { args: z.object({ notify: z.email() }) });
 
+export const fulfilOrder = job("order.fulfil", {
+  args: z.object({ yen: z.int() }),
+}).returns<string>();
+
 // muster.yaml says when it runs.
 export const dailyReport = job("report.daily");
