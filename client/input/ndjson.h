@@ -28,9 +28,4 @@ bool ndjson_is_blank(struct slice line);
 int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
                  const struct new_job *defaults, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
-/* The format for args that are too large, with their size and the limit. */
-#define ARGS_TOO_BIG                                                                               \
-    "%zu bytes are over the broker's limit of %u (max-payload); store large data elsewhere "       \
-    "and pass a reference to it, or raise the limit"
-
 #endif

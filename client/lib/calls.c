@@ -78,6 +78,10 @@ static uint64_t needs(const struct msg *request)
         return CAN_DEFAULTS;
     case MSG_DELETE:
         return CAN_DELETE;
+    case MSG_STEPS:
+    case MSG_STEP:
+    case MSG_SIGNAL:
+        return CAN_STEPS;
     case MSG_LOG:
         return CAN_LOG;
     case MSG_HANDOVER:
@@ -98,6 +102,9 @@ static struct call *call_new(struct msg *request, uint64_t patience_ms)
     call->request.patience_ms = patience_ms;
     call->request.early = request->type == MSG_STATS; /* answered even while the store hangs */
     call->request.needs = needs(request);
+    call->request.payload_bytes = request->type == MSG_STEP     ? request->step.value.len
+                                  : request->type == MSG_SIGNAL ? request->signal.value.len
+                                                                : 0;
     call->done_fd = -1;
     buf_init(&call->frame, CLIENT_CALL_MAX_BYTES);
     if (wire_encode(&call->frame, request)) {

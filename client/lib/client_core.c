@@ -212,6 +212,7 @@ static void on_welcome(struct client_core *c, const struct msg *m, uint64_t now_
     c->window = w->window ? (uint32_t)w->window : 1;
     c->window_bytes = w->window_bytes;
     c->capabilities = w->capabilities;
+    c->max_payload = w->max_payload;
     c->beat_at_ms = now_ms + c->heartbeat_ms;
     inbound(c, CLIENT_DO_WELCOMED, m);
 }
@@ -517,6 +518,8 @@ static bool next_request(struct client_core *c, uint64_t now_ms, struct client_a
             continue;
         if (r->needs & ~c->capabilities)
             return drop_request(c, r, MUSTER_EUNKNOWN_TYPE, ret);
+        if (r->payload_bytes > c->max_payload)
+            return drop_request(c, r, MUSTER_ETOOBIG, ret);
         r->sent = true;
         r->sent_ms = now_ms;
         c->unsent_requests--;

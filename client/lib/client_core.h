@@ -65,6 +65,9 @@ struct client_request {
     /* set by the caller: bits of capabilities.def; if the broker lacks them, the request is DROPPED
      * with MUSTER_EUNKNOWN_TYPE */
     uint64_t needs;
+    /* set by the caller: the size of its value. Above the broker's max-payload, the request is
+     * DROPPED with MUSTER_ETOOBIG, because the broker disconnects at a frame that is too large. */
+    uint64_t payload_bytes;
     uint64_t sent_ms;
     bool sent;
 };
@@ -112,7 +115,7 @@ struct client_core {
     uint64_t beat_at_ms;    /* when to send the next HEARTBEAT if something is outstanding */
 
     uint32_t heartbeat_ms, spread_ms, window;
-    uint64_t window_bytes, capabilities;
+    uint64_t window_bytes, capabilities, max_payload;
 
     struct list submits;      /* struct client_submit without a final answer, by number */
     uint64_t next_number;     /* of the next SUBMIT */

@@ -41,4 +41,9 @@ struct muster_new_job {
     void *args;
 };
 
+/* The format for args or a step's value that are too large, with their size and the limit. */
+#define ARGS_TOO_BIG                                                                               \
+    "%zu bytes are over the broker's limit of %u (max-payload); store large data elsewhere "       \
+    "and pass a reference to it, or raise the limit"
+
 #endif

@@ -37,6 +37,8 @@ struct ask ask_cancel(const uint64_t *ids, size_t count);
 struct ask ask_parked(enum muster_parked_action action, const uint64_t *ids, size_t count);
 /* Finished jobs, only of the queues `within`; NULL: of all. */
 struct ask ask_delete(const uint64_t *ids, size_t count, const struct access *within);
+/* A STEPS, STEP or SIGNAL, for the broker of its job. `within` is as above. */
+struct ask ask_steps(const struct msg *request, const struct access *within);
 /* `filter` and `search` NULL: none. `before`: newest first, of ids below this one (UINT64_MAX:
  * all); 0: by rising id. */
 struct ask ask_list(const struct muster_filter *filter, const struct client_search *search,

@@ -4,7 +4,9 @@
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/search.h"
+#include "proto/base/text/utf8.h"
 #include "proto/model/access.h"
+#include "proto/model/step.h"
 #include "proto/wire/wire.h"
 
 #define WAIT_SLACK_MS   10000 /* beyond the hold, before an unanswered WAIT is doubted */
@@ -97,11 +99,17 @@ int muster_parked(muster_client_t *client, enum muster_parked_action action, con
     return question_ask(client, &a, timeout_ms, ret_reply);
 }
 
+/* Empty for NULL, which means all queues. */
+static struct strs queues_of(const struct access *within)
+{
+    return within ? (struct strs){.items = within->patterns, .count = within->count}
+                  : (struct strs){0};
+}
+
 struct ask ask_delete(const uint64_t *ids, size_t count, const struct access *within)
 {
     struct ask a = ask_ids(MSG_DELETE, ids, count);
-    if (within)
-        a.request.delete.queues = (struct strs){.items = within->patterns, .count = within->count};
+    a.request.delete.queues = queues_of(within);
     return a;
 }
 
@@ -166,6 +174,38 @@ int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint
     }
 }
 
+/* ---- steps ---- */
+
+struct ask ask_steps(const struct msg *request, const struct access *within)
+{
+    struct ask a = {.request = *request, .whom = ASK_SHARD};
+    struct msg *m = &a.request;
+    if (m->type == MSG_STEPS) {
+        a.route = m->steps.id & 0xff;
+        m->steps.queues = queues_of(within);
+    } else if (m->type == MSG_STEP) {
+        a.route = m->step.id & 0xff;
+        m->step.queues = queues_of(within);
+    } else {
+        a.route = m->signal.id & 0xff;
+        m->signal.queues = queues_of(within);
+    }
+    return a;
+}
+
+int muster_signal(muster_client_t *client, uint64_t id, const char *name, const void *value,
+                  size_t value_bytes, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    const struct msg_signal m = {
+        .id = id, .name = slice_str(name), .value = slice_of(value, value ? value_bytes : 0)};
+    if (ret_reply)
+        *ret_reply = NULL;
+    if (!utf8_is_text(m.name) || !step_name_valid(m.name) || (value && wire_value_check(m.value)))
+        return MUSTER_EINVAL;
+    struct ask a = ask_steps(&(struct msg){.type = MSG_SIGNAL, .signal = m}, NULL);
+    return question_ask(client, &a, timeout_ms, ret_reply);
+}
+
 /* ---- by filter ---- */
 
 static const struct muster_filter no_filter;
@@ -213,9 +253,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->unique_key = slice_str(search->unique_key);
         m->group_key = slice_str(search->group_key);
         ask_only_batch(&a, search->batch);
-        if (search->within)
-            m->queues =
-                (struct strs){.items = search->within->patterns, .count = search->within->count};
+        m->queues = queues_of(search->within);
     }
     a.how = (struct merge){.by = merge_lists,
                            .sorted = true,

@@ -248,6 +248,24 @@ static void finish_call(struct route *r, struct call *call, int error, const str
         call_free(call);
 }
 
+/* A STEP or SIGNAL whose value is too large gets an answer like the broker's, with the sizes. */
+static void on_dropped(struct route *r, const struct client_action *a)
+{
+    struct call *call = call_of(a->request);
+    struct msg m;
+    char text[MESSAGE_MAX_BYTES];
+    if (a->error != MUSTER_ETOOBIG || wire_decode(buf_slice(&call->frame), &m, text, sizeof text)) {
+        finish_call(r, call, a->error, NULL);
+        return;
+    }
+    struct slice name = m.type == MSG_STEP ? m.step.name : m.signal.name;
+    (void)snprintf(text, sizeof text, "step %.*s: " ARGS_TOO_BIG, SLICE_FMT(name),
+                   (size_t)a->request->payload_bytes, (unsigned)r->core.max_payload);
+    m = (struct msg){.type = MSG_ERROR,
+                     .error = {.code = slice_str(err_code(a->error)), .text = slice_str(text)}};
+    finish_call(r, call, 0, &m);
+}
+
 /* ---- what is to be done ---- */
 
 static void apply(struct route *r, const struct client_action *a, uint64_t now_ms)
@@ -288,7 +306,7 @@ static void apply(struct route *r, const struct client_action *a, uint64_t now_m
         finish_call(r, call_of(a->request), 0, a->received);
         break;
     case CLIENT_DO_DROPPED:
-        finish_call(r, call_of(a->request), a->error, NULL);
+        on_dropped(r, a);
         break;
     }
 }

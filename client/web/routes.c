@@ -219,6 +219,12 @@ static void on_job(struct request *r, int error, muster_reply_t *reply)
         r->route->handle(r);
 }
 
+/* For steps, the broker checks the token's queues, which saves a question. */
+static bool broker_checks_queues(const struct api_route *route)
+{
+    return route->handle == web_replay || route->handle == web_step || route->handle == web_signal;
+}
+
 static void on_schedule(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
@@ -244,7 +250,7 @@ void routes_handle(struct request *r)
     uint64_t id;
     if (r->route->right == RIGHT_READ)
         pending_note_missing(r);
-    if (limited && route_begins(r, "/v1/jobs/")) {
+    if (limited && route_begins(r, "/v1/jobs/") && !broker_checks_queues(r->route)) {
         if (!param_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);

@@ -299,7 +299,7 @@ enum muster_parked_action {
     /* All failed jobs: parked ones are retried, and those waiting for their next attempt start it
      * now and keep their failures. Older brokers return MUSTER_EUNKNOWN_TYPE. */
     MUSTER_PARKED_RUN_NOW = 3,
-    /* The same, but start over: their checkpoints are deleted. */
+    /* The same, but start over: their checkpoints, steps and signals are deleted. */
     MUSTER_PARKED_FROM_START = 4,
     /* Like MUSTER_PARKED_RETRY, but start over. */
     MUSTER_PARKED_RETRY_FROM_START = 5,
@@ -318,6 +318,19 @@ MUSTER_API int muster_parked(muster_client_t *client, enum muster_parked_action 
 MUSTER_API int muster_parked_all(muster_client_t *client, enum muster_parked_action action,
                                  const struct muster_filter *filter, uint64_t timeout_ms,
                                  muster_reply_t **ret_reply);
+
+/* Sends a signal to a job: its wait with this name returns `value`, even if it begins later, and a
+ * sleep with this name is skipped. `name` is 1 to 128 bytes of UTF-8 without control characters.
+ * `value` is one msgpack value, which is copied; NULL: true. On 0, the signal is on disk, and the
+ * body is a map with `duplicate`: whether the job had it already. So it is safe to repeat the call.
+ *
+ * MUSTER_ENOTFOUND, MUSTER_EGONE: there is no such job. MUSTER_ESTATE: it has ended.
+ * MUSTER_ETOOLATE: the wait has timed out. MUSTER_ECONFLICT: the step has another value, or is not
+ * one that waits. MUSTER_ETOOBIG: the value or the job's steps are too large. Older brokers return
+ * MUSTER_EUNKNOWN_TYPE. */
+MUSTER_API int muster_signal(muster_client_t *client, uint64_t id, const char *name,
+                             const void *value, size_t value_bytes, uint64_t timeout_ms,
+                             muster_reply_t **ret_reply);
 
 /* Pauses or resumes a queue. Running jobs continue. This survives restarts of the broker. */
 MUSTER_API int muster_pause(muster_client_t *client, const char *queue, bool paused,

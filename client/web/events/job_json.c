@@ -10,10 +10,11 @@
 
 #define RESULT_MAX 65536u /* larger ones are omitted */
 
-/* Omits what was submitted, and the attempts. */
+/* Omits what was submitted, the attempts and the steps. */
 static bool is_told(struct slice key, struct slice value)
 {
-    static const char *const others[] = {"args", "meta", "set_by", "attempts", "checkpoint"};
+    static const char *const others[] = {"args",     "meta",       "set_by",
+                                         "attempts", "checkpoint", "steps"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (slice_is(key, others[i]))
             return false;

@@ -14,7 +14,7 @@ void problem_as(struct request *r, unsigned status, const char *code, const char
 /* The HTTP status of an error. */
 unsigned problem_status(int error);
 /* Returns the text of an error as err_text() does, but for errors that say little here: it is this
- * server that is stopping, and a broker that is not understood. */
+ * server that is stopping, and a broker that is too old or not understood. */
 const char *problem_text(int error);
 
 #endif

@@ -11,8 +11,7 @@
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
 
-#define ANSWER_MAX_BYTES  ((size_t)1 << 30) /* a reply is in memory already */
-#define MISSING_MAX_BYTES 2048              /* proxies refuse long headers */
+#define MISSING_MAX_BYTES 2048 /* proxies refuse long headers */
 #define TREE_MAX_BYTES    ((size_t)256 << 20)
 
 /* ---- time ---- */
@@ -65,8 +64,8 @@ void pending_review(struct web *w)
 
 /* ---- questions ---- */
 
-/* Pages of jobs take 8 MiB and more, and a job up to 1 MiB, so only this many are requested at
- * once, while others wait for their turn. */
+/* Pages of jobs take 8 MiB and more, a job up to 1 MiB and its steps 4 MiB, so only this many are
+ * requested at once, while others wait for their turn. */
 static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 64};
 
 struct asked {
@@ -85,15 +84,17 @@ struct asked {
 static bool is_order(unsigned type)
 {
     return type == MSG_CANCEL || type == MSG_PARKED || type == MSG_DELETE || type == MSG_PAUSE ||
-           type == MSG_LIMIT_SET || type == MSG_SCHEDULE_PUT || type == MSG_SCHEDULE_ACT;
+           type == MSG_LIMIT_SET || type == MSG_SCHEDULE_PUT || type == MSG_SCHEDULE_ACT ||
+           type == MSG_SIGNAL;
 }
 
 static struct turns *turns_for(struct web *w, const struct ask *a)
 {
-    return a->request.type == MSG_LIST || a->request.type == MSG_BATCH_RESULTS
-               ? &w->turns[TURNS_PAGES]
-           : a->request.type == MSG_GET && a->id_count == 1 ? &w->turns[TURNS_JOBS]
-                                                            : NULL;
+    enum msg_type type = a->request.type;
+    if (type == MSG_LIST || type == MSG_BATCH_RESULTS)
+        return &w->turns[TURNS_PAGES];
+    bool one_job = type == MSG_STEPS || (type == MSG_GET && a->id_count == 1);
+    return one_job ? &w->turns[TURNS_JOBS] : NULL;
 }
 
 static bool is_turn(const struct web *w, const struct turns *t)

@@ -8,6 +8,8 @@
 #include "client/web/http/problem.h"
 #include "proto/json/json.h"
 
+#define ANSWER_MAX_BYTES ((size_t)1 << 30) /* a reply is in memory already */
+
 /* Something that a request waits for. */
 struct pending {
     struct list link; /* in web.pending */
@@ -32,8 +34,8 @@ void pending_review(struct web *w);
 /* Asks, and calls `then` with the answer; that function answers the request or asks again. The
  * reply is destroyed afterwards. An error may come with or without a reply; pass both to
  * pending_problem(). That of an order is `partial` if some brokers have carried it out. A request
- * can only ask one question at a time. What a LIST or BATCH_RESULTS borrows must stay valid until
- * the answer, since the question may have to wait. */
+ * can only ask one question at a time. What a LIST, BATCH_RESULTS or STEPS borrows must stay valid
+ * until the answer, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
 /* Makes the answer name the shards that are away now, unless it names some already. */

@@ -155,6 +155,17 @@ class Api(WebCase):
         self.assertTrue(self.call("batches", 200)["batches"])
         self.assertTrue(self.call("jobs", 200, query="?batch=a/c")["jobs"])
 
+        held = self.call("submit", 201, body={"kind": "hold"})["id"]
+        self.wait_state(held, "running")
+        run = {"token": f"{held}.1"}
+        self.call("step", 200, ID=held, body={**run, "name": "a", "type": "run", "state": "failed",
+                                              "error": {"code": "no"}})
+        self.call("step", 200, ID=held, body={**run, "name": "b", "type": "wait", "state": "open"})
+        self.call("signal", 200, ID=held, body={"name": "b"})
+        self.assertEqual(self.call("replay", 200, ID=held, body=run)["steps"],
+                         self.call("job", 200, ID=held)["steps"])
+        self.cluster.open_gate()
+
         self.call("queues", 200)
         self.call("history", 200)
         self.call("history", 200, query="?queue=default&span=3d&points=60")

@@ -130,6 +130,9 @@ class Examples(PageCase):
         *_, batch, page = map(json.loads, self.shell("batches").splitlines())
         self.assertEqual((batch["state"], len(page["results"])), ("completed", 2))
 
+    def test_signal(self):
+        self.assertEqual(json.loads(self.shell("signal")), {"duplicate": False})
+
     def test_page(self):
         if not shutil.which("node"):
             self.skipTest("there is no node")

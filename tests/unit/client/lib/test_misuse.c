@@ -62,6 +62,7 @@ static void check_all(muster_client_t *c, int wanted)
     assert_int_equal(muster_parked_all(c, MUSTER_PARKED_RETRY, NULL, MUSTER_FOREVER, &reply),
                      wanted);
     assert_int_equal(muster_pause(c, "q", true, MUSTER_FOREVER, &reply), wanted);
+    assert_int_equal(muster_signal(c, id, "a", NULL, 0, MUSTER_FOREVER, &reply), wanted);
     assert_int_equal(muster_queues(c, MUSTER_FOREVER, &reply), wanted);
     assert_int_equal(muster_workers(c, MUSTER_FOREVER, &reply), wanted);
     assert_int_equal(muster_stats(c, MUSTER_FOREVER, &reply), wanted);

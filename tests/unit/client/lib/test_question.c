@@ -177,6 +177,29 @@ static void test_older_brokers_are_not_asked_about_batches(void **state)
     }
 }
 
+static void test_older_brokers_are_not_asked_about_steps(void **state)
+{
+    (void)state;
+    muster_client_destroy(&client);
+    brokers[0].old = true;
+    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    for (enum msg_type type = MSG_STEPS; type <= MSG_SIGNAL; type++) {
+        struct ask a = ask_steps(&(struct msg){.type = type}, NULL);
+        assert_int_equal(question_ask(client, &a, PATIENCE_MS, &last), MUSTER_EUNKNOWN_TYPE);
+    }
+}
+
+static void test_invalid_signals_are_not_sent(void **state)
+{
+    static const char *const names[] = {NULL, "", "a\nb", "\xff"};
+    (void)state;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        assert_int_equal(muster_signal(client, 256, names[i], NULL, 0, PATIENCE_MS, &last),
+                         MUSTER_EINVAL);
+    assert_int_equal(muster_signal(client, 256, "a", "{}", 2, PATIENCE_MS, &last), MUSTER_EINVAL);
+    assert_null(last);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +209,8 @@ int main(void)
         TEST(test_closed),
         TEST(test_older_brokers_are_not_asked_about_limits_or_groups),
         TEST(test_older_brokers_are_not_asked_about_batches),
+        TEST(test_older_brokers_are_not_asked_about_steps),
+        TEST(test_invalid_signals_are_not_sent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,282 @@
+/* steps.c: a run reads and writes the durable steps of its job, and others signal them. The
+ * functions that return a bool have answered with a problem if it is false. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/lib/reply_fields.h"
+#include "client/web/http/params.h"
+#include "client/web/request/audit.h"
+#include "client/web/request/pending.h"
+#include "client/web/routes.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+#include "proto/base/text/words.h"
+#include "proto/model/step.h"
+#include "proto/wire/wire.h"
+
+/* A request's body. The message for the broker borrows from its buffers. */
+struct body {
+    struct request *request;
+    uint64_t id;       /* of the job in the path */
+    struct buf packed; /* the object as msgpack */
+    struct slice name; /* of the step; empty unless it is valid */
+    struct buf code, message;
+};
+
+__attribute__((format(printf, 2, 3))) static bool refuse(const struct body *b, const char *format,
+                                                         ...)
+{
+    char why[512];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, sizeof why, format, args);
+    va_end(args);
+    if (b->name.len)
+        problem(b->request, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(b->name), why);
+    else
+        problem(b->request, MUSTER_EINVAL, "%s", why);
+    return false;
+}
+
+/* ---- the keys of a body ---- */
+
+/* WIRE_NIL if the key is missing, so that null means the same. */
+static struct wire_token member(const struct body *b, const char *key)
+{
+    return field_token(buf_slice(&b->packed), key);
+}
+
+static bool is_listed(struct slice key, const char *keys)
+{
+    for (struct slice one; item_take(&keys, &one);)
+        if (slice_eq(one, key))
+            return true;
+    return false;
+}
+
+/* `keys` are those that the object may have, separated by commas. */
+static bool check_keys(const struct body *b, const char *what, struct slice object,
+                       const char *keys)
+{
+    struct field_list pairs = field_pairs_of(object);
+    if (!pairs.left.data)
+        return refuse(b, "%s must be a JSON object with the keys %s", what, keys);
+    for (struct slice key, value; field_pair_next(&pairs, &key, &value);)
+        if (!is_listed(key, keys))
+            return refuse(b, "%s has the unknown key \"%.*s\"; there are: %s", what,
+                          key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
+    return true;
+}
+
+/* JSON that needs a repair is parsed too, so that its refusal can name the step. Only an error is
+ * accepted in its repaired form: a broken character in its message must not park the job. */
+static bool parse_object(struct body *b, const char *keys)
+{
+    char why[256] = "";
+    struct slice text = b->request->body;
+    int error = text.len ? json_to_msgpack_near((const char *)text.data, text.len, &b->packed, why,
+                                                sizeof why)
+                         : 0;
+    if (error == MUSTER_ENOMEM) {
+        problem(b->request, error, "%s", "");
+        return false;
+    }
+    struct slice name = field_text(buf_slice(&b->packed), "name");
+    b->name = step_name_valid(name) ? name : SLICE_EMPTY;
+    if (error || (*why && member(b, "error").kind == WIRE_NIL))
+        return refuse(b, "not JSON: %s", why);
+    return check_keys(b, "the body", buf_slice(&b->packed), keys);
+}
+
+static bool check_name(const struct body *b)
+{
+    return b->name.len || refuse(b, "name must be a string of " STEP_NAME_RULE);
+}
+
+/* A run's token is ID.RUN. */
+static bool parse_token(const struct body *b, uint64_t *ret_run)
+{
+    char text[JOB_ID_TEXT_BYTES + 16], *end;
+    uint64_t id;
+    struct slice token = field_text(buf_slice(&b->packed), "token");
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token));
+    bool whole = strlen(text) == token.len;
+    char *run = text + strcspn(text, ".");
+    if (*run)
+        *run++ = '\0';
+    *ret_run = strtoull(run, &end, 10);
+    if (!whole || job_id_parse(text, &id) || *run < '1' || *run > '9' || *end ||
+        *ret_run > UINT32_MAX)
+        return refuse(b, "token must be the run's token, such as \"%s.1\"", b->request->name);
+    return id == b->id || refuse(b, "the token is for job %s, not %s", text, b->request->name);
+}
+
+/* Finds the key's value among the first `count` of `names`. */
+static bool parse_choice(const struct body *b, const char *key, const char *const *names,
+                         size_t count, const char *choices, uint64_t *ret)
+{
+    struct slice text = field_text(buf_slice(&b->packed), key);
+    for (*ret = 0; *ret < count; ++*ret)
+        if (slice_is(text, names[*ret]))
+            return true;
+    return refuse(b, "%s must be %s", key, choices);
+}
+
+/* A fraction is rounded up, so that no wait ends early. */
+static bool parse_ms(const struct body *b, const char *key, uint64_t *ret)
+{
+    if (member(b, key).kind == WIRE_NIL)
+        return true;
+    double ms = field_real(buf_slice(&b->packed), key, -1);
+    if (ms < 0 || ms > (double)DELAY_MAX_MS)
+        return refuse(b, "%s must be a number from 0 to %llu (ten years)", key, DELAY_MAX_MS);
+    *ret = (uint64_t)ms + ((double)(uint64_t)ms < ms);
+    return true;
+}
+
+/* Returns up to `most` bytes of the text in the form that the wire takes: whole characters, and no
+ * NUL. */
+static struct slice cut(struct slice text, size_t most, struct buf *to)
+{
+    (void)utf8_mend(slice_of(text.data, text.len < most + 4 ? text.len : most + 4), to);
+    struct slice kept = slice_of(to->data, to->len < most ? to->len : most);
+    kept.len -= utf8_cut_at_end(kept);
+    return kept;
+}
+
+static bool parse_error(struct body *b, struct slice *ret_code, struct slice *ret_message)
+{
+    struct slice error = field_value(buf_slice(&b->packed), "error");
+    if (member(b, "error").kind == WIRE_NIL)
+        return true;
+    if (!check_keys(b, "error", error, "code,message"))
+        return false;
+    enum wire_kind message = field_token(error, "message").kind;
+    if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
+        return refuse(b, "an error needs a code; its code and message must be strings");
+    *ret_code = cut(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
+    *ret_message = cut(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
+    if (b->code.error || b->message.error)
+        problem(b->request, MUSTER_ENOMEM, "%s", "");
+    return !b->code.error && !b->message.error;
+}
+
+/* ---- bodies as messages ---- */
+
+static bool parse_replay(struct body *b, struct msg *m)
+{
+    *m = (struct msg){.type = MSG_STEPS, .steps.id = b->id};
+    return parse_object(b, "token") && parse_token(b, &m->steps.run);
+}
+
+static bool parse_step(struct body *b, struct msg *m)
+{
+    *m = (struct msg){.type = MSG_STEP, .step.id = b->id};
+    struct msg_step *s = &m->step;
+    if (!parse_object(b, "token,name,type,state,result,error,timeout_ms,took_ms") ||
+        !check_name(b) || !parse_token(b, &s->run) ||
+        !parse_choice(b, "type", step_type_names, STEP_TYPE_COUNT, "run, sleep, wait or call",
+                      &s->type) ||
+        !parse_choice(b, "state", step_state_names, STEP_TIMEOUT, "open, done or failed",
+                      &s->state) ||
+        !parse_ms(b, "timeout_ms", &s->timeout_ms) || !parse_ms(b, "took_ms", &s->took_ms) ||
+        !parse_error(b, &s->code, &s->message))
+        return false;
+    s->name = b->name;
+    if (member(b, "timeout_ms").kind != WIRE_NIL)
+        s->has = MSG_BIT(step, timeout_ms); /* 0 is sent as well */
+    if (member(b, "result").kind != WIRE_NIL)
+        s->value = field_value(buf_slice(&b->packed), "result");
+    if (s->state == STEP_DONE)
+        return !s->code.len || refuse(b, "a step that is done cannot have an error");
+    if (s->value.len)
+        return refuse(b, "only a step that is done can have a result");
+    return s->state == STEP_OPEN || s->code.len || refuse(b, "a failed step needs an error");
+}
+
+/* The audit log gets the name, but not the value, which may be a secret. */
+static void audit_name(const struct body *b)
+{
+    json_t *shown = json_pack("{s:s%}", "name", (const char *)b->name.data, b->name.len);
+    if (shown)
+        audit_body(b->request, shown);
+    json_decref(shown);
+}
+
+static bool parse_signal(struct body *b, struct msg *m)
+{
+    *m = (struct msg){.type = MSG_SIGNAL, .signal.id = b->id};
+    struct msg_signal *s = &m->signal;
+    if (!parse_object(b, "name,value,error") || !check_name(b) ||
+        !parse_error(b, &s->code, &s->message))
+        return false;
+    if (s->code.len && member(b, "value").kind != WIRE_NIL)
+        return refuse(b, "a signal has either a value or an error, not both");
+    s->name = b->name;
+    s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
+    audit_name(b);
+    return true;
+}
+
+/* ---- the routes ---- */
+
+static void forward(struct request *r, bool (*parse)(struct body *b, struct msg *m),
+                    pending_reply_fn *then)
+{
+    struct body b = {.request = r};
+    struct msg m;
+    buf_init(&b.packed, r->body.len * 3 + 64); /* 1e1 has nine bytes as msgpack */
+    buf_init(&b.code, 4 * CODE_MAX_BYTES);     /* a NUL becomes three bytes */
+    buf_init(&b.message, 4 * MESSAGE_MAX_BYTES);
+    if (param_path_id(r, &b.id) && parse(&b, &m)) {
+        struct ask a = ask_steps(&m, grant_is_whole(&r->grant) ? NULL : &r->grant.token->queues);
+        pending_ask(r, &a, then);
+    }
+    buf_fini(&b.packed);
+    buf_fini(&b.code);
+    buf_fini(&b.message);
+}
+
+/* Not masked by --hide, since the job computes with these values. */
+static void answer_unmasked(struct request *r, int error, const muster_reply_t *reply,
+                            const char *before, const char *after)
+{
+    struct buf text;
+    if (error) {
+        pending_problem(r, error, reply, "");
+        return;
+    }
+    buf_init(&text, ANSWER_MAX_BYTES);
+    (void)buf_printf(&text, "%s", before);
+    if (!msgpack_to_json(reply_body(reply), &text) && !buf_printf(&text, "%s\n", after))
+        http_answer(r, 200, "application/json", &text);
+    else
+        problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, "%s", "");
+    buf_fini(&text);
+}
+
+static void answer_steps(struct request *r, int error, muster_reply_t *reply)
+{
+    answer_unmasked(r, error, reply, "{\"steps\":", "}");
+}
+
+static void answer_step(struct request *r, int error, muster_reply_t *reply)
+{
+    answer_unmasked(r, error, reply, "", "");
+}
+
+void web_replay(struct request *r)
+{
+    forward(r, parse_replay, answer_steps);
+}
+
+void web_step(struct request *r)
+{
+    forward(r, parse_step, answer_step);
+}
+
+void web_signal(struct request *r)
+{
+    forward(r, parse_signal, answer_body);
+}
