@@ -18,7 +18,7 @@ struct parked_values {
 };
 
 static const struct option_row retry_rows[] = {
-    {"from-start", OPTION_FLAG, NULL, "start over instead of resuming from the checkpoint",
+    {"from-start", OPTION_FLAG, NULL, "start over: drop the checkpoint, steps and signals",
      offsetof(struct parked_values, from_start), 0, 0},
     {"all", OPTION_FLAG, NULL, "all jobs that match the filters",
      offsetof(struct parked_values, all), 0, 0},

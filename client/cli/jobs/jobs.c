@@ -1,10 +1,12 @@
-/* jobs.c: prints jobs as tables, lines or JSON, or a single one with its attempts and log. */
+/* jobs.c: prints jobs as tables, lines or JSON, or a single one with its steps, attempts and log.
+ */
 #include "client/cli/jobs/jobs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/jobs/step_table.h"
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
 #include "client/lib/job_option.h"
@@ -18,7 +20,7 @@ static const struct table_column job_columns[] = {
     {"QUEUE", "queue", TABLE_TEXT},
     {"GROUP", "group_key", TABLE_TEXT},
     {"STATE", "state", TABLE_TEXT},
-    {"WAITS", "held_back", TABLE_TEXT},
+    {"WAITS", "waits_for", TABLE_TEXT},
     {"PRIO", "priority", TABLE_NUMBER},
     {"FAILED", "failures", TABLE_NUMBER},
     {"LOST", "losses", TABLE_NUMBER},
@@ -55,6 +57,11 @@ bool job_is_held_back(struct slice reason)
         if (slice_is(reason, reasons[i]))
             return true;
     return false;
+}
+
+bool job_waits_for_step(struct slice reason)
+{
+    return slice_is(reason, "sleep") || slice_is(reason, "signal") || slice_is(reason, "call");
 }
 
 static void print_log(const struct cli *cli, const char *log)
@@ -184,6 +191,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
                cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
     print_value(cli, entry, "checkpoint");
     print_value(cli, entry, "result");
+    step_table_print(cli, field_value(entry, "steps"));
     print_attempts(cli, json_object_get(job, "attempts"));
     json_decref(job);
     return true;
@@ -273,7 +281,7 @@ static void print_brief(const struct jobs_out *out, const json_t *job)
 /* GROUP and WAITS appear if needed; on a narrow terminal, they take the place of CREATED. */
 static void choose_columns(struct jobs_out *out)
 {
-    static const char *const rare[] = {"group_key", "held_back", NULL};
+    static const char *const rare[] = {"group_key", "waits_for", NULL};
     memcpy(out->columns, job_columns, sizeof job_columns);
     if (table_drop_unused(out->columns, out->page, rare) &&
         table_width(out->columns, out->page) > table_room(out->cli))
@@ -289,8 +297,8 @@ void jobs_flush(struct jobs_out *out)
     json_array_foreach(out->page, index, job)
     {
         const char *reason = json_text(json_object_get(job, "waits"), "reason");
-        if (job_is_held_back(slice_str(reason)))
-            (void)json_object_set_new(job, "held_back", json_string(reason));
+        if (job_is_held_back(slice_str(reason)) || job_waits_for_step(slice_str(reason)))
+            (void)json_object_set_new(job, "waits_for", json_string(reason));
         add_error_text(job);
         if (out->brief && !out->sum)
             print_brief(out, job);

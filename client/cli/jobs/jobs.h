@@ -55,6 +55,8 @@ int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t
 
 /* Whether this is the reason of a job that waits for a limit, hold, group or batch. */
 bool job_is_held_back(struct slice reason);
+/* The same for a sleep, wait or call among its steps. */
+bool job_waits_for_step(struct slice reason);
 
 /* Prints a job with all details, for people. Returns false if it cannot be read. */
 bool jobs_print_one(const struct cli *cli, struct slice entry);

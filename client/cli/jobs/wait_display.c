@@ -167,7 +167,7 @@ static bool is_stuck(struct slice job)
 {
     struct slice reason = field_text(field_value(job, "waits"), "reason");
     return slice_is(reason, "no_worker") || slice_is(reason, "paused") ||
-           (job_is_held_back(reason) && !slice_is(reason, "turn"));
+           job_waits_for_step(reason) || (job_is_held_back(reason) && !slice_is(reason, "turn"));
 }
 
 void wait_display_put_obstacle(struct slice job, char *text, size_t size)

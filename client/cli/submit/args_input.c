@@ -10,30 +10,32 @@
 #include "proto/base/text/lookalike.h"
 #include "proto/json/json.h"
 
-static int read_file(const struct cli *cli, const char *word, struct buf *text)
+static int read_file(const struct cli *cli, const struct args_input *in, struct buf *text)
 {
+    const char *word = in->word;
     bool standard = strcmp(word, "-") == 0;
     const char *name = standard ? "standard input" : word + 1;
     int fd = standard ? STDIN_FILENO : open(word + 1, O_RDONLY | O_CLOEXEC);
     int error = fd < 0 ? MUSTER_EIO : file_read_all(fd, text);
     int status = 0;
     if (error == MUSTER_EIO)
-        status = cli_usage(cli, "submit", "cannot read %s: %s", name, strerror(errno));
+        status = cli_usage(cli, in->command, "cannot read %s: %s", name, strerror(errno));
     else if (error == MUSTER_ETOOBIG)
-        status = cli_usage(cli, "submit", "%s: larger than the limit of %zu MiB for ARGS", name,
-                           ARGS_INPUT_MAX >> 20);
+        status = cli_usage(cli, in->command, "%s: larger than the limit of %zu MiB for %s", name,
+                           ARGS_INPUT_MAX >> 20, in->title);
     else if (error)
-        status = cli_usage(cli, "submit", "%s: %s", name, err_text(error));
+        status = cli_usage(cli, in->command, "%s: %s", name, err_text(error));
     if (fd >= 0 && !standard)
         (void)close(fd);
     return status;
 }
 
-int args_input_read(const struct cli *cli, const char *word, struct buf *text)
+int args_input_read(const struct cli *cli, const struct args_input *in, struct buf *text)
 {
+    const char *word = in->word;
     if (word && (word[0] == '@' || strcmp(word, "-") == 0))
-        return read_file(cli, word, text);
-    word = word ? word : "{}";
+        return read_file(cli, in, text);
+    word = word ? word : in->absent;
     return buf_append(text, word, strlen(word)) ? cli_error(cli, MUSTER_ENOMEM, "out of memory")
                                                 : 0;
 }
@@ -60,14 +62,18 @@ static const char *find_advice(struct slice text, const char *why)
     return " (a string needs quotes: '\"text\"')";
 }
 
-int args_input_convert(const struct cli *cli, const char *word, struct slice text, struct buf *out)
+int args_input_convert(const struct cli *cli, const struct args_input *in, struct slice text,
+                       struct buf *out)
 {
+    const char *word = in->word;
     char why[256];
     if (!json_to_msgpack((const char *)text.data, text.len, out, why, sizeof why))
         return 0;
     if (word && !*word)
-        return cli_usage(cli, "submit", "ARGS is empty; leave it out for {}");
+        return cli_usage(cli, in->command, "%s is empty; leave it out for %s", in->title,
+                         in->absent);
     if (word && (word[0] == '@' || strcmp(word, "-") == 0))
-        return cli_usage(cli, "submit", "%s is not JSON: %s", word, why);
-    return cli_usage(cli, "submit", "ARGS is not JSON: %s%s", why, find_advice(text, why));
+        return cli_usage(cli, in->command, "%s is not JSON: %s", word, why);
+    return cli_usage(cli, in->command, "%s is not JSON: %s%s", in->title, why,
+                     find_advice(text, why));
 }

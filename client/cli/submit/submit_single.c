@@ -369,14 +369,15 @@ static int wait_single(struct single *s, const struct new_job *job)
  * broker is needed, unless they are so large that reading them in vain would take long. */
 static int prepare(struct cli *cli, const char *word, struct buf *packed)
 {
+    const struct args_input input = {"submit", "ARGS", "{}", word};
     struct buf text;
     buf_init(&text, ARGS_INPUT_MAX);
-    int status = args_input_read(cli, word, &text);
+    int status = args_input_read(cli, &input, &text);
     if (!status && text.len > LARGE_BYTES) {
         status = cli_open(cli);
         status = status ? status : check_size(cli, json_least(buf_slice(&text)), true);
     }
-    status = status ? status : args_input_convert(cli, word, buf_slice(&text), packed);
+    status = status ? status : args_input_convert(cli, &input, buf_slice(&text), packed);
     buf_fini(&text);
     return status || cli->client ? status : cli_open(cli);
 }

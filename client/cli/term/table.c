@@ -23,7 +23,7 @@ const char *table_state_colour(const struct cli *cli, const char *state)
         {"timeout", "red"},     {"snoozed", "blue"},   {"released", "yellow"},
         {"paused", "yellow"},   {"failing", "yellow"}, {"skipped", "yellow"},
         {"missed", "red"},      {"error", "red"},      {"owed", "red"},
-        {"blocked", "blue"},    {"no_worker", "red"},
+        {"blocked", "blue"},    {"no_worker", "red"},  {"done", "green"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(rows[i].state, state) == 0)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/cli/cluster/monitor.h"
+#include "client/cli/jobs/jobs.h"
 #include "client/cli/term/table.h"
 #include "client/cli/up/dev_log.h"
 #include "client/cli/up/waiting_jobs.h"
@@ -108,6 +109,20 @@ static void print_last_log_line(const json_t *attempt)
     free(line);
 }
 
+/* Returns false if the job does not wait for one of its steps. The time of its next run would
+ * mislead: a signal may come sooner. */
+static bool print_step_wait(const struct display *d, const json_t *job)
+{
+    const json_t *waits = json_object_get(job, "waits");
+    if (!job_waits_for_step(slice_str(json_text(waits, "reason"))))
+        return false;
+    print_head(d->cli, "waiting");
+    fputs(json_text(job, "kind"), stdout);
+    print_reason(json_text(waits, "text"));
+    print_link(d, slice_str(json_text(job, "id")));
+    return true;
+}
+
 /* `job` is NULL if it is not known. */
 static void print_job(const struct display *d, const char *word, const json_t *event,
                       const json_t *job)
@@ -119,6 +134,8 @@ static void print_job(const struct display *d, const char *word, const json_t *e
     json_int_t number = json_integer_value(json_object_get(event, "attempt"));
     if (failed && last && strcmp(json_text(job, "state"), "parked") == 0)
         return; /* that is the next event */
+    if (snoozed && last && print_step_wait(d, job))
+        return;
     print_head(d->cli, word);
     fputs(json_text(event, "kind"), stdout);
     if (strcmp(word, "completed") == 0)

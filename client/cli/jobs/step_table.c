@@ -1,0 +1,84 @@
+/* step_table.c: one line for each step, which fits the terminal. */
+#include "client/cli/jobs/step_table.h"
+
+#include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
+#include "proto/json/json.h"
+
+#define NAME_LEAST   12  /* characters */
+#define RESULT_LEAST 30  /* "until" and a time */
+#define NARROW       110 /* a terminal up to this width may have to do without STARTED */
+
+/* As it was stored; a tree would round large integers. */
+static json_t *value_text(struct slice value)
+{
+    struct buf text;
+    buf_init(&text, SIZE_MAX / 2);
+    json_t *shown =
+        msgpack_to_json(value, &text) ? NULL : json_stringn((const char *)text.data, text.len);
+    buf_fini(&text);
+    return shown;
+}
+
+/* The step's error or value, or else its deadline. NULL: there is nothing to show. */
+static json_t *result_text(struct slice step)
+{
+    struct slice error = field_value(step, "error"), until = field_text(step, "until");
+    struct slice code = field_text(error, "code"), message = field_text(error, "message");
+    struct slice state = field_text(step, "state");
+    uint64_t bytes = field_number(step, "result_bytes");
+    if (code.len)
+        return json_sprintf("%.*s%s%.*s", SLICE_FMT(code), message.len ? ": " : "",
+                            SLICE_FMT(message));
+    if (slice_is(state, "open") && until.len)
+        return json_sprintf("until %.*s", SLICE_FMT(until));
+    if (!slice_is(state, "done"))
+        return NULL;
+    if (slice_is(field_text(step, "type"), "sleep"))
+        return field_time_ms(step, "ended_at") < field_time_ms(step, "until")
+                   ? json_string("skipped")
+                   : NULL;
+    if (field_token(step, "result").kind == WIRE_NIL && bytes > 1)
+        return json_sprintf("(%llu bytes, not shown)", (unsigned long long)bytes);
+    return value_text(field_value(step, "result"));
+}
+
+static json_t *row_of(struct slice step)
+{
+    json_t *row = msgpack_to_jansson(step);
+    uint64_t started_ms = field_time_ms(step, "started_at");
+    uint64_t ended_ms = field_time_ms(step, "ended_at");
+    (void)json_object_set_new(row, "result_text", result_text(step));
+    if (ended_ms && ended_ms >= started_ms)
+        (void)json_object_set_new(row, "took", json_integer((json_int_t)(ended_ms - started_ms)));
+    if (!field_number(step, "tries"))
+        (void)json_object_del(row, "tries");
+    return row;
+}
+
+void step_table_print(const struct cli *cli, struct slice steps)
+{
+    struct table_column columns[] = {
+        {"STEP", "name", TABLE_TEXT},
+        {"TYPE", "type", TABLE_TEXT},
+        {"STATE", "state", TABLE_TEXT},
+        {"STARTED", "started_at", TABLE_TEXT},
+        {"TOOK", "took", TABLE_MS},
+        {"TRIES", "tries", TABLE_NUMBER},
+        {"RESULT", "result_text", TABLE_TEXT},
+        {0},
+    };
+    struct field_list list = field_entries_of(steps);
+    if (!list.count)
+        return;
+    json_t *rows = json_array();
+    for (struct slice step; field_list_next(&list, &step);)
+        (void)json_array_append_new(rows, row_of(step));
+    if (table_room(cli) <= NARROW)
+        table_drop_if_wide(cli, columns, rows, "started_at");
+    table_trim(cli, columns, rows, "result_text", RESULT_LEAST);
+    table_squeeze(cli, columns, rows, "name", NAME_LEAST);
+    (void)putchar('\n');
+    table_print(cli, columns, rows);
+    json_decref(rows);
+}
