@@ -137,7 +137,7 @@ class RealCase(StepChecks, WebCase):
 
     def kill_handlers(self) -> None:
         for pid, command in marked(self.cluster.marker):
-            if command.rstrip().endswith(" work 20"):
+            if command.rstrip().endswith(" work 20") and "--app=" not in command:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
 
@@ -289,6 +289,15 @@ class Real(RealCase):
                                   call_many("all", "echo", scripts.VALUES, queue=f"turn{turn + 1}"))
             self.wait_asleep(previous, "call")
             self.assertEqual(self.worker.stop(), 0)
+
+    def test_a_collector_outlasts_the_limits_of_its_queue(self) -> None:
+        self.muster("defaults", "set", "--queue=default", "--expires-in=1h", "--total-timeout=1h")
+        for _, client in self.languages():
+            job = self.start(client, call("child", "echo", 1, queue="unserved"))
+            self.wait_asleep(job, "call")
+            collector, = self.collectors(job)
+            self.assertGreater(collector["expires_at"][:4], collector["created_at"][:4])
+            self.assertEqual(collector["total_timeout"], "3650d")
 
     # ---- trouble at each write ----
 

@@ -21,6 +21,8 @@ interface Collection {
 }
 
 const HIDDEN = "[hidden]";
+/** The defaults of its queue must not end a collector, or its caller would wait forever. */
+const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d" };
 /** The results cannot reach the caller, whose step then fails. */
 const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
 /** The caller has ended, or its step has. */
@@ -69,7 +71,10 @@ export async function submitChildren<Args, Result, Input>(
   await store({
     definition: collector,
     args: [encode(collection, "args")],
-    options: { queue, after: [batch], expect: sent.length, runIf: "ended", idempotencyKey: batch },
+    options: {
+      ...{ queue, after: [batch], expect: sent.length, runIf: "ended", idempotencyKey: batch },
+      ...NO_LIMITS,
+    },
     keys: undefined,
     many: false,
   });
