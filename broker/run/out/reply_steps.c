@@ -33,12 +33,15 @@ void reply_steps(struct buf *out, const struct step_list *list)
         reply_step(out, &list->steps[i]);
 }
 
+/* A run that is not going on gets the same text as from the core, which names no step. Otherwise,
+ * the difference would reveal whether a job of another queue is in memory. */
 static void reply_refusal(struct broker *b, const struct action *a, const struct op *op)
 {
     char text[STEP_NAME_MAX_BYTES + WHY_BYTES];
     struct slice name = op->step.request->name;
     const char *why = op->step.why;
-    if (why && name.len) {
+    bool not_running = op->result == MUSTER_ESTATE && op->step.request->run > 0;
+    if (why && !not_running) {
         (void)snprintf(text, sizeof text, "step %.*s: %s", SLICE_FMT(name), why);
         why = text;
     }
