@@ -5,20 +5,20 @@ import { browse, faults } from "./browser.js";
 await browse(`${process.argv[2]}/batches`, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     const follow = (name, within = page) => within.getByRole("link", { name }).first().click();
-    const steps = page.getByRole("group", { name: "Steps" });
+    const graph = page.getByRole("group", { name: "Stages" });
 
     await heading("1 batch has parked jobs");
     await page.getByRole("row", { name: /^order\/ship waiting/ }).waitFor();
     await follow("order/pay");
     await heading("order/pay completed");
-    await follow(/^pack/, steps);
+    await follow(/^pack/, graph);
     await heading("order/pack is held up by 1 parked job");
-    await steps.waitFor();
-    assert.deepEqual(await steps.locator("foreignObject").evaluateAll(boxes => boxes
+    await graph.waitFor();
+    assert.deepEqual(await graph.locator("foreignObject").evaluateAll(boxes => boxes
         .sort((a, b) => a.x.baseVal.value - b.x.baseVal.value)
         .map(box => box.querySelector("b").textContent)), ["pay", "pack", "ship"]);
-    assert.equal(await steps.locator("path[d$='l-5 4']").count(), 3, "arrows");
-    await steps.getByRole("link", { name: /^ship waiting/ }).waitFor();
+    assert.equal(await graph.locator("path[d$='l-5 4']").count(), 3, "arrows");
+    await graph.getByRole("link", { name: /^ship waiting/ }).waitFor();
     assert.deepEqual(await faults(page), []);
 
     const retried = page.waitForResponse("**/v1/jobs/retry?*");
@@ -28,7 +28,7 @@ await browse(`${process.argv[2]}/batches`, async page => {
     await follow("bad", page.getByRole("table", { name: "Who holds it up" }));
     await heading("bad failed");
     await follow("order/pack");
-    await follow(/^ship/, steps);
+    await follow(/^ship/, graph);
     await heading("order/ship is waiting");
     await follow("good");
     await page.getByRole("link", { name: "View order/pack" }).waitFor();

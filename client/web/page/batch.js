@@ -1,10 +1,10 @@
-// One batch: how far it is, who holds it up, and the steps around it.
+// One batch: how far it is, who holds it up, and the batches around it.
 
 import { path, post } from "./api.js";
 import { Bar, counts, stateOf as stateOfBatch, useLeft } from "./batches.js";
+import { Graph } from "./graph.js";
 import { Act, brief, Confirm, Head, html, Terms, Waiting, warning } from "./parts.js";
 import { link, route } from "./router.js";
-import { Steps } from "./steps.js";
 import { may, seesAll, useGet } from "./store.js";
 import { count, counted, exactly, howFar, span } from "./text.js";
 import { stateOf, waitsFor } from "./waits.js";
@@ -88,7 +88,7 @@ function One({ name }) {
             close=${close}>${warning("cancel", counted(batch.pending, "unfinished job"))}${
             batch.waiters ? " Jobs that need the batch to complete are cancelled too." : ""}<//>`}
         <${Bar} batch=${batch} /><p class="under">${counts(batch)}</p>
-        <${Steps} name=${name} />
+        <${Graph} name=${name} />
         <div class="two">${batch.held_by?.length ? html`<section><${HeldBy} batch=${batch} />
             </section>` : ""}<section><${About} batch=${batch} /></section></div>`;
 }

@@ -14,12 +14,12 @@ const PACE_MS = 60000;  // the time left follows from the pace over so long
 /** @param {{name: string}} $ */
 export const BatchLink = ({ name }) => html`<a href=${link("batch", { name })}>${name}</a>`;
 
-/** A step that has not got anywhere yet. @param {Batch} batch */
+/** A batch that waits for others and has not got anywhere yet. @param {Batch} batch */
 export const mayWait = ({ after, pending, members }) =>
     after.length > 0 && pending > 0 && pending === members;
 
-/** The word for its state, and its shape. To the broker, a step runs even while its members wait;
- * `held_by` tells, which lists do not have. @param {Batch} batch */
+/** The word for its state, and its shape. To the broker, a batch runs even while its members
+ * wait; `held_by` tells, which lists do not have. @param {Batch} batch */
 export const stateOf = batch => batch.cancelled ? "cancelled"
     : mayWait(batch) && batch.held_by?.every(one => one.state === "scheduled") ? "waiting"
     : batch.state;

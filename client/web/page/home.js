@@ -209,7 +209,7 @@ const First = ({ workers }) => html`
     <${Head} title="muster is ready for its first job" tab="ready" />
     <div class="two"><section>
         <div class="head"><h2>Get started</h2></div>
-        <ol class="steps">
+        <ol class="checklist">
             <li data-state="completed"><b>The broker is running</b></li>
             <li data-state=${workers ? "completed" : "ready"}><b>Start a worker</b>
                 <p>Tell it which kind of job to run, and the command for it.</p>

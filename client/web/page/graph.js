@@ -7,7 +7,7 @@ import { link } from "./router.js";
 import { useRead } from "./store.js";
 import { count } from "./text.js";
 
-const MOST = 40;  // steps
+const MOST = 40;  // batches
 const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
 
 /** @typedef {{x: number, y: number, from: Place[]}} Place */
@@ -16,28 +16,28 @@ const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
 const folder = name => name.slice(0, name.lastIndexOf("/") + 1);
 
 /** The batch and all that is connected to it. A batch knows only those that it waits for, so later
- * steps are looked for among the names with the same beginning. @param {string} name */
+ * ones are looked for among the names with the same beginning. @param {string} name */
 async function read(name) {
     const page = folder(name) ? await get("batches", { name: `${folder(name)}*` }) : null;
     const near = /** @type {Batch[]} */ (page?.batches ?? []);
-    const steps = /** @type {Batch[]} */ ([]), names = new Set([name]);
+    const batches = /** @type {Batch[]} */ ([]), names = new Set([name]);
     for (const one of names) {
-        if (steps.length === MOST) return { steps, all: false };
-        const step = near.find(other => other.name === one && !mayWait(other)) ??
+        if (batches.length === MOST) return { batches, all: false };
+        const batch = near.find(other => other.name === one && !mayWait(other)) ??
             await get(path("batches", one))
                 .catch(error => error.away ? Promise.reject(error) : null);
-        if (!step) continue;
-        steps.push(step);
-        for (const other of step.after) names.add(other);
+        if (!batch) continue;
+        batches.push(batch);
+        for (const other of batch.after) names.add(other);
         for (const other of near) if (other.after.includes(one)) names.add(other.name);
     }
-    return { steps, all: !page?.next };
+    return { batches, all: !page?.next };
 }
 
-/** Each step stands one column after the last that it waits for. A line that skips a column has a
- * place of its own there, so that it never runs behind a step. @param {Batch[]} steps */
-function arrange(steps) {
-    const after = new Map(steps.map(step => [step.name, step.after]));
+/** Each batch stands one column after the last that it waits for. A line that skips a column has
+ * a place of its own there, so that it never runs behind a batch. @param {Batch[]} batches */
+function arrange(batches) {
+    const after = new Map(batches.map(batch => [batch.name, batch.after]));
     const columns = /** @type {Map<string, number>} */ (new Map());
     /** @param {string} name @returns {number} */
     const columnOf = name => {
@@ -58,8 +58,8 @@ function arrange(steps) {
         places.set(key, found);
         return found;
     };
-    const boxes = [...steps].sort((a, b) => a.name < b.name ? -1 : 1)
-        .map(step => ({ step, at: place(step.name) }));
+    const boxes = [...batches].sort((a, b) => a.name < b.name ? -1 : 1)
+        .map(batch => ({ batch, at: place(batch.name) }));
     // Few lines cross if each place is about as high as those that lead to it.
     const level = (/** @type {Place} */ { from }) =>
         from.reduce((sum, one) => sum + one.y / from.length, 0);
@@ -70,7 +70,7 @@ function arrange(steps) {
     return { boxes, all, width: last + WIDTH, height: Math.max(...all.map(one => one.y)) + HEIGHT };
 }
 
-/** It ends in an arrow at a step, and runs on through other places.
+/** It ends in an arrow at a batch, and runs on through other places.
  * @param {Place} from @param {Place} to @param {boolean} arrow */
 function line(from, to, arrow) {
     const begin = from.y + HEIGHT / 2, end = to.y + HEIGHT / 2, bend = to.x - (COLUMN - WIDTH) / 2;
@@ -79,21 +79,24 @@ function line(from, to, arrow) {
 }
 
 /** @param {{name: string}} $ */
-export function Steps({ name }) {
-    const { data } = useRead(`steps ${name}`, () => read(name));
-    if (!data || data.steps.length < 2) return null;
-    const { boxes, all, width, height } = arrange(data.steps);
+export function Graph({ name }) {
+    const { data } = useRead(`graph ${name}`, () => read(name));
+    if (!data || data.batches.length < 2) return null;
+    const { boxes, all, width, height } = arrange(data.batches);
     const short = (/** @type {string} */ one) =>
         folder(one) === folder(name) && one.slice(folder(name).length) || one;
-    return html`<div class="head"><h2>Steps</h2>${!data.all && html`<small>not all</small>`}</div>
-        <div class="scroll"><svg class="graph" role="group" aria-label="Steps" width=${width}
+    return html`<div class="head"><h2>Stages</h2>${
+            !data.all && html`<small>not all</small>`}</div>
+        <div class="scroll"><svg class="graph" role="group" aria-label="Stages" width=${width}
             height=${height}>${all.map(to => to.from.map(from =>
                 line(from, to, boxes.some(box => box.at === to))))}
-        ${boxes.map(({ step, at }) => html`<foreignObject key=${step.name} x=${at.x} y=${at.y}
+        ${boxes.map(({ batch, at }) => html`<foreignObject key=${batch.name} x=${at.x} y=${at.y}
                 width=${WIDTH} height=${HEIGHT}>
-            <a href=${link("batch", { name: step.name })} aria-current=${step.name === name}
-                title=${step.name + (step.after.length ? `, after ${step.after.join(", ")}` : "")}>
-                <b data-state=${stateOf(step)}>${short(step.name)}</b>
-                <small>${stateOf(step)}, ${count(step.completed)} of ${count(step.members)}</small>
-                <${Bar} batch=${step} /></a></foreignObject>`)}</svg></div>`;
+            <a href=${link("batch", { name: batch.name })} aria-current=${batch.name === name}
+                title=${batch.name +
+                    (batch.after.length ? `, after ${batch.after.join(", ")}` : "")}>
+                <b data-state=${stateOf(batch)}>${short(batch.name)}</b>
+                <small>${stateOf(batch)}, ${count(batch.completed)} of ${
+                    count(batch.members)}</small>
+                <${Bar} batch=${batch} /></a></foreignObject>`)}</svg></div>`;
 }
