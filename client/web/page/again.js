@@ -1,9 +1,10 @@
 // The same job once more, also with other args, here or on a command line.
 
-import { countHidden, parse, post } from "./api.js";
+import { countHidden, parseTyped, post } from "./api.js";
 import { Act, html, onEscape, quoted } from "./parts.js";
 import { go, link } from "./router.js";
 import { counted } from "./text.js";
+import { isOver } from "./waits.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** What a new job takes over from an old one, if it was said at the submit; the rest comes from the
@@ -29,8 +30,7 @@ export const NOT_KEPT = "They were null, or were not kept after the job finished
     "drops args larger than retain-args, and any while it is very busy or short of disk space.";
 
 /** Finished jobs keep their args up to a size alone: retain-args of the broker. @param {Job} job */
-export const keptArgs = job => job.args !== null ||
-    !["completed", "cancelled", "expired"].includes(job.state);
+export const keptArgs = job => job.args !== null || !isOver(job);
 
 /** @param {Job} job */
 export function asCommand(job) {
@@ -45,14 +45,7 @@ export function asCommand(job) {
 }
 
 /** What somebody has typed as args. @param {string} text */
-export function readArgs(text) {
-    try {
-        return parse(text);
-    } catch (error) {
-        throw new Error(`These args are not valid JSON: ${error instanceof Error ? error.message
-            : error}`);
-    }
-}
+export const readArgs = text => parseTyped(text, "These args are");
 
 /** @param {{job: Job, close: () => void}} $ */
 export function Again({ job, close }) {
@@ -81,6 +74,7 @@ export function Again({ job, close }) {
                     : `Run ${job.kind} again`} />${" "}
             <button class="quiet" onClick=${close}>Close</button></div>
             <small>This submits a new job to queue ${job.queue}; the old one stays as it is.${" "}
+                ${job.steps && "The new job runs every step again. "}
                 ${!kept && "The old args were null or not kept: enter them. "}
                 ${hidden > 0 && `Fill in ${counted(hidden, "hidden value")}.`}</small></div></div>`;
 }

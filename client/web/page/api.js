@@ -35,6 +35,17 @@ function exact(_, value, context) {
 /** JSON without loss, as above. @param {string} text */
 export const parse = text => JSON.parse(text, /** @type {any} */ (exact));
 
+/** JSON that somebody has typed.
+ * @param {string} text @param {string} subject begins the error: "The value is" */
+export function parseTyped(text, subject) {
+    try {
+        return parse(text);
+    } catch (error) {
+        throw new Error(`${subject} not valid JSON: ${error instanceof Error ? error.message
+            : error}`);
+    }
+}
+
 /** What muster web says in place of a secret (its setting hide). */
 const HIDDEN = '"[hidden]"';
 

@@ -62,20 +62,32 @@ function Row({ job, run, times, time }) {
                     times > 1 ? ` (${count(times)} times)` : ""}</small></td></tr>`}`;
 }
 
-/** @param {{job: Job}} $ */
-export function Attempts({ job }) {
-    const all = runs(job);
-    if (!all.length) return null;
+/** @param {{job: Job, all: Attempt[]}} $ */
+function Table({ job, all }) {
     const first = Date.parse(all.at(-1)?.started_at ?? "") || now();
     const last = all[0].ended_at ? Date.parse(all[0].ended_at) : now();
     const time = axis(last - first, last, job.state === "running" ? 10000 : 1000);
-    return html`<div class="head"><h2>Attempts</h2>${all.length > SHOWN &&
-            html`<small>the last ${SHOWN} of ${count(all.length)}</small>`}</div>
-        <table><thead><tr><th aria-label="Attempt">#</th><th>Outcome</th><th>Worker</th>
+    return html`<table><thead><tr><th aria-label="Attempt">#</th><th>Outcome</th><th>Worker</th>
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th class="n">Took</th></tr></thead>
         <tbody>${all.slice(0, SHOWN).map((run, i) => html`<${Row} key=${run.attempt}
             job=${job} run=${run} times=${same(all, i)} time=${time} />`)}</tbody></table>`;
+}
+
+/** A job with steps snoozes at each sleep and wait. Its steps show those, so they are left out here
+ * until somebody asks. @param {{job: Job}} $ */
+export function Attempts({ job }) {
+    const [unfolded, setUnfolded] = useState(false);
+    const foldable = (/** @type {Attempt} */ run) => job.steps && run.outcome === "snoozed";
+    const snoozes = job.attempts.filter(foldable).length;
+    const all = runs(job).filter(run => unfolded || !foldable(run));
+    if (!all.length && !snoozes) return null;
+    return html`<div class="head"><h2>Attempts</h2>${all.length > SHOWN &&
+            html`<small>the last ${SHOWN} of ${count(all.length)}</small>`}${snoozes > 0 &&
+            html`<button class="quiet" onClick=${() => setUnfolded(!unfolded)}>${
+                unfolded ? "Hide" : "Show"} ${count(snoozes)} that ended to wait</button>`}</div>
+        ${all.length ? html`<${Table} job=${job} all=${all} />`
+            : html`<p><small>None has failed.</small></p>`}`;
 }
 
 /** The last lines, and while it runs the newest one as long as the reader is at the end.

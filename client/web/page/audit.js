@@ -9,7 +9,7 @@ import { when } from "./text.js";
 const DONE = /** @type {Record<string, string>} */ ({
     cancel: "cancelled", retry: "retried", delete: "deleted", pause: "paused", resume: "resumed",
     drain: "drained", trigger: "started", backfill: "backfilled", PUT: "set", DELETE: "removed",
-    "run-now": "run early", "delete-finished": "deleted finished" });
+    signals: "signalled", "run-now": "run early", "delete-finished": "deleted finished" });
 
 /** @param {Order} order */
 const done = ({ what, status }) => status >= 400 ? `${what.toLowerCase()} failed`

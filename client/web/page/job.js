@@ -10,16 +10,23 @@ import { Act, brief, Confirm, Copy, Head, html, pretty, Terms, visible, Waiting,
     from "./parts.js";
 import { useOrders } from "./audit.js";
 import { go, link, route } from "./router.js";
+import { sendSignal, SignalForm } from "./signal.js";
+import { Steps } from "./steps.js";
 import { may, useGet, useRead } from "./store.js";
 import { count, counted, exactly, howFar, now, rate, seconds, span, when } from "./text.js";
-import { Needs, stateOf, waitsFor } from "./waits.js";
+import { AtStep, awaitedStep, describeWait, isOver, Needs, stateAtStep, stateOf, waitsFor }
+    from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const SOON_MS = 300000;  // then a time is told with its seconds
 const PAST = 50;         // jobs that tell what is usual
 
-const ended = (/** @type {Job} */ job) =>
-    ["completed", "cancelled", "expired", "parked"].includes(job.state);
+const ended = (/** @type {Job} */ job) => isOver(job) || job.state === "parked";
+
+/** A job with steps is one piece of work over all its runs, but started_at is that of the last.
+ * Only the newest attempts are kept. @param {Job} job */
+const startOf = ({ steps, attempts: [oldest], started_at: last }) =>
+    !steps || !oldest ? last : oldest.attempt === 1 ? oldest.started_at : steps[0].started_at;
 
 /** @param {string | null} from @param {string | null} to */
 const between = (from, to) => from && to ? Date.parse(to) - Date.parse(from) : null;
@@ -71,17 +78,18 @@ const at = time => {
 function title(job) {
     const { kind, error } = job, failed = error?.message || error?.code || "no reason given";
     if (job.stopping) return `${kind} is stopping`;
+    if (stateAtStep(job)) return `${kind} is ${describeWait(job)}`;
     switch (stateOf(job)) {
     case "running": {
         const left = pace(job.progress)?.left;
         return left ? `${kind} is running, about ${span(left)} left`
-            : `${kind} is running, started at ${at(job.started_at)}`;
+            : `${kind} is running, started at ${at(startOf(job))}`;
     }
     case "scheduled": return `${kind} starts at ${at(job.run_at)}`;
     case "retry": return `${kind} retries at ${at(job.run_at)}, attempt ${
         job.failures + 1} of ${job.max_attempts}`;
     case "completed": return `${kind} completed in ${
-        span(between(job.started_at, job.finished_at) ?? 0)}`;
+        span(between(startOf(job), job.finished_at) ?? 0)}`;
     case "parked": return `${kind} failed: ${brief(failed)}`;
     case "cancelled": return `${kind} was cancelled`;
     case "expired": return `${kind} expired before it ran`;
@@ -92,6 +100,7 @@ function title(job) {
 /** @param {Job} job @param {string} what */
 const offers = (job, what) =>
     what === "delete" ? ended(job) && may("operate")
+        : what === "restart" ? job.state === "parked" && Boolean(job.steps) && may("operate")
         : what === "cancel" && !ended(job) && !job.stopping && may("submit");
 
 /** @param {{job: Job, what: string, close: () => void}} $ */
@@ -104,6 +113,12 @@ function Question({ job, what, close }) {
         label="${what === "delete" ? "Delete" : "Cancel"} 1 job">${warning(what, "1 job")}<//>`;
 }
 
+/** @param {{job: Job, close: () => void}} $ */
+const Restart = ({ job, close }) => offers(job, "restart") && html`<${Confirm} close=${close}
+    label="Drop ${counted(job.steps?.length ?? 0, "step")} and retry"
+    run=${() => post(path("jobs", job.id, "retry"), { from_start: true })}>This drops the job's
+    ${" "}steps, signals and checkpoint for good. Steps that are done run again.<//>`;
+
 /** @param {{job: Job, open: string, turn: (what: string) => void}} $ */
 function Acts({ job, open, turn }) {
     const act = (/** @type {string} */ what) => () => post(path("jobs", job.id, what));
@@ -111,11 +126,17 @@ function Acts({ job, open, turn }) {
         html`<button key=${what} aria-expanded=${open === what} onClick=${() => turn(what)}>${
             label}…</button> `;
     const retries = job.state === "parked" || (stateOf(job) === "retry" && job.failures > 0);
-    const delayed = !retries && job.state === "scheduled" && job.run_at !== null;
+    const delayed = !retries && job.state === "scheduled" && job.run_at !== null &&
+        !stateAtStep(job);  // it would only replay its steps and wait again
+    const step = awaitedStep(job);
     return html`<div>
         ${delayed && html`<${Act} key="now" run=${act("run-now")} label="Run now" /> `}
         ${retries && html`<${Act} key="retry" class="go" run=${act("retry")}
             label=${job.state === "parked" ? "Retry" : "Run now"} /> `}
+        ${offers(job, "restart") && opens("restart", "Retry from the start")}
+        ${step?.type === "wait" && may("submit") && opens("signal", "Send signal")}
+        ${step?.type === "sleep" && html`<${Act} key="skip ${step.name}" need="submit"
+            run=${() => sendSignal(job, step.name)} label="Skip sleep" /> `}
         ${ended(job) && may("submit") &&
             opens("again", keptArgs(job) ? "Run again" : "Run again with new args")}
         ${offers(job, "cancel") && opens("cancel", "Cancel")}
@@ -137,7 +158,7 @@ const Value = ({ title, value, none = "" }) => html`
 function Facts({ job }) {
     const { data: past } = useRead(`usual ${job.kind}`, () => usual(job.kind), 30000);
     const orders = useOrders(job.id);
-    const began = job.failures + job.losses === 0 ? between(job.created_at, job.started_at) : null;
+    const began = job.failures + job.losses === 0 ? between(job.created_at, startOf(job)) : null;
     const rows = /** @type {[string, any][]} */ ([
         ["ID", html`<code>${job.id}</code>`],
         ["Kind", html`<a href=${link("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
@@ -154,8 +175,8 @@ function Facts({ job }) {
         ["Submitted", `${exactly(job.created_at)}${
             began === null ? "" : `, started ${span(began)} later`}`],
         ["Finished", job.finished_at && exactly(job.finished_at)],
-        ["Usually takes", past && `${span(past.middle)}, at most ${span(past.most)} (last ${
-            past.number})`],
+        ["Usually takes", past && !job.steps &&  // lists have only the time of the last run
+            `${span(past.middle)}, at most ${span(past.most)} (last ${past.number})`],
         ["Schedule", job.schedule && html`<a
             href=${link("schedules", { q: job.schedule })}>${job.schedule}</a>${
             job.nominal_time ? `, for ${when(job.nominal_time)}` : ""}`],
@@ -182,6 +203,7 @@ function Parked({ job }) {
     const same = link("jobs", { q: `state:parked kind:${job.kind}` });
     return html`<p>It failed ${counted(job.failures, "time")} and was parked at ${
         at(job.finished_at)}. It won't run again until you retry it.${" "}
+        ${job.steps && "A retry keeps the steps that are done. "}
         ${job.ordered && !job.skip_parked &&
             "Later jobs of its group wait until you retry or delete it. "}
         <a href=${same}>All parked ${job.kind} jobs</a></p>`;
@@ -200,24 +222,30 @@ function One({ id }) {
     const { job, lines } = useFollowed(data);
     if (error?.gone || error?.status === 400) return html`<${Gone} id=${id} />`;
     if (!job) return html`<${Waiting} title="Job ${id}" error=${error} />`;
-    const over = ended(job) && job.state !== "parked" && !job.stopping;
+    const over = isOver(job) && !job.stopping;
     if (over !== every > 1000) setEvery(over ? 30000 : 1000);  // nothing happens to it any more
     const waits = !ended(job) && job.state !== "running";
     const state = stateOf(job).replace("_", " "), percent = job.progress?.percent;
     const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${job.kind}`
         : `${job.kind}: ${state}`;
+    const close = () => setOpen("");
     return html`<${Head} title=${title(job)} tab=${tab} quiet=${job.state === "running"}>
             <${Acts} job=${job} open=${open}
                 turn=${(/** @type {string} */ what) => setOpen(what === open ? "" : what)} /><//>
-        <${Question} key=${open} job=${job} what=${open} close=${() => setOpen("")} />
+        ${open === "restart" ? html`<${Restart} job=${job} close=${close} />`
+            : html`<${Question} key=${open} job=${job} what=${open} close=${close} />`}
         <${Far} job=${job} />
         ${job.state === "parked" && html`<${Parked} job=${job} />`}
+        ${stateAtStep(job) && html`<${AtStep} job=${job} />`}
         ${waits && job.failures > 0 && job.error &&
             html`<p>Last error: ${brief(job.error.message || job.error.code)}</p>`}
-        ${open === "again" && html`<${Again} job=${job} close=${() => setOpen("")} />`}
+        ${open === "again" && html`<${Again} job=${job} close=${close} />`}
+        ${open === "signal" &&
+            html`<${SignalForm} job=${job} step=${awaitedStep(job)} close=${close} />`}
+        ${job.steps && html`<${Steps} job=${job} steps=${job.steps} />`}
         <div class="two">
             <section>
-                ${waits && html`<${Needs} job=${job} />`}
+                ${waits && !stateAtStep(job) && html`<${Needs} job=${job} />`}
                 ${job.state === "completed" && html`<${Value} title="Result" value=${job.result}
                     none="No result." />`}
                 <${Attempts} job=${job} />

@@ -12,7 +12,7 @@ import { timeOf, useSearch } from "./search.js";
 import { may, useGet, useRead } from "./store.js";
 import { count, counted, now, when } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
-import { stateOf } from "./waits.js";
+import { stateAtStep, stateOf, untilText } from "./waits.js";
 
 const OPEN = ["scheduled", "ready", "running"];
 const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
@@ -73,7 +73,8 @@ function Row({ job, words, selected, select }) {
             onChange=${() => select(job.id)} /></td>
         <td data-state=${state}>${job.stopping ? "stopping" : state.replace("_", " ")}${
             ["scheduled", "retry"].includes(state) && job.run_at && html`${" "}
-                <small>${when(job.run_at, true)}</small>`}</td>
+                <small>${when(job.run_at, true)}</small>`}${
+            stateAtStep(job) && html` <small>${untilText(job)}</small>`}</td>
         ${ms === undefined ? html`<td class="n mid"></td>` : html`<${Took} class="mid" ms=${ms} />`}
         <td><a href=${link("job", { id: job.id })}><${Marked} text=${job.kind}
             words=${words} /></a></td>

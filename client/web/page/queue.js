@@ -9,7 +9,7 @@ import { Act, brief, Choice, Head, html, Took, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { useGet, useRead } from "./store.js";
 import { count, counted, parts, rate, span, when } from "./text.js";
-import { stateOf, waitsFor } from "./waits.js";
+import { stateAtStep, stateOf, waitsFor } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LOOKED = 200;  // of those that wait, the oldest
@@ -160,9 +160,9 @@ function Row({ job }) {
         ? Date.parse(job.finished_at) - Date.parse(job.started_at) : null;
     const failed = job.state !== "completed" && job.error;
     const state = job.failures > 0 && stateOf(job) === "retry" ? "failing"
-        : job.blocked ? "blocked" : job.state;
+        : job.blocked ? "blocked" : stateAtStep(job) ?? job.state;
     return html`<tr>
-        <td data-state=${state}>${state}</td><${Took} class="mid" ms=${took} />
+        <td data-state=${state}>${state.replace("_", " ")}</td><${Took} class="mid" ms=${took} />
         <td><a href=${link("job", { id: job.id })}>${job.kind}</a></td>
         <td class="cut fill"><small>${
             failed ? brief(failed.message || failed.code) : brief(job.args)}</small></td>

@@ -101,14 +101,16 @@ export const minutes = time => shown(time).toISOString().slice(11, 16);
 /** "14:06:32". @param {string | number} time */
 export const seconds = time => shown(time).toISOString().slice(11, 19);
 
-/** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06".
+/** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06", with the year if it is
+ * more than half a year away.
  * @param {string | number} time @param {boolean} [short] without seconds */
 export function when(time, short = false) {
     const at = typeof time === "number" ? time : Date.parse(time);
     if (day(at) === day(now())) return short ? minutes(at) : seconds(at);
     const near = Math.abs(at - now()) < 6 * DAY;
     const date = near ? weekday(at) : dayOfYear(at);
-    return `${date} ${minutes(at)}`;
+    const year = Math.abs(at - now()) > 183 * DAY ? ` ${shown(at).getUTCFullYear()}` : "";
+    return `${date}${year} ${minutes(at)}`;
 }
 
 /** To be compared with logs: "14:06:32" today, else "Tue 22 Dec 14:06:32". @param {string} time */

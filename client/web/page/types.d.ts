@@ -25,6 +25,20 @@ interface Attempt {
     log: string | null;
 }
 
+interface Step {
+    name: string;
+    type: "run" | "sleep" | "wait" | "call";
+    state: "open" | "done" | "failed" | "timeout";
+    origin: string;
+    tries: number;
+    started_at: string;
+    ended_at: string | null;
+    until: string | null;
+    result: unknown;
+    result_bytes: number;
+    error: { code: string; message: string | null } | null;
+}
+
 interface Job {
     id: string;
     kind: string;
@@ -69,6 +83,8 @@ interface Job {
     set_by?: Record<string, string>;
     worker: string | null;
     attempts: Attempt[];
+    /** Only of a job that has some, and never in lists. */
+    steps?: Step[];
 }
 
 interface Jobs {

@@ -4,7 +4,7 @@ import { path, post } from "./api.js";
 import { Act, Command, html, quoted, visible } from "./parts.js";
 import { link } from "./router.js";
 import { may, useGet } from "./store.js";
-import { counted, when } from "./text.js";
+import { counted, DAY, now, when } from "./text.js";
 
 /** Shown as what they wait for; with other reasons a job is "ready" to whoever reads a list. */
 const REASONS = ["scheduled", "retry", "paused", "no_worker", "drained", "cannot_start"];
@@ -15,12 +15,46 @@ const HELD = /** @type {Record<string, string>} */ ({
     turn: "its group is waiting for its turn", group: "another job of its group goes first",
     batch: "an earlier batch has to end first", apart: "jobs that lost a worker are kept apart" });
 
+/** The reasons of a job that waits at one of its steps, with the word for its state. */
+const AT_STEP = /** @type {Record<string, string>} */ ({
+    sleep: "sleeping", signal: "awaiting_signal", call: "awaiting_call" });
+
+/** A wait without a deadline is stored as a delay of ten years. */
+const ENDLESS_MS = 5 * 365 * DAY;
+
+/** Whether it will never run again, unlike a parked job. @param {Job} job */
+export const isOver = job => ["completed", "cancelled", "expired"].includes(job.state);
+
+/** The word for its state if it waits at a step. @param {Job} job @returns {string | undefined} */
+export const stateAtStep = job => AT_STEP[job.waits?.reason ?? ""];
+
+/** Its open sleep, wait or call. Earlier ones are left over from older code. @param {Job} job */
+export const awaitedStep = job => isOver(job) ? undefined
+    : job.steps?.findLast(step => step.state === "open" && step.type !== "run");
+
+/** The batch with the jobs of a call. @param {Job} job @param {Step} step */
+export const batchOf = (job, step) => `${job.id}/${step.origin}`;
+
+/** "until Thu 14:06" or "", of a job that waits at a step. @param {Job} job */
+export const untilText = ({ run_at: due }) =>
+    due && Date.parse(due) - now() < ENDLESS_MS ? `until ${when(due)}` : "";
+
+/** Behind "KIND is ", for a job that waits at a step. @param {Job} job */
+export function describeWait(job) {
+    const name = `“${visible(awaitedStep(job)?.name ?? "")}”`, reason = job.waits?.reason;
+    return `${reason === "sleep" ? "sleeping" : reason === "signal"
+        ? `waiting for the signal ${name}` : `waiting for the jobs of ${name}`} ${
+        untilText(job)}`.trimEnd();
+}
+
 /** The word for a job's state, and its shape. @param {Job} job */
 export const stateOf = job => job.blocked ? "blocked"
-    : job.waits && REASONS.includes(job.waits.reason) ? job.waits.reason : job.state;
+    : job.waits && REASONS.includes(job.waits.reason) ? job.waits.reason
+    : stateAtStep(job) ?? job.state;
 
 /** Behind "KIND waits: ". @param {Job} job */
 export function waitsFor(job) {
+    if (stateAtStep(job)) return describeWait(job);
     const texts = /** @type {Record<string, string>} */ ({
         paused: `queue ${job.queue} is paused`,
         no_worker: `no worker of queue ${job.queue} handles it`,
@@ -130,6 +164,17 @@ function HeldBack({ job }) {
             reason === "hold" ? "View the job that set the hold" : "View the job ahead"}</a> `}
             <a class="button" href=${link("queue", { name: job.queue })}>
                 Limits and groups of ${job.queue}</a></p>`}<//>`;
+}
+
+/** What ends the wait of a job that waits at a step. @param {{job: Job}} $ */
+export function AtStep({ job }) {
+    const step = awaitedStep(job);
+    if (!step) return null;
+    const batch = link("batch", { name: batchOf(job, step) });
+    const end = step.type === "sleep" ? "by itself" : step.type === "wait" ? "when the signal comes"
+        : html`when <a href=${batch}>its batch</a> has ended`;
+    return html`<p>It continues ${end}${step.type !== "sleep" && step.until && ", or at the timeout"
+        }. Until then, it holds no slot and uses no attempt.</p>`;
 }
 
 /** @param {{job: Job}} $ */

@@ -9,8 +9,10 @@ import re
 
 from lib.main import main
 from lib.page import PageCase
+from lib.stepped_job import SteppedJob
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
+DAY_MS = 86400 * 1000
 SCHEDULES = {"daily-report": ("0 7 * * mon-fri", "report.daily"),
              "sync": ("*/5 * * * *", "crm.sync")}
 
@@ -42,11 +44,25 @@ class Pictures(PageCase):
             self.wait_state(job, "parked")
         return failed[-1]
 
+    def order(self):
+        """The id of a job that waits for a signal."""
+        job = SteppedJob(self, "order.fulfil", {"id": 4711})
+        job.write("reserve", result={"warehouse": "north"}, took_ms=20)
+        job.fail_at("charge", "the gateway did not answer")
+        job.write("charge", result={"charge": "ch_3Nq8", "cents": 12900})
+        job.wait_at("cool-off", "sleep", timeout_ms=300)
+        job.next_run()
+        job.write("cool-off", "sleep", "open")
+        job.write("ask for approval", result="sent to ada@example.com", took_ms=5)
+        job.wait_at("approved", "wait", timeout_ms=7 * DAY_MS)
+        return job.id
+
     def test_pictures(self):
         job = self.work()
         folder = pathlib.Path(os.environ.get("MUSTER_PICTURES", self.cluster.folder)).absolute()
         folder.mkdir(exist_ok=True)
-        views = {"home": "./", "job": f"job?id={job}", "errors": "errors"}
+        views = {"home": "./", "job": f"job?id={job}", "errors": "errors",
+                 "steps": f"job?id={self.order()}"}
         self.browse("pictures.js", folder, *(f"{name}={view}" for name, view in views.items()))
         named = re.findall(r"\]\(pictures/(\w+)\.png\)", (TOP / "docs/web.md").read_text("utf-8"))
         self.assertEqual(set(named), set(views))

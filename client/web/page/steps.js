@@ -1,0 +1,127 @@
+// A job's durable steps, on a time line.
+
+import { BatchLink } from "./batches.js";
+import { brief, Choice, Copy, html, pretty, Terms, Took, visible } from "./parts.js";
+import { useStore } from "./store.js";
+import { count, counted, exactly, now, when } from "./text.js";
+import { batchOf, isOver } from "./waits.js";
+import { useState } from "./vendor/hooks.js";
+
+const LATEST = 20;     // steps that are shown at first
+const PAGE = 100;      // steps
+const LINEAR_MS = 10;  // times up to about this long are drawn to scale
+const THINNEST = .6;   // of a bar, in percent of the time line
+
+/** When a step began and ended, or for an open one how far it has got, and where its bar ends:
+ * at its deadline, so that nothing moves while it waits. @param {Job} job @param {Step} step */
+function timesOf(job, step) {
+    const ended = step.ended_at ?? job.finished_at;
+    const begin = Date.parse(step.started_at);
+    const end = Math.max(ended ? Date.parse(ended) : now(), begin);
+    const limit = !ended && step.until ? Math.max(Date.parse(step.until), end) : end;
+    return { begin, end, limit, ongoing: !ended };
+}
+
+/** Where each of these times is drawn, in percent. The distance between neighbours grows with the
+ * logarithm of their difference: order and overlap are true, and 20 ms are visible beside a week.
+ * @param {number[]} times */
+function scale(times) {
+    const sorted = [...new Set(times)].sort((a, b) => a - b);
+    let total = 0;
+    const places = new Map(sorted.map((time, i) =>
+        [time, total += i && Math.log1p((time - sorted[i - 1]) / LINEAR_MS)]));
+    return (/** @type {number} */ time) =>
+        (places.get(time) ?? 0) / (total || 1) * (100 - THINNEST);
+}
+
+/** The word for a step's state, and its shape. @param {Job} job @param {Step} step */
+function stateOf(job, { type, state, ended_at: ended, until }) {
+    if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
+    if (state !== "open") return state;
+    if (isOver(job)) return "unfinished";
+    return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
+}
+
+/** Large results are not sent with the job, and null itself has one byte. @param {Step} step */
+const omitted = ({ result, result_bytes: bytes }) =>
+    result === null && bytes > 1 ? `${counted(bytes, "byte")}, not shown` : "";
+
+/** @param {{job: Job, step: Step}} $ */
+function Summary({ job, step }) {
+    const { error, result, tries, until } = step, open = step.state === "open";
+    return html`${tries > 1 && html`<small>${count(tries)} tries </small>`}${
+        error ? brief(error.message || error.code)
+        : result !== null ? html`<code>${brief(JSON.stringify(result))}</code>`
+        : open && step.type === "call" ? html`<${BatchLink} name=${batchOf(job, step)} />`
+        : html`<small>${open && until ? `until ${when(until)}` : omitted(step)}</small>`}`;
+}
+
+/** @param {{job: Job, step: Step}} $ */
+const Details = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
+    <${Terms} rows=${[
+        ["Started", exactly(step.started_at)],
+        ["Ended", step.ended_at && exactly(step.ended_at)],
+        ["Deadline", step.until && exactly(step.until)],
+        ["Tries", step.tries > 0 && count(step.tries)],
+        ["Batch", step.type === "call" && html`<${BatchLink} name=${batchOf(job, step)} />`],
+        [step.state === "open" ? "Last error" : "Error",
+            step.error && visible(`${step.error.code}: ${step.error.message ?? ""}`)],
+        ["Result", step.result === null ? omitted(step)
+            : html`<pre class="cmd" tabindex="0"><code>${pretty(step.result)}</code><${Copy}
+                text=${JSON.stringify(step.result)} /></pre>`],
+    ]} /></td></tr>`;
+
+/** It counts on by itself, since a job that sleeps is not read again. @param {{since: number}} $ */
+function Elapsed({ since }) {
+    useStore(from => from.held || from.heard);
+    return html`<${Took} ms=${now() - since} />`;
+}
+
+/** @param {{job: Job, step: Step, times: ReturnType<typeof timesOf>,
+ *          x: ReturnType<typeof scale>, open: boolean, toggle: () => void}} $ */
+function Row({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
+    const state = stateOf(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
+    const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
+    const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
+        class=${look} data-state=${state} x="${x(begin)}%" width="${percent}%" height="10" />`;
+    return html`<tr>
+        <td data-state=${state}>${state}</td>
+        <th scope="row"><button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>${
+            visible(step.name)}</button></th>
+        <td class="no">${step.type}</td>
+        <td class="n mid">${when(step.started_at)}</td>
+        <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${
+            bar(step.type, Math.max(passed, THINNEST))}</svg></td>
+        ${ongoing ? html`<${Elapsed} since=${begin} />` : html`<${Took} ms=${end - begin} />`}
+        <td class="cut fill"><${Summary} job=${job} step=${step} /></td></tr>
+        ${open && html`<${Details} job=${job} step=${step} />`}`;
+}
+
+/** "1–100", "101–200", "201–250". @param {number} total */
+const pageNames = total => Array.from({ length: Math.ceil(total / PAGE) },
+    (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`);
+
+/** A page of them, or the latest with all that are open or have failed.
+ * @param {{job: Job, steps: Step[]}} $ */
+export function Steps({ job, steps }) {
+    const [page, setPage] = useState(-1);
+    const [opened, setOpened] = useState("");
+    const pages = steps.length > LATEST ? pageNames(steps.length) : [];
+    const shown = pages[page] ? steps.slice(page * PAGE, (page + 1) * PAGE)
+        : steps.filter(({ name, state }, i) => i >= steps.length - LATEST || name === opened ||
+            state === "open" || state === "failed");
+    const times = shown.map(step => timesOf(job, step));
+    const x = scale(times.flatMap(({ begin, limit }) => [begin, limit]));
+    return html`<div class="head"><h2>Steps</h2>${pages.length > 0 && html`
+            <small>${count(shown.length)} of ${count(steps.length)}</small>
+            <${Choice} label="Steps to show" words=${["Latest", ...pages]}
+                value=${pages[page] ?? "Latest"}
+                set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`}</div>
+        <table class="stack steps" aria-label="Steps"><thead><tr>
+            <th>State</th><th>Name</th><th>Type</th><th class="n mid">Started</th>
+            <th class="time">Long times are drawn shorter</th>
+            <th class="n">Took <small></small></th><th>Result or error</th></tr></thead>
+        <tbody>${shown.map((step, i) => html`<${Row} key=${step.name} job=${job} step=${step}
+            times=${times[i]} x=${x} open=${step.name === opened}
+            toggle=${() => setOpened(step.name === opened ? "" : step.name)} />`)}</tbody></table>`;
+}
