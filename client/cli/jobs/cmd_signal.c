@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/jobs.h"
 #include "client/cli/submit/args_input.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/text/utf8.h"
@@ -16,7 +17,9 @@ static int send_signal(const struct cli *cli, uint64_t id, const char *name, str
     (void)snprintf(about, sizeof about, "job %s", text);
     int error =
         muster_signal(cli->client, id, name, value.data, value.len, cli_timeout_ms(cli), &reply);
-    if (error)
+    if (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)
+        status = cli_error(cli, error, "%s: %s", about, jobs_error_text(error));
+    else if (error)
         status = cli_reply_error(cli, error, reply, about);
     else if (cli->json)
         cli_print_json(reply_body(reply));
@@ -52,8 +55,8 @@ const struct cli_command cmd_signal = {
     .min_args = 2,
     .max_args = 3,
     .run = run_signal,
-    .surplus = "put the JSON in single quotes",
-    .details = "The job's wait with this NAME returns the value, even if it begins later. A sleep\n"
-               "with this NAME is skipped. The value is JSON, @FILE, or - for standard input;\n"
-               "the default is true. It is safe to repeat a signal with the same value.",
+    .surplus = "give the JSON as one word, in quotes",
+    .details = "The job's wait with this NAME returns the value, even if it begins later.\n"
+               "A sleep with this NAME is skipped. The value is JSON, @FILE, or - for standard\n"
+               "input; the default is true. It is safe to repeat a signal with the same value.",
 };

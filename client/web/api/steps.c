@@ -266,6 +266,14 @@ static void answer_step(struct request *r, int error, muster_reply_t *reply)
     answer_unmasked(r, error, reply, "", "");
 }
 
+static void answer_signal(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)
+        tell_no_job(r, error);
+    else
+        answer_body(r, error, reply);
+}
+
 void web_replay(struct request *r)
 {
     forward(r, parse_replay, answer_steps);
@@ -278,5 +286,5 @@ void web_step(struct request *r)
 
 void web_signal(struct request *r)
 {
-    forward(r, parse_signal, answer_body);
+    forward(r, parse_signal, answer_signal);
 }
