@@ -8,6 +8,9 @@ from lib.main import main
 
 ROLES = ("worker", "client", "monitor", "admin")
 TABLE = received()
+# Each half of the messages is sent with its own key, since the log takes only 20 refusals per
+# second and key.
+HALVES = (0, 1)
 # Their examples name queues that the keys with patterns are not for.
 NAME_QUEUES = {"SUBMIT", "PAUSE", "SCHEDULE_PUT", "LIMIT_SET", "GROUPS"}
 
@@ -25,8 +28,8 @@ def examples():
 
 class Table(KeyCase):
     settings = {"heartbeat": "5s", "lease": "60s"}  # nobody falls silent
-    people = {"worker": "worker", "client": "client", "monitor": "monitor",
-              **{f"some_{role}": (role, "some,some.*") for role in ROLES}}
+    people = {f"{some}{role}_{half}": (role, "some,some.*") if some else role
+              for some in ("", "some_") for role in ROLES for half in HALVES}
 
     def setUp(self):
         super().setUp()
@@ -60,15 +63,15 @@ class Table(KeyCase):
         names_queue = symbol in NAME_QUEUES or (side, symbol) == ("WORKER", "HELLO")
         return "denied" if names_queue and not whole else None
 
-    def check(self, side, role, key):
+    def check(self, side, role, key, symbols):
         """First what is to be refused, with a look whether anything has changed; then the rest."""
         peer = self.peer(side, key)
         self.examples["HELLO"].update(
             session=peer.session, number=peer.number, queues=["mail"],
             role=wire.ROLE_CLIENT if side == "CLIENT" else wire.ROLE_WORKER)
         self.examples["BACKUP"]["directory"] = str(self.cluster.folder / "backup")
-        expected = {symbol: self.expected(side, symbol, role, key.name == role)
-                    for symbol in wire.BY_TYPE.values()}
+        expected = {symbol: self.expected(side, symbol, role, key.name.startswith(role))
+                    for symbol in symbols}
         refused = {symbol: code for symbol, code in expected.items() if code}
         denied = list(refused.values()).count("denied")
         socket = "frontend" if side == "CLIENT" else "backend"
@@ -86,8 +89,10 @@ def _add_tests():
     for role in ROLES:
         for name in (role, f"some_{role}"):
             def test(self, role=role, name=name):
-                key = getattr(self, name) if name != "admin" else self.keys.admin
-                self.check("WORKER" if role == "worker" else "CLIENT", role, key)
+                for half in HALVES:
+                    self.check("WORKER" if role == "worker" else "CLIENT", role,
+                               getattr(self, f"{name}_{half}"),
+                               list(wire.BY_TYPE.values())[half::len(HALVES)])
             setattr(Table, f"test_{name}", test)
 
 
