@@ -7,5 +7,5 @@ muster_integration(web_access web_api web_batches web_browser web_cron web_detai
                    web_page web_people web_pictures web_recurring web_shards web_tenants web_views)
 muster_integration(web_mounted web_schedules)
 muster_integration(web_shard_away)
-muster_integration(web_shard_orders)
+muster_integration(web_shard_orders web_steps)
 muster_integration(web_page_steps)

@@ -1,0 +1,219 @@
+"""Steps and signals over HTTP. A raw worker holds the job, and the test speaks for its run."""
+import json
+import signal
+
+import msgpack
+
+from lib import wire
+from lib.events import Reader
+from lib.main import main
+from lib.programs import wait_for
+from lib.shards import ShardsCase, shard_of
+from lib.up import ANY_PORT, COMMAND, UpCase
+from lib.web_access import TokenCase
+
+SILENT = {"heartbeat": "5s", "lease": "60s"}  # a raw worker sends no heartbeats
+MAX_PAYLOAD = 262144
+DONE = {"type": "run", "state": "done"}
+# An application whose jobs wait for a signal.
+APP = """
+import json, os, socket, urllib.request
+channel = socket.socket(fileno=3).makefile("rw")
+print(json.dumps({"hello": 1, "slots": 1, "kinds": ["work"]}), file=channel, flush=True)
+for job in (line for line in map(json.loads, channel) if "kind" in line):
+    step = {"token": job["token"], "name": "approved", "type": "wait", "state": "open"}
+    urllib.request.urlopen(f"{os.environ['MUSTER_URL']}/v1/jobs/{job['id']}/steps",
+                           json.dumps(step).encode())
+    print(json.dumps({"token": job["token"], "snooze": "1d"}), file=channel, flush=True)
+"""
+
+
+class StepsCase(TokenCase):
+    settings = SILENT
+    flags = ("--hide=password",)
+
+    def setUp(self):
+        super().setUp()
+        self.worker = self.cluster.raw_worker(queues=["held", "shop"], credit=100)
+        self.made = self.start_job()
+        self.job = self.made["id"]
+
+    def start_job(self, queue="held"):
+        made = self.post("/v1/jobs", {"kind": "k", "queue": queue}, 201, **self.by("submit"))
+        self.assertEqual(self.worker.jobs(1), {wire.id_number(made["id"]): 1})
+        return made
+
+    def send(self, route, body, who="submit", job=None):
+        return self.ask("POST", f"/v1/jobs/{job or self.job}/{route}", body, **self.by(who))
+
+    def write(self, name, run=1, **step):
+        return self.send("steps", {"token": f"{self.job}.{run}", "name": name, **step})
+
+    def replay(self, run=1):
+        return self.expect(200, self.send("replay", {"token": f"{self.job}.{run}"}))["steps"]
+
+    def end_run(self, outcome, **detail):
+        packed = wire.nested("DETAIL", **detail)
+        self.worker.results(1, {wire.id_number(self.job): 1}, outcome,
+                            detail_lengths=[len(packed)], details=packed)
+        self.worker.expect("RESULTS_ACK")
+
+
+class Steps(StepsCase):
+    def test_values_come_back_as_they_were_sent(self):
+        value = ('{"z":18446744073709551615,"a":[-9223372036854775808,0.1,2.0],"é":"\\u0000",'
+                 '"deep":' + "[" * 30 + "]" * 30 + "}")
+        body = f'{{"token":"{self.job}.1","name":"a","type":"run","state":"done","result":{value}}}'
+        self.assertEqual(self.replay(), [])
+        for answer in (self.send("steps", body.encode()), self.write("a", **DONE, result="second"),
+                       self.send("replay", {"token": f"{self.job}.1"}),
+                       self.ask("GET", f"/v1/jobs/{self.job}", **self.by("read"))):
+            self.assertIn(f'"result":{value},', answer.body)
+
+    def test_sizes(self):
+        largest = "x" * (MAX_PAYLOAD - 5)
+        self.assertEqual(len(msgpack.packb(largest)), MAX_PAYLOAD)
+        for value in largest + "x", largest * 8:  # the broker would disconnect at the second
+            for answer in (self.write("big", **DONE, result=value),
+                           self.send("signals", {"name": "big", "value": value})):
+                self.refused(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
+        for number in range(16):
+            self.expect(200, self.write(f"s{number}", **DONE, result=largest))
+        self.refused(self.write("more", **DONE, result=largest), 413, "too_big", "step more: ")
+        self.assertEqual([step["result"] == largest for step in self.replay()], [True] * 16)
+
+    def test_errors_are_cut_and_mended(self):
+        error = {"code": "c" * 200, "message": "\0\ud800" + "€" * 1000}
+        step = self.expect(200, self.write("a", type="run", state="open", error=error, took_ms=1.5))
+        self.assertEqual(step["error"], {"code": "c" * 128, "message": "\ufffd" * 2 + "€" * 339})
+
+    def test_signal_wakes_the_job(self):
+        step = self.expect(200, self.write("ok", type="wait", state="open", timeout_ms=3600000))
+        self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
+        self.refused(self.write("late", **DONE), 409, "wrong_state")
+        for duplicate in False, True:
+            self.assertEqual(self.expect(200, self.send("signals", {"name": "ok"})),
+                             {"duplicate": duplicate})
+        self.refused(self.send("signals", {"name": "ok", "value": 1}), 422, "key_conflict", "ok")
+        self.assertEqual(list(self.worker.jobs(1).values()), [2])
+        self.assertIs(self.replay(run=2)[0]["result"], True)
+
+    def test_other_signals(self):
+        error = {"code": "no", "message": "never"}
+        self.expect(200, self.send("signals", {"name": "nothing", "value": None}))
+        self.expect(200, self.send("signals", {"name": "bad", "error": error}))
+        self.expect(200, self.write("over", type="wait", state="open", timeout_ms=0))
+        self.refused(self.send("signals", {"name": "over"}), 409, "too_late", "step over: ")
+        self.assertEqual([(step["state"], step["result"], step["error"]) for step in self.replay()],
+                         [("done", None, None), ("failed", None, error), ("timeout", None, None)])
+        self.end_run(wire.COMPLETED)
+        self.refused(self.send("signals", {"name": "new"}), 409, "wrong_state")
+
+    def test_bad_bodies(self):
+        other = self.start_job()["id"]
+        good = {"token": f"{self.job}.1", "name": "pay", **DONE}
+        tokens = (None, 1, self.job, f"{self.job}.", f"{self.job}.-1", f"{self.job}.1x",
+                  f"{self.job}.{2**32 + 1}", f"{self.job}.1\0")
+        for change, words in (
+                *(({"token": token}, "step pay: token must be") for token in tokens),
+                ({"token": f"{other}.1"}, f"step pay: the token is for job {other}"),
+                *(({"name": name}, "name must be") for name in (None, 5, "", "a\nb", "é" * 65)),
+                ({"type": "nap"}, "step pay: type must be"),
+                ({"state": "timeout"}, "step pay: state must be"),
+                *(({"timeout_ms": ms}, "step pay: timeout_ms") for ms in (-1, "1s", 1e12)),
+                ({"value": 1}, 'step pay: the body has the unknown key "value"'),
+                *(({"result": value}, "step pay: not JSON")
+                  for value in (float("nan"), 2**64, "\ud800")),
+                ({"error": {"code": "x"}}, "step pay: a step that is done cannot"),
+                ({"state": "open", "result": 1}, "step pay: only a step that is done"),
+                ({"state": "failed"}, "step pay: a failed step needs an error"),
+                ({"state": "failed", "error": "x"}, "step pay: error must be a JSON object"),
+                ({"state": "failed", "error": {"message": "x"}}, "step pay: an error needs")):
+            with self.subTest(change):
+                self.refused(self.send("steps", {**good, **change}), 400, "invalid", words)
+        for route in "replay", "steps", "signals":
+            for body, words in ("", "JSON object"), ("[]", "JSON object"), ("{", "not JSON"):
+                self.refused(self.send(route, body), 400, "invalid", words)
+            self.refused(self.send(route, {}, job="x"), 400, "invalid")
+        both = {"name": "pay", "value": 1, "error": {"code": "x"}}
+        self.refused(self.send("signals", both), 400, "invalid", "step pay: ", "not both")
+        self.assertEqual(self.replay(), [])
+        self.expect(200, self.send("steps", good))
+        self.refused(self.write("pay", type="wait", state="open"), 400, "invalid", "step pay: ")
+
+
+class Access(StepsCase):
+    def test_hide_and_audit(self):
+        secret = {"password": "sesame"}
+        self.assertEqual(self.write("a", **DONE, result=secret).json()["result"], secret)
+        self.expect(200, self.send("signals", {"name": "b", "value": secret}))
+        self.assertEqual([step["result"] for step in self.replay()], [secret] * 2)
+        shown = self.get(f"/v1/jobs/{self.job}", **self.by("operate"))["steps"]
+        self.assertEqual([step["result"] for step in shown], [{"password": "[hidden]"}] * 2)
+        self.refused(self.send("replay", {"token": f"{self.job}.1"}, "read"), 403, "denied")
+        [order] = self.get("/v1/orders", **self.by("read"))
+        self.assertEqual((order["what"], order["name"], json.loads(order["params"])),
+                         ("signals", self.job, {"name": "b"}))
+        self.assertNotIn("sesame", self.web.log())
+
+    def test_token_for_some_queues(self):
+        """A job of another queue looks like one that is no longer kept."""
+        self.make_token("shop", "--role", "submit", "--queue", "sh*")
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
+        own, deleted = self.start_job("shop")["id"], self.submit("none")
+        self.muster("cancel", deleted)
+        self.muster("delete", deleted)
+        for route, body in ("replay", {}), ("steps", {"name": "a", **DONE}), ("signals", None):
+            answers = [self.send(route, {"name": "b"} if body is None
+                                 else {"token": f"{job}.1", **body}, "shop", job)
+                       for job in (own, self.job, deleted)]
+            self.expect(200, answers[0])
+            self.assertGreaterEqual(answers[1].status, 400)
+            self.assertEqual(answers[1].body, answers[2].body.replace(deleted, self.job))
+        self.assertEqual(self.replay(), [])
+
+    def test_watch_token_sees_no_steps(self):
+        path, query = f"/v1/jobs/{self.job}", f"?token={self.made['watch_token']}"
+        watcher = Reader(self, f"{path}/events{query}")
+        watcher.wait(lambda reader: reader.of("state"))
+        self.expect(200, self.write("private-1", **DONE, result="private"))
+        step = self.expect(200, self.write("private-2", type="wait", state="open"))
+        self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
+        self.assertIn("private-2", self.get(path, **self.by("read"))["waits"]["text"])
+        watcher.wait(lambda reader: reader.of("state")[-1]["state"] == "scheduled")
+        seen = self.get(path + query)
+        self.muster("cancel", self.job)
+        watcher.wait_end()
+        self.assertNotRegex(json.dumps([seen, *(event.data for event in watcher.events)]),
+                            "private|steps")
+
+
+class Shards(ShardsCase):
+    settings = SILENT
+
+    def test_each_request_goes_to_the_broker_of_its_job(self):
+        self.start_web()
+        for shard, endpoints in self.endpoints.items():
+            worker = wire.Worker(endpoints["backend"])
+            self.cluster.peers.append(worker)
+            job = self.submit("k", *self.at(shard))
+            worker.hello(credit=1).jobs(1)
+            self.assertEqual(shard_of(job), shard)
+            self.post(f"/v1/jobs/{job}/steps", {"token": f"{job}.1", "name": "a", **DONE})
+            self.post(f"/v1/jobs/{job}/signals", {"name": "b"})
+            self.muster(*self.at(), "signal", job, "c")
+            steps = self.post(f"/v1/jobs/{job}/replay", {"token": f"{job}.1"})["steps"]
+            self.assertEqual([step["name"] for step in steps], ["a", "b", "c"])
+
+
+class Dev(UpCase):
+    def test_line_says_what_the_job_waits_for(self):
+        self.save("app.py", APP)
+        dev = self.start("dev", *ANY_PORT, *COMMAND)
+        job = self.send()
+        self.says(dev, rf" waiting +work: .*approved.*/job\?id={job}$")
+
+
+if __name__ == "__main__":
+    main()
