@@ -96,7 +96,7 @@ def setUpModule():
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        for test in "library", "application", "page", "http", "open_telemetry":
+        for test in "library", "application", "steps", "page", "http", "open_telemetry":
             self.assertRegex(sdk.run(*RUBY, LIBRARY / f"test/{test}_test.rb"),
                              r"(?m)^[1-9]\d* runs")
 

@@ -9,6 +9,7 @@ require_relative "muster/config"
 require_relative "muster/client"
 require_relative "muster/sql"
 require_relative "muster/run"
+require_relative "muster/steps"
 require_relative "muster/on_failure"
 require_relative "muster/job"
 require_relative "muster/management"
@@ -35,7 +36,7 @@ module Muster
   class << self
     attr_reader :config, :handlers
     # For the Railtie: AfterCommit, once Active Record is loaded.
-    attr_writer :after_commit
+    attr_accessor :after_commit
 
     def configure = yield(config)
 
@@ -138,8 +139,7 @@ module Muster
       fake&.restore if block_given?
     end
 
-    private
-
+    # For Steps: the Client of this process, or the fake.
     def backend
       return @fake if @fake
 
@@ -149,6 +149,8 @@ module Muster
 
     # The submissions of the innermost `bulk`. A forked child has no part in that of its parent.
     def open_bulk = Thread.current[:muster_bulk]&.[](Process.pid)
+
+    private
 
     def store(submissions)
       outcomes = submissions.chunk_while { |a, b| a.sql.equal?(b.sql) }.flat_map do |part|

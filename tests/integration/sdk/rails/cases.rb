@@ -34,7 +34,16 @@ class MusterTest < ActiveSupport::TestCase
   def ended(job) = Muster.wait(job.provider_job_id, timeout: 30)
   def await = Timeout.timeout(30) { sleep 0.01 until yield }
   def tries(name) = User.where(name:).count
+  def lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
   def later(job) = job.set(wait: 1.hour).perform_later
+
+  # Waits for the state, and checks which error the trackers have got, if any.
+  def check(id, name, state, error = nil)
+    await { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
+    events = lines("sentry").map { JSON.parse(_1) }.select { _1.dig("tags", "muster.job_id") == id }
+    assert_equal [*error], events.map { _1.dig("exception", "values").last["type"] }, name
+    assert_equal [*error].size, lines("reported").grep(/#{name}/).size, name if Rails.try(:error)
+  end
 
   # The number of jobs in each request of the block.
   def requests(&block)
@@ -292,15 +301,6 @@ class OutcomeTest < MusterTest
                "Park" => %w[parked Muster::Park], "TypeError" => %w[parked TypeError],
                "IOError" => %w[parked IOError] }.freeze
 
-  def lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
-
-  def check(id, name, state, error = nil)
-    await { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
-    events = lines("sentry").map { JSON.parse(_1) }.select { _1.dig("tags", "muster.job_id") == id }
-    assert_equal [*error], events.map { _1.dig("exception", "values").last["type"] }, name
-    assert_equal [*error].size, lines("reported").grep(/#{name}/).size, name if Rails.try(:error)
-  end
-
   test "in an Active Job with handlers" do
     OUTCOMES.merge("handler" => ["scheduled"]).each do |how, expected|
       name = "active #{how}"
@@ -355,6 +355,52 @@ class RetryTest < MusterTest
     FlakyJob.set(batch: "moved").perform_later("moved", "ZeroDivisionError", 9)
     await { Muster.batch("moved").then { _1.parked == 1 && _1.completed == 1 } }
     assert_equal [2, 2], [Muster.batch("moved").members, tries("moved")]
+  end
+end
+
+# Durable steps in an Active Job.
+class StepsTest < MusterTest
+  # What goes wrong, and then: the job's state, and the error that is reported.
+  WRONG = { "KeyError" => ["cancelled"], "TypeError" => %w[parked TypeError],
+            "attempts" => %w[parked Muster::StepError], "record" => %w[parked Muster::Park],
+            "transaction" => %w[parked Muster::Park] }.freeze
+
+  def approve(job, user)
+    id = job.provider_job_id
+    Muster.send_signal(id, "approved", "Ada")
+    assert_equal ["completed", "shipped by Ada"], [ended(job).state, user.reload.name]
+    assert_equal %w[charge around after].map { "#{id} #{_1}" },
+                 User.where("name LIKE ?", "#{id} %").order(:id).pluck(:name)
+  end
+
+  test "a retry keeps the steps, and a wait is no error for anybody" do
+    job = OrderJob.perform_later(user = User.create!)
+    await { show(job).dig("waits", "reason") == "signal" }
+    approve(job, user)
+    check(job.provider_job_id, "the run ends|run again later", "completed")
+    log = lines("log/development.log").grep(/#{job.job_id}/)
+    assert_operator log.grep(/Performed/).size, :>=, 3
+    assert_empty log.grep(/Error performing/).grep_v(/IOError/)
+  end
+
+  test "a step that goes wrong" do
+    WRONG.each do |how, expected|
+      name = "wrong #{how}"
+      check(WrongStepJob.perform_later(how, name).provider_job_id, name, *expected)
+    end
+  end
+
+  test "the fake, within the transaction around a test" do
+    Muster::ActiveJob.register
+    User.transaction(joinable: false) do
+      Muster.fake { approve(OrderJob.perform_later(user = User.create!), user) }
+      raise ActiveRecord::Rollback
+    end
+  end
+
+  test "without muster, the error says what to do" do
+    error = assert_raises(Muster::Error) { WrongStepJob.perform_now("any", "any") }
+    assert_match "Muster.fake", error.message
   end
 end
 

@@ -55,6 +55,8 @@ module Muster
           base.class_attribute(:enqueue_after_transaction_commit, instance_accessor: false)
         end
         base.singleton_class.prepend(ClassMethods)
+        # Inside of Rails's instrumentation, and outside of the application's callbacks.
+        base.around_perform { |job, perform| Attempt.hide_pause(job, &perform) }
       end
 
       # Which of these two gets the options of `MyJob.set` depends on the version of Rails.
@@ -66,10 +68,16 @@ module Muster
       def rescue_with_handler(error)
         case error
         when Park, Discard then nil
-        when Snooze, Hold then raise error
+        when Snooze, Hold, Halt then raise error
         when Stopped then handler_for_rescue(error) ? super : raise(error)
         else super
         end
+      end
+
+      # The only place between `perform` and the application's callbacks, which must see a step's
+      # own error, and must not take a `perform` that has rescued Halt for one that is done.
+      def run_callbacks(kind, *, &action)
+        kind == :perform ? super { Attempt.settle_steps(self, &action) } : super
       end
 
       # The options for a submit of this job. Lambdas for keys get the job's arguments.

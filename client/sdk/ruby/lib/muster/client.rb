@@ -5,11 +5,13 @@ require "time"
 require_relative "http"
 require_relative "outbox"
 require_relative "client/routes"
+require_relative "client/steps"
 
 module Muster
   # The jobs in muster, for one process: a fork needs connections and keys of its own.
   class Client
     include Routes
+    include Steps
 
     GROUPING = %i[group_key unique_key batch after].freeze
     POLL = 30 # seconds
@@ -138,12 +140,12 @@ module Muster
     # Keys that follow each other are cheaper for the broker than random ones.
     def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
-    # Returns the answer, which is muster's if it has the `expected` key.
     def ask(method, path, expected, **options)
-      call(method, path, **options) do |text|
-        JSON.parse(text).then { _1 if _1.is_a?(Hash) && _1[expected] }
-      end
+      call(method, path, **options) { parse(_1, expected) }
     end
+
+    # Returns the answer, which is muster's if it has the `expected` key.
+    def parse(text, expected) = JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
 
     # Repeats the request while muster is away; with `once`, only if it cannot have arrived.
     def call(method, path, wait: 0, limit: @config.timeout, once: false, **options, &reader)
@@ -172,6 +174,7 @@ module Muster
         %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
         %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
         job.attempts.each { _1.transform_keys!(&:to_sym) }
+        job.steps = job.steps.to_a.map { step_row(_1) }
       end
     end
   end

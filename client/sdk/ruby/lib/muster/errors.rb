@@ -50,11 +50,24 @@ module Muster
     end
   end
 
+  # A step has failed for good, and raises this in every run. `code` is that of the stored error.
+  class StepError < Error
+    attr_reader :step
+
+    def initialize(step, code:, message:)
+      super("step #{step}: #{message}", code:)
+      @step = step
+    end
+  end
+
   # Raised by a job to end its attempt in a certain way. A plain `rescue` lets it pass.
   class Outcome < Exception; end # rubocop:disable Lint/InheritException
 
   # The worker has asked the job to stop.
   class Stopped < Outcome; end
+
+  # A step leaves the handler with this. Rescuing it does not change how the run ends.
+  class Halt < Outcome; end
 
   # The job is no longer wanted, and ends as cancelled.
   class Discard < Outcome
@@ -81,6 +94,14 @@ module Muster
     def initialize(delay = nil)
       @answer = { snooze: delay ? Options.duration(delay, "the delay of Snooze") : true }
       super("run again later")
+    end
+  end
+
+  # How a run ends whose step waits, or whose process is draining.
+  class Pause < Snooze
+    def initialize(answer)
+      super()
+      @answer = answer
     end
   end
 

@@ -4,11 +4,13 @@ require "monitor"
 require_relative "fake/job"
 require_relative "fake/batch"
 require_relative "fake/routes"
+require_relative "fake/steps"
 
 module Muster
   # Stands in for muster in tests: jobs stay in memory, and run when the test says so.
   class Fake
     include Routes
+    include Steps
 
     MAX_RUNS = 10_000
 
@@ -43,10 +45,13 @@ module Muster
     end
 
     # Gives each waiting job one attempt, whatever its delay, and also the jobs that these submit.
-    # Returns those that ran. A failure shows in the job, and does not raise.
+    # Returns those that ran. A failure shows in the job, and does not raise. An attempt goes on
+    # after a sleep, a signal or a call. If no job can run at all, a wait times out.
     def run
+      time_out if all.none? { runnable?(_1) }
       ran = {}.compare_by_identity
-      until_none(-> { all.find { !ran.key?(_1) && runnable?(_1) } }) { ran[_1] = attempt(_1) }
+      due = -> { all.find { (!ran.key?(_1) || _1.woken?) && runnable?(_1) } }
+      until_none(due) { ran[_1] = attempt(_1) }
       ran.keys
     end
 
@@ -61,7 +66,7 @@ module Muster
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
-      until_none(-> { next_for(find(id)) }) { attempt(_1) }
+      until_none(-> { next_for(find(id)) || next_of_all(find(id)) }) { attempt(_1) }
       find(id)
     end
 
@@ -92,7 +97,7 @@ module Muster
     # Also runs what the new jobs have set free: failure handlers, and jobs that wait for a batch.
     def run_inline
       errors = []
-      due = -> { all.find { _1.inline && _1.attempts.empty? && runnable?(_1) } }
+      due = -> { all.find { _1.inline && (_1.attempts.empty? || _1.woken?) && runnable?(_1) } }
       until_none(due) { errors << attempt(_1) }
       raise errors.compact.first if errors.any?
     end
@@ -140,7 +145,13 @@ module Muster
 
     def batches_of(job) = job.after.map { @batches[_1] }
     def first_of(job) = (job.line && @jobs.values.find { _1.holds_up?(job.line) }) || job
-    def runnable?(job) = job.idle? && !job.waiting && first_of(job).equal?(job)
+
+    def runnable?(job)
+      return false if !job.idle? || job.waiting || job.asleep?
+
+      # A collector would snooze for as long as a child is parked.
+      job.collector? ? batches_of(job).first.info.state != "parked" : first_of(job).equal?(job)
+    end
 
     # A job that can run now and brings this one nearer to its end.
     def next_for(job, seen = {}.compare_by_identity)
@@ -150,6 +161,13 @@ module Muster
       seen[job] = true
       ahead = job.waiting ? batches_of(job).flat_map(&:members) : [first_of(job)]
       ahead.lazy.filter_map { next_for(_1, seen) }.first
+    end
+
+    # While steps wait, any job may send the signal. Only when none can run does time pass.
+    def next_of_all(job)
+      return if job.ended? || all.none?(&:asleep?)
+
+      all.select { runnable?(_1) }.min_by { _1.attempts.size } || time_out
     end
 
     def until_none(finder)

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 module Muster
-  # The methods of Muster for schedules, lists and the rest of the HTTP API.
+  # The methods of Muster for schedules, lists, signals and the rest of the HTTP API.
   module Management
     def put_schedule(name, schedule)
       backend.put_schedule(schedule_name(name), ScheduleEntry.build(name, schedule))
@@ -33,6 +33,14 @@ module Muster
       keys.each { |name, key| filter[name] = Options.to_key(key, name) } # nil would match any job
       filter.merge!(kind: job.muster_kind, queue: job.muster_queue(filter[:queue])) if job
       backend.list_jobs(filter.compact, limit)
+    end
+
+    # Returns when the signal is stored, even within a transaction: true, or false if the job
+    # already had it. The job's `wait` of this name returns the value.
+    def send_signal(id, name, value = true) # rubocop:disable Style/OptionalBooleanParameter
+      name = Steps.to_name(name)
+      Values.check(value, "step #{name}: the value")
+      !backend.send_signal(id, { name:, value: })
     end
 
     # Calls a route below /v1, and returns its JSON. A POST that may have arrived is not repeated.

@@ -40,6 +40,12 @@ module Muster
     def after = @line["after"] || []
     def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
 
+    # The job's durable steps.
+    def steps = @steps || @lock.synchronize { @steps ||= Steps.new(self) }
+
+    # For Active Job: raises what a step has decided to end the run with, if anything.
+    def settle_steps = @steps&.settle
+
     # The process gets no more jobs, and ends when those that it has are done.
     def draining? = @worker&.draining? || false
 
@@ -82,12 +88,24 @@ module Muster
     # For hooks: the error to report if the job has raised this, or nil if that is no failure.
     def failure(error)
       case error
-      when Discard, Snooze, Hold then nil
+      when Discard, Snooze, Hold, Halt then nil
       when Stopped then error unless %w[drain cancel abandon].include?(stop_reason)
       when Park then error.failure
       when SystemExit, SignalException then error unless forked?
       else error
       end
+    end
+
+    # For steps: returns the value, or raises if it is not JSON, or too large for any broker.
+    def storable(value, name, symbol_keys: true)
+      return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
+
+      raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
+    end
+
+    # For steps: the error as muster stores it.
+    def fault(error, message = error.message)
+      { code: clip(error.is_a?(Park) ? error.code : error.class, 256), message: clip(message) }
     end
 
     # For the worker: only sets a flag, since raising in another thread would corrupt its state.
@@ -103,7 +121,7 @@ module Muster
     def perform
       outer = Muster.current_run
       Thread.current.thread_variable_set(:muster_run, self)
-      result = Muster.config.around(:run, self) { call_handler }
+      result = collector? ? Steps::Collector.perform(self) : with_hooks { call_handler }
       forked? ? exit : completed(result)
     rescue Exception => e # rubocop:disable Lint/RescueException
       forked? ? raise : answer_to(e)
@@ -115,6 +133,8 @@ module Muster
     private
 
     def forked? = Process.pid != @pid
+    def collector? = kind == Steps::Collector::KIND
+    def with_hooks(&action) = Muster.config.around(:run, self, &action)
 
     def report(**line)
       @report&.call(line) unless forked?
@@ -126,6 +146,8 @@ module Muster
       result = handler.block.call(args, self)
       check_stop! if @told
       result
+    ensure
+      @steps&.close
     end
 
     # The work is done, so a result that cannot be stored must not fail the job.
@@ -144,9 +166,9 @@ module Muster
 
       @error = failure(error)
       log(trace(error))
-      error.is_a?(Park) ? { park: fault(error.code, error) } : { error: fault(error.class, error) }
+      { (error.is_a?(Park) ? :park : :error) => fault(error) }
     rescue StandardError => e # from the error's own `message`; it must not end the other jobs
-      { error: fault(error.class, e) }
+      { error: fault(error, e.message) }
     end
 
     def trace(error)
@@ -154,13 +176,6 @@ module Muster
       [lines.first, *lines.drop(1).grep_v(/\A\tfrom #{Regexp.escape(__dir__)}/o)].join.chomp
     end
 
-    def storable(value, name, symbol_keys: true)
-      return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
-
-      raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
-    end
-
-    def fault(code, error) = { code: clip(code, 256), message: clip(error.message) }
     def clip(text, size = MAX_TEXT) = Values.text(text)[0, size]
   end
 end

@@ -61,10 +61,11 @@ module Muster
     def result(timeout: nil) = Muster.result(id, timeout:)
   end
 
-  # What muster tells about a job. `error`, `progress` and each attempt have symbols as keys.
+  # What muster tells about a job. `error`, `progress`, attempts and steps have symbols as keys.
   JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,
                        :failures, :attempts, :group_key, :unique_key, :batch, :after, :meta,
-                       :created_at, :run_at, :started_at, :finished_at, keyword_init: true) do
+                       :created_at, :run_at, :started_at, :finished_at, :ordered, :steps,
+                       keyword_init: true) do
     # A parked job counts as ended: nothing happens to it until somebody retries it.
     def ended? = !%w[scheduled ready running].include?(state)
 

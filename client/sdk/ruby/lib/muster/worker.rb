@@ -5,6 +5,8 @@ require_relative "channel"
 module Muster
   # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.
   class Worker
+    MAX_KINDS = 1024 # in a hello; the collector must not push an application over it
+
     def initialize
       @runs = {}
       @lock = Mutex.new
@@ -43,7 +45,8 @@ module Muster
       raise Error, "no job is defined; include Muster::Job in a class" if handlers.empty?
 
       queues = Array(Muster.config.queues || handlers.values.flat_map(&:queues))
-      { hello: 1, slots: Muster.config.slots, kinds: handlers.keys,
+      kinds = handlers.size == MAX_KINDS ? handlers.keys : handlers.keys | [Steps::Collector::KIND]
+      { hello: 1, slots: Muster.config.slots, kinds:,
         queues: queues.map { Options.to_name(_1, "the queue") }.uniq,
         queue_slots: (Muster.config.queue_slots if Muster.config.queue_slots.any?) }
     end

@@ -3,6 +3,7 @@
 # The subject of the Ruby library: see ../README.md.
 require "muster"
 require "stringio"
+require_relative "script"
 
 role, value, settings = ARGV
 $stdout.sync = true
@@ -84,6 +85,11 @@ Muster.register("submit") do |args, run|
   Muster.submit(args["kind"], args["args"], idempotency_key: run.id).id
 end
 
+Muster.register("steps") do |args, run|
+  script = Script.new(run, args["file"])
+  args["script"].map { script.perform(_1) }
+end
+
 # Its failure handler says what it got.
 class Guarded
   include Muster::Job
@@ -155,6 +161,8 @@ def manage(command, name, options)
   when "list_jobs" then Muster.list_jobs(**with_class(command["options"])).map(&:to_h)
   when "list_queues" then Muster.list_queues.map(&:to_h)
   when "api" then Muster.api(*command.values_at("method", "path", "body"), **options)
+  when "signal"
+    { duplicate: !Muster.send_signal(command["id"], name, *command.slice("value").values) }
   when "page" then request_page(command)
   else control_fake(command["do"])
   end

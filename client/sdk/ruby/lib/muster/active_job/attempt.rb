@@ -28,6 +28,27 @@ module Muster
         attempt if attempt && job.provider_job_id == attempt.run.id
       end
 
+      # Calls a part of the job, and turns a Halt from it into the exception that it stands for.
+      def self.settle_steps(job)
+        yield
+      rescue NoMethodError => e
+        raise unless e.name == :steps && !Muster.current_run && e.receiver.nil?
+
+        raise Error, "#{job.class} has steps, but muster does not run it. Enqueue it with the " \
+                     "adapter :muster instead of perform_now, :test or :inline; in tests, use " \
+                     "Muster.fake"
+      ensure
+        of(job)&.run&.settle_steps
+      end
+
+      # Rails and the tools that watch it take any exception for an error. The Run still ends with
+      # the Pause. A job within another one's `perform` must pass it on.
+      def self.hide_pause(job, &perform)
+        settle_steps(job, &perform)
+      rescue Pause
+        raise unless of(job)
+      end
+
       attr_reader :run
 
       def initialize(run)

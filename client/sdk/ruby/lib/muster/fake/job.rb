@@ -11,13 +11,16 @@ module Muster
                    hold: %w[snoozed scheduled], discard: %w[cancelled cancelled] }.freeze
 
       attr_accessor :options, :waiting, :inline
+      # The row of the step at which the last run has ended, or nil.
+      attr_accessor :awaited
 
       def self.build(id, submission, inline)
         options = submission.options
         later = options.slice(:delay, :at, :debounce, :after).any?
         job = new(id:, kind: submission.kind, args: JSON.parse(submission.json), failures: 0,
-                  state: later ? "scheduled" : "ready", attempts: [], created_at: Time.now,
-                  queue: "default", group_key: options[:unique_key], **options.slice(*members))
+                  state: later ? "scheduled" : "ready", attempts: [], steps: [],
+                  created_at: Time.now, queue: "default", group_key: options[:unique_key],
+                  **options.slice(*members))
         job.options = options
         job.inline = inline
         job.waiting = job.after&.any?
@@ -25,6 +28,16 @@ module Muster
       end
 
       def idle? = !ended? && !@run
+      def asleep? = idle? && (awaited in { state: "open", type: "wait" | "call" })
+      def woken? = !awaited.nil? && !asleep?
+      def collector? = kind == Muster::Steps::Collector::KIND
+      def step(name) = steps.find { _1[:name] == name }
+
+      def add_step(name, type)
+        steps << { name:, type:, state: "open", origin: "#{attempts.size + 1}.#{steps.size + 1}",
+                   tries: 0, started_at: Time.now, result: nil, error: nil }
+        steps.last
+      end
 
       # The jobs of a line run in order. A unique key without a group is a line of its own.
       def line = ([queue, group_key] if options[:ordered] || own_group?)
@@ -71,11 +84,14 @@ module Muster
 
       # Returns the error, or nil. The block gets the Submission of a failure handler that is due.
       def attempt(&submit)
-        raise Error, "there is no job #{kind}; load its class" unless Muster.handlers.key?(kind)
+        unless collector? || Muster.handlers.key?(kind)
+          raise Error, "there is no job #{kind}; load its class"
+        end
 
+        awaited&.merge!(state: "done", ended_at: Time.now) if awaited in { type: "sleep" }
         self.state = "running"
         self.started_at ||= Time.now
-        @log = nil
+        @log = self.awaited = nil
         @run = Run.new(copy(job_line)) { take_report(_1) }
         answer = @run.perform
         take_answer(*(@run.stop_reason && !answer.key?(:ok) ? [:discard] : answer.first))
@@ -128,6 +144,7 @@ module Muster
         outcome, self.state = OUTCOMES.fetch(type)
         fault = outcome == "failed" ? value : { code: nil, message: nil }
         fail_with(fault) if outcome == "failed"
+        self.awaited = nil unless type == :snooze
         self.error = nil if type == :ok
         self.result = copy(value) if type == :ok
         self.finished_at = Time.now if ended?

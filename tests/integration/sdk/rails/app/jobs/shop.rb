@@ -131,6 +131,55 @@ module Shop
     def perform = raise(Muster::Park, job_id)
   end
 
+  # Has each type of step, fails once, and leaves a user for whatever happens to it.
+  class OrderJob < ActiveJob::Base
+    rescue_from(Exception) { note("rescued #{_1.class}") }
+    retry_on IOError, wait: 0, attempts: 2, jitter: 0
+    after_perform { note("after") }
+    try(:after_discard) { _1.note("discarded") }
+    around_perform do |_job, perform|
+      perform.call
+    rescue IOError
+      note("around")
+      raise
+    end
+
+    def note(event) = User.create!(name: "#{provider_job_id} #{event}").id
+
+    def perform(user)
+      steps = Muster.current_run.steps
+      steps.run("charge") { User.transaction { note("charge") } }
+      steps.run("flaky") { raise IOError if executions == 1 }
+      steps.sleep("cool-off", 0.001.seconds)
+      steps.call("ship", ShipJob, user, { by: steps.wait("approved", timeout: 1.day) })
+    rescue Muster::Halt
+      nil
+    end
+  end
+
+  # Is called by OrderJob.
+  class ShipJob < ActiveJob::Base
+    queue_as :echoes
+
+    def perform(user, by:) = user.update!(name: "shipped by #{by}")
+  end
+
+  # Has one step, which goes wrong as it is told to.
+  class WrongStepJob < ActiveJob::Base
+    muster_options max_attempts: 1
+    discard_on KeyError
+
+    def perform(how, name)
+      steps = Muster.current_run.steps
+      case how
+      when "transaction" then User.transaction { steps.run(name) { 1 } }
+      when "record" then steps.run(name) { User.new }
+      when "attempts" then steps.run(name, attempts: 1) { raise KeyError }
+      else steps.run(name) { raise how.constantize, name }
+      end
+    end
+  end
+
   # Tells whether it runs within the executor.
   class PlainJob
     include Muster::Job

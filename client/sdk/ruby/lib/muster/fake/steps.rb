@@ -1,0 +1,62 @@
+# frozen_string_literal: true
+
+module Muster
+  class Fake
+    # What Client::Steps asks muster for. No time passes: a sleep ends with the run that began it.
+    module Steps
+      def replay(run) = find(run.id).steps.map { copy_row(_1) }
+
+      def write_step(run, fields)
+        job = find(run.id)
+        @lock.synchronize do
+          row = job.step(fields[:name]) || job.add_step(fields[:name], fields[:type])
+          update_row(row, fields) if row[:state] == "open"
+          job.awaited = row if row[:state] == "open" && row[:type] != "run"
+          copy_row(row)
+        end
+      end
+
+      def send_signal(id, fields)
+        job = find(id)
+        name = fields[:name]
+        closed = { state: fields[:error] ? "failed" : "done", error: fields[:error],
+                   result: copy(fields[:value]) }
+        return true if (row = job.step(name)) && row[:type] != "run" && row >= closed
+
+        check_signal(job, name, row)
+        (row || job.add_step(name, "wait")).merge!(closed, ended_at: Time.now)
+        run_inline if inline && !Muster.current_run
+        false
+      end
+
+      private
+
+      def copy(value) = JSON.parse(JSON.generate(value))
+      def copy_row(row) = { **row, result: copy(row[:result]), left_ms: 0 }
+
+      def update_row(row, fields)
+        row.merge!(state: fields[:state], result: copy(fields[:result]), error: fields[:error])
+        row[:tries] += 1 if row[:type] == "run"
+        row[:until] ||= Time.now + (fields[:timeout_ms] / 1000r) if fields[:timeout_ms]
+        row[:ended_at] = Time.now unless row[:state] == "open"
+      end
+
+      def check_signal(job, name, row)
+        code, problem =
+          if job.ended? && job.state != "parked" then ["wrong_state", "the job is #{job.state}"]
+          elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
+            ["too_late", "its time is over"]
+          elsif row in { type: "run" } | { state: "done" | "failed" }
+            ["key_conflict", "it has another value, or is of the type run"]
+          end
+        raise Error.new("step #{name}: #{problem}", code:) if code
+      end
+
+      # Lets the wait with the first deadline time out. Returns its job, or nil if there is none.
+      def time_out
+        job = all.select { _1.asleep? && _1.awaited[:until] }.min_by { _1.awaited[:until] }
+        job&.tap { _1.awaited.merge!(state: "timeout", ended_at: Time.now) }
+      end
+    end
+  end
+end

@@ -1,0 +1,157 @@
+# frozen_string_literal: true
+
+require_relative "steps/tracker"
+require_relative "steps/call"
+require_relative "steps/collector"
+
+module Muster
+  # The durable steps of a job, as one run sees them. See docs/steps.md.
+  #
+  # A step that cannot return raises Halt, and the run ends as the step has decided, whatever the
+  # handler does next. Threads may share this object, but only `run` may overlap another `run`.
+  class Steps
+    NAME = /\A[^\p{Cc}\u202a-\u202e\u2066-\u2069]+\z/ # as in proto/model/step.h
+    MAX_NAME = 128 # bytes
+    # The errors that a retry would meet again.
+    REFUSALS = %w[invalid too_big key_conflict].freeze
+
+    class << self
+      def to_name(name)
+        text = Options.to_text(name, "the name of a step").encode(Encoding::UTF_8)
+        return text if text.bytesize <= MAX_NAME && text.match?(NAME)
+
+        raise Error, "use a name of 1 to #{MAX_NAME} bytes without control characters"
+      end
+
+      # The Park for a wrong use of steps. muster's own messages already name the step.
+      def misuse(name, problem)
+        prefix = "step #{Values.text(name)}: "
+        Park.new(prefix + problem.delete_prefix(prefix), code: "invalid_step")
+      end
+    end
+
+    def initialize(run)
+      @run = run
+      @tracker = Tracker.new(run)
+    end
+
+    # Returns the block's value after JSON, once it is stored. Later runs skip the block, which gets
+    # a key for other systems. Error number `attempts` is stored too, and raised as StepError.
+    def run(name, attempts: nil, &work)
+      step(name, "run") do |row|
+        raise Steps.misuse(name, "it needs a block") unless work
+        unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
+          raise Steps.misuse(name, "attempts is #{attempts.inspect}; use 1 or more")
+        end
+        # A run does at least one step, so that the job advances even if each process is drained.
+        raise Pause.new(release: true) if @worked && @run.draining?
+
+        @worked = true
+        attempt(row, attempts, &work)
+      end
+    end
+
+    # Ends this run. The job continues here after `duration`.
+    def sleep(name, duration)
+      step(name, "sleep") { |row| open_row(row, duration, "the time to sleep") }
+      nil
+    end
+
+    # Returns the value of the signal of this name, or nil after the timeout.
+    def wait(name, timeout: nil)
+      step(name, "wait") { |row| timeout ? open_row(row, timeout, "timeout") : write(row) }
+    end
+
+    # Returns the result of a new job, or raises StepError. `job` is a class, or a kind whose args
+    # are the one argument. The options are those of `set`.
+    def call(name, job, *args, **options)
+      args = args.fetch(0, {}) unless job.is_a?(Class) || args.size > 1
+      call_many(name, job, [args], **options).first
+    end
+
+    # As `call`, with a job for each element. Returns the results in the order of the list.
+    def call_many(name, job, list, **options)
+      step(name, "call") do |row|
+        call = parking(name) { Call.new(@run, job, list, options) }
+        # The list of an earlier run may have had jobs.
+        next write(row, state: "done", result: []) if call.empty? && !row[:origin]
+
+        stored = write(row)
+        parking(name) { call.submit(stored) } if stored[:state] == "open"
+        stored
+      end
+    end
+
+    # For Run and Active Job: see Tracker.
+    def settle = @tracker.settle
+    def close = @tracker.close
+
+    private
+
+    # Unless the step is closed, the block gets its row, and returns the one that is then stored.
+    def step(name, type)
+      row = @tracker.track(name, type) do |known|
+        next known unless known[:state] == "open"
+
+        @run.check_stop!
+        stored = yield known
+        stored[:state] == "open" ? raise(Pause.new(snooze: "#{stored[:left_ms]}ms")) : stored
+      end
+      row[:state] == "failed" ? raise(StepError.new(row[:name], **row[:error])) : row[:result]
+    end
+
+    def attempt(row, attempts, &work)
+      start = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
+      result, error = perform(row[:name], &work)
+      took_ms = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond) - start
+      return write(row, state: "done", result:, took_ms:) unless error
+
+      last = attempts && (row[:tries] + 1 >= attempts || error.is_a?(Park))
+      stored = write(row, state: last ? "failed" : "open", error: @run.fault(error), took_ms:)
+      stored[:state] == "open" ? raise(error) : stored
+    end
+
+    # Returns the block's value and its error.
+    def perform(name)
+      jumped = true
+      result = yield "#{@run.id}/#{name}"
+      jumped = false
+      [result, nil]
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      jumped = false
+      @run.stop_reason || !@run.failure(e) ? raise : [nil, e]
+    ensure
+      # A replay could not repeat the jump. Ruby also leaves a block this way to kill its thread.
+      if jumped && Thread.current.status != "aborting"
+        raise Steps.misuse(name, "return, break or throw has left its block; use next")
+      end
+    end
+
+    def open_row(row, duration, what)
+      write(row, timeout_ms: parking(row[:name]) { Options.duration(duration, what).to_i })
+    end
+
+    # Returns the stored row, which need not be what was sent.
+    def write(row, state: "open", **fields)
+      name, type = row.values_at(:name, :type)
+      stored = parking(name) do
+        @run.storable(fields[:result], "the block's value")
+        Muster.backend.write_step(@run, { name:, type:, state:, **fields })
+      end
+      @run.log("step #{name}: #{summary(stored, fields[:took_ms])}")
+      stored
+    end
+
+    def summary(row, took_ms)
+      return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
+
+      row[:state] == "open" ? "waiting" : row[:state]
+    end
+
+    def parking(name)
+      yield
+    rescue Error => e
+      REFUSALS.include?(e.code) ? raise(Steps.misuse(name, e.message)) : raise
+    end
+  end
+end

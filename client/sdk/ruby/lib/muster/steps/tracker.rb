@@ -1,0 +1,97 @@
+# frozen_string_literal: true
+
+module Muster
+  class Steps
+    # What one run knows of its steps: the stored rows, the steps in progress, and the exception
+    # with which the run has to end. It enforces the rules on where a step may stand.
+    class Tracker
+      MAX_STEPS = 1000
+
+      def initialize(run)
+        @run = run
+        @lock = Mutex.new
+        @idle = ConditionVariable.new
+        @used = {}
+        @active = {} # the rows of the steps in progress, by fiber
+      end
+
+      # Yields the step's row, and returns the block's value. Raises Halt instead if the run has to
+      # end: because the block has raised, or another step has.
+      def track(name, type)
+        begin
+          row = @lock.synchronize { enter(name, type) }
+          value = yield row if row
+        rescue Exception => e # rubocop:disable Lint/RescueException
+          @lock.synchronize { @ending ||= e }
+        ensure
+          ending = @lock.synchronize { leave(row) }
+        end
+        return value if row && !ending
+
+        raise Halt, "the run ends at step #{Values.text(name)}", cause: ending
+      end
+
+      # Waits for the steps in other threads, and raises the exception with which the run has to
+      # end, if any. An error is raised only once, since `retry_on` may handle it.
+      def settle
+        @lock.synchronize do
+          @idle.wait(@lock) until @active.empty?
+          ending = @ending or return
+          @ending = nil unless ending.is_a?(Pause)
+          raise ending, cause: ending.cause
+        end
+      end
+
+      # As `settle`, but no step may begin from now on.
+      def close
+        @closed = true
+        settle
+      end
+
+      private
+
+      # Returns the step's row, or nil if it must not begin.
+      def enter(name, type)
+        warn "muster: job #{@run.id}: step #{name} was skipped: the run has ended" if @closed
+        return if @closed || @ending
+
+        name = check_name(name)
+        @rows ||= Muster.backend.replay(@run).to_h { [_1[:name], _1] }
+        row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
+        problem = wrong_place(type) || wrong_row(row, type)
+        raise Steps.misuse(name, problem) if problem
+
+        @used[name] = @active[Fiber.current] = row
+      end
+
+      def leave(row)
+        @idle.broadcast if row && @active.delete(Fiber.current)
+        @ending
+      end
+
+      def check_name(name)
+        Steps.to_name(name)
+      rescue Error => e
+        raise Steps.misuse(name, e.message)
+      end
+
+      def wrong_place(type)
+        outer = @active[Fiber.current]
+        other = @active.each_value.find { type != "run" || _1[:type] != "run" }
+        if outer then "it is inside of step #{outer[:name]}; move it out of that block"
+        elsif other then "it overlaps step #{other[:name]}; only run may overlap run"
+        elsif Muster.open_bulk || Muster.after_commit&.open_connections&.any?
+          "it is in a transaction or a Muster.bulk, which could undo its work but not the step; " \
+            "move that into the step's block"
+        end
+      end
+
+      def wrong_row(row, type)
+        if @used.key?(row[:name]) then "the name is used twice; in a loop, number the names"
+        elsif row[:type] != type then "it was stored as #{row[:type]}, not as #{type}; rename it"
+        elsif @rows.size > MAX_STEPS then "a job may have #{MAX_STEPS} steps; split the job"
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,162 @@
+# frozen_string_literal: true
+
+require "minitest/autorun"
+require "muster"
+
+# Durable steps, as far as they are Ruby's own. The conformance suite has what all libraries share.
+class StepsTest < Minitest::Test
+  # Is called by other jobs.
+  class Add
+    include Muster::Job
+    muster_options queue: "math", max_attempts: 1
+
+    def perform(left, right) = left + right
+  end
+
+  def setup
+    @jobs = Muster.fake
+    @seen = []
+  end
+
+  def teardown
+    @jobs.restore
+    Muster.config.hooks.clear
+  end
+
+  def submit(**options, &handler)
+    Muster.register("steps") { |_, run| handler.call(run.steps) }
+    Muster.submit("steps", max_attempts: 1, **options).id
+  end
+
+  def ended(...) = Muster.wait(submit(...))
+
+  def assert_misuse(pattern, &handler)
+    job = ended(max_attempts: 9, &handler)
+    assert_equal ["parked", 1, "invalid_step"], [job.state, job.failures, job.error[:code]]
+    assert_match pattern, job.error[:message]
+  end
+
+  def test_the_first_run_gets_what_a_replay_gets
+    ended do |steps|
+      @seen << steps.run(:paid) { next { id: [1.0] } }.tap { _1["id"] << 2 }
+      steps.sleep("nap", 1)
+    end
+    assert_equal [{ "id" => [1.0, 2] }] * 2, @seen
+    assert_misuse(/\Astep a: .*value\.state is of class Symbol/) { _1.run("a") { { state: :ok } } }
+  end
+
+  def test_a_jump_out_of_the_block_parks
+    assert_misuse(/\Astep a: .*use next/) { _1.run("a") { break } }
+    assert_misuse(/\Astep a: .*use next/) { |steps| catch { |tag| steps.run("a") { throw tag } } }
+    assert_misuse(/\Astep a: .*use next/) { return_from_step(_1) }
+  end
+
+  def return_from_step(steps) = steps.run("a") { return 1 }
+
+  def test_wrong_arguments_park_before_the_work
+    assert_misuse(/\Astep a: it needs a block/) { _1.run("a") }
+    assert_misuse(/\Astep a: attempts is 0/) { _1.run("a", attempts: 0) { @seen << 1 } }
+    assert_misuse(/\Astep a: .*1h30m/) { _1.sleep("a", "soon") }
+    assert_misuse(/\Astep a: String is no job/) { _1.call("a", String) }
+    assert_misuse(/\Astep a: .*use an array/) { _1.call_many("a", Add, nil) }
+    assert_misuse(/\Astep a: unknown option/) { _1.call("a", Add, left: 1) }
+    [nil, "", "\xff", "a\n", "é" * 65].each do |name|
+      assert_misuse(/\Astep .*name/m) { _1.run(name) { @seen << 1 } }
+    end
+    assert_empty @seen
+  end
+
+  def test_a_bulk_belongs_inside_of_a_step
+    assert_misuse(/\Astep a: .*bulk/) { |steps| Muster.bulk { steps.run("a") { 1 } } }
+    job = ended { _1.run("a") { Muster.bulk { Add.perform_async(1, 2) }.size } }
+    assert_equal 1, job.result
+  end
+
+  def test_a_rescued_halt_changes_nothing
+    job = ended do |steps|
+      steps.run("a") { raise IOError, "no luck" }
+    rescue Muster::Halt
+      assert_raises(Muster::Halt) { steps.run("b") { @seen << 1 } }
+      raise Muster::Discard
+    end
+    assert_equal [{ code: "IOError", message: "no luck" }, []], [job.error, @seen]
+    refute_match "Halt", job.attempts.last[:log]
+  end
+
+  def test_an_outcome_in_a_step_is_no_try
+    job = ended { _1.run("a", attempts: 1) { (@seen << 1).one? ? raise(Muster::Snooze) : 2 } }
+    assert_equal [2, 1], [job.result, job.steps.first[:tries]]
+  end
+
+  def test_a_killed_thread_does_not_park_its_job
+    job = ended do |steps|
+      Thread.new { steps.run("a") { Thread.exit } }.join
+      steps.run("b") { 1 }
+    end
+    assert_equal 1, job.result
+  end
+
+  def test_a_step_after_its_run_is_skipped
+    steps = nil
+    ended { (steps = _1).run("a") { 1 } }
+    assert_output(nil, /step late was skipped/) do
+      assert_raises(Muster::Halt) { steps.run("late") { flunk } }
+    end
+  end
+
+  def test_a_class_is_called_with_its_options
+    job = ended { [_1.call("one", Add, 1, 2), _1.call_many("two", Add, [[1, 1], [2, 2]])] }
+    assert_equal [3, [2, 4]], job.result
+    assert_equal ["math"], Muster.list_jobs(kind: Add.name).map(&:queue).uniq
+  end
+
+  def test_only_an_ordered_caller_holds_up_its_group
+    group = { queue: "math", group_key: 7 }
+    job = ended(**group) { _1.call("a", Add, 1, 2, **group, ordered: true) }
+    assert_equal 3, job.result
+    job = ended(queue: "math", unique_key: 8) { _1.call("a", Add, 1, 2, group_key: 8) }
+    assert_match(/\Astep a: .*own ordered group/, job.error[:message])
+  end
+
+  def test_a_result_that_was_not_stored_is_an_error
+    Muster.register("now") { Time.now }
+    assert_match(/\Astep a: .*class Time/, ended { _1.call("a", "now") }.error[:message])
+  end
+
+  def test_a_parked_child_keeps_its_caller_waiting
+    id = submit { _1.call("a", Add, 1, nil) }
+    assert_match "still scheduled", assert_raises(Muster::Error) { Muster.wait(id) }.message
+    Muster.cancel(Muster.list_jobs(state: "parked").first.id)
+    assert_equal "Muster::StepError", Muster.wait(id).error[:code]
+  end
+
+  def test_hooks_see_errors_but_neither_waits_nor_the_collector
+    Muster.config.hooks << Struct.new(:seen) do
+      def submit(jobs) = seen.concat(jobs.map(&:kind)) && yield
+
+      def run(run)
+        yield
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        seen << run.failure(e)&.class
+        raise
+      end
+    end.new(@seen)
+    ended { _1.call("a", Add, 1, 2) && _1.run("b") { raise IOError } }
+    assert_equal ["steps", Add.name, nil, IOError], @seen
+  end
+
+  def test_run_stops_at_a_wait_and_then_lets_it_time_out
+    id = submit { [_1.sleep("a", "1d"), _1.wait("b", timeout: 1), _1.wait("c", timeout: 1)] }
+    assert_equal %w[done open], @jobs.run.first.steps.map { _1[:state] }
+    assert_equal [true, false], Array.new(2) { Muster.send_signal(id, "b", by: "ada") }
+    2.times { @jobs.run }
+    assert_equal [nil, { "by" => "ada" }, nil], Muster.find(id).result!
+  end
+
+  def test_an_inline_job_goes_on_at_a_signal
+    @jobs.inline = true
+    id = submit { [_1.call("a", Add, 1, 2), _1.wait("b", timeout: 1)] }
+    Muster.send_signal(id, :b)
+    assert_equal [3, true], Muster.find(id).result!
+  end
+end
