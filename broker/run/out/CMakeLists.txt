@@ -1,5 +1,5 @@
 # From actions to frames.
 target_sources(
   muster_run PRIVATE
-  apply.c apply_limits.c apply_schedules.c done_frame.c health_report.c jobs_frame.c reply.c
-  reply_schedules.c reply_steps.c stats.c)
+  apply.c apply_limits.c apply_schedules.c apply_steps.c done_frame.c health_report.c jobs_frame.c
+  reply.c reply_schedules.c reply_steps.c stats.c)
