@@ -147,7 +147,8 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.start("python manage.py muster_work --up")
         failed = []
         for kind in "job", "ajob", "shop.process.end", "shop.process.aend":
-            for outcome in "fail", "park", "timeout", "snooze", "hold", "discard", "cancel":
+            for outcome in ("fail", "park", "timeout", "snooze", "hold", "sleep", "discard",
+                            "cancel"):
                 args = {"kwargs": {"outcome": outcome}} if "." in kind else {"outcome": outcome}
                 id = self.json("submit", kind, json.dumps(args), "--max-attempts=1",
                                *["--run-timeout=300ms"] * (outcome == "timeout"))["id"]

@@ -21,7 +21,7 @@ from lib.programs import bin_folder, free_ports, wait_for
 LIBRARY = TOP / "client/sdk/python"
 PAGE = (TOP / "docs/python.md").read_text(encoding="utf-8")
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
-MODULES = ["jobs", "users", "orders", "images", "flow", "hooks", "ours", "videos"]
+MODULES = ["jobs", "users", "orders", "images", "flow", "hooks", "ours", "refunds", "videos"]
 OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "images.py": """from dataclasses import dataclass
@@ -55,7 +55,7 @@ def meet():
 """,
     "trap.py": "open('imported', 'w')\ndef run(): pass\n",
     "reader.py": """import asyncio, pathlib, muster, hooks, flow, images, jobs, orders, ours, users
-import deploy, videos
+import deploy, refunds, videos
 later = jobs.greet.using(delay="5m", idempotency_key="user-42").submit("Ada")
 print(later.duplicate, later.get().state, later.cancel().state)
 grace = asyncio.run(jobs.greet.asubmit(name="Grace"))
@@ -69,6 +69,9 @@ print(len({sent.result() for sent in muster.submit_many([ours.meet.prepare()] * 
 print(muster.wait_for(videos.encode.delay(7).id).state,
       muster.wait_for(muster.list_jobs(kind="videos.encode:failed")[0].id).result)
 print(muster.api("GET", "schedules/evening-greeting")["entry"]["max_attempts"])
+refund = refunds.refund.submit("Ada")
+print(asyncio.run(muster.asend_signal(refund.id, "approved")).duplicate, refund.result(),
+      sorted(step.name for step in refund.get().steps))
 trap = muster.prepare("trap.run", {}).submit()
 for wait in trap.result, lambda timeout: asyncio.run(trap.aresult(timeout)):
     try: wait("50ms")
@@ -107,9 +110,14 @@ jobs.greet.delay("Ada").result() + 1  # wrong
 muster.put_schedule("a", {"job": jobs.greet, "crn": "* * * * *"})  # wrong
 jobs.greet.submit("Ada").result() + 1  # wrong
 muster.submit_many([jobs.greet.prepare("Ada"), words.count.prepare("a")])
+muster.current().steps.run("a", lambda key: key) + 1  # wrong
+muster.current().steps.call("a", jobs.greet, 1)  # wrong
+muster.current().steps.call_many("a", [jobs.greet.prepare("Ada")])[0] + 1  # wrong
 async def use(path: images.Path, size: images.Size) -> int:
     await images.fit.asubmit(path, 1)  # wrong
     images.fit.submit(path, size).result().depth  # wrong
+    (await muster.current().asteps.run("a", lambda key: images.fit(path, size))).depth  # wrong
+    (await muster.current().asteps.call("a", images.fit, path, size)).depth  # wrong
     return (await images.fit(path, size)).width
 """,
     "transactions.py": """import datetime, sys, psycopg2, muster, flow, jobs
@@ -248,6 +256,7 @@ class Installed(Case):
             "False scheduled cancelled", "Hello, Grace",
             "Size(width=8, height=6) 10002 {'url': '/exports/3.csv'}", "1 7",
             "INFO:root:greeting Grace", "2", "cancelled video 7: unknown codec", "5",
+            "False Hello, Ada ['approved', 'open-ticket', 'tell']",
             "timeout ready", "timeout ready"])
         self.assertFalse((self.project / "imported").exists())
         self.assertIn("muster.yaml: 2 schedules", dev.log())

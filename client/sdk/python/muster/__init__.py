@@ -6,31 +6,34 @@ from ._client import (
 )
 from ._config import Hook, add_hook, configure
 from ._errors import (
-    Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, Stopped, SubmitError,
-    SubmitManyError,
+    Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, StepError, Stopped,
+    SubmitError, SubmitManyError,
 )
-from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo
+from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo, StepInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
 from ._process import report_sources
+from ._rows import Signalled, asend_signal, send_signal
 from ._run import Run, current
 from ._schedules import (
     Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
     sync_schedules,
 )
 from ._sql import asubmit_sql, submit_sql
+from ._steps import AsyncSteps, Steps
 from ._worker import work
 
 __all__ = [
-    "AsyncJob", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError", "Job",
-    "JobFailedError", "JobFailure", "JobFilter", "JobInfo", "JobOptions", "MusterError", "Options",
-    "Park", "QueueInfo", "Run", "Schedule", "Snooze", "Stopped", "Submission", "SubmitError",
-    "SubmitManyError", "Submitted", "Synced", "aapi", "abatch_results", "acancel", "add_hook",
-    "adelete_schedule", "aget_batch", "aget_job", "alist_jobs", "alist_queues", "api",
-    "aput_schedule", "asubmit_many", "asubmit_sql", "await_for", "batch_results",
-    "cancel", "configure", "current", "delete_schedule", "get_batch", "get_job", "job", "list_jobs",
-    "list_queues", "prepare", "put_schedule", "registered_jobs", "submit_many", "submit_sql",
-    "sync_schedules", "wait_for", "work",
+    "AsyncJob", "AsyncSteps", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError",
+    "Job", "JobFailedError", "JobFailure", "JobFilter", "JobInfo", "JobOptions", "MusterError",
+    "Options", "Park", "QueueInfo", "Run", "Schedule", "Signalled", "Snooze", "StepError",
+    "StepInfo", "Steps", "Stopped", "Submission", "SubmitError", "SubmitManyError", "Submitted",
+    "Synced", "aapi", "abatch_results", "acancel", "add_hook", "adelete_schedule", "aget_batch",
+    "aget_job", "alist_jobs", "alist_queues", "api", "aput_schedule", "asend_signal",
+    "asubmit_many", "asubmit_sql", "await_for", "batch_results", "cancel", "configure", "current",
+    "delete_schedule", "get_batch", "get_job", "job", "list_jobs", "list_queues", "prepare",
+    "put_schedule", "registered_jobs", "send_signal", "submit_many", "submit_sql", "sync_schedules",
+    "wait_for", "work",
 ]
 
 report_sources()  # as early as possible, since loading the application may fail

@@ -50,6 +50,7 @@ class Config:
     timeout: float = 10  # seconds
     hooks: list[Hook] = field(default_factory=list)
     entered_fake: Fake | None = None
+    is_draining: bool = False  # the worker wants this process to end
     failure_logger: str = "muster"
     around_coroutine: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
     async_to_sync: Callable[..., Any] = _async_to_sync

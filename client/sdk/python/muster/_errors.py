@@ -58,6 +58,17 @@ class JobFailedError(MusterError):
         self.job = job
 
 
+class StepError(MusterError):
+    """The step named `step` has failed for good, and raises this in every run.
+
+    `code` is that of its last error, such as the name of the class.
+    """
+
+    def __init__(self, step: str, code: str, message: str) -> None:
+        super().__init__(f"step {step}: {message}", code)
+        self.step = step
+
+
 class Park(Exception):
     """Retrying cannot help: the job is kept until somebody retries or deletes it."""
 
@@ -84,12 +95,20 @@ class Hold(Snooze):
         self.scope = scope
 
 
+class Release(Snooze):
+    """Run again at once, in another process."""
+
+
 class Discard(Exception):
     """The job is no longer wanted, and ends as cancelled."""
 
 
 class Stopped(BaseException):
     """The job has to stop. Like asyncio.CancelledError, it passes `except Exception`."""
+
+
+class EndOfRun(BaseException):
+    """A step has ended the run, to wait or because it has failed. Catching this changes nothing."""
 
 
 def unwrap(error: BaseException) -> BaseException:

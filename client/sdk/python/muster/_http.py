@@ -32,17 +32,19 @@ _FATE = re.compile(r"^the job was not stored: |; the job (was not|may have been)
 class Failure(MusterError):
     """Of one request. If it is `unsure`, the request may have had its effect."""
 
-    def __init__(self, message: str, code: str, temporary: bool, unsure: bool) -> None:
+    def __init__(self, message: str, code: str, temporary: bool, unsure: bool,
+                 status: int | None = None) -> None:
         super().__init__(message, code)
         self.temporary = temporary
         self.unsure = unsure
+        self.status = status  # only if muster web itself has answered
 
 
 def reported(code: str, message: str, status: int = 500) -> Failure:
-    if code == "too_big" and "max-" not in message:
+    if code == "too_big" and "max-" not in message and not message.startswith("step "):
         message = "its args exceed the broker's max-payload"
     temporary = status >= 500 and code not in _PERMANENT
-    return Failure(_FATE.sub("", message), code, temporary, unsure=code == "timeout")
+    return Failure(_FATE.sub("", message), code, temporary, code == "timeout", status)
 
 
 def foreign(url: str, status: int = 200) -> Failure:

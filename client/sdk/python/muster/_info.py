@@ -21,6 +21,22 @@ class Attempt:
 
 
 @dataclass
+class StepInfo:
+    """`result` is plain JSON, and None if it is over 1 KiB. `until` is the deadline."""
+
+    name: str
+    type: Literal["run", "sleep", "wait", "call"]
+    state: Literal["open", "done", "failed", "timeout"]
+    origin: str = field(repr=False)  # a call's jobs are in the batch ID/ORIGIN
+    tries: int = 0
+    result: Any = None
+    error: dict[str, Any] | None = None  # code, message
+    started_at: datetime | None = None
+    ended_at: datetime | None = None
+    until: datetime | None = None
+
+
+@dataclass
 class JobInfo:
     """`args` and `result` are plain JSON. Ended jobs have `args` only with `retain-args`."""
 
@@ -45,6 +61,7 @@ class JobInfo:
     priority: int | None = None
     run_at: datetime | None = None
     meta: str | None = None
+    steps: list[StepInfo] = field(default_factory=list)
 
     @property
     def ended(self) -> bool:
@@ -107,5 +124,8 @@ def read_failure(meta: str | None) -> JobFailure:
 
 def read_job(answer: dict[str, Any]) -> JobInfo:
     attempts = [_known(Attempt, attempt) for attempt in answer["attempts"]]
-    job: JobInfo = load({**_known(JobInfo, answer), "attempts": attempts}, JobInfo, "the job")
+    known = {**_known(JobInfo, answer), "attempts": attempts}
+    if "steps" in known:
+        known["steps"] = [_known(StepInfo, step) for step in known["steps"]]
+    job: JobInfo = load(known, JobInfo, "the job")
     return job

@@ -164,6 +164,8 @@ class Outbox:
         self._lock = threading.Lock()
         self._turn = threading.Lock()
         self.threads = ThreadPoolExecutor(32, "muster-http")
+        # Steps wait for submits, so they must not fill the threads that send those.
+        self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
     def post(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
         """The future is done when the entries have their outcomes.

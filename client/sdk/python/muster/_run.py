@@ -8,7 +8,7 @@ import math
 import os
 import sys
 import traceback
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime
@@ -17,15 +17,18 @@ from threading import Event, current_thread, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
-from ._errors import ArgsError, Discard, Hold, InvalidError, Park, Snooze, Stopped, unwrap
+from ._errors import ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap
+from ._journal import Journal
 from ._options import milliseconds
 from ._values import carry, dump, load, to_json
 
 if TYPE_CHECKING:
     from ._job import Job
+    from ._steps import AsyncSteps, Steps
 
 Line = dict[str, Any]
 
+COLLECTOR_KIND = "muster.collect"
 _TEXT_MAX = 1 << 16  # muster keeps no more of a log
 _REASON_MAX = 240  # characters, so that no max-payload cuts them
 VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
@@ -43,6 +46,9 @@ def current() -> Run:
 
 class Run:
     """An attempt, as its handler sees it. Any thread may call its methods."""
+
+    _journal: Journal | None = None  # until the handler uses steps
+    _outer_blocks: Sequence[object] = ()  # a test's transactions, which were open before the run
 
     def __init__(self, line: Line, job: Job[..., Any] | None,
                  report: Callable[[Line], None]) -> None:
@@ -107,6 +113,33 @@ class Run:
             woken.wait(seconds)
         self.raise_if_stopped()
 
+    @property
+    def steps(self) -> Steps:
+        """The job's durable steps."""
+        from ._steps import Steps  # it imports this module
+        return Steps(self, self._open_journal())
+
+    @property
+    def asteps(self) -> AsyncSteps:
+        """The job's durable steps, for coroutines."""
+        from ._steps import AsyncSteps
+        return AsyncSteps(self, self._open_journal())
+
+    def _open_journal(self) -> Journal:
+        return self._journal or vars(self).setdefault("_journal", Journal())  # threads may race
+
+    def _close_journal(self, journal: Journal) -> None:
+        """Waits until the running steps are stored. If one has ended the run, raises its reason."""
+        journal.is_closed = True
+        if not self._stop_reason and not asyncio._get_running_loop():  # _wait() does it for a loop
+            journal.idle.result()
+        if (ending := journal.ending) is not None:
+            context = ending.__context__
+            try:
+                raise ending
+            finally:
+                ending.__context__ = context  # not the EndOfRun that the handler has raised
+
     def _send(self, **report: object) -> None:
         if not self._answer:
             self._report({"token": self.token, **report})
@@ -152,7 +185,12 @@ class Run:
         assert task
         with closing(coroutine), self._on_stop(partial(loop.call_soon_threadsafe, task.cancel)):
             async with config.around_coroutine():
-                return await coroutine
+                try:
+                    return await coroutine
+                finally:
+                    if self._journal and not self._stop_reason:  # its steps need this event loop
+                        self._journal.is_closed = True
+                        await asyncio.wrap_future(self._journal.idle)
 
     @contextmanager
     def _attempt(self) -> Iterator[None]:
@@ -160,14 +198,18 @@ class Run:
         before = running.set(self)
         try:
             with ExitStack() as hooks:
-                for hook in config.hooks:
+                for hook in config.hooks if self.kind != COLLECTOR_KIND else ():
                     hooks.enter_context(hook.run(self))
                 try:
                     yield
                 except BaseException as error:
                     self._exit_if_forked(error)
                     raise
-                self._exit_if_forked(None)
+                else:
+                    self._exit_if_forked(None)
+                finally:
+                    if self._journal:
+                        self._close_journal(self._journal)
                 # It may have left a loop with its work half done, and no result undoes a timeout.
                 if self._has_seen_stop or self._stop_reason == "timeout":
                     self.raise_if_stopped()
@@ -225,16 +267,19 @@ class Run:
         if error is raised:
             self._log_traceback(error)
         self._failure = raised if self._is_failure(error) else None
-        code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
-        fault = {"code": code[:256], "message": _message(error, code)[:_TEXT_MAX]}
         is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
-        return {"error" if is_retried and not isinstance(error, Park) else "park": fault}
+        return {"error" if is_retried and not isinstance(error, Park) else "park": fault_of(error)}
 
     def _log_traceback(self, error: BaseException) -> None:
         trace = traceback.TracebackException.from_exception(error)
         while trace.stack and trace.stack[0].filename.startswith(_OWN_FILES):
             del trace.stack[0]
         self.log("".join(trace.format()).rstrip())
+
+
+def fault_of(error: BaseException) -> Line:
+    code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
+    return {"code": code[:256], "message": _message(error, code)[:_TEXT_MAX]}
 
 
 def _message(error: BaseException, default: str) -> str:
@@ -244,6 +289,8 @@ def _message(error: BaseException, default: str) -> str:
 
 
 def _snooze(snooze: Snooze) -> Line:
+    if isinstance(snooze, Release):
+        return {"release": True}
     if not isinstance(snooze, Hold) and snooze.delay is None:
         return {"snooze": True}
     delay = f"{milliseconds(snooze.delay, f'the delay of {type(snooze).__name__}')}ms"

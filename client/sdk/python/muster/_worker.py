@@ -14,6 +14,7 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any
 
+from ._calls import collector
 from ._channel import Channel
 from ._config import Hook, config
 from ._errors import InvalidError, MusterError
@@ -70,6 +71,7 @@ class _Worker:
 
     def drain(self) -> None:
         """For a signal handler, which may have interrupted a write."""
+        config.is_draining = True
         self._channel.drain()
         self._unflushed.put(True)
 
@@ -91,7 +93,8 @@ class _Worker:
         """Starts or stops a run. One that is for the event loop is returned instead."""
         if "refused" in line:
             raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
-        if "token" not in line:  # such as `draining`, after which the channel closes
+        if "token" not in line:
+            config.is_draining |= "draining" in line  # the channel closes after the last answer
             return None
         if "stop" in line:
             if run := self._runs.get(line["token"]):
@@ -213,7 +216,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
             raise InvalidError(f"queue_slots has {count!r} for {name}; use a whole number from 1")
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
-    hello = {"hello": 1, "slots": slots, "kinds": [*kinds],
+    hello = {"hello": 1, "slots": slots, "kinds": [*kinds, collector.kind],
              "queues": sorted({check_name(name, "the queue") for name in (*queues, *own)})}
     channel = Channel()
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
@@ -224,7 +227,8 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
         for hook in config.hooks:
             _call_hook(hook, "start", loop)
             started.callback(_stop_hook, hook, loop)
-        worker = _Worker(kinds, channel, actual_slots(slots, own.values()), loop)
+        worker = _Worker(kinds | {collector.kind: collector}, channel,
+                         actual_slots(slots, own.values()), loop)
         if channel.is_local:
             handle_sigterm(worker.drain)
         channel.greet(hello | {"queue_slots": own} if own else hello)

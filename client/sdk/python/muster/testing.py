@@ -9,12 +9,15 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any
 
+from ._calls import collector
 from ._config import config
 from ._errors import MusterError
+from ._fake_steps import FakeSteps
 from ._info import Attempt, BatchInfo, JobInfo, State
 from ._job import Job, by_kind, registry
 from ._outbox import Entry
 from ._run import Line, Run
+from ._steps import open_atomic_blocks
 from ._values import to_json
 
 __all__ = ["Fake", "FakeJob"]
@@ -106,6 +109,7 @@ class Fake:
         self._sealed: set[str] = set()
         self._waiters: dict[str, FakeJob] = {}
         self._runs: dict[str, Run] = {}
+        self._steps = FakeSteps(self._find)
 
     def __enter__(self) -> Fake:
         self._outer, config.entered_fake = config.entered_fake, self
@@ -125,12 +129,15 @@ class Fake:
         return [each.args for each in self.all if each.kind == kind]
 
     def run(self) -> list[FakeJob]:
-        """Gives each waiting job one attempt, also those that these submit. Returns them."""
-        return [self._attempt(job) for job in self._each_once()]
+        """Gives each waiting job one attempt, also those that these submit. Returns them.
+
+        A job with steps goes on until it waits for a signal.
+        """
+        return [*{job.id: self._attempt(job) for job in self._each_once()}.values()]
 
     async def arun(self) -> list[FakeJob]:
         """As run(), with `async def` on the test's event loop."""
-        return [await self._aattempt(job) for job in self._each_once()]
+        return [*{job.id: await self._aattempt(job) for job in self._each_once()}.values()]
 
     def _finish(self, id: str) -> JobInfo:
         for job in self._toward(self._find(id)):
@@ -146,7 +153,7 @@ class Fake:
         """Yields the new jobs, with their failure handlers, and then raises the first error."""
         errors = []
         for job in self._each_once(older):
-            if not job.attempts:  # or a submit within another job has run it
+            if not job.attempts or job.state == "ready":  # or a submit in another job has run it
                 yield job
                 errors.append(self._raised[job.id])
         for error in errors:
@@ -154,9 +161,12 @@ class Fake:
                 raise error
 
     def _each_once(self, skipped: Iterable[str] = ()) -> Iterator[FakeJob]:
-        ran = set(skipped)
+        """A job that a step has woken is ready, and is yielded again."""
+        skipped = set(skipped)
+        ran = skipped.copy()
         limit = len(self._jobs) + _RUNS_MAX
-        while due := [job for job in self.all if job.id not in ran and self._next_for(job) is job]:
+        while due := [job for job in self.all if job.id not in skipped and (
+                job.id not in ran or job.state == "ready") and self._next_for(job) is job]:
             for job in due:
                 if len(ran) == limit:
                     raise RuntimeError("the jobs submit more jobs without end")
@@ -169,16 +179,24 @@ class Fake:
         for _ in range(len(self._jobs) + _RUNS_MAX):
             if goal.ended:
                 return
-            if not (job := self._next_for(goal)):
-                raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running job")
-            yield job
+            if job := self._next_for(goal):
+                yield job
+                continue
+            if self._steps.awaited:  # any job may send a signal
+                handlers = self._by_kind()
+                yield from self._each_once(job.id for job in self.all if job.kind not in handlers)
+            if not (goal.ended or self._next_for(goal) or self._steps.time_out()):
+                raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running "
+                                   "job, or for a signal")
         raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
 
     def _next_for(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
         """A job that can run now, and brings this one nearer to its end."""
         if job.ended or job.id in self._runs or job.id in seen:
             return None
-        if job.id in self._waiters:
+        if step := self._steps.awaited.get(job.id):
+            ahead = [each for each in self.all if each.after == [f"{job.id}/{step.origin}"]]
+        elif job.id in self._waiters:
             ahead = [member for name in job.after or () for member in self._members[name]]
         else:
             group = self._groups[job.queue, job.group_key] if job._is_ordered else [job]
@@ -187,14 +205,19 @@ class Fake:
                 return job
         return next(filter(None, (self._next_for(each, (*seen, job.id)) for each in ahead)), None)
 
+    def _by_kind(self) -> dict[str, Job[..., Any]]:
+        return by_kind([collector, *registry.values(), *self._handlers])
+
     def _begin(self, job: FakeJob) -> Run:
-        if not (handler := by_kind([*registry.values(), *self._handlers]).get(job.kind)):
+        if not (handler := self._by_kind().get(job.kind)):
             raise LookupError(f"{job.kind} has no handler; import the module that defines it")
         job.state, job.started_at = "running", job.started_at or datetime.now(timezone.utc)
         job.attempts.append(Attempt(len(job.attempts) + 1))
         line = {"max_attempts": _MAX_ATTEMPTS, **job.options, **vars(job), "attempts": None,
-                "attempt": job.failures + 1, "token": f"{job.id}.{len(job.attempts)}"}
+                "steps": None, "attempt": job.failures + 1,
+                "token": f"{job.id}.{len(job.attempts)}"}
         run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply)
+        run._outer_blocks = open_atomic_blocks()
         return run
 
     def _attempt(self, job: FakeJob) -> FakeJob:
@@ -210,6 +233,9 @@ class Fake:
         run = self._runs.pop(job.id)
         self._raised[job.id] = run._failure
         job._apply({"discard": True} if run._stop_reason and "ok" not in answer else answer)
+        if job.ended or "snooze" not in answer:
+            self._steps.awaited.pop(job.id, None)
+        self._steps.wake(job.id)
         if job.state == "parked":
             self._fail_for_good(job)
         self._settle()
@@ -284,6 +310,8 @@ class Fake:
         """Lets the waiters go, or cancels them, as their batches say."""
         for job in list(self._waiters.values()):
             code = _verdict(job.options.get("run_if"), [*map(self._batch, job.after or ())])
+            if job.kind == collector.kind and self._batch((job.after or [])[0]).state == "parked":
+                code = "wait"  # it would only snooze again and again
             if code == "wait" or not self._waiters.pop(job.id, None):
                 continue
             if code != "go":
@@ -311,6 +339,7 @@ class Fake:
         else:
             job.state = "cancelled"
             self._waiters.pop(id, None)
+            self._steps.awaited.pop(id, None)
             self._settle()
         return self._get(id)
 

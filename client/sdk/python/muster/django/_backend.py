@@ -52,7 +52,7 @@ def _check_json(name: str, value: object) -> None:
 
 
 class _Task(Task):
-    """Adds Celery's two ways to submit."""
+    """Adds Celery's two ways to submit, and prepare() for steps."""
 
     __slots__ = ()
     delay = Task.enqueue
@@ -64,6 +64,10 @@ class _Task(Task):
         own = from_celery(countdown, eta, expires)
         task = self.using(queue_name=queue, run_after=own.pop("at", None))
         return task.get_backend().enqueue(task, args or (), kwargs or {}, **own)
+
+    def prepare(self, /, *args: Any, **kwargs: Any) -> Submission[Any]:
+        """The task's job, for steps.call() and steps.call_many()."""
+        return _prepare(self, args, kwargs, _tasks.declared_options(self), {})
 
 
 class Backend(BaseTaskBackend):

@@ -66,7 +66,10 @@ def _call(result: TaskResult) -> Any:
 
 
 def _finish(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
-    current()._exit_if_forked(error)
+    run = current()
+    run._exit_if_forked(error)
+    if run._journal and run._journal.ending is not None:
+        value, error = None, run._journal.ending
     if error is not None and isinstance(unwrap(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false

@@ -1,5 +1,6 @@
 """The subject of the Python library: see ../README.md. It mixes `def` and `async def`."""
 import asyncio
+import contextvars
 import dataclasses
 import io
 import json
@@ -7,6 +8,7 @@ import os
 import signal
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -169,6 +171,88 @@ def remind(args, /):
 
 
 @dataclasses.dataclass
+class Script:
+    """The actions of the kind `steps`: a method for each."""
+
+    run: muster.Run
+    file: Path
+
+    def perform(self, action):
+        return getattr(self, f"do_{action['do']}")(**action)
+
+    def note(self, line):
+        with self.file.open("ab", buffering=0) as file:
+            file.write(f"{line}\n".encode())
+
+    def do_run(self, name, work, attempts=None, **_):
+        def perform(key):
+            self.note(f"begin {key}")
+            return self.perform(work)
+        value = self.run.steps.run(name, perform, attempts=attempts)
+        self.note(f"end {self.run.id}/{name}")
+        return value
+
+    def do_sleep(self, name, time, **_):
+        self.run.steps.sleep(name, time)
+
+    def do_wait(self, name, timeout=None, **_):
+        return self.run.steps.wait(name, timeout=timeout)
+
+    def do_call(self, name, kind, args, options={}, **_):
+        return self.run.steps.call(name, muster.prepare(kind, args, **options))
+
+    def do_call_many(self, name, kind, args, options={}, **_):
+        jobs = (muster.prepare(kind, one, **options) for one in args)
+        return self.run.steps.call_many(name, jobs)
+
+    def do_together(self, actions, **_):
+        pool = ThreadPoolExecutor(len(actions))  # no `with`: the library has to wait for the steps
+        futures = [pool.submit(contextvars.copy_context().run, self.perform, action)
+                   for action in actions]
+        return [future.result() for future in futures]
+
+    def do_try(self, action, everything=False, **_):
+        try:
+            return self.perform(action)
+        except BaseException if everything else Exception as error:
+            self.note("caught")
+            if isinstance(error, muster.StepError):
+                return {"step": error.step, "code": error.code, "message": str(error)}
+            return "other"
+
+    def do_first(self, times, **actions):
+        self.note("first")
+        count = self.file.read_text().splitlines().count("first")
+        action = actions.get("then" if count <= times else "else")
+        return action and self.perform(action)
+
+    def do_value(self, value, **_):
+        return value
+
+    def do_not_json(self, **_):
+        return {"at": object()}
+
+    def do_throw(self, **_):
+        raise RuntimeError("failed on purpose")
+
+    def do_park(self, **_):
+        raise muster.Park("parked on purpose")
+
+    def do_crash(self, **_):
+        crash()
+
+    def do_hold(self, file, **_):
+        self.run.progress(0, 1)
+        while not os.path.exists(file):
+            self.run.sleep(0.02)
+
+
+@muster.job("steps")
+def perform_script(script, file: Path):
+    return [Script(muster.current(), file).perform(action) for action in script]
+
+
+@dataclasses.dataclass
 class ScriptedHook(muster.Hook):
     number: int
     steps: dict
@@ -244,6 +328,8 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
         if do == "submit_mixed":
             jobs = [muster.prepare(kind, one, **own) for one, own in args]
             return [*map(told, muster.submit_many(jobs))]
+        if do == "signal":
+            return told(muster.send_signal(id, name, **more))
         if do == "batch":
             results = [result for _, result in muster.batch_results(name)]
             return {**told(muster.get_batch(name)), "results": results}

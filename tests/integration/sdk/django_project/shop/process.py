@@ -26,6 +26,8 @@ def raise_once(outcome):
 
 def end(outcome):
     raise_once(outcome)
+    if outcome == "sleep":
+        muster.current().steps.sleep("nap", "50ms")
     if outcome in ("cancel", "timeout"):
         muster.current().progress(0)
         muster.current().sleep(3600)
@@ -34,6 +36,8 @@ def end(outcome):
 async def aend(outcome):
     async def inner():
         raise_once(outcome)
+        if outcome == "sleep":
+            await muster.current().asteps.sleep("nap", "50ms")
     async with asyncio.TaskGroup() as group:
         group.create_task(inner())
     if outcome in ("cancel", "timeout"):

@@ -1,10 +1,11 @@
 import asyncio
+import contextlib
 import functools
 import logging
 import threading
 
 from django.core.cache import caches
-from django.db import connections
+from django.db import connections, transaction
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 from django.tasks import task
@@ -147,6 +148,34 @@ async def wait_forever(client):
 def count_caches():
     used_caches.add(caches["default"])
     return len(used_caches)
+
+
+@task
+def fulfil(order):
+    steps = muster.current().steps
+    pk = steps.run("save", transaction.atomic(lambda key: Order.objects.create(item=order).pk))
+    steps.sleep("cool-off", "1ms")
+    return [steps.wait("approved"), steps.call("read", item_of, pk)]
+
+
+@task
+async def afulfil(order):
+    async def save(key):
+        return (await Order.objects.acreate(item=order)).pk
+    steps = muster.current().asteps
+    pk = await steps.run("save", save)
+    await steps.sleep("cool-off", "1ms")
+    return [await steps.wait("approved"), *await steps.call_many("read", [item_of.prepare(pk)])]
+
+
+@task
+@options(retry_only=SoldOut)
+def reserve(how):
+    def work(key):
+        raise SoldOut if how == "sold out" else KeyError(how)
+    with transaction.atomic() if how == "in a transaction" else contextlib.nullcontext():
+        with contextlib.suppress(BaseException):
+            muster.current().steps.run("reserve", work)
 
 
 @muster.job

@@ -94,6 +94,26 @@ class Tasks(TransactionTestCase):
         self.assertEqual(tasks.signals_of.submit(result.id).result(),
                          ["RUNNING", "FAILED", "RUNNING", "SUCCESSFUL"])
 
+    def test_steps(self):
+        for task in tasks.fulfil, tasks.afulfil:
+            result = task.enqueue(task.name)
+            muster.send_signal(result.id, "approved", "ada")
+            self.assertEqual(ended(result).return_value, ["ada", task.name])
+            self.assertEqual((result.attempts, result.errors), (1, []))
+            self.assertEqual(Order.objects.filter(item=task.name).count(), 1)
+            *runs, last = tasks.signals_of.submit(result.id).result()
+            self.assertEqual(({*runs}, last), ({"RUNNING"}, "SUCCESSFUL"))
+            self.assertGreater(len(runs), 1)
+
+    def test_a_failed_step_fails_its_task_even_if_it_is_swallowed(self):
+        for how, attempts, code in (("sold out", 2, "SoldOut"), ("unknown", 1, "KeyError"),
+                                    ("in a transaction", 1, "invalid_step")):
+            result = ended(tasks.reserve.enqueue(how))
+            self.assertEqual((result.status, result.attempts), ("FAILED", attempts))
+            self.assertEqual(tasks.signals_of.submit(result.id).result(),
+                             ["RUNNING", "FAILED"] * attempts)
+            self.assertEqual(get_job(result.id).error["code"], code)
+
     def test_failure_and_options(self):
         result = ended(tasks.broken.enqueue(7))
         self.assertEqual((result.status, result.attempts), ("FAILED", 1))
@@ -334,6 +354,18 @@ class WithTheFake(TestCase):
             self.assertEqual(len(jobs.run()), 1)
             result.refresh()
         self.assertEqual(result.return_value, "tea")
+
+    def test_only_the_jobs_own_transaction_forbids_steps(self):
+        with Fake() as jobs, transaction.atomic():
+            with self.captureOnCommitCallbacks(execute=True):
+                results = [tasks.fulfil.enqueue("tea"), tasks.afulfil.enqueue("milk")]
+                tasks.reserve.enqueue("in a transaction")
+            self.assertIn("step reserve: it is inside of a transaction",
+                          jobs.run()[2].error["message"])
+            for result in results:
+                muster.send_signal(get_job(result.id).id, "approved")
+            self.assertEqual([ended(result).return_value for result in results],
+                             [[True, "tea"], [True, "milk"]])
 
     def enqueue_reader_and_writer(self):
         with self.captureOnCommitCallbacks(execute=True):

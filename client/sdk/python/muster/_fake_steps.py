@@ -1,0 +1,89 @@
+"""The fake's steps: it keeps their rows with each job, and answers as the broker does."""
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable
+from datetime import datetime, timedelta, timezone
+from typing import Any
+
+from ._errors import MusterError
+from ._info import JobInfo, StepInfo
+from ._journal import Row
+
+
+class FakeSteps:
+    def __init__(self, find: Callable[[str], JobInfo]) -> None:
+        self._find = find
+        self.awaited: dict[str, StepInfo] = {}  # by the ID of the job that waits
+
+    def read(self, id: str) -> list[Row]:
+        return [*map(_as_row, self._find(id).steps)]
+
+    def write(self, id: str, change: Row) -> Row:
+        step = self._step(id, change["name"], change["type"])
+        if step.type != change["type"]:
+            raise MusterError(f"step {step.name}: it was stored as {step.type}; rename it")
+        if step.state != "open":
+            return _as_row(step)
+        if step.type == "run":
+            step.tries += 1
+            _set(step, change["state"], change.get("result"), change.get("error"))
+        else:
+            self.awaited[id] = step
+        if "timeout_ms" in change and not step.until:
+            step.until = datetime.now(timezone.utc) + timedelta(milliseconds=change["timeout_ms"])
+        row = _as_row(step) | {"left_ms": 0}
+        if step.type == "sleep":  # it is skipped, but the job is replayed as after a real one
+            _set(step, "done")
+        return row
+
+    def signal(self, id: str, signal: dict[str, Any]) -> bool:
+        """Returns whether it is a duplicate."""
+        job, name = self._find(id), signal["name"]
+        outcome = signal.get("value"), signal.get("error")
+        if any(step.name == name and step.type != "run" and step.state in ("done", "failed")
+               and (step.result, step.error) == outcome for step in job.steps):
+            return True
+        if job.ended and job.state != "parked":
+            raise MusterError(f"step {name}: job {id} is {job.state}", "wrong_state")
+        step = self._step(id, name, "wait")
+        if step.state == "timeout":
+            raise MusterError(f"step {name}: it has timed out", "too_late")
+        if step.state != "open" or step.type == "run":
+            raise MusterError(f"step {name}: it has another value", "key_conflict")
+        _set(step, "failed" if "error" in signal else "done", *outcome)
+        self.wake(id)
+        return False
+
+    def wake(self, id: str) -> None:
+        """Makes the job ready if it has snoozed for a step that is now closed."""
+        job, step = self._find(id), self.awaited.get(id)
+        if step and step.state != "open" and job.state == "scheduled":
+            del self.awaited[id]
+            job.state = "ready"
+
+    def time_out(self) -> bool:
+        """Ends the wait with the earliest deadline. False if none has one."""
+        if waits := [(step.until, id) for id, step in self.awaited.items()
+                     if step.until and step.state == "open"]:
+            id = min(waits)[1]
+            _set(self.awaited[id], "timeout")
+            self.wake(id)
+        return bool(waits)
+
+    def _step(self, id: str, name: str, type: Any) -> StepInfo:
+        """Makes the step if it is new."""
+        steps = self._find(id).steps
+        if not (step := next((step for step in steps if step.name == name), None)):
+            steps.append(step := StepInfo(name, type, "open", f"1.{len(steps) + 1}",
+                                          started_at=datetime.now(timezone.utc)))
+        return step
+
+
+def _set(step: StepInfo, state: Any, result: Any = None, error: Any = None) -> None:
+    step.state, step.result, step.error = state, copy.deepcopy(result), error
+    step.ended_at = None if state == "open" else datetime.now(timezone.utc)
+
+
+def _as_row(step: StepInfo) -> Row:
+    return vars(step) | {"result": copy.deepcopy(step.result)}

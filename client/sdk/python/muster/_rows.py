@@ -1,0 +1,87 @@
+"""Reads and writes the rows of a job's steps: for its run, and for a signal from anywhere."""
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from ._client import _job_path, async_twin
+from ._config import config
+from ._errors import InvalidError, MusterError
+from ._http import Call, Failure, request
+from ._journal import Row
+from ._values import dump, to_json
+
+if TYPE_CHECKING:
+    from ._run import Run
+
+_NAME_MAX = 128  # bytes
+_NAME = re.compile("[^\0-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]+")
+_TOO_OLD = 404, 501, 502  # the statuses of a muster web or a broker without steps
+
+
+@dataclass(frozen=True)
+class Signalled:
+    """A signal that muster has stored. It is a `duplicate` if the job already had it."""
+
+    duplicate: bool
+
+
+def check_step_name(name: object) -> str:
+    if isinstance(name, str) and _NAME.fullmatch(name) and len(name.encode()) <= _NAME_MAX:
+        return name
+    raise InvalidError(f"{name!r} is not the name of a step; use text of 1 to {_NAME_MAX} bytes "
+                       "without control characters")
+
+
+def read_rows(run: Run) -> list[Row]:
+    rows: list[Row] = (config.fake._steps.read(run.id) if config.fake
+                       else _post(run, "replay", {})["steps"])
+    return rows
+
+
+def write_row(run: Run, change: Row) -> Row:
+    """Returns the stored row, which is the old one if the step was closed before."""
+    return config.fake._steps.write(run.id, change) if config.fake else _post(run, "steps", change)
+
+
+def _post(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
+    """Tries again while muster is away, until the run is stopped."""
+    call, data = Call(), to_json({"token": run.token, **body}).encode(errors="replace")
+    while True:
+        try:
+            return call.send("POST", f"/v1/jobs/{run.id}/{route}", json.loads, data)
+        except Failure as failure:
+            if failure.code == "wrong_state":  # the worker will hear of that, too
+                run._stop(run._stop_reason or "abandon")
+            run.raise_if_stopped()
+            if failure.status in _TOO_OLD:
+                raise MusterError(f"to use steps, upgrade muster web and the broker: {failure}",
+                                  failure.code) from None
+            if not failure.temporary or failure.status == 500:
+                raise MusterError(str(failure), failure.code) from None
+        if not call.retry():
+            call = Call()
+
+
+def send_signal(id: str, name: str, value: object = True) -> Signalled:
+    """Gives `value` to the job's `steps.wait(name)`, also before the job has got there.
+
+    Returns when the signal is on disk, and is safe to repeat. Raises MusterError with the code
+    `too_late` after the wait's timeout, `key_conflict` if the step has another value, and
+    `wrong_state` if the job has ended.
+    """
+    return post_signal(id, {"name": check_step_name(name),
+                            "value": dump(value, f"signal {name}: value")})
+
+
+def post_signal(id: str, signal: dict[str, Any]) -> Signalled:
+    """`signal` has the step's `name`, and a `value` or an `error`."""
+    if config.fake:
+        return Signalled(config.fake._steps.signal(id, signal))
+    return request("POST", f"{_job_path(id)}/signals",
+                   lambda answer: Signalled(answer["duplicate"]), body=signal)
+
+
+asend_signal = async_twin(send_signal)
