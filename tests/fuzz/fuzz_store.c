@@ -111,7 +111,7 @@ enum { EDIT_DELETES = 1, EDIT_KEY = 2 }; /* both: moves the row; EDIT_KEY alone:
 static void edit(struct engine *engine, struct slice *input)
 {
     enum table table = fuzz_take_byte(input) % TABLE_COUNT;
-    unsigned row = fuzz_take_byte(input) % 16, flags = fuzz_take_byte(input) % 4;
+    unsigned row = fuzz_take_byte(input) % 32, flags = fuzz_take_byte(input) % 4;
     size_t at = fuzz_take_byte(input), removed = fuzz_take_byte(input);
     size_t len = fuzz_take_byte(input);
     struct slice inserted = slice_of(input->data, min_u64(len, input->len));

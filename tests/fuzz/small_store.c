@@ -76,6 +76,22 @@ static void add_batch(struct fixture *fx)
     fx_commit(fx);
 }
 
+/* Four jobs with steps: running, asleep, parked and completed. */
+static void add_steps(struct fixture *fx)
+{
+    uint64_t first = fx_submit(fx, 1, 4, "")->submit.first_id;
+    for (uint64_t id = first; id < first + 4 * STEP; id += STEP) {
+        fx_step_done(fx, id, 1, "a", "1");
+        fx_signal(fx, id, "b", "2");
+        fx_step_wait(fx, id, 1, "c", 1000);
+    }
+    fx_snooze(fx, first + STEP, 1, 1000);
+    struct job_head parked = fx_failed_head(fx, first + 2 * STEP, JOB_PARKED);
+    fx_update(fx, &parked);
+    fx_end(fx, first + 3 * STEP, 1, JOB_COMPLETED);
+    fx_commit(fx);
+}
+
 static void add_schedule(struct fixture *fx)
 {
     const struct msg_schedule schedule = {.name = slice_str("daily"),
@@ -106,6 +122,7 @@ struct fixture *small_store(void)
     add_groups(fx);
     add_batch(fx);
     add_schedule(fx);
+    add_steps(fx);
     fx_verify(fx);
     return fx;
 }

@@ -9,7 +9,7 @@
 #include "tests/lib/events.h"
 
 #define ROWS      32 /* that a read or a worker asks for */
-#define STEPS_MAX 1000
+#define TURNS_MAX 1000
 #define DAY_MS    86400000ull
 #define CLIENT    9 /* its route */
 
@@ -67,6 +67,24 @@ static void add_reads(struct batch *b)
     add_read(b, OP_BATCH_TOTALS);
 }
 
+/* Without a run, it is a signal. */
+static void add_step(struct batch *b, enum op_type type, uint64_t id, uint32_t run)
+{
+    struct step_request *request = batch_alloc(b, sizeof *request);
+    CHECK(request);
+    *request = (struct step_request){.id = id,
+                                     .run = run,
+                                     .name = slice_str(run ? "new" : "c"),
+                                     .value = slice_str("1"),
+                                     .type = run ? STEP_RUN : STEP_WAIT,
+                                     .state = STEP_DONE,
+                                     .max_bytes = STEPS_MAX_BYTES,
+                                     .timeout_ms = STEP_NO_TIMEOUT};
+    struct op *op = add_read(b, type);
+    op->step.request = request;
+    op->step.known = true;
+}
+
 /* Lack of memory would mean that a length in the store was believed. */
 static bool succeeded(int error, const char *why)
 {
@@ -95,6 +113,30 @@ static bool commit(struct store *store, struct batch *batch)
     return true;
 }
 
+/* Reads the steps of the first jobs that are listed, as GET and as their runs do. Then each run
+ * writes a step, and each job gets a signal. */
+static bool use_steps(struct store *store, const struct batch *reads)
+{
+    const struct op *list = reads->ops;
+    struct batch *b = batch_new();
+    b->wall_ms = reads->wall_ms;
+    for (uint32_t i = 0; i < list->list.count; i++) {
+        const struct job_view *job = &list->list.views[i];
+        if (job->head.state != JOB_COMPLETED && !(job->head.flags & JOB_STEPS))
+            continue;
+        struct op *op = add_read(b, OP_JOBS);
+        op->jobs.ids = &job->id;
+        op->jobs.count = 1;
+        op->jobs.with_steps = true;
+        add_step(b, OP_STEPS, job->id, job->head.run);
+        add_step(b, OP_STEP, job->id, job->head.run);
+        add_step(b, OP_STEP, job->id, 0);
+    }
+    bool worked = commit(store, b);
+    batch_free(b);
+    return worked;
+}
+
 static void take_jobs(struct run *r, const struct action *a)
 {
     static const uint8_t outcomes[] = {OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_PARKED};
@@ -109,10 +151,10 @@ static void take_jobs(struct run *r, const struct action *a)
 /* Gives the event to the core, commits the batch that it seals, and so on until it rests. */
 static void step(struct run *r, struct event event)
 {
-    for (unsigned steps = 0; !r->stopped; steps++) {
+    for (unsigned turns = 0; !r->stopped; turns++) {
         struct batch *sealed = NULL;
         uint32_t count;
-        CHECK(steps < STEPS_MAX);
+        CHECK(turns < TURNS_MAX);
         event.now_ms = r->now_ms;
         event.wall_ms = r->start_ms + r->now_ms;
         core_step(r->core, &event);
@@ -197,7 +239,8 @@ bool store_exercise(struct engine *engine, const struct store_options *options)
     add_reads(reads);
     bool worked = succeeded(store_boot(store, &boot, why, sizeof why), why) &&
                   succeeded(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
-                  commit(store, reads) && run_core(store, &boot, options->now_ms);
+                  commit(store, reads) && use_steps(store, reads) &&
+                  run_core(store, &boot, options->now_ms);
     batch_free(reads);
     free(defs);
     boot_free(&boot);

@@ -17,13 +17,14 @@ target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUN
 target_link_libraries(store_fixture PUBLIC store_mem sweep_store muster_core PkgConfig::CMOCKA)
 muster_unit(
   store_fixture
-  store/backup/backup store/backup/verify_flow store/batch store/crash store/engine/engine
+  store/backup/backup store/backup/damaged_steps store/backup/verify_flow store/batch store/crash
+  store/engine/engine
   store/flow/gate store/flow/job_batches store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
   store/room store/tables/checkpoints store/tables/history store/tables/history_index
   store/tables/keys store/tables/ledger store/tables/record store/tables/schedule_random
-  store/tables/schedules store/tables/unique)
+  store/tables/schedules store/tables/steps store/tables/unique)
 muster_unit(
   "store_fixture;PkgConfig::LMDB;$<TARGET_NAME_IF_EXISTS:PkgConfig::PQ>" store/backup/failures
   WRAP open mkdir rename lstat fstat fstatvfs flock fsync ftruncate fallocate read write pread

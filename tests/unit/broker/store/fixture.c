@@ -331,6 +331,62 @@ struct op *fx_update(struct fixture *fx, const struct job_head *head)
     return op;
 }
 
+struct op *fx_step(struct fixture *fx, const struct step_request *request)
+{
+    struct op *op = fx_op(fx, OP_STEP);
+    struct step_request *copy = batch_alloc(fx->b, sizeof *copy);
+    *copy = *request;
+    copy->name = batch_copy(fx->b, request->name);
+    copy->value = batch_copy(fx->b, request->value);
+    copy->max_bytes = STEPS_MAX_BYTES;
+    op->step.request = copy;
+    op->step.known = true;
+    op->step.lane = 1;
+    op->step.priority = PRIORITY_DEFAULT;
+    return op;
+}
+
+struct op *fx_step_done(struct fixture *fx, uint64_t id, uint32_t run, const char *name,
+                        const char *value)
+{
+    return fx_step(fx, &(struct step_request){.id = id,
+                                              .run = run,
+                                              .name = slice_str(name),
+                                              .value = slice_str(value),
+                                              .type = run ? STEP_RUN : STEP_WAIT,
+                                              .state = STEP_DONE,
+                                              .timeout_ms = STEP_NO_TIMEOUT});
+}
+
+struct op *fx_step_wait(struct fixture *fx, uint64_t id, uint32_t run, const char *name,
+                        uint64_t timeout_ms)
+{
+    return fx_step(fx, &(struct step_request){.id = id,
+                                              .run = run,
+                                              .name = slice_str(name),
+                                              .type = STEP_WAIT,
+                                              .timeout_ms = timeout_ms});
+}
+
+struct op *fx_signal(struct fixture *fx, uint64_t id, const char *name, const char *value)
+{
+    return fx_step_done(fx, id, 0, name, value);
+}
+
+void fx_snooze(struct fixture *fx, uint64_t id, uint32_t run, uint64_t delay_ms)
+{
+    struct job_head head = fx_failed_head(fx, id, JOB_SCHEDULED);
+    head.failures = 0;
+    head.run = run + 1;
+    head.attempts = run;
+    head.due_ms += delay_ms;
+    head.delay_ms = delay_ms;
+    struct op *op = fx_update(fx, &head);
+    struct attempt *attempt = batch_alloc(fx->b, sizeof *attempt);
+    *attempt = (struct attempt){.number = run, .run = run, .outcome = ATTEMPT_SNOOZED};
+    op->update.attempt = attempt;
+}
+
 struct op fx_take(struct op *op)
 {
     struct op taken = *op;

@@ -79,6 +79,16 @@ struct job_head fx_failed_head(const struct fixture *fx, uint64_t id, uint8_t st
 /* A job's new head, from what the store has now. */
 struct op *fx_update(struct fixture *fx, const struct job_head *head);
 
+/* Steps of a job in lane 1, which the core has in memory. Names and values are copied. */
+struct op *fx_step(struct fixture *fx, const struct step_request *request);
+struct op *fx_step_done(struct fixture *fx, uint64_t id, uint32_t run, const char *name,
+                        const char *value);
+struct op *fx_step_wait(struct fixture *fx, uint64_t id, uint32_t run, const char *name,
+                        uint64_t timeout_ms);
+/* `value` is one msgpack value without zero bytes, such as a digit. */
+struct op *fx_signal(struct fixture *fx, uint64_t id, const char *name, const char *value);
+void fx_snooze(struct fixture *fx, uint64_t id, uint32_t run, uint64_t delay_ms);
+
 /* A copy whose answer outlives the batch: the caller has to blob_unref its memory. */
 struct op fx_take(struct op *op);
 /* Commits and reads, as fx_take does. */

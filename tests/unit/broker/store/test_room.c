@@ -158,6 +158,23 @@ static void late_logs(struct fixture *fx)
     commit(fx);
 }
 
+static void many_steps(struct fixture *fx)
+{
+    static char message[1024], name[STEP_NAME_MAX_BYTES + 1];
+    memset(message, 'm', sizeof message);
+    uint64_t first = fx_submit(fx, 1, 5, "a")->submit.first_id;
+    for (uint32_t job = 0; job < 5; job++) {
+        for (int i = 0; i < STEPS_MAX; i++) {
+            snprintf(name, sizeof name, "%0*d", STEP_NAME_MAX_BYTES, i * 7919 % STEPS_MAX);
+            fx_step(fx, &(struct step_request){.id = first + job * ID_STEP,
+                                               .run = 1,
+                                               .name = slice_str(name),
+                                               .message = slice_of(message, sizeof message)});
+        }
+        commit(fx);
+    }
+}
+
 static void small_commits(struct fixture *fx)
 {
     for (unsigned i = 1; i <= 200; i++) {
@@ -174,7 +191,8 @@ static void the_file_grows_as_the_jobs_do(void **state)
     } rows[] = {
         {"short keys", short_keys},   {"long keys", long_keys},   {"delayed", delayed},
         {"large args", large_args},   {"many lanes", many_lanes}, {"retries", retries},
-        {"bulk cancel", bulk_cancel}, {"late logs", late_logs},   {"small commits", small_commits}};
+        {"bulk cancel", bulk_cancel}, {"late logs", late_logs},   {"small commits", small_commits},
+        {"many steps", many_steps}};
     char path[96];
     (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

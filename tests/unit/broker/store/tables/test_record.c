@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/store/tables/steps.h"
 #include "proto/base/rng.h"
 
 static struct slice seal(struct buf *b, struct enc *e, enum table table, struct slice key)
@@ -175,6 +176,56 @@ static void a_worker_of_before_is_not_drained(void **state)
     assert_true(w.lapsed && w.drained);
 }
 
+static void expect_row(struct fixture *fx, enum table table, struct slice key, const char *bytes)
+{
+    char hex[1024];
+    struct slice value;
+    assert_int_equal(engine_begin(fx->engine), 0);
+    assert_int_equal(engine_get(fx->engine, table, key, &value), 0);
+    to_hex(value, hex);
+    engine_abort(fx->engine);
+    assert_string_equal(hex, bytes);
+}
+
+/* What format 9 has: a failed try, a signal, a wait, their totals, the flags of a job that is
+ * asleep, and all these steps in the history. */
+static void format_9_stays(void **state)
+{
+    struct fixture *fx = *state;
+    struct key k;
+    fx->options.retain_args = 100;
+    fx_reopen(fx);
+    fx_lane(fx, 1, "q", "k");
+    uint64_t id = fx_submit(fx, 1, 1, "a")->submit.first_id;
+    fx_step(fx, &(struct step_request){.id = id,
+                                       .run = 1,
+                                       .name = slice_str("r"),
+                                       .code = slice_str("E"),
+                                       .message = slice_str("m"),
+                                       .took_ms = 7});
+    fx_signal(fx, id, "s", "\xa1v");
+    fx_step_wait(fx, id, 1, "w", 1000);
+    fx_snooze(fx, id, 1, 1000);
+    fx_commit(fx);
+    expect_row(fx, TABLE_STEP, key_step(&k, id, slice_str("r")),
+               "0152b005c5000001010101f9cf95ffbc3100000000000145016d");
+    expect_row(fx, TABLE_STEP, key_step(&k, id, slice_str("s")),
+               "01fc55b84d02010200000080d095ffbc3180d095ffbc31008184c5a9dcba81bced010202a1760000");
+    expect_row(fx, TABLE_STEP, key_step(&k, id, slice_str("w")),
+               "01e13a2c2202000301010080d095ffbc3100e8d795ffbc310000000000");
+    expect_row(fx, TABLE_STEP, key_u64(&k, id), "01f36ad948030277");
+    expect_row(fx, TABLE_JOB, key_u64(&k, id),
+               "013ca60d5b010001005af9f3620001059080c00180d095ffbc31720201e8d795ffbc31e807006130");
+    fx_end(fx, id, 1, JOB_CANCELLED);
+    fx_commit(fx);
+    expect_row(fx, TABLE_HISTORY, key_u64(&k, 1),
+               "01ff46d03a010000000d0000000068e5cf8b0100000068e5cf8b0100000001005af9f36200000000"
+               "000171016b08776f726b65722d31b11845000100000001020b010104000000000000000057030172"
+               "000001010101f9cf95ffbc3100000000000145016d017302010200000080d095ffbc3180d095ffbc"
+               "31008184c5a9dcba81bced010202a1760000017702000301010080d095ffbc3100e8d795ffbc3100"
+               "00000000026130");
+}
+
 static void every_field_comes_back(void **state)
 {
     (void)state;
@@ -338,6 +389,9 @@ static void any_bytes_decode_or_do_not(void **state)
         (void)(d = dec_of(s), schedule_decode(&d, &schedule));
         (void)(d = dec_of(s), schedule_state_decode(&d, &state_of));
         (void)(d = dec_of(s), ledger_decode(&d, 1, &row));
+        (void)(d = dec_of(s), step_decode(&d, s, &(struct step){0}));
+        (void)(d = dec_of(s), step_totals_decode(&d, &(struct step_totals){0}));
+        (void)steps_packed_good(s);
         free(copy);
     }
 }
@@ -347,6 +401,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(format_1_stays),
         cmocka_unit_test(format_2_stays),
+        cmocka_unit_test_setup_teardown(format_9_stays, fixture_memory, fixture_down),
         cmocka_unit_test(a_worker_of_before_is_not_drained),
         cmocka_unit_test(every_field_comes_back),
         cmocka_unit_test(each_option_is_kept),
