@@ -382,6 +382,9 @@ int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard)
         snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log lacks rows of shard %u", shard);
         return MUSTER_EDAMAGED;
     }
+    if (error == MUSTER_ENEWER)
+        snprintf(c->why, sizeof c->why,
+                 "PostgreSQL: shard %u was written by a newer version: use that version", shard);
     if (error && !c->why[0])
         snprintf(c->why, sizeof c->why, "%s",
                  c->engine && c->engine->error[0] ? c->engine->error : db->error);
