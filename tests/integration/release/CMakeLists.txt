@@ -1,1 +1,1 @@
-muster_integration(archive package publish released released_data released_flow)
+muster_integration(archive package publish released released_data released_flow released_steps)

@@ -1,0 +1,145 @@
+"""Steps and signals outlast their broker: a kill, a backup, a compaction and a salvage."""
+from typing import Any
+
+import msgpack
+
+from lib import wire
+from lib.cluster import Case
+from lib.main import main
+
+DONE, WAIT = 1, 2  # a state and a type of steps
+DAY_MS = 86_400_000
+LARGE = "large " * 2000  # more than a page of the data file
+
+
+class WithSteps(Case):
+    """Jobs with steps that are asleep, running, parked and completed."""
+
+    broker_first = False
+    settings = {"lease": "10m", "disk-reserve": "1MiB"}
+
+    def ask(self, client: wire.Client, symbol: str, **fields: Any) -> Any:
+        body, reply = client.ask(symbol, **fields)
+        self.assertIsNone(reply.code, reply)
+        return body
+
+    def start_job(self, client: wire.Client, queue: str, outcome: int | None) -> int:
+        """Its steps are `charge`, `large`, a signal `early`, and an open wait `approved`."""
+        [job] = client.submit("order", queue=queue)
+        worker = self.cluster.raw_worker(queues=[queue], slots=1, credit=1)
+        run = {"id": job, "run": worker.jobs(1)[job]}
+        for name, value in ("charge", f"receipt of {queue}"), ("large", LARGE):
+            self.ask(client, "STEP", **run, name=name, state=DONE, value=msgpack.packb(value))
+        self.ask(client, "SIGNAL", id=job, name="early")
+        self.ask(client, "STEP", **run, name="approved", type=WAIT)
+        if outcome is not None:
+            detail = wire.nested("DETAIL", delay_ms=DAY_MS)
+            worker.results(1, {job: run["run"]}, outcome, detail_lengths=[len(detail)],
+                           details=detail)
+            worker.expect("RESULTS_ACK")
+            worker.send("GOODBYE")
+        return job
+
+    def fill(self) -> None:
+        client = self.cluster.client()
+        self.jobs = {queue: self.start_job(client, queue, outcome) for queue, outcome in (
+            ("asleep", wire.SNOOZED), ("parked", wire.PARKED), ("completed", wire.COMPLETED),
+            ("running", None))}
+        self.before = self.steps()
+        self.assertEqual([len(steps) for steps in self.before.values()], [4] * 4)
+
+    def steps(self) -> dict[str, Any]:
+        found = self.cluster.client().jobs(list(self.jobs.values()))
+        return {queue: found[job].get("steps") for queue, job in self.jobs.items()}
+
+    def replay(self, queue: str) -> dict[str, Any]:
+        """The values that the next run of the queue's job reads, by name."""
+        job = self.jobs[queue]
+        run = self.cluster.raw_worker(queues=[queue], slots=1, credit=1).jobs(1)[job]
+        return {step["name"]: step["result"]
+                for step in self.ask(self.cluster.client(), "STEPS", id=job, run=run)}
+
+    def assert_kept(self) -> None:
+        """Signals are still recognized, and one wakes the job that is asleep."""
+        self.assertEqual(self.steps(), self.before)
+        client = self.cluster.client()
+        for job in self.jobs.values():
+            self.assertTrue(self.ask(client, "SIGNAL", id=job, name="early")["duplicate"])
+        self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
+        self.assertEqual(self.replay("asleep"), {"charge": "receipt of asleep", "large": LARGE,
+                                                 "early": True, "approved": True})
+
+    def run_musterd(self, *flags: str, status: int = 0, **settings: Any) -> str:
+        """Runs it to its end, and returns all that it has printed."""
+        name = f"musterd-{self.cluster.started}"
+        command = self.cluster.placed("musterd", self.cluster.broker_command(**settings))
+        program = self.cluster.start(name, [*command, *flags])
+        self.assertEqual(program.wait(), status, program.log())
+        return str(program.out() + program.log())
+
+
+class Kept(WithSteps):
+    def setUp(self) -> None:
+        super().setUp()
+        self.cluster.start_broker()
+        self.fill()
+
+    def test_after_a_kill_and_a_compaction(self) -> None:
+        self.cluster.restart_broker()
+        self.assertEqual(self.steps(), self.before)
+        self.cluster.broker.kill()
+        self.assertRegex(self.run_musterd("--verify"), r"step +15\n")
+        self.run_musterd("--compact")
+        self.cluster.start_broker()
+        self.assert_kept()
+
+    def test_a_restore_undoes_later_signals(self) -> None:
+        backup = self.cluster.folder / "backup"
+        self.muster("backup", backup)
+        self.ask(self.cluster.client(), "SIGNAL", id=self.jobs["asleep"], name="approved",
+                 value=msgpack.packb("undone"))
+        self.cluster.broker.kill()
+        self.cluster.data = self.cluster.folder / "restored"
+        self.run_musterd(f"--restore={backup}")
+        self.cluster.start_broker()
+        self.assert_kept()
+
+    def salvage_without(self, text: bytes) -> str:
+        self.assertEqual(self.cluster.broker.stop(), 0)
+        path = self.cluster.data / "data.mdb"
+        path.write_bytes(path.read_bytes().replace(text, text.upper()))
+        self.assertIn("table step", self.run_musterd("--verify", status=3))
+        report = self.run_musterd("--salvage")
+        self.run_musterd("--verify")
+        self.cluster.start_broker()
+        return report
+
+    def test_salvage_parks_only_the_job_that_has_lost_a_step(self) -> None:
+        job = wire.id_text(self.jobs["asleep"])
+        report = self.salvage_without(b"receipt of asleep")
+        self.assertIn(f"parked: job {job}: steps or signals may be lost", report)
+        self.assertEqual(report.count(": job "), 1, report)
+        self.assertEqual(self.show(job)["error"]["code"], "salvaged")
+        after = self.steps()
+        self.assertEqual(after["asleep"].pop(0)["name"], "(lost step 1)")
+        self.assertEqual(after, {**self.before, "asleep": self.before["asleep"][1:]})
+        self.muster("retry", job)
+        self.assertEqual(self.replay("asleep"), {"(lost step 1)": None, "large": LARGE,
+                                                 "early": True, "approved": None})
+
+    def test_salvage_without_the_log_lets_no_job_repeat_its_steps(self) -> None:
+        self.cluster.broker.stop()
+        self.cluster.start_broker()
+        client = self.cluster.client()
+        client.submit("plain")  # the first commits go to data.mdb
+        self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
+        self.cluster.broker.kill()
+        (self.cluster.data / "data.wal").unlink()
+        self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))
+        self.cluster.start_broker()
+        self.assertEqual(self.steps(), self.before)
+        self.assertEqual(len(self.json("list", "--state=parked", "--text=salvaged")), 2)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,67 @@
+"""Steps in PostgreSQL: they outlast a takeover and a move, and the releases refuse them."""
+from broker.test_stored_steps import WithSteps
+from test_postgres import Shared
+
+from lib.cluster import READY
+from lib.main import main
+from lib.released import THIRD, Mixed
+
+
+class Kept(WithSteps, Shared):
+    def make_cluster(self) -> Mixed:
+        return Mixed(THIRD)
+
+    def test_after_a_takeover_and_on_a_new_host(self) -> None:
+        self.cluster.start_broker()
+        standby = self.stand_by()
+        self.fill()
+        self.cluster.broker.kill()
+        standby.wait_ready(READY)
+        self.assertEqual(self.steps(), self.before)
+        standby.kill()
+        self.cluster.start_broker(data=self.cluster.folder / "new host")
+        self.assert_kept()
+
+    def test_after_a_move_there_and_back(self) -> None:
+        self.cluster.start_broker(store=None)
+        self.fill()
+        self.cluster.broker.kill()
+        self.run_musterd(f"--restore={self.cluster.data}")  # the database gets a snapshot
+        self.cluster.start_broker()
+        self.assertEqual(self.steps(), self.before)
+        self.cluster.broker.kill()
+        self.run_musterd(f"--restore={self.cluster.settings['store']}", store=None)
+        self.cluster.start_broker(store=None)
+        self.assert_kept()
+
+    def test_the_third_release_refuses_them(self) -> None:
+        """The database keeps that release's schema, which stops the earlier ones."""
+        cluster = self.cluster
+        self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
+        cluster.old = frozenset(["musterd", "standby"])
+        self.run_musterd("--migrate")
+        cluster.start_broker().stop()
+        cluster.old = frozenset(["standby"])
+        cluster.start_broker()
+        standby = self.stand_by()
+        self.fill()
+        cluster.broker.kill()
+        self.assertEqual(standby.wait(), 3)
+        self.assertIn("cannot open the store", standby.log())
+        cluster.old = frozenset(["musterd"])
+        self.assertIn("format 9", self.run_musterd(status=3))
+        self.run_musterd(data=cluster.folder / "new host", status=3)
+        cluster.old = frozenset()
+        cluster.start_broker()
+        self.assert_kept()
+
+    def test_a_table_of_a_later_version_is_refused_with_the_reason(self) -> None:
+        self.cluster.start_broker().stop()
+        self.postgres.sql("UPDATE muster.log SET body = set_byte(body, 0, 255)"
+                          " WHERE length(body) > 0", self.database)
+        self.assertIn("written by a newer version",
+                      self.run_musterd(data=self.cluster.folder / "new host", status=3))
+
+
+if __name__ == "__main__":
+    main()

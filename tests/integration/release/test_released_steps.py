@@ -1,0 +1,50 @@
+"""The releases know no steps: they open a store until its first step, and refuse it afterwards."""
+from broker.test_stored_steps import WithSteps
+
+from lib.main import main
+from lib.released import FIRST, SECOND, THIRD, Mixed
+
+OLD = frozenset(["musterd"])
+
+
+class Refused(WithSteps):
+    def make_cluster(self) -> Mixed:
+        return Mixed()
+
+    def test_from_the_first_step_on(self) -> None:
+        cluster = self.cluster
+        cluster.start_broker()
+        [job] = cluster.client().submit("plain")
+        run = cluster.raw_worker(slots=1, credit=1).jobs(1)[job]
+        self.assertEqual(self.ask(cluster.client(), "STEPS", id=job, run=run), [])
+        self.assertEqual(cluster.client().ask("STEP", id=job, run=run + 1, name="late")[1].code,
+                         "wrong_state")
+        cluster.broker.stop()
+        cluster.old = OLD
+        self.assertIn("no problems", self.run_musterd("--verify"))
+
+        cluster.old = frozenset()
+        cluster.start_broker()
+        self.fill()
+        backup = cluster.folder / "backup"
+        self.muster("backup", backup)
+        cluster.broker.stop()
+        cluster.old = OLD
+        for cluster.commit in FIRST, SECOND, THIRD:
+            with self.subTest(release=cluster.commit):
+                self.assertRegex(self.run_musterd(status=3), r"newer version.*format 9")
+                self.assertRegex(
+                    self.run_musterd(f"--restore={backup}", data=cluster.folder / "new", status=3),
+                    r"newer version.*format 9")
+        cluster.old = frozenset()
+        cluster.start_broker()
+        self.assert_kept()
+        cluster.broker.kill()  # the last commits are only in the log
+        cluster.old = OLD
+        self.assertIn("newer version", self.run_musterd(status=3))
+        cluster.old = frozenset()
+        self.assertIn("no problems", self.run_musterd("--verify"))
+
+
+if __name__ == "__main__":
+    main()
