@@ -44,6 +44,8 @@ def options():
                        help="measure limits, groups and batches")
     group.add_argument("--import", action="store_const", const="import", dest="imports",
                        help="compare muster import with Miller; --jobs counts rows")
+    group.add_argument("--steps", action="store_const", const="steps",
+                       help="measure durable steps; --jobs counts those of one job")
     parser.add_argument("--older", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
                         help="build/bin of another checkout, to compare with: plain jobs for "
                         "--flow, and its programs with its library for --language")
@@ -52,7 +54,7 @@ def options():
                         help="where to put the data: not tmpfs (build)")
     parser.add_argument("--build", default="build", metavar="DIR", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    args.group = args.store or args.language or args.flow or args.imports
+    args.group = args.store or args.language or args.flow or args.imports or args.steps
     try:
         args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
     except ValueError as why:
@@ -135,7 +137,7 @@ def main():
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results, args.runs), "results": results}
-    table = report.flow_table if args.flow or args.imports else report.table
+    table = report.flow_table if args.flow or args.imports or args.steps else report.table
     if args.language:
         report.add_processor_time(results, bench.processor_us)
         table = functools.partial(report.library_table, language=args.language)

@@ -110,12 +110,12 @@ class Broker:
         return int(re.search(r"RssAnon:\s*(\d+)", status)[1]) / 1024
 
 
-def wait(reached, trouble):
+def wait(reached, trouble, pause_s=0.01):
     until = time.monotonic() + commands.START_S
     while not reached():
         if time.monotonic() > until:
             raise servers.Failed(trouble)
-        time.sleep(0.01)
+        time.sleep(pause_s)
 
 
 def throughput(broker, jobs, limit=(), key="", keys=0, option="", backlog=False):

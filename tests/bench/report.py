@@ -12,7 +12,7 @@ import runs
 
 # of a result, by its unit
 KEYS = {"jobs/s": "jobs_per_s", "MB": "megabytes", "%": "percent", "slot": "slot",
-        "commits": "commits", "rows/s": "rows_per_s"}
+        "commits": "commits", "rows/s": "rows_per_s", "µs": "microseconds"}
 
 
 def output(*command):
@@ -87,7 +87,7 @@ def median_ratio(ours, theirs):
 
 def add_beside(results, chosen):
     rounds = {one["name"]: one[key]["rounds"] for one in results
-              for key in ("jobs_per_s", "rows_per_s") if key in one}
+              for key in ("jobs_per_s", "rows_per_s", "microseconds") if key in one}
     by_name = {one["name"]: one for one in results}
     for run in chosen:
         if run.name not in rounds:
@@ -202,7 +202,8 @@ def library_table(report, language):
 
 
 def flow_row(result):
-    [run] = [run for run in runs.FLOW_RUNS + runs.IMPORT_RUNS if run.name == result["name"]]
+    [run] = [run for run in runs.FLOW_RUNS + runs.IMPORT_RUNS + runs.STEP_RUNS
+             if run.name == result["name"]]
     cells, figure = [run.name, run.batching, f"{result['jobs']:,}"], result.get(KEYS[run.unit])
     if not figure:
         return cells + ["failed" if "failed" in result else "left out", "", ""]
@@ -214,9 +215,10 @@ def flow_row(result):
 def flow_table(report):
     results = report["results"]
     rows = [["name", "work", "jobs", "median", "min to max", "ratio"], *map(flow_row, results)]
+    remarks = [f"{one['name']}: {one['remark']}" for one in results if "remark" in one]
     return "\n".join([*heading(report), *markdown(rows), "",
-                      "A ratio is the median of the rounds' ratios. In the last round:",
-                      *(f"{one['name']}: {one['remark']}" for one in results if "remark" in one),
+                      "A ratio is the median of the rounds' ratios."
+                      + (" In the last round:" if remarks else ""), *remarks,
                       *(line for result in results for line in troubles(result))])
 
 

@@ -11,6 +11,7 @@ import on_library
 import on_postgres
 import packages
 import servers
+import steps
 
 PAYLOAD = 100
 RUN_S = 300  # no run may take longer
@@ -39,6 +40,7 @@ class Run:
     on_postgres: tuple = ()  # a row of on_postgres.QUEUES, and the rest
     on_library: object = None  # an on_library.Load
     flow: object = None  # a workload of flow.py
+    steps: object = None  # a steps.Figure
     unit: str = "jobs/s"  # a key of report.KEYS
 
 
@@ -200,9 +202,34 @@ IMPORT_RUNS = (
              "rows/s", words=("--kind=x", "--dry-run")),
     flow_run("mlr", 10_000_000, "Miller, to JSON", imports.convert, unit="rows/s"),
 )
-# by --store, --language, --flow or --import
+
+
+def library_step_runs(language):
+    def run(name, what, beside=""):
+        return Run(f"{language}-{name}", steps.STEPS_MAX, "synced", what, unit="µs",
+                   beside=beside and f"{language}-{beside}",
+                   steps=steps.Figure(steps.in_library, language, name))
+    return (run("submit", "a single submit from a handler"), run("step", "a step", "submit"),
+            run("first", "one of a job's first 5 % of steps"),
+            run("last", "one of its last 5 %", "first"),
+            run("replay", "a run that replays all these steps"),
+            run("signal", "from an acknowledged signal to the handler"))
+
+
+def waiting_runs(how, beside=""):
+    def run(name, what, unit, **more):
+        return Run(f"{how}-{name}", 1_000_000, "synced", what, unit=unit,
+                   steps=steps.Figure(steps.beside_waiting, how, name), **more)
+    return (run("memory", f"the broker with {how} jobs", "MB"),
+            run("restarted", "the same after a restart", "MB"),
+            run("speed", "as many plain jobs beside them", "jobs/s", beside=beside))
+
+
+STEP_RUNS = (*(run for language in steps.SCRIPTS for run in library_step_runs(language)),
+             *waiting_runs("delayed"), *waiting_runs("sleeping", "delayed-speed"))
+# by --store, --language, --flow, --import or --steps
 GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, **LIBRARY_RUNS, "flow": FLOW_RUNS,
-          "import": IMPORT_RUNS}
+          "import": IMPORT_RUNS, "steps": STEP_RUNS}
 
 
 def chosen(words, group=None):
@@ -229,6 +256,7 @@ class Bench:
         self.older = older  # the programs of another build
         self.remarks = {}  # by the name of a run, from its last round
         self.processor_us = collections.defaultdict(list)  # by run, round and process; for a job
+        self.unused_figures = collections.defaultdict(dict)  # of steps.py, by subject and name
 
     def jobs(self, run):
         return max(1, round(run.jobs * self.scale))
@@ -238,6 +266,8 @@ class Bench:
         with servers.data_folder(self.data) as folder:
             if run.on_library:
                 return on_library.measure(self, self.programs_of(run), run, folder, PAYLOAD)
+            if run.steps:
+                return steps.measure(self, run, folder, PAYLOAD)
             if run.flow:
                 return flow.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:

@@ -126,6 +126,16 @@ class Smoke(unittest.TestCase):
         self.assertIn("plain-older left out", done.stdout)
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_steps(self):
+        done = subprocess.run(
+            bench("--steps", "--only", "python,delayed,sleeping", "--jobs", "2", "--rounds", "1",
+                  data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"python-step .* µs .* x python-submit")
+        self.assertRegex(done.stdout, r"sleeping-speed .* 2,000 .* x delayed-speed")
+        self.assertEqual(list(self.data.iterdir()), [])
+
     def test_import(self):
         done = subprocess.run(
             bench("--import", "--only", "import", "--jobs", "2000", "--rounds", "1",
