@@ -55,7 +55,7 @@ void broker_count_ends(const struct batch *b)
             world.tally.features[FEATURE_expiry] += op->end.rows[i].state == JOB_EXPIRED;
 }
 
-/* ---- steps ---- */
+/* ---- events ---- */
 
 /* loop.c's, with the model looking at each action before it is carried out. */
 void loop_step(struct broker *b, struct event *event)
@@ -82,7 +82,7 @@ void loop_step(struct broker *b, struct event *event)
         apply[a.type](b, &a);
     }
     if (model)
-        model_stepped(model, event, world.scrutiny.recounts);
+        model_after_event(model, event, world.scrutiny.recounts);
 }
 
 void REAL(core_sent)(struct core *core, const struct action *a, bool sent);

@@ -28,7 +28,7 @@ static const char help[] =
     "  --first N      begin with this seed (1)\n"
     "  --jobs J       share the seeds among so many processes (1)\n"
     "  --judge WHO    oracle, model or both (both)\n"
-    "  --thorough     also recount the core's state after every step, run every fourth seed\n"
+    "  --thorough     also recount the core's state after every event, run every fourth seed\n"
     "                 twice, and fail unless each kind of fault and feature has occurred\n"
     "\n"
     "Exit status: 0 all promises were kept, 1 one was broken, 2 wrong usage.\n";

@@ -221,7 +221,7 @@ static void choose_batches(struct draft *d)
     } else if (dice < 55) { /* it nests */
         join(d, running_batch());
         await(d, begun_batch());
-    } else { /* a callback, or a step of a graph */
+    } else { /* a callback, or a node of a graph */
         if (chance(50))
             join(d, chance(70) ? fresh_batch() : recent_batch());
         for (unsigned n = chance(60) ? 1 : 1 + one_of(AFTER_MOST); n > 0; n--)

@@ -47,7 +47,7 @@ struct tally {
 /* How a seed is looked at. None of this changes its run. */
 struct scrutiny {
     bool oracle, model; /* who judges */
-    bool recounts;      /* check.c counts the core's state again after every step */
+    bool recounts;      /* check.c counts the core's state again after every event */
     bool traces;
 };
 

@@ -115,7 +115,7 @@ struct model {
     bool clock_set;                     /* the wall clock was set at some time */
     const struct known_worker *workers; /* MODEL_WORKERS of them */
     model_runs_fn *each_run;
-    /* model_steps.c */
+    /* model_events.c */
     const struct core *core;
     uint64_t now_ms, wall_ms;
     uint64_t opened_ms[MODEL_BATCHES]; /* by the batch's number */
@@ -152,12 +152,12 @@ void model_fini(struct model *m);
 
 struct known_job *model_job(const struct model *m, uint64_t id);
 
-/* ---- model_steps.c, for the driver. `peer` is the process at the other end of the route. ---- */
+/* ---- model_events.c, for the driver. `peer` is the process at the other end of the route. ---- */
 
-/* Before the core's step, before each of its actions is carried out, and after all of them. */
+/* Before the core gets an event, before each of its actions is carried out, and after all of them. */
 void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer);
 void model_action(struct model *m, const struct action *a, uint64_t peer);
-void model_stepped(struct model *m, const struct event *e, bool recounts);
+void model_after_event(struct model *m, const struct event *e, bool recounts);
 /* The socket has taken an ACT_JOBS. */
 void model_jobs_sent(struct model *m, const struct action *a, uint64_t peer);
 void model_transaction(struct model *m, struct batch *const *batches, uint32_t count,
@@ -169,7 +169,7 @@ void model_forget_requests(struct model *m);
 
 /* ---- model_starts.c ---- */
 
-/* After each step: notes the runs whose lease is over, or holds again. */
+/* After each event: notes the runs whose lease is over, or holds again. */
 void model_leases(struct model *m);
 void model_abandoned(struct model *m, const struct action *a);
 /* For every ACT_JOBS, and for one that is on its way to the worker. */

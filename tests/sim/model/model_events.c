@@ -1,5 +1,5 @@
-/* model_steps.c: gives the core's events and actions, and the store's transactions, to the parts of
- * the model. It keeps what only a request says until its answer comes. */
+/* model_events.c: gives the core's events and actions, and the store's transactions, to the parts
+ * of the model. It keeps what only a request says until its answer comes. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -257,8 +257,8 @@ void model_jobs_sent(struct model *m, const struct action *a, uint64_t peer)
     model_started(m, a);
 }
 
-/* Most steps of a run are ticks and heartbeats. What they change is looked at after the next. */
-void model_stepped(struct model *m, const struct event *e, bool recounts)
+/* Most events are ticks and heartbeats. What they change is looked at after the next. */
+void model_after_event(struct model *m, const struct event *e, bool recounts)
 {
     char why[256];
     if (recounts && !core_check(m->core, why))
