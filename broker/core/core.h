@@ -21,6 +21,7 @@ struct core_options {
     uint64_t restart_grace_ms;
     uint64_t window_bytes;    /* memory for waiting jobs: 64 MiB */
     uint32_t out_max;         /* maximum number of jobs at workers: 1 million */
+    uint32_t due_resident;    /* about so many scheduled jobs stay in memory: DUE_RESIDENT */
     uint64_t uncommitted_max; /* bytes of submits that are not durable; see core_frontend_open() */
     uint64_t commit_limit_ms; /* a commit that takes longer makes the broker unhealthy */
     uint64_t end_delay_ms;    /* END_DELAY_MS; 0: ends are committed at once, like other changes */
@@ -32,12 +33,15 @@ struct core_options {
     void *ctx;
 };
 
+#define DUE_RESIDENT 10000
+
 #define CORE_OPTIONS_DEFAULT                                                                       \
     ((struct core_options){.heartbeat_ms = 1000,                                                   \
                            .lease_ms = 10000,                                                      \
                            .restart_grace_ms = 30000,                                              \
                            .window_bytes = 64u << 20,                                              \
                            .out_max = 1000000,                                                     \
+                           .due_resident = DUE_RESIDENT,                                           \
                            .uncommitted_max = 8u << 20,                                            \
                            .commit_limit_ms = 1000,                                                \
                            .seed = 1})

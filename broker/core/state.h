@@ -10,7 +10,6 @@
 #include "proto/base/err.h"
 
 #define CLOCK_SLOTS    4096 /* seconds in the wheel */
-#define DUE_RESIDENT   10000
 #define IN_FLIGHT_MAX  2 /* batches at the store; new operations are collected for the next one */
 #define COMMIT_SAMPLES 1024
 #define STOP_REFS_MAX  1000 /* jobs in one CANCEL to a worker */

@@ -66,21 +66,21 @@ static void raise_edge(struct core *core, const struct job_head *h)
 
 static void fill(struct core *core)
 {
-    if (core->due_complete || core->due_loading || resident(core) > DUE_RESIDENT / 2)
+    if (core->due_complete || core->due_loading || resident(core) > core->options.due_resident / 2)
         return;
     struct op *op = core_op(core, OP_DUE);
     op->due.after_ms = core->due_edge_ms;
     op->due.after_id = core->due_edge_id;
-    op->due.max_rows = DUE_RESIDENT;
+    op->due.max_rows = core->options.due_resident;
     core->due_loading = true;
 }
 
-/* Keeps the next DUE_RESIDENT jobs in memory, and drops the others. */
+/* Keeps the next `due_resident` jobs in memory, and drops the others. */
 static void shrink(struct core *core)
 {
     struct list keep;
     list_init(&keep);
-    for (uint32_t i = 0; i < DUE_RESIDENT; i++) {
+    for (uint32_t i = 0; i < core->options.due_resident; i++) {
         struct job *job = first_due(core);
         due_leave(core, job);
         list_push_back(&keep, &job->link);
@@ -98,8 +98,9 @@ static void shrink(struct core *core)
 
 void due_place(struct core *core, struct job *job)
 {
+    size_t most = core->options.due_resident;
     job_drop_args(job);
-    if (beyond_edge(core, &job->head) && (!core->due_complete || resident(core) >= DUE_RESIDENT)) {
+    if (beyond_edge(core, &job->head) && (!core->due_complete || resident(core) >= most)) {
         core->due_complete = false;
         job_forget(core, job);
         fill(core);
@@ -107,7 +108,7 @@ void due_place(struct core *core, struct job *job)
     }
     raise_edge(core, &job->head);
     enter(core, job);
-    if (resident(core) > DUE_RESIDENT * 3)
+    if (resident(core) > most * 3)
         shrink(core);
 }
 
