@@ -244,7 +244,7 @@ static int write_for_run(struct step_edit *x)
                       "the job has a step of another type with this name, or has got a signal "
                       "with it; rename the step");
     if (step->state != STEP_OPEN)
-        return 0;
+        return update_job(x); /* a signal may have made the step, which ends no expiry */
     if (step->type == STEP_RUN && step->last_run != x->request->run)
         step->tries++;
     step->last_run = x->request->run;
