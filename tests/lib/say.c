@@ -292,6 +292,19 @@ static void unserved(struct buf *out, const struct namer *n, const struct action
     text(out, "served_in", a->event.text);
 }
 
+static void reply_steps(struct buf *out, const struct namer *n, const struct action *a)
+{
+    const struct op *op = a->answer.read;
+    (void)n;
+    if (op->result)
+        buf_printf(out, " %s", err_code(op->result));
+    else if (op->step.request->run == 0)
+        buf_printf(out, " %s", op->step.duplicate ? "duplicate" : "accepted");
+    for (uint32_t i = 0; !op->result && op->step.request->run && i < op->step.list.count; i++)
+        buf_printf(out, " %.*s=%s", SLICE_FMT(op->step.list.steps[i].name),
+                   step_state_names[op->step.list.steps[i].state]);
+}
+
 void say_action(struct buf *out, const struct namer *n, const struct action *a)
 {
     static const struct {
@@ -325,6 +338,7 @@ void say_action(struct buf *out, const struct namer *n, const struct action *a)
         [ACT_REPLY_SCHEDULES] = {"SCHEDULES", say_schedules},
         [ACT_REPLY_ACTS] = {"ACTS", say_acts},
         [ACT_REPLY_FIRE] = {"FIRE", say_fire},
+        [ACT_REPLY_STEPS] = {"STEPS", reply_steps},
         [ACT_ANSWER] = {"ANSWER", answer},
         [ACT_REPLY_DEFAULTS] = {"DEFAULTS", reply_defaults},
         [ACT_PUBLISH] = {"PUBLISH", publish},
@@ -468,6 +482,15 @@ static void op_checkpoint(struct buf *out, const struct namer *n, const struct o
     }
 }
 
+static void op_step(struct buf *out, const struct namer *n, const struct op *op)
+{
+    const struct step_request *request = op->step.request;
+    job(out, n, request->id, request->run);
+    text(out, "", request->name);
+    if (op->type == OP_STEP)
+        buf_printf(out, " %s", request->run ? step_state_names[request->state] : "signal");
+}
+
 static void op_page(struct buf *out, const struct namer *n, const struct op *op)
 {
     lane(out, n, op->page.lane, op->page.priority);
@@ -514,6 +537,8 @@ void say_op(struct buf *out, const struct namer *n, const struct op *op)
         [OP_END] = op_end,
         [OP_STOPPED] = op_stopped,
         [OP_CHECKPOINT] = op_checkpoint,
+        [OP_STEP] = op_step,
+        [OP_STEPS] = op_step,
         [OP_DONE_TAKEN] = op_done_taken,
         [OP_PAGE] = op_page,
         [OP_JOBS] = op_jobs,

@@ -236,6 +236,7 @@ static struct core_options core_options(void)
     o.window_bytes = p->window_bytes ? p->window_bytes : o.window_bytes;
     o.uncommitted_max = p->uncommitted_max ? p->uncommitted_max : o.uncommitted_max;
     o.out_max = p->out_max ? p->out_max : o.out_max;
+    o.due_resident = p->due_resident ? p->due_resident : o.due_resident;
     o.seed = rng_u64(&world.rng);
     o.ignored = world.scrutiny.traces ? trace_ignored : NULL;
     return o;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/wire/wire.h"
+#include "tests/sim/http.h"
 #include "tests/sim/library.h"
 #include "tests/sim/model/model.h"
 #include "tests/sim/trace.h"
@@ -25,6 +26,7 @@ struct request {
     struct call *call;
     uint32_t features;
     reply_fn *then;
+    uint64_t http_number; /* 0: it is the program's own */
 };
 
 struct host {
@@ -125,16 +127,26 @@ bool client_submit_job(struct process *p, struct new_job *job, uint32_t features
 
 /* ---- requests ---- */
 
-void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
+static void ask(struct process *p, struct msg *request, struct request like)
 {
     struct host *h = host_of(p);
     if (h->request_count == REQUESTS_MOST)
         return;
     struct request *r = &h->requests[h->request_count++];
-    *r = (struct request){.features = features, .then = then};
+    *r = like;
     if (client_ask(h->library.handle, request, 0, -1, &r->call) != 0)
         violated("simulator", "the library refuses a %s", msg_type_name(request->type));
     process_wake(p, world.now_ms);
+}
+
+void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
+{
+    ask(p, request, (struct request){.features = features, .then = then});
+}
+
+void client_forward(struct process *p, struct msg *request, uint64_t number)
+{
+    ask(p, request, (struct request){.http_number = number});
 }
 
 static void take_replies(struct host *h, bool gives_up)
@@ -147,7 +159,10 @@ static void take_replies(struct host *h, bool gives_up)
             h->requests[kept++] = r;
             continue;
         }
-        if (client_take(h->library.handle, r.call, 0, &reply) == 0) {
+        int error = client_take(h->library.handle, r.call, 0, &reply);
+        if (reply && r.http_number)
+            http_answered(r.http_number, error, buf_slice(&reply->body));
+        if (!error) {
             count_features(r.features);
             if (r.then)
                 r.then(reply);

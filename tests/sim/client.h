@@ -14,6 +14,8 @@ void clients_init(void);
 bool client_submit_job(struct process *p, struct new_job *job, uint32_t features, int batch);
 /* Does nothing if the program waits for too many replies. `then` may be NULL. */
 void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then);
+/* The same for http.c, which gets the reply under this number, even if it is an error. */
+void client_forward(struct process *p, struct msg *request, uint64_t number);
 bool client_has_requests(const struct process *p);
 /* It waits for nothing. */
 bool client_idle(const struct process *p);

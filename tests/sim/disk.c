@@ -7,6 +7,7 @@
 #include "broker/store/inner.h"
 #include "tests/lib/store_mem.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/cases.h"
 #include "tests/sim/trace.h"
 
 #define FEW_JOBS  5
@@ -37,6 +38,17 @@ static void arm(enum mishap mishap)
         engine_fault(engine, FAULT_COMMIT, 1, 1, MUSTER_EIO);
 }
 
+/* Crashes at random would seldom come between a wake-up and the core's part in it. */
+static bool crashes_in_wake_up(struct batch *const *batches, uint32_t count)
+{
+    bool wakes = false;
+    for (uint32_t i = 0; i < count; i++)
+        for (const struct op *op = batches[i]->ops; op < batches[i]->ops + batches[i]->op_count;
+             op++)
+            wakes |= op->type == OP_STEP && op->step.woken;
+    return wakes && !world.calm && world.plan.faults >> FAULT_broker_crash & 1 && chance(20);
+}
+
 static void commit(void)
 {
     struct batch **batches = disk.batches + disk.durable;
@@ -48,12 +60,15 @@ static void commit(void)
     if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
         violated("broker", "%s", disk.why);
     if (!disk.error) {
+        if (crashes_in_wake_up(batches, disk.committing))
+            mishap = MISHAP_CRASH;
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
         MODEL(transaction, batches, disk.committing, engine, broker_time());
         for (uint32_t i = 0; i < disk.committing; i++) {
             trace_batch(&disk.process, batches[i]);
             broker_count_ends(batches[i]);
+            cases_count(batches[i], mishap == MISHAP_CRASH);
         }
         disk.durable += disk.committing;
         world.tally.commits++;
@@ -87,16 +102,11 @@ static uint64_t turn(struct process *p)
     return disk.committing ? disk.done_ms : NEVER;
 }
 
-static void nothing(struct process *p)
-{
-    (void)p;
-}
-
 /* ---- opening ---- */
 
 void disk_init(void)
 {
-    static const struct program program = {nothing, turn, nothing};
+    static const struct program program = {process_does_nothing, turn, process_does_nothing};
     static struct engine_type fillable;
     disk = (struct disk){0};
     process_start(world_add(&disk.process, &program, "store", 0), 0);

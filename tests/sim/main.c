@@ -29,7 +29,7 @@ static const char help[] =
     "  --jobs J       share the seeds among so many processes (1)\n"
     "  --judge WHO    oracle, model or both (both)\n"
     "  --thorough     also recount the core's state after every event, run every fourth seed\n"
-    "                 twice, and fail unless each kind of fault and feature has occurred\n"
+    "                 twice, and fail unless each fault, feature and usual case has occurred\n"
     "\n"
     "Exit status: 0 all promises were kept, 1 one was broken, 2 wrong usage.\n";
 
@@ -120,6 +120,8 @@ static void add(struct tally *sum, const struct tally *more)
         sum->faults[i] += more->faults[i];
     for (unsigned i = 0; i < FEATURES; i++)
         sum->features[i] += more->features[i];
+    for (unsigned i = 0; i < CASES; i++)
+        sum->cases[i] += more->cases[i];
 }
 
 /* Returns whether all have occurred. */
@@ -145,8 +147,15 @@ static bool print_summary(const struct tally *t)
 #define FEATURE(name, text) text,
 #include "tests/sim/features.def"
     };
+    static const char *const cases[] = {
+#define CASE(name, text) text,
+#include "tests/sim/cases.def"
+    };
     bool all = print_counts("faults", t->faults, faults, FAULT_KINDS);
     all = print_counts("features", t->features, features, FEATURES) && all;
+    all = print_counts("steps", t->cases, cases, FIRST_RARE_CASE) && all;
+    (void)print_counts("steps, rarely", t->cases + FIRST_RARE_CASE, cases + FIRST_RARE_CASE,
+                       CASES - FIRST_RARE_CASE);
     printf("%" PRIu64 " seed%s, %.1f virtual hours, %" PRIu64 " jobs, %" PRIu64 " runs, %" PRIu64
            " frames, %" PRIu64 " commits: no violation\n",
            t->seeds, t->seeds == 1 ? "" : "s", (double)t->virtual_ms / 3600000, t->jobs, t->runs,

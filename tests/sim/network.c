@@ -251,7 +251,8 @@ void conn_fini(struct conn *c, int linger_ms)
 static bool may_be_repeated(struct slice frame)
 {
     uint8_t type = frame.data[1];
-    return type == MSG_SUBMIT || type == MSG_RESULTS || type == MSG_CHECKPOINT;
+    return type == MSG_SUBMIT || type == MSG_RESULTS || type == MSG_CHECKPOINT ||
+           type == MSG_STEP || type == MSG_SIGNAL;
 }
 
 bool conn_send(struct conn *conn, struct slice frame)

@@ -10,6 +10,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/http.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/network.h"
@@ -68,6 +69,8 @@ static void choose_sizes(struct seed_plan *p)
     }
     if (chance(20))
         p->out_max = 3;
+    if (chance(40)) /* most scheduled jobs are only on disk */
+        p->due_resident = 1 + one_of(4);
     if (chance(20))
         p->uncommitted_max = 500;
 }
@@ -114,13 +117,17 @@ static const struct happening {
     {3, FEATURE_BIT(drains), true, worker_drain},
     {12, FEATURE_BIT(limits) | FEATURE_BIT(group_limits), false, limit_something},
     {17, FEATURE_BIT(schedules), false, schedule_something},
+    {20, FEATURE_BIT(steps), false, signal_something},
 };
 
 static const struct happening *choose_happening(void)
 {
+    unsigned weights = 0;
+    for (size_t i = 0; i < COUNT_OF(happenings); i++)
+        weights += happenings[i].weight;
     for (;;) {
         const struct happening *h = happenings;
-        for (unsigned dice = one_of(100); dice >= h->weight; h++)
+        for (unsigned dice = one_of(weights); dice >= h->weight; h++)
             dice -= h->weight;
         if (!h->features || h->features & world.plan.features)
             return h;
@@ -164,19 +171,14 @@ static uint64_t turn_of_fate(struct process *fate)
         do_some_work();
     if (world.plan.happenings % 16 == 0)
         weigh_broker();
-    uint64_t burst_ms = 2 * (world.plan.network_ms + world.plan.commit_ms) + 5;
-    return world.now_ms + 1 + some_ms(chance(60) ? burst_ms : 5 * world.plan.pace_ms);
-}
-
-static void nothing(struct process *p)
-{
-    (void)p;
+    return world.now_ms + (chance(60) ? some_moment_ms() : 1 + some_ms(5 * world.plan.pace_ms));
 }
 
 /* Returns the latest time that the broker's wall clock has shown. */
 static uint64_t storm(void)
 {
-    static const struct program program = {nothing, turn_of_fate, nothing};
+    static const struct program program = {process_does_nothing, turn_of_fate,
+                                           process_does_nothing};
     static struct process fate;
     uint64_t latest_ms = 0;
     process_start(world_add(&fate, &program, "fate", 0), 100);
@@ -206,7 +208,7 @@ static bool is_quiet(void)
         quiet = quiet && worker_idle(world.workers[i]);
     for (unsigned i = 0; i < world.plan.clients; i++)
         quiet = quiet && client_idle(world.clients[i]);
-    return quiet;
+    return quiet && http_idle();
 }
 
 /* Schedulers go on until every schedule has been judged beyond the storm. */
@@ -350,6 +352,7 @@ void seed_run(uint64_t seed, struct scrutiny scrutiny)
     workers_init();
     clients_init();
     schedulers_init();
+    http_init();
     submits_init();
     requests_init();
     schedules_work_init();

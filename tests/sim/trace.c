@@ -117,7 +117,7 @@ static const char *name_session(void *ctx, const uint8_t *id)
 
 static void print_number(const struct wire_desc *message, const char *field, uint64_t value)
 {
-    if (strstr(field, "ids") || strcmp(field, "first_id") == 0)
+    if (strstr(field, "ids") || strcmp(field, "id") == 0 || strcmp(field, "first_id") == 0)
         printf("%s", trace_job(value));
     else if (message == &wire_descs[MSG_RESULTS] && strcmp(field, "outcomes") == 0)
         printf("%s", trace_outcome((uint8_t)value));

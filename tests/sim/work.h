@@ -3,6 +3,7 @@
 #ifndef TESTS_SIM_WORK_H
 #define TESTS_SIM_WORK_H
 
+#include "tests/sim/replay.h"
 #include "tests/sim/world.h"
 
 #define PADDING_BYTES    4000
@@ -29,6 +30,11 @@ void limit_something(struct process *client);
 void requests_tidy(struct process *client);
 /* By the answer to that: no job is left, unless it is parked and holds up nothing. */
 bool requests_found_nothing(void);
+
+/* work_signals.c */
+void signal_something(struct process *client);
+/* A handler is about to wait for this step. One without a timeout surely gets a signal. */
+void signals_expect(uint64_t id, struct coded_step step);
 
 /* work_schedules.c */
 void schedules_work_init(void);

@@ -107,6 +107,8 @@ void order_something(struct process *client)
     else
         m.parked =
             (struct msg_parked){.action = actions[one_of(COUNT_OF(actions))], .ids = some_ids(ids)};
+    if (m.type == MSG_PARKED && USES(steps) && chance(25))
+        m.parked.action = chance(50) ? PARKED_FROM_START : PARKED_RETRY_FROM_START;
     client_request(client, &m, FEATURE_BIT(orders),
                    m.type == MSG_CANCEL && by_filter ? keep_cursor : NULL);
 }

@@ -9,6 +9,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 #include "tests/sim/network.h"
+#include "tests/sim/replay.h"
 #include "tests/sim/trace.h"
 #include "worker/lib/handler/run.h"
 #include "worker/lib/worker.h"
@@ -22,6 +23,7 @@
 struct slot {
     struct job *job; /* NULL: free */
     uint64_t end_ms, checkpoint_ms;
+    struct replay *replay; /* NULL: its handler has no steps */
 };
 
 struct host {
@@ -96,6 +98,17 @@ static void decide(const struct host *h, struct job *job)
         complete(job);
 }
 
+/* Returns false unless the handler has ended before its last step. */
+static bool decide_by_steps(const struct replay *r, struct job *job)
+{
+    if (!r || !r->ended || r->outcome == OUTCOME_COMPLETED)
+        return false;
+    job->decided = true;
+    job->outcome = (uint8_t)r->outcome;
+    job_note(job)->delay_ms = r->delay_ms;
+    return true;
+}
+
 static void write_checkpoint(struct job *job)
 {
     uint8_t room[16];
@@ -124,7 +137,8 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 {
     bool lasts = !world.calm && chance(5);
     uint64_t ms = some_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
-    *slot = (struct slot){job, now_ms + ms, NEVER};
+    struct replay *replay = replay_begin(&h->process, job->id, job->run);
+    *slot = (struct slot){job, replay ? NEVER : now_ms + ms, NEVER, replay};
     if (USES(checkpoints) && chance(50))
         slot->checkpoint_ms = now_ms + below(ms);
     job->started_us = job->alive_us = now_ms * 1000;
@@ -137,8 +151,10 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 {
     struct job *job = slot->job;
-    slot->job = NULL;
-    decide(h, job);
+    if (!decide_by_steps(slot->replay, job))
+        decide(h, job);
+    replay_release(slot->replay);
+    *slot = (struct slot){0};
     run_conclude(job);
     job->run_us = (uint32_t)min_u64(now_ms * 1000 - job->started_us, UINT32_MAX);
     job->place = NULL;
@@ -183,7 +199,7 @@ static void tend(struct host *h, struct slot *s, uint64_t now_ms)
         write_checkpoint(s->job);
         s->checkpoint_ms = chance(60) ? now_ms + 1 + some_ms(world.plan.job_ms) : NEVER;
     }
-    if (now_ms >= s->end_ms)
+    if (now_ms >= s->end_ms || (s->replay && s->replay->ended))
         end_run(h, s, now_ms);
 }
 
@@ -317,6 +333,8 @@ static void start(struct process *p)
 static void stop(struct process *p)
 {
     struct host *h = host_of(p);
+    for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
+        replay_release(s->replay);
     link_fini(&h->link);
     ORACLE(process_ended, p->number);
     world.known_workers[h - hosts].runs = false;

@@ -59,6 +59,11 @@ struct process *process_enter(struct process *p)
     return before;
 }
 
+void process_does_nothing(struct process *p)
+{
+    (void)p;
+}
+
 void process_start(struct process *p, uint64_t after_ms)
 {
     p->wake_ms = world_trouble(after_ms);

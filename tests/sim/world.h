@@ -35,13 +35,21 @@ enum feature {
     FEATURES
 };
 
-#define FEATURE_BIT(name) (1u << FEATURE_##name)
-#define USES(name)        ((world.plan.features & FEATURE_BIT(name)) != 0)
+enum step_case {
+#define CASE(name, text) CASE_##name,
+#include "tests/sim/cases.def"
+    CASES,
+    FIRST_RARE_CASE = CASE_woken_in_snooze
+};
+
+#define COUNT_CASE(name, happens) (world.tally.cases[CASE_##name] += (happens) != 0)
+#define FEATURE_BIT(name)         (1u << FEATURE_##name)
+#define USES(name)                ((world.plan.features & FEATURE_BIT(name)) != 0)
 
 /* What has happened, in one seed or in many. */
 struct tally {
     uint64_t seeds, virtual_ms, jobs, runs, frames, commits;
-    uint64_t faults[FAULT_KINDS], features[FEATURES];
+    uint64_t faults[FAULT_KINDS], features[FEATURES], cases[CASES];
 };
 
 /* How a seed is looked at. None of this changes its run. */
@@ -66,7 +74,7 @@ struct seed_plan {
     bool forgets;     /* the history keeps only a few jobs */
     uint64_t lease_ms, restart_grace_ms;
     uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
-    uint32_t out_max;                       /* the same */
+    uint32_t out_max, due_resident;         /* the same */
 };
 
 /* A machine's clocks, as distances from the world's time. */
@@ -114,7 +122,7 @@ struct world {
     uint64_t digest;           /* of all frames and their times */
     struct tally tally;
 
-    struct process *processes[BROKERS + PEERS + 2]; /* with the store, and fate */
+    struct process *processes[BROKERS + PEERS + 3]; /* with the store, HTTP, and fate */
     unsigned process_count;
     uint64_t started;        /* processes so far */
     struct process *running; /* whose clocks the product reads */
@@ -156,6 +164,12 @@ static inline uint64_t some_ms(uint64_t most_ms)
     return below((most_ms >> (chance(50) ? 0 : below(8))) + 1);
 }
 
+/* A time in which a frame is answered, or less: things this far apart may meet in a commit. */
+static inline uint64_t some_moment_ms(void)
+{
+    return 1 + some_ms(2 * (world.plan.network_ms + world.plan.commit_ms) + 5);
+}
+
 /* ---- world.c ---- */
 
 /* Says which promise is broken, and ends the program with status 1. */
@@ -172,6 +186,8 @@ void world_run(uint64_t until_ms);
 /* Notes that a fault lasts so long, and returns when it ends. */
 uint64_t world_trouble(uint64_t ms);
 
+/* For a program's `start` and `stop`. */
+void process_does_nothing(struct process *p);
 void process_start(struct process *p, uint64_t after_ms);
 void process_stop(struct process *p);
 void process_wake(struct process *p, uint64_t at_ms);

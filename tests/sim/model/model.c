@@ -11,6 +11,7 @@
 #include "tests/sim/model/model_failures.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_schedules.h"
+#include "tests/sim/model/model_steps.h"
 
 static void (*tell_violation)(const char *text);
 
@@ -237,6 +238,9 @@ static void commit_update(struct model *m, const struct op *op)
         model_run_parked(m, j, h->state == JOB_PARKED);
     model_failures_update(m, j, h);
     model_flow_update(m, j, op);
+    model_steps_update(j, op);
+    if (op->update.from_start)
+        j->checkpoint = 0;
     j->run = h->run;
     j->flags = h->flags;
 }
@@ -288,6 +292,8 @@ void model_committed(struct model *m, const struct batch *b)
             model_commit_verdict(m, op);
         else if (op->type == OP_UPDATE)
             commit_update(m, op);
+        else if (op->type == OP_STEP)
+            model_steps_write(m, op);
         else if (op->type == OP_LANE)
             model_commit_lane(m, op);
         else if (op->type == OP_UNBLOCK)

@@ -16,6 +16,14 @@
 #define JOB_BATCHES   64
 #define NO_NAME       (-1)
 
+/* The step for which a job has last waited. */
+struct known_wait {
+    uint32_t run; /* that waits; 0: none has */
+    int step;     /* the number in its name */
+    enum { STILL_OPEN, CLOSED_BY_TIME, CLOSED_BY_SIGNAL } closed;
+    bool snoozes; /* the job's last change is that run's snooze */
+};
+
 struct known_job {
     uint64_t id;
     char args[32]; /* how they begin: who submitted it */
@@ -64,6 +72,9 @@ struct known_job {
     int handler;   /* the number of its kind, or NO_NAME */
     bool discards; /* instead of being parked */
     bool handled;  /* a handler is stored, and the failure has to follow */
+    /* model_steps.c */
+    bool has_steps;
+    struct known_wait wait;
     /* batches of jobs: model_batches.c */
     int batch;      /* or NO_NAME */
     uint64_t after; /* a set of batches */
@@ -135,6 +146,9 @@ struct model {
     uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
     uint32_t fruitless;      /* commits in a row that only looked for jobs to unblock */
     uint32_t early_handlers; /* model_failures.c: jobs that are `handled` */
+    /* model_steps.c */
+    uint64_t step_writes;
+    bool verify_due;
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;
@@ -154,7 +168,8 @@ struct known_job *model_job(const struct model *m, uint64_t id);
 
 /* ---- model_events.c, for the driver. `peer` is the process at the other end of the route. ---- */
 
-/* Before the core gets an event, before each of its actions is carried out, and after all of them. */
+/* Before the core gets an event, before each of its actions is carried out, and after all of them.
+ */
 void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer);
 void model_action(struct model *m, const struct action *a, uint64_t peer);
 void model_after_event(struct model *m, const struct event *e, bool recounts);

@@ -3,6 +3,7 @@
 
 #include "broker/store/flow/flow_rows.h"
 #include "broker/store/tables/record.h"
+#include "tests/sim/model/model_flow.h"
 
 static unsigned long long ull(uint64_t value)
 {
@@ -312,18 +313,14 @@ void model_batches_idle(const struct model *m)
 
 static void read_waiter(struct model *m, struct engine *e, struct known_job *j)
 {
-    struct key k;
-    struct slice value;
-    struct dec d;
-    struct record r;
-    if (engine_get(e, TABLE_JOB, key_u64(&k, j->id), &value) != 0 ||
-        !frame_open(TABLE_JOB, key_slice(&k), value, &d) || !job_decode(&d, &r))
+    struct job_head head;
+    if (!model_read_head(e, j->id, &head))
         model_broken("waiter %s has no row", j->args);
-    if (r.head.state != j->state)
+    if (head.state != j->state)
         model_broken("waiter %s is %s, and the core was not told", j->args,
-                     job_state_name(r.head.state));
-    model_batches_enter(m, j, r.head.state, r.head.flags);
-    j->blocked = r.head.flags & JOB_BLOCKED && !j->awaits;
+                     job_state_name(head.state));
+    model_batches_enter(m, j, head.state, head.flags);
+    j->blocked = head.flags & JOB_BLOCKED && !j->awaits;
 }
 
 static void compare(int n, const struct known_batch *b, const struct job_batch *row)

@@ -8,6 +8,7 @@
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_schedules.h"
+#include "tests/sim/model/model_steps.h"
 
 #define SCHEDULE_NAME_BYTES 8
 
@@ -292,6 +293,7 @@ void model_transaction(struct model *m, struct batch *const *batches, uint32_t c
         return;
     model_batches_recount(m, e);
     model_flow_recount(m, e);
+    model_steps_recount(m, e);
 }
 
 void model_restarted(struct model *m, struct engine *e, struct model_time time)

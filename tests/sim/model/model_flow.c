@@ -4,6 +4,7 @@
 #include "broker/core/jobs/limiter.h"
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow_rows.h"
+#include "broker/store/tables/record.h"
 #include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
 
@@ -252,6 +253,20 @@ void model_flow_committed(struct model *m, const struct batch *b)
 }
 
 /* ---- the store's rows ---- */
+
+bool model_read_head(struct engine *e, uint64_t id, struct job_head *ret)
+{
+    struct key k;
+    struct slice value;
+    struct dec d;
+    struct record r;
+    if (engine_get(e, TABLE_JOB, key_u64(&k, id), &value) != 0)
+        return false;
+    if (!frame_open(TABLE_JOB, key_slice(&k), value, &d) || !job_decode(&d, &r))
+        model_broken("the row of job %llu is damaged", ull(id));
+    *ret = r.head;
+    return true;
+}
 
 struct counts {
     uint64_t ready, stopping, blocked, owner;

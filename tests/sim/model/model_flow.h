@@ -23,6 +23,8 @@ void model_flow_unblock(struct model *m, const struct op *op);
 /* After the batch's operations. */
 void model_flow_committed(struct model *m, const struct batch *b);
 
+/* False if the job has no row by ID. */
+bool model_read_head(struct engine *e, uint64_t id, struct job_head *ret);
 /* After a commit, the store's counts for each group must equal a recount. */
 void model_flow_recount(struct model *m, struct engine *e);
 /* Does what `musterd --verify` does. */

@@ -3,6 +3,7 @@
 #include "broker/core/state.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_steps.h"
 
 #define OVERDUE_MOST_MS   2000
 #define UNSTARTED_MOST_MS 500
@@ -269,6 +270,7 @@ void model_idle(struct model *m)
     if (core_wants_turn(core) || m->now_ms >= core_next_deadline(core))
         return;
     model_batches_idle(m);
+    model_steps_idle(m);
     LIST_FOREACH (it, &m->alive) {
         judge_expiry(m, CONTAINER_OF(it, struct known_job, link));
     }

@@ -15,7 +15,7 @@ static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t 
         return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len ||
                (m->discard_failed && may_be_parked(j));
     if (state == JOB_EXPIRED)
-        return m->expires_in_ms;
+        return m->expires_in_ms && !j->never_expires;
     return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */
 }
 
@@ -92,6 +92,8 @@ static void judge_stored(struct oracle *o, const struct job_view *v)
     if (j->in_store)
         violation(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
     j->in_store = true;
+    if (state == JOB_SCHEDULED && !(v->head.flags & JOB_BLOCKED))
+        judge_asleep_at_rest(o, j);
     if (state == JOB_READY || state == JOB_SCHEDULED)
         violation(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
                   v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);

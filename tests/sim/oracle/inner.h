@@ -63,6 +63,7 @@ struct seen_run {
     struct seen_run *older;
     uint32_t number, attempt;
     struct seen_session *holder;
+    uint64_t granted_ms;
     uint64_t limit_ms, timeout_ms; /* how long it may take; when that is over */
     uint64_t listed;               /* the last HELLO that has it */
     uint32_t lapses;               /* of its holder, before it was granted */
@@ -76,6 +77,9 @@ struct seen_run {
     uint64_t results_number, reported_ms;
     struct slice args, result;
     struct msg_detail detail;
+    bool advanced;          /* it has written a step, and not only a failed try */
+    struct seen_step *wait; /* the last sleep, wait or call that it has written; NULL: none */
+    bool wait_is_open;      /* so it was answered */
 };
 
 struct seen_job {
@@ -86,6 +90,8 @@ struct seen_job {
     struct slice queue, kind, group;
     struct seen_run *run; /* the newest; NULL: none */
     struct seen_checkpoint *checkpoint;
+    struct seen_step *steps;
+    bool never_expires;        /* a run's write of a step was acknowledged */
     uint64_t acked_checkpoint; /* its rank */
     uint64_t done_number;      /* 0: no DONE has named it */
     uint8_t done_state;
@@ -102,15 +108,17 @@ struct oracle {
     struct strmap calls;      /* args -> struct call */
     struct idmap ended;       /* the processes that have */
     struct list origins;
-    struct strmap by_args;    /* -> struct origin */
-    struct strmap by_key;     /* queue and idempotency key -> struct seen_job */
-    struct idmap jobs;        /* id -> struct seen_job */
-    struct list out;          /* jobs whose newest run may be under its lease */
-    struct strmap scopes;     /* limits.c */
-    struct idmap requests;    /* limits.c */
-    struct strmap nominals;   /* schedules.c */
-    struct idmap intervals;   /* schedules.c */
-    uint64_t lease_ms, fired; /* nominal times in all FIREs */
+    struct strmap by_args;      /* -> struct origin */
+    struct strmap by_key;       /* queue and idempotency key -> struct seen_job */
+    struct idmap jobs;          /* id -> struct seen_job */
+    struct list out;            /* jobs whose newest run may be under its lease */
+    struct strmap scopes;       /* limits.c */
+    struct idmap requests;      /* limits.c */
+    struct strmap nominals;     /* schedules.c */
+    struct idmap intervals;     /* schedules.c */
+    struct idmap step_requests; /* steps.c */
+    uint64_t step_frames;       /* steps.c: requests and answers so far */
+    uint64_t lease_ms, fired;   /* nominal times in all FIREs */
     bool at_rest;
     bool clock_set, defaults_set; /* at any time */
 };
@@ -213,6 +221,18 @@ void judge_nominal_time(struct oracle *o, const struct start *start);
 struct seen_job *failed_job_of(struct oracle *o, struct slice meta);
 void judge_handler(const struct oracle *o, const struct start *start,
                    const struct seen_job *failed);
+
+/* ---- steps.c ---- */
+
+/* A STEPS, STEP or SIGNAL; and any REPLY. */
+void saw_step_request(struct oracle *o, uint64_t connection, const struct msg *m);
+void saw_step_reply(struct oracle *o, uint64_t connection, const struct msg *m);
+/* The body of any REPLY, which may be an array of jobs. */
+void saw_jobs_shown(const struct oracle *o, struct slice body);
+/* Whether its newest run may have snoozed for a step that is closed by now. */
+bool may_be_woken(const struct oracle *o, const struct seen_job *j);
+/* For a job that is scheduled in the final store. */
+void judge_asleep_at_rest(const struct oracle *o, const struct seen_job *j);
 
 /* ---- ends.c ---- */
 

@@ -102,6 +102,7 @@ void oracle_free(struct oracle *o)
     idmap_fini(&o->jobs);
     idmap_fini(&o->requests);
     idmap_fini(&o->intervals);
+    idmap_fini(&o->step_requests);
     batch_free(o->arena);
     free(o);
 }
@@ -120,6 +121,8 @@ static void request_in(struct oracle *o, uint64_t connection, const struct msg *
         saw_pause(o, connection, m);
     else if (m->type == MSG_SCHEDULE_ACT)
         saw_schedule_act(o, &m->schedule_act);
+    else if (m->type == MSG_STEPS || m->type == MSG_STEP || m->type == MSG_SIGNAL)
+        saw_step_request(o, connection, m);
     else if (m->type == MSG_DEFAULTS_SET)
         o->defaults_set = true;
 }
@@ -196,6 +199,8 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
         break;
     case MSG_REPLY:
         saw_reply(o, connection, m);
+        saw_step_reply(o, connection, m);
+        saw_jobs_shown(o, m->reply.body);
         if (m->request == s->poll && !m->reply.code.len)
             saw_schedules(o, m->reply.body);
         break;

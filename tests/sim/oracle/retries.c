@@ -56,11 +56,12 @@ void judge_retry(const struct oracle *o, const struct start *start)
         return;
     if (last->outcome == OUTCOME_PARKED)
         violation(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
-    if (has_failed(last) && !j->checkpoint && start->attempt <= last->attempt)
+    if (has_failed(last) && !j->checkpoint && !last->advanced && start->attempt <= last->attempt)
         violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
                   start->attempt, last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
-    if (!o->clock_set && !was_ordered(j, HURRY) && waited_ms < least_wait_ms(start))
+    bool timed = !o->clock_set && !was_ordered(j, HURRY) && !may_be_woken(o, j);
+    if (timed && waited_ms < least_wait_ms(start))
         violation(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
                   waited_ms, least_wait_ms(start));
 }

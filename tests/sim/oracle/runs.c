@@ -32,6 +32,7 @@ static void begin_run(struct oracle *o, const struct start *start)
                            .number = start->run,
                            .attempt = start->attempt,
                            .holder = start->worker,
+                           .granted_ms = now_ms(o),
                            .lapses = start->worker->lapses,
                            .has_total = !j->origin || j->origin->options->total_timeout_ms,
                            .args = keep(o, start->args),

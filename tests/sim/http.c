@@ -1,0 +1,109 @@
+/* http.c: keeps each request until it is answered, and gives it to a client now and then. */
+#include "tests/sim/http.h"
+
+#include <stdlib.h>
+
+#include "proto/wire/wire.h"
+#include "tests/sim/client.h"
+
+struct pending {
+    struct list link;
+    uint64_t number, due_ms;
+    struct buf frame;
+    http_answer_fn *on_answer;
+    void *sender;
+};
+
+static struct {
+    struct process process;
+    struct list pending;
+    uint64_t sent;
+} http;
+
+static struct pending *pending_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct pending, link);
+}
+
+static void pending_free(struct pending *r)
+{
+    list_remove(&r->link);
+    buf_fini(&r->frame);
+    free(r);
+}
+
+static void forward(struct pending *r)
+{
+    struct process *client = world.clients[one_of(world.plan.clients)];
+    char why[128];
+    struct msg m;
+    if (wire_decode(buf_slice(&r->frame), &m, why, sizeof why) != 0)
+        violated("simulator", "a request cannot be read: %s", why);
+    /* An impatient sender repeats a request that is still on its way. */
+    r->due_ms = world.now_ms + (chance(10) ? some_moment_ms() : 3 * world.plan.pace_ms);
+    if (!process_awake(client))
+        return;
+    struct process *before = process_enter(client);
+    client_forward(client, &m, r->number);
+    process_enter(before);
+}
+
+static uint64_t turn(struct process *p)
+{
+    uint64_t next_ms = NEVER;
+    (void)p;
+    LIST_FOREACH (it, &http.pending) {
+        if (pending_of(it)->due_ms <= world.now_ms)
+            forward(pending_of(it));
+        next_ms = min_u64(next_ms, pending_of(it)->due_ms);
+    }
+    return next_ms;
+}
+
+void http_init(void)
+{
+    static const struct program program = {process_does_nothing, turn, process_does_nothing};
+    list_init(&http.pending);
+    http.sent = 0;
+    process_start(world_add(&http.process, &program, "http", 0), 0);
+}
+
+void http_send(const struct msg *request, uint64_t delay_ms, http_answer_fn *on_answer,
+               void *sender)
+{
+    struct pending *r = allocate(sizeof *r);
+    *r = (struct pending){.number = ++http.sent,
+                          .due_ms = world.now_ms + delay_ms,
+                          .on_answer = on_answer,
+                          .sender = sender};
+    buf_init(&r->frame, FRAME_OVERHEAD_BYTES);
+    if (wire_encode(&r->frame, request) != 0)
+        violated("simulator", "a %s cannot be written", msg_type_name(request->type));
+    list_push_back(&http.pending, &r->link);
+    process_wake(&http.process, r->due_ms);
+}
+
+void http_cancel(const void *sender)
+{
+    LIST_FOREACH_SAFE (it, &http.pending) {
+        if (pending_of(it)->sender == sender)
+            pending_free(pending_of(it));
+    }
+}
+
+void http_answered(uint64_t number, int error, struct slice body)
+{
+    LIST_FOREACH (it, &http.pending) {
+        struct pending *r = pending_of(it);
+        if (r->number != number)
+            continue;
+        if (!r->on_answer || r->on_answer(r->sender, error, body))
+            pending_free(r);
+        return;
+    }
+}
+
+bool http_idle(void)
+{
+    return list_empty(&http.pending);
+}

@@ -1,0 +1,55 @@
+/* work_signals.c: signals. They have few values, so that some are duplicates and some conflict. */
+#include "client/lib/reply_fields.h"
+#include "tests/sim/http.h"
+#include "tests/sim/work.h"
+#include "tests/sim/worker.h"
+
+static bool on_answer(void *sender, int error, struct slice body)
+{
+    (void)sender;
+    COUNT_CASE(duplicate, !error && field_bool(body, "duplicate", false));
+    COUNT_CASE(conflict, error == MUSTER_ECONFLICT);
+    COUNT_CASE(too_late, error == MUSTER_ETOOLATE);
+    COUNT_CASE(job_ended, error == MUSTER_ESTATE);
+    return error != MUSTER_EDISK_RESERVE;
+}
+
+/* Afterwards somebody may look at the job, which shows the oracle whether it is still asleep. */
+static void send_signal(uint64_t id, struct coded_step step, uint64_t delay_ms)
+{
+    static const char *const values[] = {"", "\xa3yes", "\xa3yes", "\xa3yes", "\xa2no"};
+    struct msg m = {.type = MSG_SIGNAL, .signal = {.id = id, .name = step.name}};
+    uint8_t ids[8];
+    if (chance(10))
+        m.signal.code = m.signal.message = slice_str("denied");
+    else
+        m.signal.value = slice_str(values[one_of(COUNT_OF(values))]);
+    http_send(&m, delay_ms, on_answer, NULL);
+    column_put_u64(ids, 0, id);
+    if (chance(40))
+        http_send(&(struct msg){.type = MSG_GET, .get = {.ids = slice_of(ids, sizeof ids)}},
+                  delay_ms + 2 * some_moment_ms(), NULL, NULL);
+}
+
+void signals_expect(uint64_t id, struct coded_step step)
+{
+    bool must_come = !step.timeout_ms; /* or the job would wait for ever */
+    if (!must_come && !chance(step.type == STEP_SLEEP ? 30 : 70))
+        return;
+    do {
+        uint64_t latest_ms = must_come ? 5 * world.plan.pace_ms : 2 * step.timeout_ms;
+        send_signal(id, step, chance(50) ? 3 * some_moment_ms() : some_ms(latest_ms));
+    } while (chance(20));
+}
+
+/* Mostly for a step that waits. Its job may be in any state, and may have no steps at all. */
+void signal_something(struct process *client)
+{
+    struct slice batch;
+    uint64_t running = chance(30) ? workers_some_job(&batch) : 0;
+    uint64_t id = running ? running : submits_some_job();
+    struct coded_step step = replay_coded_step(id, one_of(JOB_STEPS_MOST));
+    (void)client;
+    if (id && (step.type == STEP_WAIT || step.type == STEP_CALL || chance(20)))
+        send_signal(id, step, 0);
+}
