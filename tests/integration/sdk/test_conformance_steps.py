@@ -356,7 +356,7 @@ class StepKills(Kills):
 
     def start_order(self, client: peers.Client) -> tuple[str, list[Any]]:
         """Returns a new job, and the result that it must have."""
-        before, after = ([f"{word}{n}" for n in range(self.chance.randrange(1, 12))]
+        before, after = ([f"{word}{n}" for n in range(self.chance.randrange(1, 40))]
                          for word in ("before", "after"))
         job = self.start(client, *map(run, before), call_many("all", "echo", [1, 2]), nap("nap"),
                          wait("go"), *map(run, after), call("one", "echo", 3), max_attempts=1000)
@@ -377,19 +377,21 @@ class StepKills(Kills):
                 sent = [client.begin("signal", id=job, name="go", value=job)
                         for job in unsignalled[2:]]
                 del unsignalled[2:]
-                for _ in range(self.chance.randrange(20)):
+                for _ in range(self.chance.randrange(10)):
                     time.sleep(0.002)  # the kill meets jobs at every stage
                 self.kill(victim, subject)
                 for number in sent:
                     self.assertIn("duplicate", client.answer(number))
             for job in unsignalled:
                 client.ask("signal", id=job, name="go", value=job)
+            cut = 0
             for job, result in results.items():
-                self.assertFits(self.ended(client, job), completed(*result))
+                ended = self.ended(client, job)
+                cut += sum(one["outcome"] in ("lost", "failed") for one in ended["attempts"])
+                self.assertFits(ended, completed(*result))
                 self.assert_no_repeat(job)
                 self.assertEqual((len(self.children(job)), len(self.collectors(job))), (3, 2))
-            repeated = sum(len(self.begun(job)) - len(set(self.begun(job))) for job in results)
-            print(f"{KILLS} kills, {len(results)} jobs, {repeated} interrupted steps")
+            print(f"{KILLS} kills, {len(results)} jobs, {cut} runs were cut off")
         self.verify("backup")
 
 

@@ -35,13 +35,10 @@ export async function checkGroup<Args, Result, Input>(
 ): Promise<void> {
   const merged = mergeOptions(job.options, options as JobOptions);
   if (caller.groupKey === undefined || (merged.queue ?? "default") !== caller.queue) return;
-  const shared = checkOptions(job.kind, merged);
-  const groups = (keysOf(job.kind, merged, args) ?? [{}]).map((own) => {
-    const { groupKey, uniqueKey } = { ...shared, ...own };
-    return groupKey ?? uniqueKey;
-  });
-  if (!groups.includes(caller.groupKey)) return;
+  const keys = keysOf(job.kind, merged, args) ?? [checkOptions(job.kind, merged)];
+  if (!keys.some(({ groupKey }) => groupKey === caller.groupKey)) return;
   const { ordered, uniqueKey } = await getJob(caller.id);
+  // A unique key without a group is an ordered group of its own.
   if (ordered || uniqueKey === caller.groupKey)
     throw invalid(
       `${job.kind} would wait behind its caller in the ordered group ${caller.groupKey}; ` +

@@ -1,4 +1,4 @@
-// The steps of one job in the fake. Sleeps end at once, and a wait times out when the fake says so.
+// The steps of one job in the fake. Sleeps end at once, and waits when the fake times them out.
 import { isDeepStrictEqual } from "node:util";
 import { MusterError } from "./errors.js";
 import { hasEnded, type JobInfo, type StepInfo } from "./info.js";

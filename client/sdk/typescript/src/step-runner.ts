@@ -1,4 +1,4 @@
-// The steps of one run: replays those that have ended, performs the others, and ends the run to wait.
+// The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describeError } from "./bare-error.js";
 import { checkGroup, submitChildren } from "./call.js";
@@ -74,7 +74,7 @@ export class StepRunner implements Steps {
     return this.#step(name, "run", async (row) => {
       if (typeof work !== "function") throw misuse(name, "its work is not a function");
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
-      // Each run does at least one step, so that a job gets on even if every process is drained.
+      // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
       return this.#work(name, work, (row?.tries ?? 0) + 1 >= (attempts ?? Infinity));
     });

@@ -273,7 +273,7 @@ class Fake implements FakeBackend {
     return first;
   }
 
-  /** Any job may end a step's wait, so all run before it times out; those that poll, not forever. */
+  /** Any job may send a signal, so all run before a wait times out, except those that poll. */
   #nextForStep(snoozes: Map<Entry, number>): Entry | undefined {
     for (const entry of this.entries.values()) {
       const hasHandler = this.#handlers.has(entry.job.kind) || entry.definition.handler;
