@@ -113,10 +113,11 @@ muster.submit_many([jobs.greet.prepare("Ada"), words.count.prepare("a")])
 muster.current().steps.run("a", lambda key: key) + 1  # wrong
 muster.current().steps.call("a", jobs.greet, 1)  # wrong
 muster.current().steps.call_many("a", [jobs.greet.prepare("Ada")])[0] + 1  # wrong
+async def measure(key: str) -> images.Size: return images.Size(8, 8)
 async def use(path: images.Path, size: images.Size) -> int:
     await images.fit.asubmit(path, 1)  # wrong
     images.fit.submit(path, size).result().depth  # wrong
-    (await muster.current().asteps.run("a", lambda key: images.fit(path, size))).depth  # wrong
+    (await muster.current().asteps.run("a", measure)).depth  # wrong
     (await muster.current().asteps.call("a", images.fit, path, size)).depth  # wrong
     return (await images.fit(path, size)).width
 """,
