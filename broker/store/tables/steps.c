@@ -3,8 +3,9 @@
 
 #include "proto/base/compare.h"
 
-#define STEP_BOUND   128 /* bytes of a step's numbers and lengths */
-#define TOTALS_BOUND (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define STEP_BOUND            128  /* bytes of a step's numbers and lengths */
+#define PACKED_MESSAGES_BYTES 8192 /* error messages that the history keeps of one job's steps */
+#define TOTALS_BOUND          (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
 
 /* ---- records ---- */
 
@@ -224,14 +225,21 @@ int steps_drop(struct store *s, const struct job_head *job)
 
 /* ---- in the history: the number of steps, then each one's name and record ---- */
 
+/* Leaves the bytes out unless they fit into *room, which they then use up. */
+static void keep_within(struct slice *bytes, size_t *room)
+{
+    if (bytes->len > *room)
+        *bytes = SLICE_EMPTY;
+    *room -= bytes->len;
+}
+
 static int pack_list(struct store *s, const struct step_list *list, size_t values_max)
 {
-    size_t bound = VAR_BYTES_MAX;
+    size_t bound = VAR_BYTES_MAX, messages_max = PACKED_MESSAGES_BYTES;
     for (uint32_t i = 0; i < list->count; i++) {
         struct step *step = &list->steps[i];
-        if (step->value.len > values_max)
-            step->value = SLICE_EMPTY;
-        values_max -= step->value.len;
+        keep_within(&step->value, &values_max);
+        keep_within(&step->message, &messages_max);
         bound += step_bound(step);
     }
     uint8_t *place = buf_reserve(&s->gather, bound);
