@@ -350,6 +350,7 @@ class StepKills(Kills):
             self.start_worker(subject)
         elif victim == "web":
             self.web.kill()
+            self.connection.close()
             self.start_web(*self.flags)
         else:
             self.kill_broker()
