@@ -76,7 +76,7 @@ export class StepRunner implements Steps {
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
-      return this.#work(name, work, (row?.tries ?? 0) + 1 >= (attempts ?? Infinity));
+      return this.#work(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
     });
   }
 
@@ -114,7 +114,8 @@ export class StepRunner implements Steps {
     return this.#step(name, "call", (stored) =>
       parkIfRefused(name, async () => {
         const children = { job, args: [...args], options };
-        if (!stored && !children.args.length) return { state: "done", result: [] } as StepRow;
+        if (!stored && !children.args.length)
+          return this.#write({ name, type: "call", state: "done", result: "[]" });
         await checkGroup(this.#run, children);
         const row = await this.#open(name, "call");
         if (row.state === "open") await submitChildren(this.#run, row, children);
@@ -179,7 +180,7 @@ export class StepRunner implements Steps {
   async #work(
     name: string,
     action: (step: { key: string }) => unknown,
-    isLastTry: boolean,
+    triesLeft: number,
   ): Promise<StepRow> {
     const work: Work = { name };
     const began = performance.now();
@@ -198,7 +199,8 @@ export class StepRunner implements Steps {
       const verdict = findVerdict(error);
       const isTry = verdict ? verdict instanceof Park && !work.misuse : !this.#run.stopped;
       if (!isTry) throw error;
-      const state = isLastTry && !verdict ? "failed" : "open";
+      // With `attempts`, the handler deals with a failure for good, which a Park is, too.
+      const state = triesLeft <= 1 || (verdict && triesLeft < Infinity) ? "failed" : "open";
       const row = await write(() => ({ state, error: describeError(error) }));
       if (row.state !== "open") return row;
       this.#run.write(`step ${name}: failed in try ${row.tries}\n`);

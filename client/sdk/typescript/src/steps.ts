@@ -14,7 +14,7 @@ export interface Steps {
   /**
    * Does the work, and stores its value, which must be JSON. Interrupted work is done again, so
    * give `key` (ID/NAME) to other systems as the idempotency key. If the work throws, the job's
-   * attempt fails; with `attempts`, the last error is stored, and thrown as a StepError.
+   * attempt fails; with `attempts`, the last error or a Park is stored, and thrown as a StepError.
    */
   run<Value>(
     name: string,

@@ -125,6 +125,10 @@ CASES = {
     "a step parks its job": Case(
         [catch(run("charge", PARK))],
         {"state": "parked", "error": {"message": "parked on purpose"}}, ["charge"]),
+    "with attempts, a Park is the last try": Case(
+        [catch(run("charge", PARK, attempts=3))],
+        completed({"step": "charge", "message": Has("parked on purpose")},
+                  steps=[{"state": "failed", "tries": 1}]), ["charge"], caught=True),
     "new code runs new steps, and ignores removed ones": Case(
         [run("kept"), first(1, run("removed"), run("new")), first(2, THROW)],
         completed("kept", "new", None), ["kept", "removed", "new"]),
@@ -132,6 +136,9 @@ CASES = {
         [call("one", "echo", VALUES), call_many("none", "echo", []),
          call("options", "describe", {}, meta="é")],
         completed(VALUES, [], {"meta": "é"}, failures=0), [], options=ONCE),
+    "a call without jobs is stored": Case(
+        [first(1, call_many("all", "echo", []), call_many("all", "echo", [1])), first(2, THROW)],
+        completed([], None, steps=[{"type": "call", "state": "done", "result": []}]), []),
     "results are in the order of the list": Case(
         [call_many("all", "fail", [{"times": 2}, {"times": 0}, {"times": 1}], backoff="fixed:1ms")],
         completed([3, 1, 2]), []),
