@@ -213,8 +213,8 @@ class _Logic:
             self._journal.end_with(_as_ending(name, InvalidError(str(error))))
 
         async def begin(row: Row | None) -> Row:
-            if not children:
-                return {"state": "done", "result": []}
+            if not row and not children:
+                return await self._write(name, "call", "done", result=[])
             row = await self._write(name, "call", "open")
             if row["state"] == "open":
                 await self._block(start_call, self._run, name, row["origin"], children)
