@@ -2,9 +2,9 @@
 
 # These take a minute or more. Tests start in the order of their COST, so that short ones end the run
 # and no core is idle.
-set(long data_sync key_args nextjs package postgres postgres_away released released_conformance
-         released_libraries salvage salvage_seeded sql_views waiting web_events web_history web_lost
-         web_views)
+set(long conformance_steps data_sync key_args nextjs package postgres postgres_away released
+         released_conformance released_libraries salvage salvage_seeded sql_views waiting web_events
+         web_history web_lost web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
 foreach(release FIRST SECOND THIRD)
