@@ -27,6 +27,7 @@ class FakeSteps:
             return _as_row(step)
         if step.type == "run":
             step.tries += 1
+        if step.type == "run" or change["state"] != "open":
             _set(step, change["state"], change.get("result"), change.get("error"))
         else:
             self.awaited[id] = step

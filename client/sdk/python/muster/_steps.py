@@ -221,9 +221,10 @@ class _Logic:
             return row
 
         def convert(results: Any) -> list[Any]:
-            if not isinstance(results, list) or len(results) != len(children):
-                raise InvalidError(f"its value is not a list of {len(children)} results; compute "
-                                   "the list of jobs in a step")
+            if not isinstance(results, list):
+                raise InvalidError("a signal has closed it with a value that is not a list")
+            if len(results) != len(children):  # an earlier run had other jobs, whose types are lost
+                return results
             return [load(result, child.result_type, f"the result of {child.kind}")
                     for result, child in zip(results, children)]
         results: list[Any] = await self._step(name, "call", begin, convert)
