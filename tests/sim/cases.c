@@ -34,7 +34,7 @@ static void count_signal(const struct batch *b, const struct op *op, const struc
 static void count_write(const struct batch *b, const struct op *op, bool crashes)
 {
     struct job_head job;
-    COUNT_CASE(disk_full, op->result == MUSTER_EDISK_RESERVE);
+    COUNT_CASE(disk_full, op->result == MUSTER_EDISK_RESERVE || op->result == MUSTER_ENOSPACE);
     if (op->result || op->step.duplicate ||
         !model_read_head(store_engine(disk.store), op->step.request->id, &job))
         return;

@@ -11,7 +11,7 @@ static bool on_answer(void *sender, int error, struct slice body)
     COUNT_CASE(conflict, error == MUSTER_ECONFLICT);
     COUNT_CASE(too_late, error == MUSTER_ETOOLATE);
     COUNT_CASE(job_ended, error == MUSTER_ESTATE);
-    return error != MUSTER_EDISK_RESERVE;
+    return error != MUSTER_EDISK_RESERVE && error != MUSTER_ENOSPACE;
 }
 
 /* Afterwards somebody may look at the job, which shows the oracle whether it is still asleep. */
