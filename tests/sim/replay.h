@@ -21,7 +21,7 @@ struct coded_step replay_coded_step(uint64_t id, unsigned index);
 
 /* One run of a handler. */
 struct replay {
-    struct process *worker; /* is woken when it has ended; NULL: the run has ended before */
+    struct process *worker; /* is woken when it has ended; NULL: it has outlived its run */
     uint64_t id;
     uint32_t run;
     bool ended;

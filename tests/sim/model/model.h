@@ -168,8 +168,7 @@ struct known_job *model_job(const struct model *m, uint64_t id);
 
 /* ---- model_events.c, for the driver. `peer` is the process at the other end of the route. ---- */
 
-/* Before the core gets an event, before each of its actions is carried out, and after all of them.
- */
+/* Before the core gets an event, before each action is carried out, and after all of them. */
 void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer);
 void model_action(struct model *m, const struct action *a, uint64_t peer);
 void model_after_event(struct model *m, const struct event *e, bool recounts);

@@ -1,12 +1,12 @@
-/* model_steps.c: a job is asleep exactly while it snoozes for an open step. The commit that has
- * both its snooze and the signal, or the later of the two, makes it due, and the core follows. */
+/* model_steps.c: a job is asleep exactly while it snoozes for an open step. Of its snooze and
+ * the signal, the one that is stored last makes it due, and the core follows. */
 #include "tests/sim/model/model_steps.h"
 
 #include "tests/sim/model/model_flow.h"
 
 #define VERIFY_EVERY 16 /* writes; it reads the whole store */
 
-/* A job with few attempts is surely within the limit of forgiving. */
+/* Forgiving has a limit, which a job with few attempts cannot have reached. */
 static void note_run(struct known_job *j, const struct step_request *request)
 {
     bool advances = request->type != STEP_RUN || request->state != STEP_OPEN;

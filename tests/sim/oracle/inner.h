@@ -79,7 +79,7 @@ struct seen_run {
     struct msg_detail detail;
     bool advanced;          /* it has written a step, and not only a failed try */
     struct seen_step *wait; /* the last sleep, wait or call that it has written; NULL: none */
-    bool wait_is_open;      /* so it was answered */
+    bool wait_is_open;      /* the broker has answered that it is open */
 };
 
 struct seen_job {

@@ -13,8 +13,8 @@ struct offer {
     uint8_t state;
     struct slice bytes; /* the value, or the error's code */
     unsigned chances;   /* its requests, except those that were refused, or had to be */
-    bool accepted;      /* a signal was */
-    bool denied;        /* a signal was refused for good */
+    bool accepted;      /* a signal with it was accepted */
+    bool denied;        /* one was refused for good */
 };
 
 struct seen_step {
@@ -36,7 +36,7 @@ struct seen_request {
     struct offer *offer;    /* NULL: it closes nothing */
     uint32_t run;
     uint64_t arrived_at, arrived_wall_ms; /* for the first time */
-    bool outdated;                        /* its run was, by then */
+    bool outdated;                        /* its run was over by then */
 };
 
 static _Noreturn void broken(const struct oracle *o, enum promise promise,
@@ -92,7 +92,7 @@ static bool closed_by_time(struct slice row)
             field_time_ms(row, "ended_at") >= field_time_ms(row, "until"));
 }
 
-/* A sleep that was skipped does not show the signal's value. */
+/* The value of a sleep does not matter: any signal skips it. */
 static bool returns_offer(struct slice row, const struct offer *offer)
 {
     struct slice bytes = offer->state == STEP_DONE ? field_value(row, "result")
