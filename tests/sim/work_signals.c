@@ -17,12 +17,12 @@ static bool on_answer(void *sender, int error, struct slice body)
 /* Afterwards somebody may look at the job, which shows the oracle whether it is still asleep. */
 static void send_signal(uint64_t id, struct coded_step step, uint64_t delay_ms)
 {
-    static const char *const values[] = {"", "\xa3yes", "\xa3yes", "\xa3yes", "\xa2no"};
+    static const char *const values[] = {"\x91\xa3yes", "\x91\xa3yes", "\x91\xa3yes", "\x91\xa2no"};
     struct msg m = {.type = MSG_SIGNAL, .signal = {.id = id, .name = step.name}};
     uint8_t ids[8];
     if (chance(10))
         m.signal.code = m.signal.message = slice_str("denied");
-    else
+    else if (step.type == STEP_CALL || chance(80)) /* a call takes only a list */
         m.signal.value = slice_str(values[one_of(COUNT_OF(values))]);
     http_send(&m, delay_ms, on_answer, NULL);
     column_put_u64(ids, 0, id);

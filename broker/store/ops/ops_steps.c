@@ -4,6 +4,7 @@
  * comes second sees the first, and makes the job due in the same commit. */
 #include "broker/store/tables/steps.h"
 #include "broker/store/tables/value_hash.h"
+#include "proto/base/wire_read.h"
 
 /* One request, and what has been read for it. */
 struct step_edit {
@@ -231,6 +232,13 @@ static int save_step(struct step_edit *x)
 
 /* ---- the write of a run ---- */
 
+/* A signal that comes first makes a closed wait, which also skips a sleep of that name. */
+static bool type_fits(const struct step *step, enum step_type type)
+{
+    bool skips = type == STEP_SLEEP && step->type == STEP_WAIT && step->state != STEP_OPEN;
+    return step->type == type || skips;
+}
+
 static int write_for_run(struct step_edit *x)
 {
     struct step *step = x->step;
@@ -239,7 +247,7 @@ static int write_for_run(struct step_edit *x)
         error = load_step(x);
     if (error || x->op->result)
         return error;
-    if (step->type != x->request->type)
+    if (!type_fits(step, x->request->type))
         return refuse(x, MUSTER_EINVAL,
                       "the job has a step of another type with this name, or has got a signal "
                       "with it; rename the step");
@@ -303,6 +311,13 @@ static int signal_ended_job(struct step_edit *x, uint64_t hash)
     return error ? error : refuse(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
 }
 
+static bool is_array(struct slice value)
+{
+    struct wire_reader reader = {value};
+    struct wire_token token;
+    return wire_read(&reader, &token) == 0 && token.kind == WIRE_ARRAY;
+}
+
 static int write_for_signal(struct step_edit *x)
 {
     uint64_t hash = 0;
@@ -321,6 +336,10 @@ static int write_for_signal(struct step_edit *x)
         return error;
     if (!step_is_awaitable(x->step))
         return compare_signal(x, x->step, hash);
+    if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
+        !is_array(x->request->value))
+        return refuse(x, MUSTER_ECONFLICT,
+                      "it waits for other jobs, and takes only the list of their results");
     if (x->s->refuse)
         return refuse(x, x->s->refuse, "the broker's disk is nearly full; send the signal later");
     apply_request(x);

@@ -73,9 +73,10 @@ class StepChecks(Checks):
             ["too_late", "key_conflict", {"duplicate": False}, {"duplicate": True},
              "key_conflict", "invalid"])
 
-        job = self.start(client, wait("go"))
+        job = self.start(client, wait("go"), nap("skipped", "7d"))
+        send("skipped")
         send("go", value=1)
-        self.assertFits(self.ended(client, job), completed(1))
+        self.assertFits(self.ended(client, job), completed(1, None))
         self.assertEqual([send("go", value=1), send("other")], [{"duplicate": True}, "wrong_state"])
         job = "7zzzzzzzzzzzz"
         self.assertEqual(send("go"), "not_found")
@@ -216,6 +217,8 @@ class Real(RealCase):
             self.wait_asleep(job, reason)
             if name:
                 self.assertEqual(client.ask("signal", id=job, name=name), {"duplicate": False})
+        self.assertFits(client.ask("signal", id=job, name="child"),
+                        {"thrown": {"code": "key_conflict", "message": Has("step child")}})
         child, = self.children(job)
         self.muster("run-now", child["id"])
         self.assertFits(self.ended(client, job), completed(None, True, 1, failures=0))

@@ -13,6 +13,7 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from contextlib import ExitStack, suppress
+from datetime import timedelta
 from functools import partial
 from typing import Any, ParamSpec, TypeVar, overload
 
@@ -127,7 +128,8 @@ class _Logic:
         row = rows.setdefault(name, None)
         if not row and len(rows) > _STEPS_MAX:
             raise InvalidError(f"a job can have {_STEPS_MAX} steps; go on in another job")
-        if row and row["type"] != type:
+        is_skipped = row and (type, row["type"]) == ("sleep", "wait") and row["state"] != "open"
+        if row and row["type"] != type and not is_skipped:
             raise InvalidError(f"it was stored as {row['type']}, and is now {type}; rename it")
         if row and row["state"] != "open":
             return row
@@ -201,8 +203,9 @@ class _Logic:
         async def begin(row: Row | None) -> Row:
             if duration is None and type == "wait":
                 return await self._write(name, type, "open")
-            return await self._write(name, type, "open",
-                                     timeout_ms=milliseconds(duration, "the time"))
+            # The time until a deadline is negative when a run computes it again after the wait.
+            left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
+            return await self._write(name, type, "open", timeout_ms=milliseconds(left, "the time"))
         return await self._step(name, type, begin)
 
     async def _call_step(self, name: str, jobs: Iterable[Submission[Any]]) -> list[Any]:

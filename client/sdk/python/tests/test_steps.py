@@ -3,7 +3,7 @@ import asyncio
 import contextlib
 import dataclasses
 import sys
-from datetime import date
+from datetime import date, timedelta
 
 import pytest
 
@@ -229,3 +229,10 @@ def test_an_inline_job_goes_through_sleeps_and_calls():
     job = muster.Job(order, "order")
     with Fake([job, child], inline=True):
         assert job.submit().get().result == "2030-01-31"
+
+
+def test_a_deadline_that_has_passed_ends_a_sleep_or_wait_at_once():
+    def job():
+        steps().sleep("sleep", timedelta(seconds=-1))
+        steps().wait("wait", timeout=timedelta(days=-1))
+    assert states(ended(job)) == {"sleep": "done", "wait": "timeout"}

@@ -30,6 +30,11 @@ const currentWork = new AsyncLocalStorage<Work>();
 
 const never = () => new Promise<never>(() => {});
 
+/** The time until a deadline is negative when a run computes it again after the wait. */
+function parseTimeLeft(time: Duration, what: string): number {
+  return /^-\d+(d|h|m|s|ms)$/.test(time) ? 0 : parseDuration(time, what);
+}
+
 function misuse(name: string, why: string): Park {
   return new Park(why.startsWith("step ") ? why : `step ${name}: ${why}`, { code: "invalid_step" });
 }
@@ -82,7 +87,7 @@ export class StepRunner implements Steps {
 
   async sleep(name: string, time: Duration): Promise<void> {
     await this.#step(name, "sleep", () =>
-      parkIfRefused(name, () => this.#open(name, "sleep", parseDuration(time, "the time"))),
+      parkIfRefused(name, () => this.#open(name, "sleep", parseTimeLeft(time, "the time"))),
     );
   }
 
@@ -90,7 +95,7 @@ export class StepRunner implements Steps {
     name: string,
     { timeout }: { timeout?: Duration | undefined } = {},
   ): Promise<Value | undefined> {
-    const toMs = () => (timeout === undefined ? undefined : parseDuration(timeout, "timeout"));
+    const toMs = () => (timeout === undefined ? undefined : parseTimeLeft(timeout, "timeout"));
     return this.#step(name, "wait", () =>
       parkIfRefused(name, () => this.#open(name, "wait", toMs())),
     );
@@ -153,7 +158,8 @@ export class StepRunner implements Steps {
     this.#rows ??= this.#replay();
     const rows = await this.#rows;
     const stored = rows.get(name);
-    if (stored && stored.type !== type)
+    const isSkipped = type === "sleep" && stored?.type === "wait" && stored.state !== "open";
+    if (stored && stored.type !== type && !isSkipped)
       throw misuse(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
     if (stored && stored.state !== "open") return stored;
     if (!stored && rows.size + ++this.#newRows > STEPS_MAX)

@@ -127,7 +127,9 @@ module Muster
       end
     end
 
+    # The time until a deadline is negative when a run computes it again after the wait.
     def open_row(row, duration, what)
+      duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
       write(row, timeout_ms: parking(row[:name]) { Options.duration(duration, what).to_i })
     end
 

@@ -108,3 +108,12 @@ test("only an ordered caller is kept from calling into its own group", async () 
   const unique = await caller.submit(undefined, { uniqueKey: "acme" });
   await assert.rejects(unique.result(), /step sync: child would wait behind its caller/);
 });
+
+test("a deadline that has passed ends a sleep or wait at once", async () => {
+  using _ = fakeJobs();
+  const late = define(async ({ step }) => {
+    await step.sleep("sleep", "-5ms");
+    return (await step.wait("wait", { timeout: "-1s" })) ?? "timeout";
+  });
+  assert.equal(await (await late.submit()).result(), "timeout");
+});

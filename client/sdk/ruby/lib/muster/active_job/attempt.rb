@@ -81,7 +81,7 @@ module Muster
         data = job.serialize
         changes = Literals.encode(data).reject { |key, value| value == @data[key] }
         state = Envelope.saved(run).merge(changes)
-        if moved?(changes) || JSON.generate(state).bytesize > MAX_STATE
+        if needs_new_job?(changes, state)
           return Envelope.submission(data, **job.muster_defaults.except(*FIRST_SUBMIT_ONLY),
                                      at:, group_key: run.group_key, batch: run.batch)
         end
@@ -97,7 +97,11 @@ module Muster
         raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
       end
 
-      def moved?(changes) = changes.key?("queue_name") || changes["priority"]
+      # A job with steps stays where it is, since a new job would repeat them.
+      def needs_new_job?(changes, state)
+        moved = changes.key?("queue_name") || changes["priority"]
+        (moved || JSON.generate(state).bytesize > MAX_STATE) && Muster.find(run.id).steps.empty?
+      end
 
       def execute
         ::ActiveJob::Base.execute(Literals.decode(@data))

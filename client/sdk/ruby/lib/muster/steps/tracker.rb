@@ -86,9 +86,14 @@ module Muster
         end
       end
 
+      # A signal that comes first makes a closed wait, which also skips a sleep of that name.
+      def fits?(row, type)
+        row[:type] == type || (type == "sleep" && row[:type] == "wait" && row[:state] != "open")
+      end
+
       def wrong_row(row, type)
         if @used.key?(row[:name]) then "the name is used twice; in a loop, number the names"
-        elsif row[:type] != type then "it was stored as #{row[:type]}, not as #{type}; rename it"
+        elsif !fits?(row, type) then "it was stored as #{row[:type]}, not as #{type}; rename it"
         elsif @rows.size > MAX_STEPS then "a job may have #{MAX_STEPS} steps; split the job"
         end
       end

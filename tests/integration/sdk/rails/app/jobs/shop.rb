@@ -134,7 +134,7 @@ module Shop
   # Has each type of step, fails once, and leaves a user for whatever happens to it.
   class OrderJob < ActiveJob::Base
     rescue_from(Exception) { note("rescued #{_1.class}") }
-    retry_on IOError, wait: 0, attempts: 2, jitter: 0
+    retry_on IOError, wait: 0, attempts: 2, jitter: 0, priority: 8
     after_perform { note("after") }
     try(:after_discard) { _1.note("discarded") }
     around_perform do |_job, perform|
@@ -151,6 +151,7 @@ module Shop
       steps.run("charge") { User.transaction { note("charge") } }
       steps.run("flaky") { raise IOError if executions == 1 }
       steps.sleep("cool-off", 0.001.seconds)
+      steps.sleep("overdue", -1.second)
       steps.call("ship", ShipJob, user, { by: steps.wait("approved", timeout: 1.day) })
     rescue Muster::Halt
       nil
