@@ -33,7 +33,7 @@ void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_s
     (void)snprintf(out, out_size, "%s", feed);
 }
 
-void feed_sync_topic(char out[FEED_SYNC_BYTES])
+void feed_make_sync_topic(char out[FEED_SYNC_BYTES])
 {
     uint64_t random = clock_ms();
     (void)!getrandom(&random, sizeof random, 0);
@@ -57,7 +57,7 @@ void feed_unsubscribe(struct conn *c, const char *topic)
 }
 
 /* Returns false to stop. */
-static bool take_frame(struct slice frame, feed_take_fn *take, void *user)
+static bool take_frame(struct slice frame, feed_message_fn *take, void *user)
 {
     char why[128];
     struct msg message;
@@ -69,7 +69,7 @@ static bool take_frame(struct slice frame, feed_take_fn *take, void *user)
     return wire_decode(bytes, &message, why, sizeof why) || take(user, topic, &message);
 }
 
-int feed_receive(struct conn *c, int most, feed_take_fn *take, void *user)
+int feed_receive(struct conn *c, int most, feed_message_fn *take, void *user)
 {
     int count = 0;
     for (bool more = true; more && count < most; count++) {

@@ -14,7 +14,7 @@
 void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_size);
 
 /* Returns a topic on which nobody else requests SYNC. */
-void feed_sync_topic(char out[FEED_SYNC_BYTES]);
+void feed_make_sync_topic(char out[FEED_SYNC_BYTES]);
 
 /* Call both only while it is connected: a new connection has no subscriptions. */
 void feed_subscribe(struct conn *c, const char *topic);
@@ -22,7 +22,7 @@ void feed_unsubscribe(struct conn *c, const char *topic);
 
 /* Reads up to `most` messages, and returns their number. Invalid ones are skipped. `take` returns
  * false to stop. */
-typedef bool feed_take_fn(void *user, struct slice topic, const struct msg *message);
-int feed_receive(struct conn *c, int most, feed_take_fn *take, void *user);
+typedef bool feed_message_fn(void *user, struct slice topic, const struct msg *message);
+int feed_receive(struct conn *c, int most, feed_message_fn *take, void *user);
 
 #endif

@@ -47,7 +47,7 @@ void backfill_settle_rest(struct backfill *b)
     b->unsure_count = 0;
 }
 
-struct backfill_step backfill_take(struct backfill *b, struct slice verdicts)
+struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice verdicts)
 {
     struct backfill_step step = {0};
     uint32_t left = 0;
@@ -71,7 +71,7 @@ struct backfill_step backfill_take(struct backfill *b, struct slice verdicts)
     return step;
 }
 
-void backfill_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX])
+void backfill_write_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX])
 {
     for (uint32_t i = 0; i < b->count; i++)
         column_put_u64(column, i, (uint64_t)b->open[i].utc * SECOND_MS);
@@ -95,7 +95,7 @@ uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms)
 
 /* ---- asking the broker ---- */
 
-uint64_t backfill_remembered(const struct schedule_status *seen)
+uint64_t backfill_ledger_start_ms(const struct schedule_status *seen)
 {
     uint64_t window = seen->definition.has & MSG_BIT(schedule, catch_up_window_ms)
                           ? seen->definition.catch_up_window_ms
@@ -104,7 +104,7 @@ uint64_t backfill_remembered(const struct schedule_status *seen)
     return seen->now_ms > window ? seen->now_ms - window : 0;
 }
 
-int backfill_overlap(const char *name, enum overlap *ret)
+int backfill_parse_overlap(const char *name, enum overlap *ret)
 {
     return overlap_parse(slice_str(name), ret) || *ret == OVERLAP_CANCEL_OLD ? MUSTER_EINVAL : 0;
 }
@@ -112,10 +112,10 @@ int backfill_overlap(const char *name, enum overlap *ret)
 void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
                     uint64_t to_ms)
 {
-    run->revision = seen->told.revision;
+    run->revision = seen->stored.revision;
     run->epoch = seen->epoch;
     run->begun_ms = seen->now_ms;
-    run->remembered_ms = backfill_remembered(seen);
+    run->remembered_ms = backfill_ledger_start_ms(seen);
     backfill_init(&run->work, &seen->plan, from_ms, to_ms < seen->now_ms ? to_ms : seen->now_ms);
 }
 
@@ -125,7 +125,7 @@ static struct msg fire_request(struct backfill_run *run)
     struct msg m = {.type = MSG_FIRE};
     for (uint32_t i = 0; i < b->count; i++)
         column_put_u64(run->revisions, i, run->revision);
-    backfill_column(b, run->nominals_ms);
+    backfill_write_column(b, run->nominals_ms);
     m.fire.epoch = run->epoch;
     m.fire.count = b->count;
     m.fire.revisions = slice_of(run->revisions, (size_t)8 * b->count);
@@ -144,7 +144,7 @@ static void begin_paging(struct backfill_run *run, uint64_t first_ms, uint64_t l
     run->before_ms = last_ms + 1;
 }
 
-bool backfill_request(struct backfill_run *run, struct msg *ret)
+bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 {
     struct backfill *b = &run->work;
     if (!run->paging && !backfill_fill(b))
@@ -197,7 +197,7 @@ static void report_times(struct backfill_run *run)
 static int take_page(struct backfill_run *run, struct slice body, bool more)
 {
     struct field_list rows;
-    if (ledger_page(body, &run->before_ms, &rows))
+    if (ledger_page_read(body, &run->before_ms, &rows))
         return MUSTER_EPROTO;
     run->paging = more && rows.count && ++run->pages != run->pages_max;
     for (struct slice row; field_list_next(&rows, &row);) {
@@ -213,7 +213,7 @@ static int take_page(struct backfill_run *run, struct slice body, bool more)
     return 0;
 }
 
-int backfill_reply(struct backfill_run *run, struct slice body, bool more)
+int backfill_on_reply(struct backfill_run *run, struct slice body, bool more)
 {
     struct backfill *b = &run->work;
     struct fire_answer answer;
@@ -221,7 +221,7 @@ int backfill_reply(struct backfill_run *run, struct slice body, bool more)
         return take_page(run, body, more);
     if (fire_answer_read(body, b->count, &answer))
         return MUSTER_EPROTO;
-    run->step = backfill_take(b, answer.verdicts);
+    run->step = backfill_apply_verdicts(b, answer.verdicts);
     if (b->unsure_count)
         begin_paging(run, b->unsure_ms[0], b->unsure_ms[b->unsure_count - 1]);
     return 0;

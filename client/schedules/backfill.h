@@ -36,13 +36,13 @@ void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms
 uint32_t backfill_fill(struct backfill *b);
 /* Handles the verdicts (COL8) of all open times. Those that were not judged stay open, in their
  * order, except for times in the broker's future. */
-struct backfill_step backfill_take(struct backfill *b, struct slice verdicts);
+struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice verdicts);
 /* Settles an unsure time with the ledger's verdict; ignores others. */
 void backfill_settle(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict);
 /* The remaining unsure times were known. */
 void backfill_settle_rest(struct backfill *b);
 /* The open times, as a COL64 of Unix ms. */
-void backfill_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX]);
+void backfill_write_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX]);
 /* Returns the index of an open time, or FIRE_MAX. */
 uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms);
 
@@ -50,14 +50,14 @@ uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms);
 
 /* Runs from before this time, Unix ms, might be repeated, because the ledger no longer has their
  * verdicts. */
-uint64_t backfill_remembered(const struct schedule_status *seen);
+uint64_t backfill_ledger_start_ms(const struct schedule_status *seen);
 /* Reads a policy for a backfill. cancel_old is not one, since each run would cancel the previous
  * one. */
-int backfill_overlap(const char *name, enum overlap *ret);
+int backfill_parse_overlap(const char *name, enum overlap *ret);
 #define BACKFILL_OVERLAPS "skip, queue_one or allow"
 
-/* A whole backfill. The caller sends what backfill_request() returns and passes each reply to
- * backfill_reply(). Unless `paging` is set then, `step` says whether to wait or to read the
+/* A whole backfill. The caller sends what backfill_next_request() returns and passes each reply to
+ * backfill_on_reply(). Unless `paging` is set then, `step` says whether to wait or to read the
  * schedule again. */
 struct backfill_run {
     /* Set by the caller. */
@@ -87,10 +87,10 @@ struct backfill_run {
 void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
                     uint64_t to_ms);
 /* Returns the next FIRE or LEDGER, which borrows from `run`; false: the backfill is complete. */
-bool backfill_request(struct backfill_run *run, struct msg *ret);
+bool backfill_next_request(struct backfill_run *run, struct msg *ret);
 /* Takes the reply to it; `more`: it says that there are further rows. Returns 0 or MUSTER_EPROTO.
  */
-int backfill_reply(struct backfill_run *run, struct slice body, bool more);
+int backfill_on_reply(struct backfill_run *run, struct slice body, bool more);
 
 /* {"utc", "local", "dst", "was"}; NULL: out of memory. */
 json_t *backfill_time_json(const struct occurrence *o, const char *was);

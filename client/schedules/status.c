@@ -23,8 +23,8 @@ bool source_is_application(const char *source)
  * machine. */
 static void read_definition(struct schedule_status *seen, struct zones *zones)
 {
-    int error =
-        wire_decode_schedule(seen->told.definition, &seen->definition, seen->why, sizeof seen->why);
+    int error = wire_decode_schedule(seen->stored.definition, &seen->definition, seen->why,
+                                     sizeof seen->why);
     seen->readable = !error;
     if (error)
         return;
@@ -41,8 +41,8 @@ int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
     *ret = (struct schedule_status){.now_ms = answer->now_ms, .epoch = answer->epoch};
     if (answer->left && wire_skip(&ahead, &ret->raw))
         return MUSTER_EPROTO;
-    int more = schedules_answer_next(answer, &ret->told);
-    if (more == 1 && zones && !ret->told.deleted)
+    int more = schedules_answer_next(answer, &ret->stored);
+    if (more == 1 && zones && !ret->stored.deleted)
         read_definition(ret, zones);
     return more;
 }
@@ -67,15 +67,16 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
 bool schedule_next(const struct schedule_status *seen, struct occurrence *ret)
 {
     /* Nothing before `through` runs again, even if the clock went back. */
-    uint64_t after = seen->told.through_ms > seen->now_ms ? seen->told.through_ms : seen->now_ms;
+    uint64_t after =
+        seen->stored.through_ms > seen->now_ms ? seen->stored.through_ms : seen->now_ms;
     return seen->planned && plan_next(&seen->plan, (int64_t)(after / SECOND_MS), ret);
 }
 
 uint64_t schedule_first_due(const struct schedule_status *seen)
 {
     struct occurrence due;
-    if (!seen->planned || seen->told.paused || seen->told.through_ms >= seen->now_ms ||
-        !plan_next(&seen->plan, (int64_t)(seen->told.through_ms / SECOND_MS), &due))
+    if (!seen->planned || seen->stored.paused || seen->stored.through_ms >= seen->now_ms ||
+        !plan_next(&seen->plan, (int64_t)(seen->stored.through_ms / SECOND_MS), &due))
         return 0;
     uint64_t due_ms = (uint64_t)due.utc * SECOND_MS;
     return due_ms <= seen->now_ms ? due_ms : 0;
@@ -88,12 +89,12 @@ const char *schedule_state(const struct schedule_status *seen)
         return "error";
     if (!schedule_first_due(seen) && !schedule_next(seen, &next))
         return "ended";
-    if (seen->told.paused)
+    if (seen->stored.paused)
         return "paused";
     return seen->plan.start > (int64_t)(seen->now_ms / SECOND_MS) ? "begins" : "active";
 }
 
-uint64_t schedule_by_hand(uint64_t now_ms, uint64_t after_ms)
+uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms)
 {
     uint64_t ms = now_ms > after_ms ? now_ms : after_ms + 1;
     uint64_t rest = ms % SECOND_MS;
@@ -139,7 +140,7 @@ static json_t *next_json(const struct schedule_status *seen, unsigned count)
 {
     json_t *times = json_array();
     struct occurrence next;
-    bool more = !seen->told.paused && schedule_next(seen, &next);
+    bool more = !seen->stored.paused && schedule_next(seen, &next);
     for (unsigned i = 0; i < count && more; i++, more = plan_next(&seen->plan, next.utc, &next))
         (void)json_array_append_new(times, occurrence_json(&next));
     return times;
@@ -151,8 +152,8 @@ json_t *schedule_json(const struct schedule_status *seen, unsigned count)
     bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
     return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
                      schedule_value_of(state, "name"), "source", schedule_value_of(state, "source"),
-                     "paused", seen->told.paused, "state", schedule_state(seen), "through",
-                     schedule_time(seen->told.through_ms), "owed_since",
+                     "paused", seen->stored.paused, "state", schedule_state(seen), "through",
+                     schedule_time(seen->stored.through_ms), "owed_since",
                      schedule_time(schedule_first_due(seen)), "waiting",
                      schedule_time_of(state, "waiting"), "runs",
                      has_runs ? schedule_value_of(state, "runs") : json_null(), "last",
@@ -180,7 +181,7 @@ struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms
     return m;
 }
 
-int ledger_page(struct slice body, uint64_t *before_ms, struct field_list *ret_rows)
+int ledger_page_read(struct slice body, uint64_t *before_ms, struct field_list *ret_rows)
 {
     struct field_list rows = field_entries_of(body), rest = rows;
     uint64_t last_ms = *before_ms;

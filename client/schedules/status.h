@@ -18,7 +18,7 @@ bool source_is_application(const char *source);
 /* A schedule. Everything is borrowed from the answer and the time zones. */
 struct schedule_status {
     uint64_t now_ms, epoch; /* of that answer */
-    struct told_schedule told;
+    struct told_schedule stored;
     struct slice raw;               /* the map that the broker sent */
     struct msg_schedule definition; /* if it can be read */
     struct plan plan;               /* if it can be computed */
@@ -52,7 +52,7 @@ uint64_t schedule_first_due(const struct schedule_status *seen);
 const char *schedule_state(const struct schedule_status *seen);
 /* Returns the nominal time for a run started by hand, by the broker's clock. Its milliseconds
  * identify it as one. `after_ms`: that of the previous one, or 0. */
-uint64_t schedule_by_hand(uint64_t now_ms, uint64_t after_ms);
+uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms);
 
 /* Returns an object with the schedule's state, the next `count` times after the broker's current
  * time, and its definition as `entry`. A new reference; NULL: out of memory. */
@@ -66,8 +66,8 @@ struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms
 /* Reads a page of LEDGER, newest first, and moves *before_ms to where the next one begins. Returns
  * 0, or MUSTER_EPROTO and no rows if it cannot be read or the pages would never end. The rows are
  * borrowed from the body. */
-int ledger_page(struct slice body, uint64_t *before_ms,
-                struct field_list *ret_rows) MUSTER_MUSTCHECK;
+int ledger_page_read(struct slice body, uint64_t *before_ms,
+                     struct field_list *ret_rows) MUSTER_MUSTCHECK;
 /* Returns a row as JSON for people and programs. */
 json_t *schedule_ledger_json(struct slice row);
 /* Converts Unix ms in a map to RFC 3339 with milliseconds, as for jobs; null for 0. */

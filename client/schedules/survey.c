@@ -29,9 +29,9 @@ static int note_name(void *user, const struct schedule_status *seen)
 {
     struct search *s = user;
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
     json_t *other = json_object_get(s->shards, name);
-    if (seen->told.deleted || s->sentence)
+    if (seen->stored.deleted || s->sentence)
         return 0;
     if (other && json_integer_value(other) != s->shard)
         s->sentence =
@@ -42,7 +42,7 @@ static int note_name(void *user, const struct schedule_status *seen)
 }
 
 /* The first broker has many schedules, so it is read last, and only if another one has any. */
-json_t *survey_duplicates(muster_client_t *client, uint64_t until_ms)
+json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms)
 {
     struct muster_broker_info info;
     struct search s = {.shards = json_object()};

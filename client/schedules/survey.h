@@ -9,6 +9,6 @@
 void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
                    const struct schedules_reader *reader, uint64_t until_ms);
 /* Returns a sentence about a schedule that exists at two shards, as a new reference, or NULL. */
-json_t *survey_duplicates(muster_client_t *client, uint64_t until_ms);
+json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms);
 
 #endif

@@ -9,8 +9,8 @@ struct msg trigger_message(struct trigger *t, const struct schedule_status *seen
 {
     struct msg m = {.type = MSG_FIRE};
     if (!t->nominal_ms)
-        t->nominal_ms = schedule_by_hand(seen->now_ms, t->after_ms);
-    column_put_u64(t->revision, 0, seen->told.revision);
+        t->nominal_ms = schedule_manual_run_time(seen->now_ms, t->after_ms);
+    column_put_u64(t->revision, 0, seen->stored.revision);
     column_put_u64(t->nominal, 0, t->nominal_ms);
     m.fire.epoch = seen->epoch;
     m.fire.count = 1;
@@ -20,7 +20,7 @@ struct msg trigger_message(struct trigger *t, const struct schedule_status *seen
     return m;
 }
 
-enum trigger_step trigger_take(struct trigger *t, struct slice body)
+enum trigger_step trigger_on_fire_reply(struct trigger *t, struct slice body)
 {
     struct fire_answer answer;
     if (fire_answer_read(body, 1, &answer))
@@ -30,7 +30,7 @@ enum trigger_step trigger_take(struct trigger *t, struct slice body)
         job_id_format(slice_u64_at(answer.jobs, 0), t->job);
         return TRIGGER_DONE;
     case VERDICT_KNOWN:
-        return TRIGGER_LOOK;
+        return TRIGGER_READ_LEDGER;
     case VERDICT_FULL:
         return TRIGGER_FULL;
     case VERDICT_EARLY: /* the broker's clock was set back */
@@ -41,7 +41,7 @@ enum trigger_step trigger_take(struct trigger *t, struct slice body)
     }
 }
 
-enum trigger_step trigger_look(struct trigger *t, struct slice row)
+enum trigger_step trigger_on_ledger_row(struct trigger *t, struct slice row)
 {
     struct slice job = field_text(row, "job");
     if (!job.len)

@@ -15,18 +15,19 @@ struct trigger {
 };
 
 enum trigger_step {
-    TRIGGER_DONE,  /* `job` has its ID */
-    TRIGGER_AGAIN, /* try again after a moment, with the current schedule */
-    TRIGGER_LOOK,  /* it was started before, but the answer was lost; the ledger has the job */
-    TRIGGER_FULL,  /* there is no room for the job */
+    TRIGGER_DONE,        /* `job` has its ID */
+    TRIGGER_AGAIN,       /* try again after a moment, with the current schedule */
+    TRIGGER_READ_LEDGER, /* it was started before, but the answer was lost; the ledger has the job
+                          */
+    TRIGGER_FULL,        /* there is no room for the job */
     TRIGGER_UNREADABLE
 };
 
 /* Creates the FIRE; it is borrowed from `t`. */
 struct msg trigger_message(struct trigger *t, const struct schedule_status *seen);
 /* Handles the body of the answer. */
-enum trigger_step trigger_take(struct trigger *t, struct slice body);
+enum trigger_step trigger_on_fire_reply(struct trigger *t, struct slice body);
 /* Takes the ledger's row for this run; it may be empty. Call again while there is no job yet. */
-enum trigger_step trigger_look(struct trigger *t, struct slice row);
+enum trigger_step trigger_on_ledger_row(struct trigger *t, struct slice row);
 
 #endif

@@ -30,7 +30,7 @@ static int web_turn(struct web *w)
 {
     if (http_run(w->http) && w->turn_timer < 0)
         w->turn_timer = zloop_timer(w->loop, 0, 1, on_again, w);
-    return w->ending && http_open(w->http) == 0 ? -1 : 0;
+    return w->ending && http_open_request_count(w->http) == 0 ? -1 : 0;
 }
 
 static int on_again(zloop_t *loop, int timer, void *user)
@@ -125,7 +125,7 @@ static void requests_tick(struct web *w, uint64_t now_ms)
     submit_queue_retry(w); /* a broker may be available again */
     pending_tick(w, now_ms);
     http_tick(w->http, now_ms);
-    admission_review(w);
+    admission_end_revoked(w);
 }
 
 static const struct {

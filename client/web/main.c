@@ -72,7 +72,7 @@ int main(int argc, char **argv)
     signals_begin();
     notify_open();
     options_read(argc, argv, &web.options);
-    redact_keys(web.options.hide);
+    redact_set_keys(web.options.hide);
     list_init(&web.pending);
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)

@@ -94,7 +94,7 @@ static void serve_file(struct request *r)
     if (gzip)
         http_add_header(r, "Content-Encoding", "gzip");
     http_add_header(r, "Vary", "Accept-Encoding");
-    http_keep(r);
+    http_cache_forever(r);
 }
 
 /* Without a session, the calls would be refused. */
@@ -126,7 +126,7 @@ static void serve_view(struct request *r)
 static void serve_slash(struct request *r)
 {
     http_answer(r, 308, NULL, NULL);
-    answer_location(r, "/");
+    add_location_header(r, "/");
 }
 
 const struct api_route *page_route(const char *path)

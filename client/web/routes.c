@@ -103,7 +103,8 @@ static bool find(struct request *r)
         if (same_method(route->method, r->method)) {
             r->route = route;
             if (take_name(r, name)) {
-                problem(r, MUSTER_EINVAL, "the path has a %% without two hexadecimal digits");
+                answer_problem(r, MUSTER_EINVAL,
+                               "the path has a %% without two hexadecimal digits");
                 return false;
             }
             return true;
@@ -116,11 +117,12 @@ static bool find(struct request *r)
         (void)snprintf(allow + used, sizeof allow - used, "%s%s", used ? ", " : "", route->method);
     }
     if (*allow) {
-        problem_as(r, 405, "method_not_allowed", "%s takes %s, not %s", r->path, allow, r->method);
+        answer_problem_as(r, 405, "method_not_allowed", "%s takes %s, not %s", r->path, allow,
+                          r->method);
         http_add_header(r, "Allow", allow);
     } else {
-        problem(r, MUSTER_ENOTFOUND, "there is no %s; /v1/openapi.json describes all calls",
-                r->path);
+        answer_problem(r, MUSTER_ENOTFOUND, "there is no %s; /v1/openapi.json describes all calls",
+                       r->path);
     }
     return false;
 }
@@ -163,19 +165,19 @@ static bool check_params(struct request *r)
             nearest_offer(&best, words[w]);
         }
         if (known && is_second(r, i)) {
-            problem(r, MUSTER_EINVAL, "the parameter %s appears twice", name);
+            answer_problem(r, MUSTER_EINVAL, "the parameter %s appears twice", name);
             return false;
         }
         if (known && !utf8_is_text(slice_str(r->params[i].value))) {
-            problem(r, MUSTER_EINVAL, "the parameter %s is not UTF-8", name);
+            answer_problem(r, MUSTER_EINVAL, "the parameter %s is not UTF-8", name);
             return false;
         }
         if (known)
             continue;
         const char *near = nearest_close(&best);
-        problem(r, MUSTER_EINVAL, "unknown parameter \"%.100s\"%s%s%s", name,
-                nearest_hint(near, hint), !near && *r->route->params ? "; there are: " : "",
-                near ? "" : r->route->params);
+        answer_problem(r, MUSTER_EINVAL, "unknown parameter \"%.100s\"%s%s%s", name,
+                       nearest_hint(near, hint), !near && *r->route->params ? "; there are: " : "",
+                       near ? "" : r->route->params);
         return false;
     }
     return true;
@@ -194,9 +196,9 @@ static bool check_coding(struct request *r)
             if (one.len != strlen(codings[i]) ||
                 strncasecmp((const char *)one.data, codings[i], one.len) != 0)
                 continue;
-            problem_as(r, 415, err_code(MUSTER_EINVAL),
-                       "the body is compressed (Content-Encoding: %s); send it uncompressed",
-                       codings[i]);
+            answer_problem_as(r, 415, err_code(MUSTER_EINVAL),
+                              "the body is compressed (Content-Encoding: %s); send it uncompressed",
+                              codings[i]);
             http_add_header(r, "Accept-Encoding", "identity");
             return false;
         }
@@ -214,8 +216,8 @@ static void on_job(struct request *r, int error, muster_reply_t *reply)
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
         follow_auth_wait(r); /* browsers do not reconnect after a refusal */
     else if (!job.len)
-        pending_problem(r, error, reply, "");
-    else if (token_scope_job(r, job, reply))
+        answer_broker_error(r, error, reply, "");
+    else if (token_scope_require_job(r, job, reply))
         r->route->handle(r);
 }
 
@@ -237,8 +239,8 @@ static void on_schedule(struct request *r, int error, muster_reply_t *reply)
 void routes_begin(struct request *r)
 {
     if (r->web->ending)
-        problem(r, MUSTER_ESHUTDOWN, "%s", "");
-    else if (find(r) && admission_judge(r) && check_params(r) && check_coding(r) &&
+        answer_problem(r, MUSTER_ESHUTDOWN, "%s", "");
+    else if (find(r) && admission_check(r) && check_params(r) && check_coding(r) &&
              r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
 }
@@ -249,13 +251,13 @@ void routes_handle(struct request *r)
     bool limited = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
     uint64_t id;
     if (r->route->right == RIGHT_READ)
-        pending_note_missing(r);
-    if (limited && route_begins(r, "/v1/jobs/") && !broker_checks_queues(r->route)) {
+        pending_note_missing_shards(r);
+    if (limited && route_has_prefix(r, "/v1/jobs/") && !broker_checks_queues(r->route)) {
         if (!param_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
         pending_ask(r, &a, on_job);
-    } else if (limited && route_begins(r, "/v1/schedules/") &&
+    } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
         if (param_path_name(r, "a schedule's name"))
             schedule_ask(r, on_schedule);
@@ -274,13 +276,13 @@ void routes_end(struct request *r)
 void routes_refuse(struct request *r, int error)
 {
     if (error == MUSTER_ETOOBIG)
-        problem(r, error, "the body may have %llu bytes (max-body)",
-                (unsigned long long)r->web->options.max_body);
+        answer_problem(r, error, "the body may have %llu bytes (max-body)",
+                       (unsigned long long)r->web->options.max_body);
     else if (error == MUSTER_EINVAL)
-        problem(r, error,
-                "the address cannot be read: a %% needs two hexadecimal digits, and "
-                "there may be %d parameters",
-                HTTP_PARAMS_MAX);
+        answer_problem(r, error,
+                       "the address cannot be read: a %% needs two hexadecimal digits, and "
+                       "there may be %d parameters",
+                       HTTP_PARAMS_MAX);
     else
-        problem(r, error, "%s", "");
+        answer_problem(r, error, "%s", "");
 }

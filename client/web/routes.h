@@ -21,7 +21,7 @@ extern const struct api_route routes[];
 extern const size_t route_count;
 
 /* Whether the request's route is below this path. */
-static inline bool route_begins(const struct request *r, const char *path)
+static inline bool route_has_prefix(const struct request *r, const char *path)
 {
     return strncmp(r->route->path, path, strlen(path)) == 0;
 }

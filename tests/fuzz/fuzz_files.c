@@ -100,7 +100,7 @@ static void read_calendar(struct slice content)
         json_decref(shown);
         json_decref(twin_shown);
         calendar_trim(e, NOW_S * 1000);
-        calendar_cut(e, NOW_S * 1000);
+        calendar_clear_from(e, NOW_S * 1000);
     }
     calendar_fini(&calendar);
     calendar_fini(&again);
@@ -115,7 +115,7 @@ static struct queue_history *open_history(struct queue_history_file *file)
     strmap_fini(&history.names);
     history = (struct queue_history){.rows = history.rows, .columns = history.columns, .used = 1};
     queue_history_file_init(file, fuzz_folder());
-    CHECK(queue_history_file_open(file, &history) && queue_history_index(&history) == 0);
+    CHECK(queue_history_file_open(file, &history) && queue_history_rebuild_index(&history) == 0);
     return &history;
 }
 
@@ -157,9 +157,9 @@ static void read_history(struct slice input)
     struct queue_history *history = open_history(&file);
     CHECK(input.len || !written.step ||
           slice_eq(slice_of(row, sizeof *row), slice_of(&written, sizeof written)));
-    queue_history_sample(history, NOW_S + 10);
+    queue_history_begin_sample(history, NOW_S + 10);
     queue_history_add(history, slice_str("mail"), &written.cells[0]);
-    queue_history_sampled(history);
+    queue_history_end_sample(history);
     queue_history_file_fini(&file);
 }
 

@@ -52,8 +52,8 @@ static void check_token_file(struct slice text)
         struct signed_token written = {slice_u64_at(text, 0), slice_u32_at(text, 2)}, read;
         char pass[SIGNED_TOKEN_TEXT_BYTES];
         signed_token_write(token, SIGNED_TOKEN_WATCH, &written, pass);
-        CHECK(!signed_token_read(tokens, SIGNED_TOKEN_SESSION, slice_str(pass), &read));
-        CHECK(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_str(pass), &read) == token);
+        CHECK(!signed_token_verify(tokens, SIGNED_TOKEN_SESSION, slice_str(pass), &read));
+        CHECK(signed_token_verify(tokens, SIGNED_TOKEN_WATCH, slice_str(pass), &read) == token);
         CHECK(read.job == written.job && read.until_unix == written.until_unix);
     }
     tokens_free(&tokens);
@@ -71,7 +71,7 @@ static void make_tokens(void)
     for (int i = OPERATOR; i <= MAILER; i++) {
         char hex[CURVE_TEXT_BYTES];
         uint8_t hash[TOKEN_HASH_BYTES];
-        snprintf(values[i], sizeof values[i], TOKEN_BEGIN "%064d", i);
+        snprintf(values[i], sizeof values[i], TOKEN_PREFIX "%064d", i);
         token_hash(slice_str(values[i]), hash);
         curve_format(hash, hex);
         CHECK(!buf_printf(&file, "%s %s %s %s\n", names[i] + 1, rights[i][0], hex, rights[i][1]));
@@ -84,7 +84,7 @@ static void make_tokens(void)
     signed_token_write(all, SIGNED_TOKEN_WATCH, &watch, values[WATCH]);
     signed_token_write(all, SIGNED_TOKEN_SESSION, &session, values[SESSION]);
     access_cookie_name(&token_rules, slice_str("localhost"), values[COOKIE]);
-    CHECK(tokens_of_anyone(NULL, &open_rules.tokens) == 0);
+    CHECK(tokens_new_anonymous(NULL, &open_rules.tokens) == 0);
 }
 
 static void hurry(struct web *w, uint64_t until_ms)
@@ -158,7 +158,7 @@ static void serve(struct exchange *e, char *address, struct slice body)
 {
     struct request *r = &e->request;
     r->body_size = body.len;
-    if (query_read(query_cut_host(address, &e->host), r))
+    if (query_parse(query_split_host(address, &e->host), r))
         routes_refuse(r, MUSTER_EINVAL);
     else
         routes_begin(r);

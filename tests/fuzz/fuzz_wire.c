@@ -59,7 +59,7 @@ static void to_client(struct slice body)
     read_schedules(body);
     if (fire_answer_read(body, 1, &fired) == 0)
         CHECK(fired.verdicts.len == 1 && fired.through_ms.len == 8 && fired.jobs.len == 8);
-    if (ledger_page(body, &before_ms, &rows) == 0)
+    if (ledger_page_read(body, &before_ms, &rows) == 0)
         for (struct slice row; field_list_next(&rows, &row);)
             json_decref(schedule_ledger_json(row));
     CHECK(log_part_of(body).log.len <= body.len);

@@ -60,7 +60,7 @@ void http_add_header(struct request *r, const char *name, const char *value)
     CHECK(http_status(r) && *name && !strpbrk(value, "\r\n"));
 }
 
-void http_keep(struct request *r)
+void http_cache_forever(struct request *r)
 {
     CHECK(http_status(r));
 }
@@ -70,7 +70,7 @@ void http_wake(struct request *r)
     (void)r;
 }
 
-void http_review(struct http *h, bool (*holds)(const struct request *r))
+void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r))
 {
     (void)h;
     (void)holds;

@@ -73,10 +73,10 @@ struct overdue {
 static int note_overdue(void *user, const struct schedule_status *seen)
 {
     struct overdue *o = user;
-    uint64_t ms = seen->told.deleted ? 0 : schedule_overdue(seen);
+    uint64_t ms = seen->stored.deleted ? 0 : schedule_overdue(seen);
     if (ms > o->ms) {
         o->ms = ms;
-        (void)snprintf(o->name, sizeof o->name, "%.*s", SLICE_FMT(seen->told.name));
+        (void)snprintf(o->name, sizeof o->name, "%.*s", SLICE_FMT(seen->stored.name));
     }
     return 0;
 }
@@ -97,8 +97,8 @@ static void warn_of_schedules(struct cli *cli, json_t *health, uint64_t until_ms
                   json_sprintf("schedule %s is overdue by %s: is a muster scheduler running?",
                                found.name, text),
                   NULL);
-    add_entry(health, "warnings", "schedule_duplicate", survey_duplicates(cli->client, until_ms),
-              NULL);
+    add_entry(health, "warnings", "schedule_duplicate",
+              survey_find_duplicate(cli->client, until_ms), NULL);
 }
 
 /* ---- brokers ---- */

@@ -119,7 +119,7 @@ static void begin_round(struct monitor *m)
 {
     if (m->sync_topic[0])
         feed_unsubscribe(&m->conn, m->sync_topic);
-    feed_sync_topic(m->sync_topic);
+    feed_make_sync_topic(m->sync_topic);
     feed_subscribe(&m->conn, m->sync_topic);
     monitor_core_begin(&m->core, clock_ms());
 }

@@ -53,8 +53,8 @@ static int too_new(const struct filling *f, const struct schedule_status *seen)
 /* Saves its definition the first time. Later, only its revision may have changed. */
 static int keep(struct filling *f, const struct schedule_status *seen)
 {
-    struct slice definition = seen->told.definition;
-    f->run.revision = seen->told.revision;
+    struct slice definition = seen->stored.definition;
+    f->run.revision = seen->stored.revision;
     f->run.epoch = seen->epoch;
     if (f->definition.len == 0) {
         if (f->to_ms > seen->now_ms)
@@ -94,7 +94,7 @@ static int exchange(struct filling *f, struct msg *m)
     } else if (error) {
         status = error == MUSTER_ENOTFOUND ? schedules_not_found(f->cli, f->run.name)
                                            : cli_reply_error(f->cli, error, reply, "");
-    } else if (backfill_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
+    } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
         status = cli_unreadable(f->cli);
     }
     muster_reply_destroy(&reply);
@@ -146,7 +146,7 @@ static int fire_all(struct filling *f)
     int status = 0;
     progress_begin(&f->progress, !f->cli->json,
                    f->to_ms > f->from_ms ? (f->to_ms - f->from_ms) / 1000 : 0, clock_ms());
-    while (!status && backfill_request(&f->run, &m)) {
+    while (!status && backfill_next_request(&f->run, &m)) {
         status = exchange(f, &m);
         if (!status && !f->run.paging)
             status = take_answer(f);
@@ -203,7 +203,7 @@ static int dry_run(struct filling *f)
     int status = 0;
     if (f->cli->json)
         printf("{\"name\":\"%s\",\"times\":", f->run.name);
-    while (!status && backfill_request(&f->run, &m))
+    while (!status && backfill_next_request(&f->run, &m))
         status = exchange(f, &m);
     if (f->cli->json)
         printf("%s],\"would_fire\":%" PRIu64 ",\"judged\":%" PRIu64 "}\n",
@@ -266,7 +266,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         return cli_usage(cli, COMMAND, "%s needs --from: the first time to be fired", COMMAND);
     if (f.from_ms > f.to_ms)
         return cli_usage(cli, COMMAND, "--from is after --to");
-    if (v->overlap && backfill_overlap(v->overlap, &f.run.overlap))
+    if (v->overlap && backfill_parse_overlap(v->overlap, &f.run.overlap))
         return cli_usage(cli, COMMAND, "--overlap is " BACKFILL_OVERLAPS " here, not \"%s\"",
                          v->overlap);
     status = schedules_zones(cli, &f.zones);

@@ -69,7 +69,7 @@ static const char *next_word(const struct schedule_status *seen, uint64_t *ret_a
     *ret_at = 0;
     if (schedule_overdue(seen))
         return "owed";
-    if (!seen->planned || seen->told.paused || !schedule_next(seen, &next))
+    if (!seen->planned || seen->stored.paused || !schedule_next(seen, &next))
         return schedule_state(seen);
     *ret_at = (uint64_t)next.utc * 1000;
     return NULL;
@@ -124,10 +124,10 @@ static int take(void *user, const struct schedule_status *seen)
         l->lines = more;
         l->room = room;
     }
-    bool wanted = !seen->told.deleted && (!l->source || slice_is(seen->told.source, l->source));
+    bool wanted = !seen->stored.deleted && (!l->source || slice_is(seen->stored.source, l->source));
     struct line *line = &l->lines[l->count];
-    *line = (struct line){.revision = seen->told.revision};
-    line->name = slice_dup(seen->told.name);
+    *line = (struct line){.revision = seen->stored.revision};
+    line->name = slice_dup(seen->stored.name);
     if (!line->name)
         return MUSTER_ENOMEM;
     l->count++;
@@ -301,7 +301,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     if (!status)
         tell_overdue(&l);
     json_t *twice =
-        status ? NULL : survey_duplicates(cli->client, client_until(cli_timeout_ms(cli)));
+        status ? NULL : survey_find_duplicate(cli->client, client_until(cli_timeout_ms(cli)));
     if (twice)
         cli_remark(cli, "warning: %s", json_string_value(twice));
     json_decref(twice);

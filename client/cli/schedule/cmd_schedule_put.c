@@ -96,7 +96,7 @@ static int tell(struct cli *cli, struct zones *zones, const char *name, bool cha
         status = print_json(cli, &seen, changed);
     } else if (!status) {
         printf("%s %s", changed ? "put" : "unchanged:", name);
-        if (seen.told.paused) {
+        if (seen.stored.paused) {
             printf(", paused\n");
         } else if (schedule_next(&seen, &next)) {
             occurrence_utc(&next, utc);

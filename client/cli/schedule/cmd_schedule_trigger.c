@@ -20,13 +20,13 @@ struct triggering {
 /* Without a job in the row, it is tried again. */
 static int look(void *trigger, struct slice row)
 {
-    (void)trigger_look(trigger, row);
+    (void)trigger_on_ledger_row(trigger, row);
     return 0;
 }
 
 static int take(struct triggering *t, const muster_reply_t *reply)
 {
-    enum trigger_step step = trigger_take(&t->trigger, reply_body(reply));
+    enum trigger_step step = trigger_on_fire_reply(&t->trigger, reply_body(reply));
     uint64_t nominal_ms = t->trigger.nominal_ms;
     struct ledger_question q = {
         .name = t->name, .from_ms = nominal_ms, .before_ms = nominal_ms + 1, .limit = 1};
@@ -35,7 +35,7 @@ static int take(struct triggering *t, const muster_reply_t *reply)
     if (step == TRIGGER_FULL)
         return cli_error(t->cli, MUSTER_EFULL,
                          "%s: the broker has no room for the job; muster health says why", t->name);
-    return step == TRIGGER_LOOK ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
+    return step == TRIGGER_READ_LEDGER ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
 }
 
 static int fire(struct triggering *t, const struct schedule_status *seen)

@@ -17,7 +17,7 @@ int ledger_read(struct cli *cli, struct ledger_question *q, ledger_row_fn *take,
             status = schedules_not_found(cli, q->name);
         else if (error)
             status = cli_reply_error(cli, error, reply, "");
-        else if (ledger_page(reply_body(reply), &q->before_ms, &rows))
+        else if (ledger_page_read(reply_body(reply), &q->before_ms, &rows))
             status = cli_unreadable(cli);
         more = rows.count && muster_reply_more(reply, NULL);
         for (struct slice row; !status && field_list_next(&rows, &row); q->taken++)

@@ -44,7 +44,7 @@ int schedules_find(struct cli *cli, struct zones *zones, const char *name,
     if (schedules_answer_read(reply_body(*ret_reply), &answer) ||
         schedule_status_next(&answer, zones, ret) != 1)
         return cli_unreadable(cli);
-    return ret->told.deleted ? schedules_not_found(cli, name) : 0;
+    return ret->stored.deleted ? schedules_not_found(cli, name) : 0;
 }
 
 int schedules_read_all(struct cli *cli, struct zones *zones, const struct schedules_reader *reader)
@@ -77,9 +77,9 @@ struct search {
 static int offer(void *user, const struct schedule_status *seen)
 {
     struct search *s = user;
-    if (seen->told.deleted || seen->told.name.len >= sizeof s->name)
+    if (seen->stored.deleted || seen->stored.name.len >= sizeof s->name)
         return 0;
-    (void)snprintf(s->name, sizeof s->name, "%.*s", SLICE_FMT(seen->told.name));
+    (void)snprintf(s->name, sizeof s->name, "%.*s", SLICE_FMT(seen->stored.name));
     nearest_offer(&s->nearest, s->name);
     if (s->nearest.best == s->name) {
         (void)snprintf(s->best, sizeof s->best, "%s", s->name);
@@ -112,12 +112,12 @@ struct owned {
 static int take_owned(void *user, const struct schedule_status *seen)
 {
     struct owned *o = user;
-    bool ours = !seen->told.deleted && slice_is(seen->told.source, o->source);
-    if (!ours || strmap_get(&o->names, seen->told.name)) {
-        free(ours ? NULL : strmap_remove(&o->names, seen->told.name));
+    bool ours = !seen->stored.deleted && slice_is(seen->stored.source, o->source);
+    if (!ours || strmap_get(&o->names, seen->stored.name)) {
+        free(ours ? NULL : strmap_remove(&o->names, seen->stored.name));
         return 0;
     }
-    char *name = slice_dup(seen->told.name);
+    char *name = slice_dup(seen->stored.name);
     if (name && !strmap_put(&o->names, slice_str(name), name))
         return 0;
     free(name);

@@ -120,7 +120,7 @@ static bool read_token(struct up *up)
         return false;
     bool whole = read(fd, text, sizeof text - 1) == sizeof text - 1;
     (void)close(fd);
-    if (whole && token_begins(slice_str(text)))
+    if (whole && token_has_prefix(slice_str(text)))
         memcpy(up->token, text, sizeof text);
     return *up->token;
 }
@@ -146,7 +146,8 @@ static bool has_no_tokens(const char *path)
     struct tokens *tokens = NULL;
     if (access(path, F_OK) && errno == ENOENT)
         return true;
-    bool none = tokens_read_any(path, &tokens, why, sizeof why) == 0 && !tokens->by_name.count;
+    bool none =
+        tokens_read_allow_empty(path, &tokens, why, sizeof why) == 0 && !tokens->by_name.count;
     tokens_free(&tokens);
     return none;
 }

@@ -47,14 +47,14 @@ static void tell(struct request *r)
     json_t *next = second_json(f->next);
     json_t *since = second_json((int64_t)(f->run.remembered_ms / 1000));
     if (!f->run.dry_run)
-        calendar_look_again(r->web, r->name);
+        calendar_mark_stale(r->web, r->name);
     if (f->run.dry_run)
-        answer_tree(r,
+        answer_json(r,
                     json_pack("{s:s, s:O, s:I, s:I, s:o, s:o}", "name", r->name, "times", f->times,
                               "would_fire", (json_int_t)json_array_size(f->times), "judged",
                               (json_int_t)f->run.judged, "known_since", since, "next", next));
     else
-        answer_tree(r,
+        answer_json(r,
                     json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "name", r->name, "fired",
                               (json_int_t)n[VERDICT_FIRED], "known", (json_int_t)n[VERDICT_KNOWN],
                               "skipped", (json_int_t)n[VERDICT_SKIPPED], "waiting",
@@ -85,13 +85,13 @@ static void tell_error(struct request *r, int error, const muster_reply_t *reply
 {
     const struct filling *f = r->state;
     if (f->run.paging && error == MUSTER_ENOTFOUND)
-        problem(r, error, "no such schedule: %s", r->name);
+        answer_problem(r, error, "no such schedule: %s", r->name);
     else if (f->run.paging || reply)
-        pending_problem(r, error, reply, f->run.paging ? "" : r->name);
+        answer_broker_error(r, error, reply, f->run.paging ? "" : r->name);
     else
-        problem(r, error,
-                "%s: %s; some may have been fired: the same call again fires nothing twice",
-                r->name, err_text(error));
+        answer_problem(r, error,
+                       "%s: %s; some may have been fired: the same call again fires nothing twice",
+                       r->name, err_text(error));
 }
 
 static void on_reply(struct request *r, int error, muster_reply_t *reply)
@@ -99,13 +99,13 @@ static void on_reply(struct request *r, int error, muster_reply_t *reply)
     struct filling *f = r->state;
     if (error) {
         tell_error(r, error, reply);
-    } else if (backfill_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
-        pending_problem(r, MUSTER_EPROTO, NULL, "");
+    } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
+        answer_broker_error(r, MUSTER_EPROTO, NULL, "");
     } else if (f->run.step.stale) { /* the next call reads the new definition */
         backfill_settle_rest(&f->run.work);
         stop(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {
-        retry_delay_moved(&f->pause);
+        retry_delay_reset(&f->pause);
         step(r);
     } else {
         retry_delay_wait(&f->pause, r);
@@ -116,7 +116,7 @@ static void step(struct request *r)
 {
     struct filling *f = r->state;
     struct msg m;
-    if (!backfill_request(&f->run, &m)) {
+    if (!backfill_next_request(&f->run, &m)) {
         tell(r);
         return;
     }
@@ -146,7 +146,7 @@ static void begin(struct request *r, int error, muster_reply_t *reply)
     if (!schedule_read(r, error, reply, &seen))
         return;
     if (!seen.planned) {
-        problem(r, MUSTER_EINVAL, "%s: %s", r->name, seen.why);
+        answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, seen.why);
         return;
     }
     backfill_begin(&f->run, &seen, f->from_ms, f->until_ms);
@@ -164,18 +164,19 @@ void web_backfill(struct request *r)
         !param_time(r, "until", &asked.until_ms) || !param_flag(r, "dry_run", &asked.run.dry_run))
         return;
     if (!http_param(r, "from") || asked.from_ms > asked.until_ms) {
-        problem(r, MUSTER_EINVAL, "from is the first time to be fired, and not after until");
+        answer_problem(r, MUSTER_EINVAL, "from is the first time to be fired, and not after until");
         return;
     }
-    if (overlap && backfill_overlap(overlap, &asked.run.overlap)) {
-        problem(r, MUSTER_EINVAL, "overlap is " BACKFILL_OVERLAPS " here, not \"%.100s\"", overlap);
+    if (overlap && backfill_parse_overlap(overlap, &asked.run.overlap)) {
+        answer_problem(r, MUSTER_EINVAL, "overlap is " BACKFILL_OVERLAPS " here, not \"%.100s\"",
+                       overlap);
         return;
     }
     struct filling *f = malloc(sizeof *f);
     asked.times = f ? json_array() : NULL;
     if (!asked.times) {
         free(f);
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     *f = asked;

@@ -20,10 +20,10 @@ static void tell_page(struct request *r, const char *key, const muster_reply_t *
     struct buf out;
     buf_init(&out, reply_body(reply).len + NAME_MAX_BYTES + 64);
     struct map_writer map = wire_map_begin(&out);
-    token_scope_list(r, reply_body(reply), put_key(&map, key));
+    token_scope_filter_list(r, reply_body(reply), put_key(&map, key));
     put_cstr(&map, "next", reply->more ? next : NULL);
     wire_map_end(&map);
-    answer_value(r, 200, buf_slice(&out));
+    answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
 }
 
@@ -45,12 +45,12 @@ static void tell_batches(struct request *r, int error, muster_reply_t *reply)
 {
     char last[NAME_MAX_BYTES + 1];
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
-    struct slice name = field_text(token_scope_last(r, reply_body(reply)), "name");
+    struct slice name = field_text(token_scope_last_entry(r, reply_body(reply)), "name");
     (void)snprintf(last, sizeof last, "%.*s", SLICE_FMT(name));
-    if (grant_is_whole(&r->grant))
+    if (grant_is_unrestricted(&r->grant))
         tell_page(r, "batches", reply, reply->after_name);
     else if (*last || !reply->more)
         tell_page(r, "batches", reply, last);
@@ -95,7 +95,7 @@ static void on_batch(struct request *r, int error, muster_reply_t *reply)
     struct waiting *w = r->state;
     struct slice batch = field_first(reply), state = field_text(batch, "state");
     struct buf shown;
-    if (!token_scope_batch(r, error, reply))
+    if (!token_scope_require_batch(r, error, reply))
         return;
     if ((slice_is(state, "open") || slice_is(state, "running")) && clock_ms() < w->until_ms) {
         pending_add(&w->pause, r, POLL_MS);
@@ -103,15 +103,15 @@ static void on_batch(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     buf_init(&shown, batch.len + 256);
-    token_scope_show_batch(r, batch, &shown);
-    answer_value(r, 200, buf_slice(&shown));
+    token_scope_write_batch(r, batch, &shown);
+    answer_msgpack(r, 200, buf_slice(&shown));
     buf_fini(&shown);
 }
 
 static void after_pause(struct pending *p, int error)
 {
     if (error)
-        pending_problem(p->request, error, NULL, "");
+        answer_broker_error(p->request, error, NULL, "");
     else
         ask_batch(p->request, on_batch);
 }
@@ -130,7 +130,7 @@ void web_batch(struct request *r)
         return;
     struct waiting *w = r->state = malloc(sizeof *w);
     if (!w) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     *w = (struct waiting){.pause.late = after_pause, .until_ms = clock_ms() + wait_ms};
@@ -152,14 +152,14 @@ static void tell_results(struct request *r, int error, muster_reply_t *reply)
 {
     char next[MUSTER_ID_TEXT_BYTES];
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
-    struct id_page page = {.shown = field_id(token_scope_last(r, reply_body(reply))),
+    struct id_page page = {.shown = field_id(token_scope_last_entry(r, reply_body(reply))),
                            .examined = reply->after};
     if (!param_after(r, &page.from))
         return;
-    uint64_t cursor = token_scope_cursor(r, &page);
+    uint64_t cursor = token_scope_next_cursor(r, &page);
     muster_id_format(cursor, next);
     if (reply->more && cursor == page.from)
         ask_results_page(r, page.examined);
@@ -179,7 +179,7 @@ static void ask_results_page(struct request *r, uint64_t after)
 static void ask_results(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t after = 0;
-    if (token_scope_batch(r, error, reply) && param_after(r, &after))
+    if (token_scope_require_batch(r, error, reply) && param_after(r, &after))
         ask_results_page(r, after);
 }
 

@@ -146,7 +146,7 @@ static size_t write_entry(const struct bulk *b, const struct entry *e, char to[A
         uint64_t batch = e->member ? slice_u64_at(buf_slice(&b->batches), b->told_batches) : 0;
         *watch = '\0';
         if (b->watch_tokens)
-            submit_watch_tokens(b->request, e->at, batch, watch);
+            submit_format_watch_tokens(b->request, e->at, batch, watch);
         return (size_t)snprintf(to, ANSWER_BYTES, STORED "%s}\n", e->line, id, duplicate, watch);
     }
     struct buf text, json;
@@ -257,7 +257,7 @@ static int take_job(struct bulk *b, struct slice text)
     struct entry *e = entry_new(b);
     if (!e)
         return MUSTER_ENOMEM;
-    if (!error && !token_scope_submit(b->request, &line->job, why, sizeof why))
+    if (!error && !token_scope_allows_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error) {
         add_key(b, &line->job, key);
@@ -305,7 +305,7 @@ static bool take_line(struct bulk *b, struct slice text)
         return true;
     } else if (b->count >= LINES_MAX) {
         refuse_rest(b, MUSTER_EFULL, "a request may have 1000000 jobs");
-    } else if (!admission_holds(b->request)) {
+    } else if (!admission_is_still_valid(b->request)) {
         refuse_rest(b, MUSTER_EDENIED, "the token was revoked, or has ended");
     } else {
         error = take_job(b, text);
@@ -377,12 +377,13 @@ static bool refuse_format(struct request *r, struct slice begin)
 {
     const char *other = encoding_begin(&begin), *what = other ? NULL : format_hint(begin);
     if (other)
-        problem(r, MUSTER_EINVAL, "the body is %s", other);
+        answer_problem(r, MUSTER_EINVAL, "the body is %s", other);
     else if (what)
-        problem(r, MUSTER_EINVAL,
-                "the body %s, but this call needs one job per line; for rows of data, use: muster "
-                "import FILE --kind KIND --each",
-                what);
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "the body %s, but this call needs one job per line; for rows of data, use: muster "
+            "import FILE --kind KIND --each",
+            what);
     return other || what;
 }
 
@@ -434,7 +435,7 @@ static void late(struct pending *p, int error)
             p->until_ms = until_ms;
         return;
     }
-    error = error ? error : submit_trouble(b->web);
+    error = error ? error : submit_timeout_cause(b->web);
     if (!b->answering) {
         b->number++;
         /* a timeout would mean that it may have been stored */
@@ -473,10 +474,10 @@ void web_bulk(struct request *r)
     size_t share = share_of(r);
     struct bulk *b = share || r->web->bulks.large < LARGE_MAX ? calloc(1, sizeof *b) : NULL;
     if (!b) {
-        problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
+        answer_problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
         return;
     }
-    if (!submit_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
+    if (!submit_parse_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
         !param_flag(r, "temporary_key", &b->temporary_keys) ||
         !param_flag(r, "watch_tokens", &b->watch_tokens)) {
         free(b);

@@ -40,7 +40,7 @@ static void tell(struct request *r, bool more)
     const struct look *l = r->state;
     char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
     struct buf out;
-    uint64_t cursor = token_scope_cursor(r, &l->page);
+    uint64_t cursor = token_scope_next_cursor(r, &l->page);
     muster_id_format(cursor, next);
     time_format(job_id_time(cursor), time);
     buf_init(&out, SIZE_MAX);
@@ -51,9 +51,9 @@ static void tell(struct request *r, bool more)
     put_cstr(&map, "next", more ? next : NULL);
     wire_map_end(&map);
     if (out.error)
-        problem(r, out.error, "%s", "");
+        answer_problem(r, out.error, "%s", "");
     else
-        answer_value(r, 200, buf_slice(&out));
+        answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
 }
 
@@ -69,7 +69,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     l->begun = true;
@@ -82,11 +82,11 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         error = error_groups_add(l->groups, job);
     }
     if (error) {
-        problem(r, error, "%s", "");
+        answer_problem(r, error, "%s", "");
         return;
     }
     bool more = muster_reply_more(reply, &l->page.examined);
-    bool advanced = token_scope_cursor(r, &l->page) != l->page.from;
+    bool advanced = token_scope_next_cursor(r, &l->page) != l->page.from;
     if (more && l->left && (l->pages || !advanced))
         ask_page(r);
     else
@@ -110,8 +110,8 @@ static bool param_group(struct request *r, uint64_t *ret)
         return true;
     *ret = strspn(text, "0123456789abcdef") == 16 && !text[16] ? strtoull(text, NULL, 16) : 0;
     if (!*ret)
-        problem(r, MUSTER_EINVAL,
-                "group must be a group's name, 16 hexadecimal digits, not \"%.100s\"", text);
+        answer_problem(r, MUSTER_EINVAL,
+                       "group must be a group's name, 16 hexadecimal digits, not \"%.100s\"", text);
     return *ret != 0;
 }
 
@@ -127,13 +127,13 @@ void web_errors(struct request *r)
     l.filter.state = l.search.failing ? NULL : "parked";
     l.search.ended = !l.search.failing && l.search.since_ms > 0; /* when they were parked */
     l.pages = (uint32_t)(l.left / PAGE_JOBS) + PAGES_MORE;
-    if (!grant_is_whole(&r->grant))
+    if (!grant_is_unrestricted(&r->grant))
         l.search.within = &r->grant.token->queues;
     l.groups = error_groups_new(group);
     struct look *kept = l.groups ? malloc(sizeof *kept) : NULL;
     if (!kept) {
         error_groups_free(&l.groups);
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     *kept = l;

@@ -22,14 +22,14 @@ static void tell_ordered(struct request *r, int error, muster_reply_t *reply, un
 {
     struct slice job = field_first(reply);
     if (!job.len) {
-        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
     } else if (!field_job_check(job, reply, &error)) {
-        tell_no_job(r, error);
+        answer_no_job(r, error);
     } else if (wanted & 1u << field_job_state(job)) {
-        answer_value(r, 200, job);
+        answer_msgpack(r, 200, job);
     } else {
-        problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
-                SLICE_FMT(field_text(job, "state")), idle);
+        answer_problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
+                       SLICE_FMT(field_text(job, "state")), idle);
     }
 }
 
@@ -99,7 +99,7 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
     int ignored;
     struct buf text;
     if (error || field_job_check(field_first(reply), reply, &ignored)) {
-        pending_problem(r, error ? error : MUSTER_ESTATE, reply, r->name);
+        answer_broker_error(r, error ? error : MUSTER_ESTATE, reply, r->name);
         return;
     }
     buf_init(&text, 128);
@@ -172,7 +172,7 @@ static void on_slice(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     if (error && !(reply && reply->partial)) {
-        order_stopped(r, error, reply, o->count, o->action);
+        answer_order_incomplete(r, error, reply, o->count, o->action);
         return;
     }
     if (o->action) {
@@ -188,7 +188,7 @@ static void on_slice(struct request *r, int error, muster_reply_t *reply)
     if (muster_reply_more(reply, o->action ? &o->filter.after : NULL))
         ask_slice(r, reply);
     else if (r->skipped)
-        order_stopped(r, r->skipped, NULL, o->count, o->action);
+        answer_order_incomplete(r, r->skipped, NULL, o->count, o->action);
     else
         tell_count(r);
 }
@@ -218,14 +218,16 @@ static void order_all(struct request *r, enum muster_parked_action action)
         !param_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
-        problem(r, MUSTER_EINVAL, "set queue, kind, group_key or batch, or all=true for all jobs");
+        answer_problem(r, MUSTER_EINVAL,
+                       "set queue, kind, group_key or batch, or all=true for all jobs");
         return;
     }
-    if (!filter.queue && !token_scope_all(r, "without queue= this is an order for jobs"))
+    if (!filter.queue &&
+        !token_scope_require_all_queues(r, "without queue= this is an order for jobs"))
         return;
     struct order *o = malloc(sizeof *o);
     if (!o) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     *o = (struct order){.filter = filter, .group_key = group_key, .batch = batch, .action = action};
@@ -250,7 +252,7 @@ static bool only_parked(struct request *r, enum muster_parked_action *action)
         *action == MUSTER_PARKED_FROM_START ? MUSTER_PARKED_RETRY_FROM_START : MUSTER_PARKED_RETRY;
     if (strcmp(state, "parked") == 0)
         return true;
-    problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
+    answer_problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
     return false;
 }
 
@@ -272,7 +274,7 @@ static void tell_queue(struct request *r, int error, const muster_reply_t *reply
 {
     struct buf text;
     if (error) {
-        pending_problem(r, error, reply, r->name);
+        answer_broker_error(r, error, reply, r->name);
         return;
     }
     buf_init(&text, 256);

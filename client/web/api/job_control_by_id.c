@@ -53,7 +53,7 @@ static bool read_id(struct request *r, struct chosen *c, struct wire_reader *fro
     uint64_t id;
     struct wire_token token;
     if (wire_read(from, &token) || token.kind != WIRE_STR) {
-        problem(r, MUSTER_EINVAL, "the body must be " BODY);
+        answer_problem(r, MUSTER_EINVAL, "the body must be " BODY);
         return false;
     }
     (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token.bytes));
@@ -72,7 +72,7 @@ static bool read_ids(struct request *r, struct chosen *c, struct slice body)
         wire_read(&from, &key) || key.kind != WIRE_STR || !slice_is(key.bytes, "ids") ||
         wire_read(&from, &ids) || ids.kind != WIRE_ARRAY || !ids.count ||
         ids.count > IDS_PER_REQUEST) {
-        problem(r, MUSTER_EINVAL, "the body must be " BODY);
+        answer_problem(r, MUSTER_EINVAL, "the body must be " BODY);
         return false;
     }
     for (uint32_t i = 0; i < ids.count; i++)
@@ -88,7 +88,7 @@ static bool read_body(struct request *r)
     struct buf body;
     struct chosen *c = calloc(1, sizeof *c);
     if (!c) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return false;
     }
     r->state = c;
@@ -97,7 +97,7 @@ static bool read_body(struct request *r)
     buf_init(&body, r->body.len * 2 + 64);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &body, why, sizeof why);
     if (error)
-        problem(r, error, "%s", why);
+        answer_problem(r, error, "%s", why);
     bool read = !error && read_ids(r, c, buf_slice(&body));
     buf_fini(&body);
     return read;
@@ -145,26 +145,26 @@ static void tell(struct request *r)
     wire_raw(&map, buf_slice(&c->refused));
     wire_map_end(&answer);
     if (map.error || c->refused.error)
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
     else
-        answer_value(r, 200, buf_slice(&map));
+        answer_msgpack(r, 200, buf_slice(&map));
     buf_fini(&map);
 }
 
-void order_stopped(struct request *r, int error, const muster_reply_t *reply, uint64_t count,
-                   enum muster_parked_action action)
+void answer_order_incomplete(struct request *r, int error, const muster_reply_t *reply,
+                             uint64_t count, enum muster_parked_action action)
 {
     char about[128];
     (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", count,
                    order_count_name(action));
-    pending_problem(r, error, reply, about);
+    answer_broker_error(r, error, reply, about);
 }
 
 static void finish(struct request *r, int error)
 {
     const struct chosen *c = r->state;
     if (error)
-        order_stopped(r, error, NULL, c->done, c->action);
+        answer_order_incomplete(r, error, NULL, c->done, c->action);
     else
         tell(r);
 }
@@ -194,7 +194,7 @@ static void ordered(struct request *r, int error, muster_reply_t *reply)
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (!jobs.count) {
-        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++)
@@ -231,7 +231,7 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     struct slice job;
     uint32_t left = 0;
     if (!jobs.count) {
-        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++) {
@@ -250,13 +250,13 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
 static struct chosen *choose_listed(struct request *r, enum muster_parked_action action)
 {
     if (r->param_count > (http_param(r, "from_start") != NULL)) {
-        problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
+        answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
         return NULL;
     }
     if (!read_body(r))
         return NULL;
     struct chosen *c = r->state;
-    audit_jobs(r, c->ids, c->count);
+    audit_set_jobs(r, c->ids, c->count);
     c->action = action;
     return c;
 }
@@ -269,7 +269,7 @@ bool job_control_by_id(struct request *r, enum muster_parked_action action)
     if (!c)
         return true;
     struct ask a = ask_get(c->ids, c->count);
-    if (action == MUSTER_PARKED_DELETE || !grant_is_whole(&r->grant))
+    if (action == MUSTER_PARKED_DELETE || !grant_is_unrestricted(&r->grant))
         pending_ask(r, &a, looked);
     else
         order(r);
@@ -284,7 +284,7 @@ static void finished_deleted(struct request *r, int error, muster_reply_t *reply
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (error && !jobs.count) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     for (int why; field_list_next(&jobs, &job);) {
@@ -302,8 +302,8 @@ void web_delete_finished(struct request *r)
     const struct chosen *c = choose_listed(r, MUSTER_PARKED_DELETE);
     if (!c)
         return;
-    struct ask a =
-        ask_delete(c->ids, c->count, grant_is_whole(&r->grant) ? NULL : &r->grant.token->queues);
+    struct ask a = ask_delete(c->ids, c->count,
+                              grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
     pending_ask(r, &a, finished_deleted);
 }
 
@@ -343,7 +343,7 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     struct slice job;
     struct buf map, lines;
     if (!jobs.count) {
-        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     buf_init(&map, TEXT_MAX);
@@ -356,11 +356,11 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
         write_line(job, &map, &lines);
     }
     if (lacking.len)
-        problem(r, MUSTER_ESTATE,
-                "job %.*s has ended, and its args were null or not kept (retain-args)",
-                SLICE_FMT(lacking));
+        answer_problem(r, MUSTER_ESTATE,
+                       "job %.*s has ended, and its args were null or not kept (retain-args)",
+                       SLICE_FMT(lacking));
     else if (lines.error)
-        problem(r, lines.error, "%s", "");
+        answer_problem(r, lines.error, "%s", "");
     else
         http_answer(r, 200, "application/x-ndjson", &lines);
     buf_fini(&map);

@@ -12,7 +12,7 @@ bool job_control_by_id(struct request *r, enum muster_parked_action action);
 /* The name of the count in the answer to an order; action 0: cancel. */
 const char *order_count_name(enum muster_parked_action action);
 /* Answers that an order has ended early. What was done stays, and repeating it does the rest. */
-void order_stopped(struct request *r, int error, const muster_reply_t *reply, uint64_t count,
-                   enum muster_parked_action action);
+void answer_order_incomplete(struct request *r, int error, const muster_reply_t *reply,
+                             uint64_t count, enum muster_parked_action action);
 
 #endif

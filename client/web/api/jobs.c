@@ -19,8 +19,8 @@ static void tell_watched(struct request *r, struct slice job)
 {
     struct buf map;
     buf_init(&map, job.len + 256);
-    token_scope_watched(job, &map);
-    answer_value(r, 200, buf_slice(&map));
+    token_scope_write_watched_job(job, &map);
+    answer_msgpack(r, 200, buf_slice(&map));
     buf_fini(&map);
 }
 
@@ -28,15 +28,15 @@ static void tell_job(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first(reply);
     if (!job.len) {
-        pending_problem(r, error ? error : MUSTER_EPROTO, reply, "");
+        answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
     if (!field_job_check(job, reply, &error))
-        tell_no_job(r, error);
+        answer_no_job(r, error);
     else if (r->grant.job)
         tell_watched(r, job);
     else
-        answer_value(r, 200, job);
+        answer_msgpack(r, 200, job);
 }
 
 /* If the broker restarts while it holds the answer, it holds the next one for as long again. */
@@ -72,7 +72,7 @@ static bool param_cursor(struct request *r, struct id_page *ret)
     if ((after && !param_id(r, "after", after, &ret->from)) || !param_before(r, &before))
         return false;
     if (after && http_param(r, "before")) {
-        problem(r, MUSTER_EINVAL, "use either before or after, not both");
+        answer_problem(r, MUSTER_EINVAL, "use either before or after, not both");
         return false;
     }
     ret->from = after ? ret->from : before;
@@ -89,11 +89,11 @@ static void answer_page(struct request *r, const muster_reply_t *reply, uint64_t
     time_format(job_id_time(cursor), time);
     buf_init(&out, reply_body(reply).len + 128);
     struct map_writer map = wire_map_begin(&out);
-    token_scope_list(r, reply_body(reply), put_key(&map, "jobs"));
+    token_scope_filter_list(r, reply_body(reply), put_key(&map, "jobs"));
     put_cstr(&map, "next", reply->more ? next : NULL);
     put_cstr(&map, "looked_to", reply->more ? time : NULL);
     wire_map_end(&map);
-    answer_value(r, 200, buf_slice(&out));
+    answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
 }
 
@@ -103,15 +103,15 @@ static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
 {
     struct id_page page;
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     if (!param_cursor(r, &page))
         return;
     page.examined = reply->after;
-    if (!grant_is_whole(&r->grant))
-        page.shown = field_id(token_scope_last(r, reply_body(reply)));
-    uint64_t cursor = token_scope_cursor(r, &page);
+    if (!grant_is_unrestricted(&r->grant))
+        page.shown = field_id(token_scope_last_entry(r, reply_body(reply)));
+    uint64_t cursor = token_scope_next_cursor(r, &page);
     if (reply->more && cursor == page.from && cursor != page.examined)
         ask_page(r, page.examined, page.falling);
     else
@@ -122,13 +122,13 @@ static bool param_search(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
-        problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", TEXT_SEARCH_WORDS,
-                TEXT_SEARCH_BYTES - 1);
+        answer_problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", TEXT_SEARCH_WORDS,
+                       TEXT_SEARCH_BYTES - 1);
         return false;
     }
     /* Otherwise, others' jobs could fill the answer, and the progress of a search would reveal
      * whether they contain a word. */
-    if (!grant_is_whole(&r->grant))
+    if (!grant_is_unrestricted(&r->grant))
         ret->within = &r->grant.token->queues;
     ret->no_values = r->web->options.hide != NULL; /* otherwise, they could be guessed */
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&

@@ -16,7 +16,7 @@
 void web_limits(struct request *r)
 {
     struct ask a = ask_limits();
-    pending_ask(r, &a, token_scope_answer);
+    pending_ask(r, &a, token_scope_answer_list);
 }
 
 /* ---- changing one ---- */
@@ -27,11 +27,11 @@ static void change(struct request *r, const struct limit_texts *limit)
     char why[LIMIT_WHY_SIZE];
     struct msg_limit_set set;
     if (limit_read(limit, false, &set, why)) {
-        problem(r, MUSTER_EINVAL, "%s", why);
+        answer_problem(r, MUSTER_EINVAL, "%s", why);
         return;
     }
-    if (limit->kind ? !token_scope_all(r, "the limit of a kind is for jobs")
-                    : !token_scope_queue(r, limit->queue))
+    if (limit->kind ? !token_scope_require_all_queues(r, "the limit of a kind is for jobs")
+                    : !token_scope_require_queue(r, limit->queue))
         return;
     struct ask a = ask_limit_set(&set);
     pending_ask(r, &a, answer_body);
@@ -66,16 +66,17 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
     if (strcmp(name, "each_group") == 0) {
         to->each_group = json_is_true(value);
         if (!json_is_boolean(value))
-            problem(r, MUSTER_EINVAL, "each_group must be true or false");
+            answer_problem(r, MUSTER_EINVAL, "each_group must be true or false");
         return json_is_boolean(value);
     }
     while (i < count && strcmp(keys[i].name, name) != 0)
         i++;
     if (i == count) {
-        problem(r, MUSTER_EINVAL,
-                "unknown key \"%.100s\"; there are: queue kind group_key each_group concurrency "
-                "rate burst max_waiting hold",
-                name);
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "unknown key \"%.100s\"; there are: queue kind group_key each_group concurrency "
+            "rate burst max_waiting hold",
+            name);
         return false;
     }
     if (json_is_null(value)) {
@@ -84,8 +85,8 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
         (void)snprintf(numbers[i], NUMBER_BYTES, "%lld", json_integer_value(value));
         text = numbers[i];
     } else if (!text || strlen(text) != json_string_length(value)) {
-        problem(r, MUSTER_EINVAL, "%s must be text%s", name,
-                i < LIMIT_SETTINGS ? " or a whole number" : " without NUL characters");
+        answer_problem(r, MUSTER_EINVAL, "%s must be text%s", name,
+                       i < LIMIT_SETTINGS ? " or a whole number" : " without NUL characters");
         return false;
     }
     *keys[i].text = text;
@@ -99,7 +100,7 @@ static void set_from(struct request *r, json_t *body)
     for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
         if (!read_pair(r, json_object_iter_key(at), json_object_iter_value(at), &limit, numbers))
             return;
-    audit_body(r, body);
+    audit_set_body(r, body);
     change(r, &limit);
 }
 
@@ -112,10 +113,11 @@ void web_limit_set(struct request *r)
     json_t *body = error ? NULL : msgpack_to_jansson(buf_slice(&packed));
     buf_fini(&packed);
     if (error && r->body.len)
-        problem(r, error, "%s", why);
+        answer_problem(r, error, "%s", why);
     else if (!json_is_object(body))
-        problem(r, MUSTER_EINVAL,
-                "the body must be an object such as {\"queue\": \"mail\", \"concurrency\": 20}");
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "the body must be an object such as {\"queue\": \"mail\", \"concurrency\": 20}");
     else
         set_from(r, body);
     json_decref(body);
@@ -128,7 +130,7 @@ static void tell_groups(struct request *r, int error, muster_reply_t *reply)
 {
     struct buf out;
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     buf_init(&out, reply_body(reply).len + KEY_MAX_BYTES + 64);
@@ -136,7 +138,7 @@ static void tell_groups(struct request *r, int error, muster_reply_t *reply)
     wire_raw(put_key(&map, "groups"), reply_body(reply));
     put_cstr(&map, "next", reply->more ? reply->after_name : NULL);
     wire_map_end(&map);
-    answer_value(r, 200, buf_slice(&out));
+    answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
 }
 

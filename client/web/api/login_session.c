@@ -30,7 +30,7 @@ void web_session(struct request *r)
     json_decref(user);
     (void)buf_append(&text, "}\n", 2);
     if (text.error)
-        problem(r, text.error, "%s", "");
+        answer_problem(r, text.error, "%s", "");
     else
         http_answer(r, 200, "application/json", &text);
     buf_fini(&text);
@@ -39,8 +39,8 @@ void web_session(struct request *r)
 static void set_cookie(struct request *r, const struct grant *grant)
 {
     char cookie[ACCESS_COOKIE_BYTES];
-    access_cookie(&r->web->rules, slice_str(http_header(r, "Host")), grant, clock_wall_ms() / 1000,
-                  cookie);
+    access_format_cookie(&r->web->rules, slice_str(http_header(r, "Host")), grant,
+                         clock_wall_ms() / 1000, cookie);
     http_add_header(r, "Set-Cookie", cookie);
 }
 

@@ -47,7 +47,7 @@ static int write_page(const struct scrape *s, struct buf *page)
         told[i].name = brokers_at(w->client, i);
     buf_init(&overdue, 64);
     if (schedules)
-        overdue_read(&w->overdue, w->zones, schedules, &overdue);
+        overdue_check_page(&w->overdue, w->zones, schedules, &overdue);
     told[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
     int error = metrics_write(page, told, s->brokers);
     buf_fini(&overdue);
@@ -64,7 +64,7 @@ static void answer(struct scrape *s)
     int error = write_page(s, &page);
     scrape_free(s);
     if (error)
-        problem(r, error, "%s", "");
+        answer_problem(r, error, "%s", "");
     else
         http_answer(r, 200, TEXT_TYPE, &page);
     buf_fini(&page);
@@ -142,13 +142,13 @@ static void be_in_time(struct scrape *s)
 void web_metrics(struct request *r)
 {
     struct muster_client_status status;
-    if (!token_scope_all(r, "these figures are"))
+    if (!token_scope_require_all_queues(r, "these figures are"))
         return;
     int error = muster_client_status(r->web->client, &status);
     struct scrape *s = calloc(1, sizeof *s + status.brokers * METRICS_ASKS * sizeof *s->parts);
     if (error || !s) {
         free(s);
-        problem(r, error ? error : MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, error ? error : MUSTER_ENOMEM, "%s", "");
         return;
     }
     s->pending.late = late;

@@ -17,8 +17,8 @@ static bool read_page(struct overdue *o, struct zones *zones, struct schedules_a
     return more == 0;
 }
 
-void overdue_read(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
-                  struct buf *out)
+void overdue_check_page(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
+                        struct buf *out)
 {
     struct schedules_answer page;
     if (schedules_answer_read(reply_body(reply), &page))

@@ -18,7 +18,7 @@ struct overdue {
 };
 
 /* Checks a page, and appends the map {"owed_s": seconds}. */
-void overdue_read(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
-                  struct buf *out);
+void overdue_check_page(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
+                        struct buf *out);
 
 #endif

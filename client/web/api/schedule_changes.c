@@ -50,14 +50,14 @@ static void reply_done(struct request *r)
 {
     const struct change *c = r->state;
     if (!*r->name)
-        answer_tree(r, json_pack("{s:o, s:o}", "schedules", keys_of(c->names), "deleted",
+        answer_json(r, json_pack("{s:o, s:o}", "schedules", keys_of(c->names), "deleted",
                                  keys_of(c->former)));
     else if (c->entries.count)
         web_schedule(r);
     else if (json_object_size(c->former))
-        answer_tree(r, json_pack("{s:s, s:b}", "name", r->name, "deleted", true));
+        answer_json(r, json_pack("{s:s, s:b}", "name", r->name, "deleted", true));
     else
-        problem(r, MUSTER_ENOTFOUND, "no such schedule: %s", r->name);
+        answer_problem(r, MUSTER_ENOTFOUND, "no such schedule: %s", r->name);
 }
 
 /* Returns the limit of the broker that has the schedules, and has answered already. */
@@ -77,7 +77,7 @@ static void write_next(struct request *r, int error, muster_reply_t *reply)
     struct slice names[SCHEDULES_PER_PUT];
     struct msg m = {.type = MSG_SCHEDULE_ACT};
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     if (c->sent < c->entries.count) {
@@ -108,17 +108,18 @@ static void write_all(struct request *r)
     for (uint32_t i = 0; i < c->entries.count; i++) {
         struct msg_schedule s = entries_decode(&c->entries, i);
         if (s.args.len > most) {
-            problem(r, MUSTER_ETOOBIG, "schedule %.*s: args: " ARGS_TOO_BIG, SLICE_FMT(s.name),
-                    s.args.len, most);
+            answer_problem(r, MUSTER_ETOOBIG, "schedule %.*s: args: " ARGS_TOO_BIG,
+                           SLICE_FMT(s.name), s.args.len, most);
             return;
         }
     }
     c->undeleted = json_object_iter(c->former);
     if (!*r->name && !c->entries.count && c->undeleted && !c->allow_empty)
-        problem(r, MUSTER_EINVAL,
-                "the set is empty, which would delete all schedules of the source %s (%zu); if you "
-                "mean that, set allow_empty",
-                c->source, json_object_size(c->former));
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "the set is empty, which would delete all schedules of the source %s (%zu); if you "
+            "mean that, set allow_empty",
+            c->source, json_object_size(c->former));
     else
         write_next(r, 0, NULL);
 }
@@ -132,23 +133,23 @@ static int check_stored(void *request, const struct schedule_status *seen)
     struct request *r = request;
     struct change *c = r->state;
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
-    bool put = json_object_get(c->names, name), reached = schedule_is_reached(r, seen);
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
+    bool put = json_object_get(c->names, name), reached = schedule_is_in_scope(r, seen);
     (void)json_object_del(c->former, name);
-    if (seen->told.deleted || (!reached && !put))
+    if (seen->stored.deleted || (!reached && !put))
         return 0;
     if (!reached) {
         (void)snprintf(c->why, sizeof c->why,
                        "schedule %s is in a queue that this token is not for", name);
-        admission_refused(r, c->why);
+        admission_log_refusal(r, c->why);
         return MUSTER_EDENIED;
     }
-    if (slice_is(seen->told.source, c->source))
+    if (slice_is(seen->stored.source, c->source))
         return !put && json_object_set_new(c->former, name, json_true()) ? MUSTER_ENOMEM : 0;
     if (!put && !*r->name)
         return 0;
     (void)snprintf(c->why, sizeof c->why, "schedule %s belongs to the source %.*s", name,
-                   SLICE_FMT(seen->told.source));
+                   SLICE_FMT(seen->stored.source));
     return MUSTER_EOWNED;
 }
 
@@ -167,11 +168,12 @@ static void on_stored(struct request *r, int error, muster_reply_t *reply)
     bool is_new = error == MUSTER_ENOTFOUND;
     error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
     if (error == MUSTER_EOWNED)
-        problem(r, error, "%s, not %s; change it there, or use another name", c->why, c->source);
+        answer_problem(r, error, "%s, not %s; change it there, or use another name", c->why,
+                       c->source);
     else if (*c->why)
-        problem(r, error, "%s", c->why);
+        answer_problem(r, error, "%s", c->why);
     else if (error && !is_new)
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
     else if (!is_new && muster_reply_more(reply, NULL))
         read_stored(r);
     else
@@ -197,13 +199,14 @@ static bool add_entry(struct request *r, struct slice name, struct slice object)
     int error = entries_add_json(&c->entries, name, object, r->web->zones, why);
     struct slice queue =
         error ? SLICE_EMPTY : entries_decode(&c->entries, c->entries.count - 1).queue;
-    if (!error && !token_scope_check(r, queue, why, sizeof why))
+    if (!error && !token_scope_allows_queue(r, queue, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error && json_object_setn_new(c->names, (const char *)name.data, name.len, json_true()))
         error = MUSTER_ENOMEM;
     name.len = name.len < NAME_MAX_BYTES ? name.len : NAME_MAX_BYTES;
     if (error)
-        problem(r, error, "schedule %.*s: %s", SLICE_FMT(name), *why ? why : err_text(error));
+        answer_problem(r, error, "schedule %.*s: %s", SLICE_FMT(name),
+                       *why ? why : err_text(error));
     return !error;
 }
 
@@ -212,7 +215,7 @@ static bool add_entries(struct request *r, struct slice set)
     struct field_list pairs = field_pairs_of(set);
     bool valid = pairs.left.data;
     if (!valid)
-        problem(r, MUSTER_EINVAL, "the body must be an object of names and their schedules");
+        answer_problem(r, MUSTER_EINVAL, "the body must be an object of names and their schedules");
     for (struct slice name, object; valid && field_pair_next(&pairs, &name, &object);)
         valid = add_entry(r, name, object);
     return valid;
@@ -226,7 +229,7 @@ static bool read_body(struct request *r)
     buf_init(&packed, r->body.len * 3 + 64);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
     if (error)
-        problem(r, error, "the body is not JSON: %s", r->body.len ? why : "it is empty");
+        answer_problem(r, error, "the body is not JSON: %s", r->body.len ? why : "it is empty");
     bool valid = !error && (*r->name ? add_entry(r, slice_str(r->name), buf_slice(&packed))
                                      : add_entries(r, buf_slice(&packed)));
     buf_fini(&packed);
@@ -240,7 +243,7 @@ static bool begin(struct request *r)
     if ((*r->name && !param_path_name(r, "a schedule's name")) || !param_name(r, "source", &source))
         return false;
     if (source ? !source_is_application(source) : !*r->name) {
-        problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
+        answer_problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
         return false;
     }
     struct change *c = r->state = calloc(1, sizeof *c);
@@ -253,7 +256,7 @@ static bool begin(struct request *r)
     }
     if (c && c->names && c->former)
         return param_flag(r, "allow_empty", &c->allow_empty);
-    problem(r, MUSTER_ENOMEM, "%s", "");
+    answer_problem(r, MUSTER_ENOMEM, "%s", "");
     return false;
 }
 

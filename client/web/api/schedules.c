@@ -24,17 +24,17 @@
 static void no_schedule(struct request *r, int error, const muster_reply_t *reply)
 {
     if (error == MUSTER_ENOTFOUND)
-        problem(r, error, "no such schedule: %s", r->name);
+        answer_problem(r, error, "no such schedule: %s", r->name);
     else
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
 }
 
 /* ---- one ---- */
 
-bool schedule_is_reached(const struct request *r, const struct schedule_status *seen)
+bool schedule_is_in_scope(const struct request *r, const struct schedule_status *seen)
 {
-    return grant_is_whole(&r->grant) ||
-           grant_reaches_schedule(&r->grant, seen->told.name,
+    return grant_is_unrestricted(&r->grant) ||
+           grant_reaches_schedule(&r->grant, seen->stored.name,
                                   seen->readable ? seen->definition.queue : SLICE_EMPTY);
 }
 
@@ -44,10 +44,10 @@ bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
     struct schedules_answer answer;
     if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
                    schedule_status_next(&answer, r->web->zones, ret) != 1)) {
-        pending_problem(r, MUSTER_EPROTO, NULL, "");
+        answer_broker_error(r, MUSTER_EPROTO, NULL, "");
         return false;
     }
-    if (!error && (ret->told.deleted || !schedule_is_reached(r, ret)))
+    if (!error && (ret->stored.deleted || !schedule_is_in_scope(r, ret)))
         error = MUSTER_ENOTFOUND;
     if (error)
         no_schedule(r, error, reply);
@@ -68,7 +68,7 @@ static void tell_one(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status seen;
     if (schedule_read(r, error, reply, &seen))
-        answer_tree(r, shown(&seen, TIMES));
+        answer_json(r, shown(&seen, TIMES));
 }
 
 void schedule_ask(struct request *r, pending_reply_fn *then)
@@ -122,7 +122,7 @@ static void tell_all(struct request *r)
     for (size_t i = 0; i < at; i++)
         (void)json_array_append(list, json_object_get(l->object, names[i]));
     free(names);
-    answer_tree(r, list);
+    answer_json(r, list);
 }
 
 static int take(void *request, const struct schedule_status *seen)
@@ -131,10 +131,10 @@ static int take(void *request, const struct schedule_status *seen)
     struct listing *l = r->state;
     const char *source = http_param(r, "source");
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->told.name));
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
     (void)json_object_del(l->object, name);
-    if (seen->told.deleted || !schedule_is_reached(r, seen) ||
-        (source && !slice_is(seen->told.source, source)))
+    if (seen->stored.deleted || !schedule_is_in_scope(r, seen) ||
+        (source && !slice_is(seen->stored.source, source)))
         return 0;
     return json_object_set_new(l->object, name, shown(seen, 1)) ? MUSTER_ENOMEM : 0;
 }
@@ -152,12 +152,12 @@ static void on_page(struct request *r, int error, muster_reply_t *reply)
     struct listing *l = r->state;
     const struct schedules_reader reader = {.take = take, .forget = forget, .user = r};
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     error = schedules_page_read(reply, r->web->zones, &reader, &l->cursor);
     if (error)
-        pending_problem(r, error, NULL, "");
+        answer_broker_error(r, error, NULL, "");
     else if (muster_reply_more(reply, NULL))
         ask_page(r);
     else
@@ -179,7 +179,7 @@ void web_schedules(struct request *r)
     if (!l || !object) {
         free(l);
         json_decref(object);
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     l->object = object;
@@ -200,14 +200,14 @@ static void tell_runs(struct request *r, int error, muster_reply_t *reply)
     struct field_list rows = field_list_of(reply);
     struct slice row = SLICE_EMPTY;
     if (!rows.left.data) {
-        pending_problem(r, MUSTER_EPROTO, NULL, "");
+        answer_broker_error(r, MUSTER_EPROTO, NULL, "");
         return;
     }
     json_t *runs = json_array();
     while (field_list_next(&rows, &row))
         (void)json_array_append_new(runs, schedule_ledger_json(row));
     json_t *next = muster_reply_more(reply, NULL) ? schedule_time_of(row, "nominal") : json_null();
-    answer_tree(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));
+    answer_json(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));
 }
 
 void web_runs(struct request *r)
@@ -242,7 +242,7 @@ static void look(struct request *r, int error, muster_reply_t *reply)
     if (error)
         no_schedule(r, error, reply);
     else
-        go_on(r, trigger_look(&t->trigger, field_first(reply)));
+        go_on(r, trigger_on_ledger_row(&t->trigger, field_first(reply)));
 }
 
 static void ask_ledger(struct request *r)
@@ -272,14 +272,14 @@ static void go_on(struct request *r, enum trigger_step step)
     case TRIGGER_AGAIN:
         retry_delay_wait(&t->pause, r);
         break;
-    case TRIGGER_LOOK:
+    case TRIGGER_READ_LEDGER:
         ask_ledger(r);
         break;
     case TRIGGER_FULL:
-        problem(r, MUSTER_EFULL, "the broker has no room for the job");
+        answer_problem(r, MUSTER_EFULL, "the broker has no room for the job");
         break;
     case TRIGGER_UNREADABLE:
-        pending_problem(r, MUSTER_EPROTO, NULL, "");
+        answer_broker_error(r, MUSTER_EPROTO, NULL, "");
         break;
     }
 }
@@ -289,13 +289,14 @@ static void fired(struct request *r, int error, muster_reply_t *reply)
     struct triggering *t = r->state;
     if (!reply &&
         (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
-        problem(r, MUSTER_ETIMEOUT,
-                "%s: %s; it may run all the same: look at its runs before you trigger it again",
-                r->name, pending_error_text(r, error));
+        answer_problem(
+            r, MUSTER_ETIMEOUT,
+            "%s: %s; it may run all the same: look at its runs before you trigger it again",
+            r->name, pending_error_text(r, error));
     else if (error)
-        pending_problem(r, error, reply, r->name);
+        answer_broker_error(r, error, reply, r->name);
     else
-        go_on(r, trigger_take(&t->trigger, reply_body(reply)));
+        go_on(r, trigger_on_fire_reply(&t->trigger, reply_body(reply)));
 }
 
 /* Uses the current definition. Manual runs at the same moment get different times. */
@@ -320,8 +321,8 @@ static void trigger(struct request *r)
 
 static void put_off(struct request *r, int error)
 {
-    problem(r, error, "%s: %s", r->name,
-            error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
+    answer_problem(r, error, "%s: %s", r->name,
+                   error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
 }
 
 void web_trigger(struct request *r)
@@ -329,15 +330,16 @@ void web_trigger(struct request *r)
     if (!param_path_name(r, "a schedule's name"))
         return;
     if (http_header(r, "Idempotency-Key")) {
-        problem(r, MUSTER_EINVAL,
-                "a trigger accepts no Idempotency-Key: each call starts another run; check its "
-                "runs before repeating a call");
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "a trigger accepts no Idempotency-Key: each call starts another run; check its "
+            "runs before repeating a call");
         return;
     }
     struct triggering *t = r->state = calloc(1, sizeof *t);
     r->on_end = triggering_free;
     if (!t) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     t->pause.again = trigger;

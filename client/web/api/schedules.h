@@ -11,6 +11,6 @@ void schedule_ask(struct request *r, pending_reply_fn *then);
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
                    struct schedule_status *ret);
 /* Whether the request's token is for this schedule and its queue. */
-bool schedule_is_reached(const struct request *r, const struct schedule_status *seen);
+bool schedule_is_in_scope(const struct request *r, const struct schedule_status *seen);
 
 #endif

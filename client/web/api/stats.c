@@ -22,7 +22,7 @@ void web_readyz(struct request *r)
     if (!error && status.connected)
         http_answer_text(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
     else
-        pending_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "");
+        answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "");
 }
 
 /* Answers at once, also without a broker: libraries ask inside of a user's transaction. */
@@ -37,7 +37,7 @@ void web_info(struct request *r)
     else
         put_cstr(&map, "max_payload", NULL);
     wire_map_end(&map);
-    answer_value(r, 200, buf_slice(&out));
+    answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
 }
 
@@ -67,7 +67,7 @@ static void answer_all_stats(struct request *r, int error, muster_reply_t *reply
 void web_stats(struct request *r)
 {
     bool all = false;
-    if (!token_scope_all(r, "these figures are") || !param_flag(r, "all", &all))
+    if (!token_scope_require_all_queues(r, "these figures are") || !param_flag(r, "all", &all))
         return;
     struct ask a = ask_stats();
     a.whom = all ? ASK_CONNECTED : ASK_ANY;
@@ -78,12 +78,12 @@ void web_stats(struct request *r)
 void web_queues(struct request *r)
 {
     struct ask a = ask_queues();
-    pending_ask(r, &a, token_scope_answer);
+    pending_ask(r, &a, token_scope_answer_list);
 }
 
 void web_workers(struct request *r)
 {
-    if (!token_scope_all(r, "workers are"))
+    if (!token_scope_require_all_queues(r, "workers are"))
         return;
     struct ask a = ask_workers();
     pending_ask(r, &a, answer_body);
@@ -92,7 +92,7 @@ void web_workers(struct request *r)
 /* Answers with the affected workers, since several may have the same name. */
 static void drain(struct request *r, bool drained)
 {
-    if (!token_scope_all(r, "workers are"))
+    if (!token_scope_require_all_queues(r, "workers are"))
         return;
     struct ask a = ask_drain(r->name, drained);
     pending_ask(r, &a, answer_body);

@@ -33,9 +33,9 @@ __attribute__((format(printf, 2, 3))) static bool refuse(const struct body *b, c
     (void)vsnprintf(why, sizeof why, format, args);
     va_end(args);
     if (b->name.len)
-        problem(b->request, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(b->name), why);
+        answer_problem(b->request, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(b->name), why);
     else
-        problem(b->request, MUSTER_EINVAL, "%s", why);
+        answer_problem(b->request, MUSTER_EINVAL, "%s", why);
     return false;
 }
 
@@ -79,7 +79,7 @@ static bool parse_object(struct body *b, const char *keys)
                                                 sizeof why)
                          : 0;
     if (error == MUSTER_ENOMEM) {
-        problem(b->request, error, "%s", "");
+        answer_problem(b->request, error, "%s", "");
         return false;
     }
     struct slice name = field_text(buf_slice(&b->packed), "name");
@@ -158,7 +158,7 @@ static bool parse_error(struct body *b, struct slice *ret_code, struct slice *re
     *ret_code = cut(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
     *ret_message = cut(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
     if (b->code.error || b->message.error)
-        problem(b->request, MUSTER_ENOMEM, "%s", "");
+        answer_problem(b->request, MUSTER_ENOMEM, "%s", "");
     return !b->code.error && !b->message.error;
 }
 
@@ -200,7 +200,7 @@ static void audit_name(const struct body *b)
 {
     json_t *shown = json_pack("{s:s%}", "name", (const char *)b->name.data, b->name.len);
     if (shown)
-        audit_body(b->request, shown);
+        audit_set_body(b->request, shown);
     json_decref(shown);
 }
 
@@ -230,7 +230,8 @@ static void forward(struct request *r, bool (*parse)(struct body *b, struct msg 
     buf_init(&b.code, 4 * CODE_MAX_BYTES);     /* a NUL becomes three bytes */
     buf_init(&b.message, 4 * MESSAGE_MAX_BYTES);
     if (param_path_id(r, &b.id) && parse(&b, &m)) {
-        struct ask a = ask_steps(&m, grant_is_whole(&r->grant) ? NULL : &r->grant.token->queues);
+        struct ask a =
+            ask_steps(&m, grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
         pending_ask(r, &a, then);
     }
     buf_fini(&b.packed);
@@ -244,7 +245,7 @@ static void answer_unmasked(struct request *r, int error, const muster_reply_t *
 {
     struct buf text;
     if (error) {
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
         return;
     }
     buf_init(&text, ANSWER_MAX_BYTES);
@@ -252,7 +253,7 @@ static void answer_unmasked(struct request *r, int error, const muster_reply_t *
     if (!msgpack_to_json(reply_body(reply), &text) && !buf_printf(&text, "%s\n", after))
         http_answer(r, 200, "application/json", &text);
     else
-        problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, "%s", "");
+        answer_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, "%s", "");
     buf_fini(&text);
 }
 
@@ -269,7 +270,7 @@ static void answer_step(struct request *r, int error, muster_reply_t *reply)
 static void answer_signal(struct request *r, int error, muster_reply_t *reply)
 {
     if (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)
-        tell_no_job(r, error);
+        answer_no_job(r, error);
     else
         answer_body(r, error, reply);
 }

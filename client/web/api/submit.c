@@ -36,13 +36,13 @@ static void add_location(struct request *r, uint64_t job)
     char id[MUSTER_ID_TEXT_BYTES], path[MUSTER_ID_TEXT_BYTES + 16];
     muster_id_format(job, id);
     (void)snprintf(path, sizeof path, "/v1/jobs/%s", id);
-    answer_location(r, path);
+    add_location_header(r, path);
 }
 
 static void tell_refused(struct request *r, const struct muster_ack *ack)
 {
-    problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
-            ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
+    answer_problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
+                   ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
     if (ack->error == MUSTER_ECONFLICT && ack->id)
         add_location(r, ack->id);
 }
@@ -50,19 +50,19 @@ static void tell_refused(struct request *r, const struct muster_ack *ack)
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
 {
     struct slice name = job_option_text(&job->options, JOB_OPTION_batch);
-    return name.len ? signed_token_batch(r->grant.token, name) : 0;
+    return name.len ? signed_token_batch_number(r->grant.token, name) : 0;
 }
 
-void submit_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
-                         char ret[SUBMIT_TOKENS_BYTES])
+void submit_format_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
+                                char ret[SUBMIT_TOKENS_BYTES])
 {
     char token[SIGNED_TOKEN_TEXT_BYTES];
     uint64_t until_unix = (clock_wall_ms() + r->web->options.watch_ms) / 1000;
-    grant_watch(&r->grant, job, until_unix, token);
+    grant_make_watch_token(&r->grant, job, until_unix, token);
     size_t used = (size_t)snprintf(ret, SUBMIT_TOKENS_BYTES, ",\"watch_token\":\"%s\"", token);
     if (!batch)
         return;
-    grant_watch(&r->grant, batch, until_unix, token);
+    grant_make_watch_token(&r->grant, batch, until_unix, token);
     (void)snprintf(ret + used, SUBMIT_TOKENS_BYTES - used, ",\"batch_watch_token\":\"%s\"", token);
 }
 
@@ -72,7 +72,7 @@ static void tell_stored(struct request *r, const struct submit *s, const struct 
     char id[MUSTER_ID_TEXT_BYTES], watch[SUBMIT_TOKENS_BYTES];
     struct buf text;
     muster_id_format(ack->id, id);
-    submit_watch_tokens(r, ack->id, s->batch, watch);
+    submit_format_watch_tokens(r, ack->id, s->batch, watch);
     buf_init(&text, 1024);
     (void)buf_printf(&text, "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s%s}\n",
                      id, s->kind, s->queue, ack->duplicate ? "true" : "false", watch);
@@ -97,15 +97,15 @@ static void late(struct pending *p, int error)
 {
     struct submit *s = CONTAINER_OF(p, struct submit, pending);
     struct request *r = p->request;
-    error = error ? error : submit_trouble(r->web);
+    error = error ? error : submit_timeout_cause(r->web);
     p->request = NULL;
     if (s->handed_over && !client_take_back(r->web->client, on_ack, s)) {
-        problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, pending_error_text(r, error));
+        answer_problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, pending_error_text(r, error));
         return;
     }
     /* 504 would mean that it may have been stored */
-    problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
-            pending_error_text(r, error));
+    answer_problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
+                   pending_error_text(r, error));
     submit_free(s);
 }
 
@@ -124,7 +124,7 @@ int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size)
     return error;
 }
 
-int submit_trouble(const struct web *w)
+int submit_timeout_cause(const struct web *w)
 {
     struct muster_client_status status;
     int error = muster_client_status(w->client, &status);
@@ -145,7 +145,7 @@ struct new_job submit_template(const struct request *r)
     return job;
 }
 
-bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
+bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
 {
     struct job_options any = job_options_unsaid;
     char why[JOB_OPTION_WHY_SIZE];
@@ -162,12 +162,12 @@ bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
     }
     ret[len] = '\0';
     if (len == 0 || at < end) {
-        problem(r, MUSTER_EINVAL, "Idempotency-Key must have 1 to %zu bytes", most);
+        answer_problem(r, MUSTER_EINVAL, "Idempotency-Key must have 1 to %zu bytes", most);
         return false;
     }
     if (!job_option_set(&any, JOB_OPTION_idempotency_key, ret, why))
         return true;
-    problem(r, MUSTER_EINVAL, "Idempotency-Key: %s", why);
+    answer_problem(r, MUSTER_EINVAL, "Idempotency-Key: %s", why);
     return false;
 }
 
@@ -177,13 +177,13 @@ static bool take_key(struct request *r, struct ndjson_line *line)
     struct job_options *options = &line->job.options;
     const struct job_value *own = &options->values[JOB_OPTION_idempotency_key];
     char given[KEY_MAX_BYTES + 1], why[JOB_OPTION_WHY_SIZE];
-    if (!submit_key(r, KEY_MAX_BYTES, given))
+    if (!submit_parse_key(r, KEY_MAX_BYTES, given))
         return false;
     if (!*given || (own->text && slice_is(slice_of(own->text, own->number), given)))
         return true;
     if (own->text) {
-        problem(r, MUSTER_EINVAL,
-                "the Idempotency-Key header and the body's idempotency_key differ");
+        answer_problem(r, MUSTER_EINVAL,
+                       "the Idempotency-Key header and the body's idempotency_key differ");
         return false;
     }
     char *key = memcpy(line->texts[JOB_OPTION_idempotency_key], given, strlen(given) + 1);
@@ -225,13 +225,14 @@ static bool read_job(struct request *r)
     char why[512];
     line->alone = true;
     if (!r->body.len)
-        problem(r, MUSTER_EINVAL,
-                "the body is empty; send a job, such as {\"kind\": \"email.send\", \"args\": {}}");
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "the body is empty; send a job, such as {\"kind\": \"email.send\", \"args\": {}}");
     else if (ndjson_parse(line, (const char *)r->body.data, r->body.len, &template, why,
                           sizeof why))
-        problem(r, MUSTER_EINVAL, "%s", why);
-    else if (!token_scope_submit(r, &line->job, why, sizeof why))
-        problem(r, MUSTER_EDENIED, "%s", why);
+        answer_problem(r, MUSTER_EINVAL, "%s", why);
+    else if (!token_scope_allows_submit(r, &line->job, why, sizeof why))
+        answer_problem(r, MUSTER_EDENIED, "%s", why);
     else
         return take_key(r, line) && param_flag(r, "temporary_key", &line->job.temporary_key);
     return false;
@@ -257,12 +258,12 @@ void web_submit(struct request *r)
     /* Accepts nothing while no broker is available, so that the job is certainly not stored. */
     int error = muster_client_status(r->web->client, &status);
     if (error || !status.connected) {
-        pending_problem(r, error ? error : MUSTER_ENOBROKER, NULL, "the job was not stored");
+        answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "the job was not stored");
         return;
     }
     struct submit *s = calloc(1, sizeof *s);
     if (!s) {
-        problem(r, MUSTER_ENOMEM, "the job was not stored");
+        answer_problem(r, MUSTER_ENOMEM, "the job was not stored");
         return;
     }
     s->pending.late = late;

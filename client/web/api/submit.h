@@ -20,11 +20,11 @@ struct web;
  * too large are explained in `why`. */
 int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Returns why jobs are not acknowledged in time. */
-int submit_trouble(const struct web *w);
+int submit_timeout_cause(const struct web *w);
 /* Reads the header Idempotency-Key; "" if there is none. It should be a quoted string
  * (draft-ietf-httpapi-idempotency-key-header), but many clients omit the quotes. Returns false
  * after answering: it is empty, not UTF-8, or has more than `most` bytes. */
-bool submit_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
+bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
 /* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
  * W3C Trace Context. Borrows from the request. */
 struct new_job submit_template(const struct request *r);
@@ -32,7 +32,7 @@ struct new_job submit_template(const struct request *r);
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job);
 /* Writes the keys with the watch tokens for a job that this request has submitted, and for its
  * batch unless that is 0, each after a comma. */
-void submit_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
-                         char ret[SUBMIT_TOKENS_BYTES]);
+void submit_format_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
+                                char ret[SUBMIT_TOKENS_BYTES]);
 
 #endif

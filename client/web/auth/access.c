@@ -100,7 +100,7 @@ static bool take_pass(const struct access_rules *rules, enum signed_token_kind k
                       struct slice text, uint64_t now_unix, struct access_verdict *v)
 {
     struct signed_token pass;
-    struct token *by = signed_token_read(rules->tokens, kind, text, &pass);
+    struct token *by = signed_token_verify(rules->tokens, kind, text, &pass);
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!by && rules->open)
@@ -127,7 +127,7 @@ static bool take_header(const struct access_rules *rules, struct slice text, uin
         return take_pass(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
         return refuse(v, 401,
-                      "this token is not known: it begins with " TOKEN_BEGIN
+                      "this token is not known: it begins with " TOKEN_PREFIX
                       ", and its hash has to be in the file of tokens");
     v->grant.token = token_hold(token);
     return true;
@@ -147,7 +147,7 @@ static bool find_who(const struct access_rules *rules, const struct access_reque
     case SHOWN_HEADER:
         return take_header(rules, r->authorization, now_unix, v);
     case SHOWN_ADDRESS:
-        if (token_begins(r->token))
+        if (token_has_prefix(r->token))
             return refuse(v, 401,
                           "addresses are written into logs: only a watch token may stand "
                           "there, others in \"Authorization: Bearer TOKEN\"");
@@ -182,8 +182,8 @@ static bool comes_from_us(const struct access_rules *rules, const struct access_
     /* Pages that keep their address secret have no Origin. */
     if (!r->origin.len || (same && slice_is(r->origin, "null")))
         return true;
-    if (origin_is(r->origin, r->host) ||
-        (rules->public_url && origin_is_of(r->origin, rules->public_url)))
+    if (origin_matches_host(r->origin, r->host) ||
+        (rules->public_url && origin_matches_url(r->origin, rules->public_url)))
         return true;
     return refuse(v, 403,
                   "pages of %.*s cannot change anything here; if that is the address of muster web "
@@ -200,7 +200,7 @@ static bool check_role(const struct access_request *r, struct access_verdict *v)
         return refuse(v, 403,
                       "a watch token allows only reading one job and its events, or one batch");
     if (v->grant.job &&
-        v->grant.job != (r->batch.len ? signed_token_batch(token, r->batch) : r->job))
+        v->grant.job != (r->batch.len ? signed_token_batch_number(token, r->batch) : r->job))
         return refuse(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
@@ -250,7 +250,7 @@ static bool judge(const struct access_rules *rules, const struct access_request 
                   uint64_t now_unix, struct access_verdict *v)
 {
     enum shown shown = SHOWN_NOTHING;
-    if (rules->open && !host_is_here(r->host))
+    if (rules->open && !host_is_loopback(r->host))
         return refuse(v, 421,
                       "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
                       "[::1], not as \"%.*s\"",
@@ -266,8 +266,8 @@ static bool judge(const struct access_rules *rules, const struct access_request 
     return !v->grant.token || (check_role(r, v) && check_reach(r, v));
 }
 
-void access_judge(const struct access_rules *rules, const struct access_request *r,
-                  uint64_t now_unix, struct access_verdict *ret)
+void access_decide(const struct access_rules *rules, const struct access_request *r,
+                   uint64_t now_unix, struct access_verdict *ret)
 {
     *ret = (struct access_verdict){0};
     if (!judge(rules, r, now_unix, ret))
@@ -276,8 +276,8 @@ void access_judge(const struct access_rules *rules, const struct access_request 
 
 /* ---- the browser's session ---- */
 
-void access_cookie(const struct access_rules *rules, struct slice host, const struct grant *g,
-                   uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES])
+void access_format_cookie(const struct access_rules *rules, struct slice host,
+                          const struct grant *g, uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES])
 {
     char value[SIGNED_TOKEN_TEXT_BYTES] = "", name[ACCESS_NAME_BYTES];
     uint64_t until_unix = !g              ? now_unix
@@ -304,8 +304,8 @@ static bool is_here(const struct sockaddr *address)
     return address->sa_family != AF_INET6 || IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
 }
 
-int access_check_start(const struct access_rules *rules, const struct sockaddr *address, char *why,
-                       size_t why_size)
+int access_check_listen_address(const struct access_rules *rules, const struct sockaddr *address,
+                                char *why, size_t why_size)
 {
     static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`, "
                                "and start muster web with --tokens FILE";
@@ -315,7 +315,7 @@ int access_check_start(const struct access_rules *rules, const struct sockaddr *
                        rules->public_url);
     else if (rules->open && !is_here(address))
         (void)snprintf(why, why_size, "serving other machines needs tokens: %s", make);
-    else if (rules->open && rules->public_url && !url_is_here(rules->public_url))
+    else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size, "public-url: %s is not this machine, which needs tokens: %s",
                        rules->public_url, make);
     else

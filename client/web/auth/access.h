@@ -57,8 +57,8 @@ struct access_verdict {
 };
 
 /* Release the grant afterwards. */
-void access_judge(const struct access_rules *rules, const struct access_request *r,
-                  uint64_t now_unix, struct access_verdict *ret);
+void access_decide(const struct access_rules *rules, const struct access_request *r,
+                   uint64_t now_unix, struct access_verdict *ret);
 
 /* The name of the session's cookie. Browsers share cookies between all ports and paths of a host,
  * so the name depends on them. Otherwise, signing in to one muster-web would sign out of
@@ -67,12 +67,12 @@ void access_cookie_name(const struct access_rules *rules, struct slice host,
                         char ret[ACCESS_NAME_BYTES]);
 /* The value of Set-Cookie that starts the browser's session, or ends it if `g` is NULL. If a
  * session requests another one, that does not last longer. */
-void access_cookie(const struct access_rules *rules, struct slice host, const struct grant *g,
-                   uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES]);
+void access_format_cookie(const struct access_rules *rules, struct slice host,
+                          const struct grant *g, uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES]);
 
 /* Whether the server may listen at this address with these rules. Returns MUSTER_EINVAL with
  * `why`. */
-int access_check_start(const struct access_rules *rules, const struct sockaddr *address, char *why,
-                       size_t why_size) MUSTER_MUSTCHECK;
+int access_check_listen_address(const struct access_rules *rules, const struct sockaddr *address,
+                                char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

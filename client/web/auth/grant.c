@@ -9,7 +9,7 @@ void grant_release(struct grant *g)
     *g = (struct grant){0};
 }
 
-bool grant_holds(const struct grant *g, uint64_t now_unix)
+bool grant_is_valid(const struct grant *g, uint64_t now_unix)
 {
     return g->token && !g->token->revoked && (!g->until_unix || now_unix < g->until_unix);
 }
@@ -26,7 +26,7 @@ bool grant_reaches_schedule(const struct grant *g, struct slice name, struct sli
            access_covers(&g->token->queues, queue);
 }
 
-bool grant_is_whole(const struct grant *g)
+bool grant_is_unrestricted(const struct grant *g)
 {
     return g->token && !g->job && access_is_whole(&g->token->schedules) &&
            access_is_whole(&g->token->queues);
@@ -37,8 +37,8 @@ const char *grant_name(const struct grant *g)
     return !g->token ? "nobody" : *g->token->name ? g->token->name : "this-machine";
 }
 
-void grant_watch(const struct grant *g, uint64_t job, uint64_t until_unix,
-                 char ret[SIGNED_TOKEN_TEXT_BYTES])
+void grant_make_watch_token(const struct grant *g, uint64_t job, uint64_t until_unix,
+                            char ret[SIGNED_TOKEN_TEXT_BYTES])
 {
     assert(g->token && job);
     signed_token_write(g->token, SIGNED_TOKEN_WATCH, &(struct signed_token){job, until_unix}, ret);

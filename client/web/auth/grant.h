@@ -13,19 +13,19 @@ struct grant {
 void grant_release(struct grant *g);
 /* Whether it is still valid. Check this repeatedly for anything that lasts, such as an event
  * stream. */
-bool grant_holds(const struct grant *g, uint64_t now_unix);
+bool grant_is_valid(const struct grant *g, uint64_t now_unix);
 /* Whether it reaches a queue's jobs and statistics. Watch tokens reach their job by its ID
  * instead. */
 bool grant_reaches(const struct grant *g, struct slice queue);
 /* Whether it reaches a schedule whose jobs go to `queue`. */
 bool grant_reaches_schedule(const struct grant *g, struct slice name, struct slice queue);
 /* Whether it has no limits, which is necessary for statistics that do not belong to a queue. */
-bool grant_is_whole(const struct grant *g);
+bool grant_is_unrestricted(const struct grant *g);
 /* For the log: the token's name, or "this-machine". */
 const char *grant_name(const struct grant *g);
 /* Creates a watch token for the job's owner. The grant must have a token, and `job` must not be
  * 0. */
-void grant_watch(const struct grant *g, uint64_t job, uint64_t until_unix,
-                 char ret[SIGNED_TOKEN_TEXT_BYTES]);
+void grant_make_watch_token(const struct grant *g, uint64_t job, uint64_t until_unix,
+                            char ret[SIGNED_TOKEN_TEXT_BYTES]);
 
 #endif

@@ -31,7 +31,7 @@ static struct slice split_port(struct slice *host)
     return port;
 }
 
-bool host_is_here(struct slice host)
+bool host_is_loopback(struct slice host)
 {
     (void)split_port(&host);
     return equal(host, slice_str("localhost")) || slice_is(host, "127.0.0.1") ||
@@ -68,7 +68,7 @@ static bool same_place(const struct place *a, const struct place *b)
     return a->https == b->https && equal(a->host, b->host) && slice_eq(a->port, b->port);
 }
 
-bool origin_is(struct slice origin, struct slice host)
+bool origin_matches_host(struct slice origin, struct slice host)
 {
     struct place from, here = {.host = host};
     struct slice rest;
@@ -78,7 +78,7 @@ bool origin_is(struct slice origin, struct slice host)
     return split_url(origin, &from, &rest) && !rest.len && same_place(&from, &here);
 }
 
-bool origin_is_of(struct slice origin, const char *url)
+bool origin_matches_url(struct slice origin, const char *url)
 {
     struct place from, here;
     struct slice rest, path;
@@ -106,11 +106,11 @@ bool url_valid(const char *url)
     return split_url(slice_str(url), &place, &rest) && host_valid(place.host);
 }
 
-bool url_is_here(const char *url)
+bool url_is_loopback(const char *url)
 {
     struct place place;
     struct slice rest;
-    return split_url(slice_str(url), &place, &rest) && host_is_here(place.host);
+    return split_url(slice_str(url), &place, &rest) && host_is_loopback(place.host);
 }
 
 struct slice url_path(const char *url)

@@ -5,17 +5,17 @@
 #include "proto/base/slice.h"
 
 /* Whether a Host always means this machine: localhost, 127.0.0.1 or [::1], with any port. */
-bool host_is_here(struct slice host);
+bool host_is_loopback(struct slice host);
 /* Returns the port of a Host, such as "7680"; "" if it has none. */
 struct slice host_port(struct slice host);
 /* Whether an Origin is that of a page loaded from this Host via http. */
-bool origin_is(struct slice origin, struct slice host);
+bool origin_matches_host(struct slice origin, struct slice host);
 /* Whether an Origin matches the URL. */
-bool origin_is_of(struct slice origin, const char *url);
+bool origin_matches_url(struct slice origin, const char *url);
 /* Whether it is an http:// or https:// URL with a host and without invalid characters. */
 bool url_valid(const char *url);
 /* Whether its host always means this machine. */
-bool url_is_here(const char *url);
+bool url_is_loopback(const char *url);
 /* Its path without a slash at the end; empty if `url` is NULL. */
 struct slice url_path(const char *url);
 

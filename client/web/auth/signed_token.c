@@ -22,7 +22,7 @@ static void seal(const struct token *by, enum signed_token_kind kind, const uint
     (void)crypto_generichash(ret, ALL_BYTES - SEAL_AT, said, sizeof said, by->key, sizeof by->key);
 }
 
-uint64_t signed_token_batch(const struct token *by, struct slice name)
+uint64_t signed_token_batch_number(const struct token *by, struct slice name)
 {
     /* Another length than a seal's makes it another function. */
     uint8_t hash[crypto_generichash_BYTES_MIN];
@@ -42,8 +42,8 @@ void signed_token_write(const struct token *by, enum signed_token_kind kind,
     (void)sodium_bin2base64(ret, SIGNED_TOKEN_TEXT_BYTES, bytes, sizeof bytes, VARIANT);
 }
 
-struct token *signed_token_read(const struct tokens *tokens, enum signed_token_kind kind,
-                                struct slice text, struct signed_token *ret)
+struct token *signed_token_verify(const struct tokens *tokens, enum signed_token_kind kind,
+                                  struct slice text, struct signed_token *ret)
 {
     uint8_t bytes[ALL_BYTES], right[ALL_BYTES - SEAL_AT];
     size_t len, cursor = 0;

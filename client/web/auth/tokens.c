@@ -18,7 +18,7 @@
 #define SECRET_BYTES 32
 #define SECRET_FILE  "watch-secret"
 
-_Static_assert(TOKEN_TEXT_BYTES == sizeof TOKEN_BEGIN + 2 * SECRET_BYTES, "a token has all bits");
+_Static_assert(TOKEN_TEXT_BYTES == sizeof TOKEN_PREFIX + 2 * SECRET_BYTES, "a token has all bits");
 
 const char *const web_role_names[WEB_ROLE_COUNT] = {
 #define ROLE(symbol, name) [WEB_ROLE_##symbol] = (name),
@@ -43,10 +43,10 @@ void token_release(struct token *token)
     free(token);
 }
 
-bool token_begins(struct slice text)
+bool token_has_prefix(struct slice text)
 {
-    const size_t len = strlen(TOKEN_BEGIN);
-    return text.len >= len && memcmp(text.data, TOKEN_BEGIN, len) == 0;
+    const size_t len = strlen(TOKEN_PREFIX);
+    return text.len >= len && memcmp(text.data, TOKEN_PREFIX, len) == 0;
 }
 
 static struct slice name_of(const struct token *token)
@@ -85,8 +85,8 @@ int token_make(char ret_text[TOKEN_TEXT_BYTES], uint8_t ret_hash[TOKEN_HASH_BYTE
     if (sodium_init() < 0)
         return MUSTER_EIO;
     randombytes_buf(secret, sizeof secret);
-    memcpy(ret_text, TOKEN_BEGIN, strlen(TOKEN_BEGIN));
-    (void)sodium_bin2hex(ret_text + strlen(TOKEN_BEGIN), 2 * SECRET_BYTES + 1, secret,
+    memcpy(ret_text, TOKEN_PREFIX, strlen(TOKEN_PREFIX));
+    (void)sodium_bin2hex(ret_text + strlen(TOKEN_PREFIX), 2 * SECRET_BYTES + 1, secret,
                          sizeof secret);
     token_hash(slice_str(ret_text), ret_hash);
     sodium_memzero(secret, sizeof secret);
@@ -142,7 +142,7 @@ static int take_token(struct reader *r, struct slice line, struct token *token)
     if (which < 0)
         return which;
     token->role = (enum web_role)which;
-    if (token_begins(hash))
+    if (token_has_prefix(hash))
         return access_file_refuse(
             f, "%s: this is the token itself, but its hash is needed: printf %%s TOKEN | sha256sum",
             token->name);
@@ -187,7 +187,7 @@ static int check_reach(struct access_file *f)
     return MUSTER_EINVAL;
 }
 
-int tokens_read_any(const char *path, struct tokens **ret, char *why, size_t why_size)
+int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, size_t why_size)
 {
     struct reader r = {.tokens = calloc(1, sizeof *r.tokens)};
     struct slice line;
@@ -212,7 +212,7 @@ int tokens_read_any(const char *path, struct tokens **ret, char *why, size_t why
 
 int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size)
 {
-    int error = tokens_read_any(path, ret, why, why_size);
+    int error = tokens_read_allow_empty(path, ret, why, why_size);
     if (error || (*ret)->by_name.count)
         return error;
     (void)snprintf(why, why_size,
@@ -240,7 +240,7 @@ static void keep_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES])
     (void)close(fd);
 }
 
-int tokens_of_anyone(const char *dir, struct tokens **ret)
+int tokens_new_anonymous(const char *dir, struct tokens **ret)
 {
     struct tokens *tokens = calloc(1, sizeof *tokens);
     struct token *token = calloc(1, sizeof *token);
@@ -297,9 +297,9 @@ void tokens_replace(struct tokens *tokens, struct tokens **newer)
 /* Only such a text has enough entropy for a plain hash. */
 static bool is_token(struct slice text)
 {
-    const size_t before = strlen(TOKEN_BEGIN);
+    const size_t before = strlen(TOKEN_PREFIX);
     uint8_t secret[SECRET_BYTES];
-    bool is = text.len == TOKEN_TEXT_BYTES - 1 && token_begins(text) &&
+    bool is = text.len == TOKEN_TEXT_BYTES - 1 && token_has_prefix(text) &&
               curve_parse(slice_of(text.data + before, text.len - before), secret) == 0;
     sodium_memzero(secret, sizeof secret);
     return is;

@@ -12,7 +12,7 @@
 #include "proto/base/text/text.h"
 #include "proto/model/access.h"
 
-#define TOKEN_BEGIN      "muster_" /* so that people and secret scanners recognize tokens */
+#define TOKEN_PREFIX     "muster_" /* so that people and secret scanners recognize tokens */
 #define TOKEN_TEXT_BYTES 72        /* the prefix, 64 hex digits, and NUL */
 #define TOKEN_HASH_BYTES 32
 #define TOKENS_MAX       10000               /* limited, since a token is compared with each */
@@ -47,11 +47,11 @@ extern const char *const web_role_names[WEB_ROLE_COUNT];
  * file, line and error in `why`. */
 int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* The same, but the file may have no tokens. */
-int tokens_read_any(const char *path, struct tokens **ret, char *why,
-                    size_t why_size) MUSTER_MUSTCHECK;
+int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why,
+                            size_t why_size) MUSTER_MUSTCHECK;
 /* Creates the table for servers without tokens, with one nameless token for all requests from this
  * machine. Its secret is kept in `dir`, unless that is NULL. Returns MUSTER_ENOMEM. */
-int tokens_of_anyone(const char *dir, struct tokens **ret) MUSTER_MUSTCHECK;
+int tokens_new_anonymous(const char *dir, struct tokens **ret) MUSTER_MUSTCHECK;
 void tokens_free(struct tokens **tokens);
 
 /* Replaces the tokens with a newer version, and frees *newer. Tokens that are the same in both keep
@@ -59,7 +59,7 @@ void tokens_free(struct tokens **tokens);
 void tokens_replace(struct tokens *tokens, struct tokens **newer);
 
 /* Whether a text looks like a token. */
-bool token_begins(struct slice text);
+bool token_has_prefix(struct slice text);
 /* Finds the token with this text; NULL: none. Takes constant time. */
 struct token *tokens_find(const struct tokens *tokens, struct slice text);
 

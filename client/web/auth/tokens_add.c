@@ -130,7 +130,7 @@ int tokens_add(const char *path, const struct token *token, char *why, size_t wh
     (void)snprintf(a.fresh, sizeof a.fresh, "%s.new", a.path);
     int error = lock(&a);
     if (!error)
-        error = tokens_read_any(a.path, &there, why, why_size);
+        error = tokens_read_allow_empty(a.path, &there, why, why_size);
     if (!error && strmap_get(&there->by_name, slice_str(token->name))) {
         (void)snprintf(why, why_size,
                        "%s already has a token %s; use another name, or delete its line first",

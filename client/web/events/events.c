@@ -42,7 +42,7 @@ static struct events *events_of(const struct reader *r)
 static bool may_see(const struct reader *r, struct slice queue)
 {
     const struct grant *g = &r->stream.request->grant;
-    return queue.len ? grant_reaches(g, queue) : grant_is_whole(g);
+    return queue.len ? grant_reaches(g, queue) : grant_is_unrestricted(g);
 }
 
 /* ---- telling ---- */
@@ -122,7 +122,7 @@ static void tell(struct events *e, struct slice topic, struct slice queue, const
     if (text->error)
         return;
     (void)ring_add(&e->ring, &record); /* if it does not fit, its readers notice a gap */
-    feed_tell(e->feed, &record, place);
+    feed_notify_listeners(e->feed, &record, place);
 }
 
 static void tell_item(struct events *e, struct slice topic, struct slice item, struct buf *text)
@@ -144,11 +144,11 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
         (void)buf_printf(&text,
                          "data: {\"topic\":\"%.*s\",\"count\":%" PRIu64 ",\"elided\":true}\n\n",
                          SLICE_FMT(topic), events->count);
-        follows_look_at_all(e->follows);
+        follows_refresh_all(e->follows);
         tell(e, topic, topics_queue(topic), &text);
     } else
         for (struct slice item; field_list_next(&items, &item);) {
-            follows_told(e->follows, topic, item);
+            follows_on_event(e->follows, topic, item);
             if (readers)
                 tell_item(e, topic, item, &text);
         }
@@ -171,7 +171,7 @@ static void on_live(struct feed_listener *l)
     if (list_empty(&r->link)) {
         r->gap = "missed";
         stream_wake(&r->stream);
-    } else if (feed_live(events_of(r)->feed, l->watch)) {
+    } else if (feed_is_live(events_of(r)->feed, l->watch)) {
         r->number = events_of(r)->ring.last;
         begin(r);
     }
@@ -198,7 +198,7 @@ static void resume(struct reader *r, const char *last_id)
     }
     uint64_t last = strtoull(last_id + start + 1, NULL, 16);
     const struct feed_watch *w = r->listener.watch;
-    if (!feed_live(e->feed, w) || last < w->since || !ring_find(&e->ring, last, &r->place)) {
+    if (!feed_is_live(e->feed, w) || last < w->since || !ring_find(&e->ring, last, &r->place)) {
         r->gap = "late";
         r->place = NOWHERE;
         return;
@@ -220,8 +220,8 @@ static bool take_topics(struct request *request, struct reader *r)
         size_t len = word.len + 1;
         (void)snprintf(to, len, "%.*s", SLICE_FMT(word));
         if (!word.len || slice_is(word, FEED_BEAT_TOPIC) || !topics_add(&r->topics, to, &near)) {
-            problem(request, MUSTER_EINVAL, "no topic begins with \"%.100s\"%s", p->value,
-                    nearest_hint(near, hint));
+            answer_problem(request, MUSTER_EINVAL, "no topic begins with \"%.100s\"%s", p->value,
+                           nearest_hint(near, hint));
             return false;
         }
         to += len;
@@ -238,7 +238,7 @@ static struct reader *reader_new(struct request *request)
         bytes += strlen(request->params[i].value) + 1;
     struct reader *r = calloc(1, sizeof *r + bytes);
     if (!r) {
-        problem(request, MUSTER_ENOMEM, "%s", "");
+        answer_problem(request, MUSTER_ENOMEM, "%s", "");
         return NULL;
     }
     stream_init(&r->stream, request, next);
@@ -254,9 +254,10 @@ static struct reader *reader_new(struct request *request)
 
 static void tell_refused(struct request *request)
 {
-    problem_as(request, 502, err_code(MUSTER_EDENIED),
-               "the broker's feed refuses this server's key; it needs a monitor's or admin's "
-               "key for all queues");
+    answer_problem_as(
+        request, 502, err_code(MUSTER_EDENIED),
+        "the broker's feed refuses this server's key; it needs a monitor's or admin's "
+        "key for all queues");
 }
 
 /* The answer starts once nothing is missed any more, so a reader that fetches the state then has
@@ -269,10 +270,10 @@ void web_events(struct request *request)
     if (!r || !take_topics(request, r))
         return;
     if (feed_listen(e->feed, &r->topics, &r->listener)) {
-        problem(request, MUSTER_ENOMEM, "%s", "");
+        answer_problem(request, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    if (feed_refused(e->feed)) { /* the listener remains for now, so the feed tries again */
+    if (feed_is_refused(e->feed)) { /* the listener remains for now, so the feed tries again */
         tell_refused(request);
         return;
     }
@@ -281,7 +282,7 @@ void web_events(struct request *request)
     else
         r->number = e->ring.last;
     list_push_back(&e->waiting, &r->link);
-    if (feed_live(e->feed, r->listener.watch))
+    if (feed_is_live(e->feed, r->listener.watch))
         begin(r);
 }
 
@@ -310,7 +311,7 @@ void events_tick(struct web *w, uint64_t now_ms)
     feed_tick(e->feed, now_ms);
     follows_tick(e->follows, now_ms);
     follow_auth_wait_tick(e, now_ms);
-    if (feed_refused(e->feed))
+    if (feed_is_refused(e->feed))
         refuse_readers(e);
     LIST_FOREACH_SAFE (it, &e->waiting) {
         struct reader *r = CONTAINER_OF(it, struct reader, link);

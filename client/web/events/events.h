@@ -30,14 +30,14 @@ void events_end(struct web *w);
 int follows_new(struct events *e, struct follows **ret) MUSTER_MUSTCHECK;
 void follows_free(struct follows **f);
 /* Reads the parameters of a request for a job's events. Returns false after answering. */
-bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief);
+bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief);
 /* Turns a stream that has begun into one that follows the job, and frees `begun`. Returns false
  * when out of memory. */
-bool follow_on(struct stream *begun, uint64_t id, bool logs);
+bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs);
 /* Handles an event of the feed about the job with this ID, whether or not it is followed. */
-void follows_told(struct follows *all, struct slice topic, struct slice item);
+void follows_on_event(struct follows *all, struct slice topic, struct slice item);
 /* Too many events for the feed to list them: some may be about followed jobs. */
-void follows_look_at_all(struct follows *all);
+void follows_refresh_all(struct follows *all);
 void follows_tick(struct follows *all, uint64_t now_ms);
 
 #endif

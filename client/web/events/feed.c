@@ -62,7 +62,7 @@ static void begin_round(struct line *l, struct feed_watch *w, uint64_t now_ms)
     struct feed_part *p = &w->parts[l->index];
     if (p->sync_topic[0])
         feed_unsubscribe(&l->conn, p->sync_topic);
-    feed_sync_topic(p->sync_topic);
+    feed_make_sync_topic(p->sync_topic);
     feed_subscribe(&l->conn, p->sync_topic);
     monitor_core_begin(&p->core, now_ms);
     p->live = false;
@@ -390,7 +390,7 @@ bool feed_has_readers(const struct feed *f)
     return false;
 }
 
-void feed_tell(struct feed *f, const struct ring_record *record, uint64_t place)
+void feed_notify_listeners(struct feed *f, const struct ring_record *record, uint64_t place)
 {
     LIST_FOREACH (watches, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(watches, struct feed_watch, link);
@@ -405,7 +405,7 @@ void feed_tell(struct feed *f, const struct ring_record *record, uint64_t place)
     }
 }
 
-bool feed_live(const struct feed *f, const struct feed_watch *w)
+bool feed_is_live(const struct feed *f, const struct feed_watch *w)
 {
     struct muster_broker_info info;
     size_t live = 0;
@@ -417,7 +417,7 @@ bool feed_live(const struct feed *f, const struct feed_watch *w)
     return live > 0;
 }
 
-bool feed_refused(const struct feed *f)
+bool feed_is_refused(const struct feed *f)
 {
     for (size_t i = 0; i < f->line_count; i++)
         if (f->lines[i].told != CONN_DENIED)

@@ -63,10 +63,10 @@ void feed_unlisten(struct feed_listener *l);
  * message. */
 bool feed_has_readers(const struct feed *f);
 /* Calls on_event of the listeners to which it is new. */
-void feed_tell(struct feed *f, const struct ring_record *record, uint64_t place);
+void feed_notify_listeners(struct feed *f, const struct ring_record *record, uint64_t place);
 /* Whether at least one broker is connected, and no event of connected ones is missed. */
-bool feed_live(const struct feed *f, const struct feed_watch *w);
+bool feed_is_live(const struct feed *f, const struct feed_watch *w);
 /* Whether all brokers refuse this server's key. */
-bool feed_refused(const struct feed *f);
+bool feed_is_refused(const struct feed *f);
 
 #endif

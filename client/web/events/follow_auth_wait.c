@@ -74,7 +74,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
         u->absent = true;
         list_remove(&u->link);
         stream_wake(&u->stream);
-    } else if (known && follow_on(&u->stream, u->id, u->logs)) {
+    } else if (known && follow_take_over_stream(&u->stream, u->id, u->logs)) {
         unknown_free(u);
     }
     muster_reply_destroy(&reply);
@@ -106,11 +106,11 @@ void follow_auth_wait(struct request *r)
 {
     uint64_t id;
     bool logs, brief;
-    if (!follow_read(r, &id, &logs, &brief))
+    if (!follow_parse_params(r, &id, &logs, &brief))
         return;
     struct unknown *u = calloc(1, sizeof *u);
     if (!u) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     stream_init(&u->stream, r, next);

@@ -86,7 +86,7 @@ static const struct buf *state_for(const struct follower *who)
 {
     const struct grant *g = &who->stream.request->grant;
     const struct job_texts *state = &who->of->state;
-    return g->job ? &state->watched : grant_is_whole(g) ? &state->whole : &state->limited;
+    return g->job ? &state->watched : grant_is_unrestricted(g) ? &state->whole : &state->limited;
 }
 
 /* The event's ID is the position in the log before the pending text. It need not include the state,
@@ -154,7 +154,7 @@ static void set_state(struct follow *f, struct job_texts *texts, bool ended)
     f->hash = hash_bytes(buf_slice(&texts->whole));
     f->states++;
     LIST_FOREACH (it, &f->followers)
-        job_log_again(&CONTAINER_OF(it, struct follower, link)->log);
+        job_log_on_state_change(&CONTAINER_OF(it, struct follower, link)->log);
 }
 
 /* Listens only to events about jobs of its queue. */
@@ -218,7 +218,7 @@ static void refuse_all(struct follow *f, int error)
             continue;
         }
         who->answered = true;
-        tell_no_job(who->stream.request, error);
+        answer_no_job(who->stream.request, error);
     }
 }
 
@@ -346,7 +346,7 @@ static void take_progress(struct follow *f, struct slice item)
     wake_all(f);
 }
 
-void follows_told(struct follows *all, struct slice topic, struct slice item)
+void follows_on_event(struct follows *all, struct slice topic, struct slice item)
 {
     uint64_t id = all->jobs.count ? field_id(item) : 0;
     struct follow *f = id ? idmap_get(&all->jobs, id) : NULL;
@@ -364,7 +364,7 @@ void follows_told(struct follows *all, struct slice topic, struct slice item)
     look_at(f);
 }
 
-void follows_look_at_all(struct follows *all)
+void follows_refresh_all(struct follows *all)
 {
     size_t cursor = 0;
     uint64_t id;
@@ -449,14 +449,14 @@ static struct follower *follower_new(struct request *r, uint64_t id, bool logs)
     return who;
 }
 
-bool follow_read(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief)
+bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief)
 {
     *ret_logs = *ret_brief = false;
     if (!param_path_id(r, ret_id) || !param_flag(r, "log", ret_logs) ||
         !param_flag(r, "brief", ret_brief))
         return false;
     if (*ret_logs && r->grant.job) {
-        problem(r, MUSTER_EDENIED, "a job's watch token does not show its log");
+        answer_problem(r, MUSTER_EDENIED, "a job's watch token does not show its log");
         return false;
     }
     return true;
@@ -466,18 +466,18 @@ void web_job_events(struct request *r)
 {
     uint64_t id;
     bool logs, brief;
-    if (!follow_read(r, &id, &logs, &brief))
+    if (!follow_parse_params(r, &id, &logs, &brief))
         return;
     struct follower *who = follower_new(r, id, logs);
     if (!who) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     who->stream.brief = brief;
     look_at(who->of);
 }
 
-bool follow_on(struct stream *begun, uint64_t id, bool logs)
+bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs)
 {
     struct follower *who = follower_new(begun->request, id, logs);
     if (!who)
@@ -493,7 +493,7 @@ bool follow_on(struct stream *begun, uint64_t id, bool logs)
 static bool is_late(const struct follow *f, uint64_t now_ms)
 {
     const struct feed_watch *w = f->listener.watch;
-    bool told = w && !f->unsure && feed_live(f->all->events->feed, w);
+    bool told = w && !f->unsure && feed_is_live(f->all->events->feed, w);
     uint64_t pause_ms = !told ? POLL_MS : f->waits ? WAIT_MS : UINT64_MAX;
     return !f->ended && now_ms >= f->looked_ms && now_ms - f->looked_ms >= pause_ms;
 }

@@ -41,7 +41,7 @@ static int job_json_watched(struct slice job, struct buf *out)
 {
     struct buf part;
     buf_init(&part, job.len + 256);
-    token_scope_watched(job, &part);
+    token_scope_write_watched_job(job, &part);
     int error = job_json(buf_slice(&part), false, out);
     buf_fini(&part);
     return error;

@@ -39,7 +39,7 @@ void subscriber_tick(struct subscriber *s, struct web *w)
         return;
     if (!s->listens)
         s->listens = feed_listen(feed, &topics, &s->listener) == 0;
-    if (s->listens && feed_refused(feed)) { /* otherwise, it would keep trying */
+    if (s->listens && feed_is_refused(feed)) { /* otherwise, it would keep trying */
         subscriber_end(s);
         s->refused = true;
     }

@@ -67,7 +67,7 @@ static uint32_t place_of(const struct calendar_entry *e, uint64_t slot)
     return low;
 }
 
-void calendar_cut(struct calendar_entry *e, uint64_t from_ms)
+void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms)
 {
     uint32_t kept = place_of(e, from_ms / SLOT_MS);
     for (uint32_t at = kept; from_ms && at < e->count; at++)
@@ -101,7 +101,7 @@ static int grow(struct calendar_entry *e)
     return 0;
 }
 
-int calendar_take(struct calendar_entry *e, const void *cells, uint32_t count)
+int calendar_load_cells(struct calendar_entry *e, const void *cells, uint32_t count)
 {
     while (e->room < count)
         if (grow(e))
@@ -182,7 +182,7 @@ static int add_together(struct calendar_entry *e, struct slice row)
     return 0;
 }
 
-int calendar_row(struct calendar_entry *e, struct slice row)
+int calendar_count_row(struct calendar_entry *e, struct slice row)
 {
     uint64_t many = field_number(row, "count");
     enum fire_verdict verdict;

@@ -54,15 +54,16 @@ struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, boo
 void calendar_forget(struct calendar *c, struct calendar_entry *e);
 
 /* Adds cells that were saved. Returns 0 or MUSTER_ENOMEM. */
-int calendar_take(struct calendar_entry *e, const void *cells, uint32_t count) MUSTER_MUSTCHECK;
+int calendar_load_cells(struct calendar_entry *e, const void *cells,
+                        uint32_t count) MUSTER_MUSTCHECK;
 /* Clears the counts from this time on, which must be the start of a slot, to count them again.
  * 0: forgets everything. */
-void calendar_cut(struct calendar_entry *e, uint64_t from_ms);
+void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms);
 /* Drops everything older than CALENDAR_DAYS. */
 void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
 /* Counts a row of the ledger, which was read from `begin_ms` on. A row for several times is counted
  * at each time when a run was due, unless that was already counted. Returns 0 or MUSTER_ENOMEM. */
-int calendar_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCHECK;
+int calendar_count_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCHECK;
 
 /* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting",
  * "completed"}], "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left

@@ -79,7 +79,7 @@ static bool take(struct calendar *c, struct slice *left, bool first_format)
     if (left->len < bytes)
         return false;
     struct calendar_entry *e = calendar_entry(c, slice_str(record.name), true);
-    if (e && calendar_take(e, left->data, record.count) == 0) {
+    if (e && calendar_load_cells(e, left->data, record.count) == 0) {
         e->since_ms = record.since_ms;
         e->read_ms = record.read_ms;
         for (uint32_t i = 0; first_format && i < e->count; i++)

@@ -55,17 +55,17 @@ static void tell(struct request *r)
     const char *place = http_param(r, "timezone");
     const struct zone *zone = NULL;
     if (place && zones_find(r->web->zones, slice_str(place), &zone)) {
-        problem(r, MUSTER_EINVAL, "timezone: %s", zones_error(r->web->zones));
+        answer_problem(r, MUSTER_EINVAL, "timezone: %s", zones_error(r->web->zones));
         return;
     }
     json_t *list = json_array();
     size_t cursor = 0;
     for (struct calendar_entry *e; (e = strmap_next(&s->calendar.entries, &cursor));)
         if (e->since_ms &&
-            (grant_is_whole(&r->grant) ||
+            (grant_is_unrestricted(&r->grant) ||
              grant_reaches_schedule(&r->grant, slice_str(e->name), slice_str(e->queue))))
             (void)json_array_append_new(list, calendar_json(e, zone, clock_wall_ms()));
-    answer_tree(r, json_pack("{s:s, s:o}", "timezone", place ? place : "UTC", "schedules", list));
+    answer_json(r, json_pack("{s:s, s:o}", "timezone", place ? place : "UTC", "schedules", list));
 }
 
 static void waiter_end(struct request *r)
@@ -87,7 +87,7 @@ static void answer_all(struct calendar_sampler *s, int error)
         if (s->done_ms)
             tell(r);
         else
-            pending_problem(r, error, NULL, "");
+            answer_broker_error(r, error, NULL, "");
     }
 }
 
@@ -143,7 +143,7 @@ static void next_ledger(struct calendar_sampler *s)
         finish(s);
         return;
     }
-    calendar_cut(s->entry, s->entry->begin_ms);
+    calendar_clear_from(s->entry, s->entry->begin_ms);
     s->before_ms = 0;
     s->pages = PAGES_MAX;
     ask_ledger(s);
@@ -175,11 +175,11 @@ static void on_ledger(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
     struct field_list rows = {0};
-    error = error ? error : ledger_page(reply_body(reply), &s->before_ms, &rows);
+    error = error ? error : ledger_page_read(reply_body(reply), &s->before_ms, &rows);
     bool more = rows.count && muster_reply_more(reply, NULL);
     for (struct slice row; !error && field_list_next(&rows, &row);) {
         note_unfinished(s, row);
-        error = calendar_row(s->entry, row);
+        error = calendar_count_row(s->entry, row);
     }
     if (error && error != MUSTER_ENOTFOUND) { /* deleted in the meantime */
         s->entry->whole_ms = 0;
@@ -205,16 +205,16 @@ static uint64_t changed_since(const struct calendar_sampler *s, const struct cal
 /* Determines where to start reading its ledger. */
 static void look_at(struct calendar_sampler *s, const struct schedule_status *seen)
 {
-    struct calendar_entry *e = calendar_entry(&s->calendar, seen->told.name, true);
+    struct calendar_entry *e = calendar_entry(&s->calendar, seen->stored.name, true);
     if (!e)
         return;
-    uint64_t told = hash_bytes(seen->raw), kept_ms = backfill_remembered(seen);
+    uint64_t told = hash_bytes(seen->raw), kept_ms = backfill_ledger_start_ms(seen);
     bool known = e->since_ms && e->read_ms >= kept_ms;
     bool whole = !known || seen->now_ms >= e->whole_ms + WHOLE_MS;
     uint64_t begin_ms = whole ? kept_ms : changed_since(s, e, told);
     e->listed = s->reading;
     e->planned = seen->planned;
-    e->paused = seen->told.paused;
+    e->paused = seen->stored.paused;
     e->plan = seen->plan;
     (void)snprintf(e->queue, sizeof e->queue, "%.*s",
                    SLICE_FMT(seen->readable ? seen->definition.queue : SLICE_EMPTY));
@@ -225,7 +225,7 @@ static void look_at(struct calendar_sampler *s, const struct schedule_status *se
         if (begin_ms < kept_ms)
             begin_ms = (kept_ms + SLOT_MS - 1) / SLOT_MS * SLOT_MS;
     } else { /* there may be a gap in between */
-        calendar_cut(e, 0);
+        calendar_clear_from(e, 0);
         e->read_ms = 0;
         e->since_ms = begin_ms ? begin_ms : 1;
     }
@@ -243,13 +243,13 @@ static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_st
         return;
     s->warned = s->reading;
     log_line("warn", "schedule %.*s is overdue: no scheduler runs it; start `muster scheduler`",
-             SLICE_FMT(seen->told.name));
+             SLICE_FMT(seen->stored.name));
 }
 
 static int take_schedule(void *state, const struct schedule_status *seen)
 {
     warn_if_overdue(state, seen);
-    if (!seen->told.deleted)
+    if (!seen->stored.deleted)
         look_at(state, seen);
     return 0;
 }
@@ -307,7 +307,7 @@ static void on_missed(struct subscriber *e)
         one->whole_ms = 0;
 }
 
-void calendar_look_again(struct web *w, const char *schedule)
+void calendar_mark_stale(struct web *w, const char *schedule)
 {
     struct calendar_sampler *s = w->samplers[SAMPLER_CALENDAR];
     struct calendar_entry *e = calendar_entry(&s->calendar, slice_str(schedule), false);
@@ -320,7 +320,7 @@ void web_calendar(struct request *r)
     struct calendar_sampler *s = r->web->samplers[SAMPLER_CALENDAR];
     struct waiter *w = calloc(1, sizeof *w);
     if (!w) {
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
     w->request = r;

@@ -5,6 +5,6 @@
 #include "client/web/web.h"
 
 /* Reads the whole ledger again, since verdicts on old times may have changed. */
-void calendar_look_again(struct web *w, const char *schedule);
+void calendar_mark_stale(struct web *w, const char *schedule);
 
 #endif

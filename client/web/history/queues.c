@@ -88,7 +88,7 @@ static uint32_t take_column(struct queue_history *h, struct slice queue)
     return at;
 }
 
-int queue_history_index(struct queue_history *h)
+int queue_history_rebuild_index(struct queue_history *h)
 {
     for (uint32_t i = 1; i < QUEUE_HISTORY_COLUMNS; i++) {
         struct queue_history_column *column = &h->columns[i];
@@ -133,7 +133,7 @@ static void forget(struct queue_history_row *row, uint32_t from, uint32_t to)
     row->used = to;
 }
 
-void queue_history_sample(struct queue_history *h, uint64_t unix_s)
+void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s)
 {
     h->now_s = unix_s;
     struct queue_history_row *row = row_of(h, FINE);
@@ -187,7 +187,7 @@ void queue_history_add(struct queue_history *h, struct slice queue,
 
 /* Recalculates the current coarse step from its fine ones, so it is also correct after a
  * restart. */
-void queue_history_sampled(struct queue_history *h)
+void queue_history_end_sample(struct queue_history *h)
 {
     struct queue_history_row *row = row_of(h, COARSE);
     struct queue_history_view view = {FINE, h->now_s - h->now_s % COARSE->step_s, 1,
@@ -197,7 +197,7 @@ void queue_history_sampled(struct queue_history *h)
     for (uint32_t c = 0; c < h->used; c++)
         for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
             row->cells[c].figures[i] =
-                queue_history_at(h, &view, 0, c, (enum queue_history_figure)i);
+                queue_history_value_at(h, &view, 0, c, (enum queue_history_figure)i);
 }
 
 /* ---- reading ---- */
@@ -237,8 +237,8 @@ static float fold(float *values, uint32_t count, enum fold how)
     return how == MEAN ? sum / (float)count : most;
 }
 
-float queue_history_at(const struct queue_history *h, const struct queue_history_view *view,
-                       uint32_t point, uint32_t column, enum queue_history_figure figure)
+float queue_history_value_at(const struct queue_history *h, const struct queue_history_view *view,
+                             uint32_t point, uint32_t column, enum queue_history_figure figure)
 {
     const struct queue_history_span *span = view->span;
     uint64_t step = view->begin_s / span->step_s + (uint64_t)point * view->merged;

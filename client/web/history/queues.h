@@ -62,14 +62,14 @@ struct queue_history {
 int queue_history_init(struct queue_history *h) MUSTER_MUSTCHECK;
 void queue_history_fini(struct queue_history *h);
 /* Call after filling in rows and columns directly. */
-int queue_history_index(struct queue_history *h) MUSTER_MUSTCHECK;
+int queue_history_rebuild_index(struct queue_history *h) MUSTER_MUSTCHECK;
 
 /* For each sample, call this with its time, then add each queue, then end it. A queue may be added
  * several times, once per broker. */
-void queue_history_sample(struct queue_history *h, uint64_t unix_s);
+void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s);
 void queue_history_add(struct queue_history *h, struct slice queue,
                        const struct queue_history_cell *cell);
-void queue_history_sampled(struct queue_history *h);
+void queue_history_end_sample(struct queue_history *h);
 /* The row for this time in a span. */
 uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s);
 
@@ -85,7 +85,7 @@ struct queue_history_view queue_history_view_of(const struct queue_history *h,
                                                 const struct queue_history_span *span,
                                                 uint64_t unix_s, uint32_t points);
 /* NAN: unknown. */
-float queue_history_at(const struct queue_history *h, const struct queue_history_view *view,
-                       uint32_t point, uint32_t column, enum queue_history_figure figure);
+float queue_history_value_at(const struct queue_history *h, const struct queue_history_view *view,
+                             uint32_t point, uint32_t column, enum queue_history_figure figure);
 
 #endif

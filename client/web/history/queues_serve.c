@@ -47,7 +47,7 @@ static void on_queues(void *state, int error, muster_reply_t *reply)
     struct field_list queues = field_list_of(reply);
     struct slice queue;
     s->step = now_s / queue_history_spans[0].step_s;
-    queue_history_sample(&s->history, now_s);
+    queue_history_begin_sample(&s->history, now_s);
     while (field_list_next(&queues, &queue)) {
         struct slice name = field_text(queue, "queue");
         struct queue_history_cell cell;
@@ -56,7 +56,7 @@ static void on_queues(void *state, int error, muster_reply_t *reply)
         if (name_valid(name))
             queue_history_add(&s->history, name, &cell);
     }
-    queue_history_sampled(&s->history);
+    queue_history_end_sample(&s->history);
     queue_history_file_write(&s->file, &s->history);
 }
 
@@ -65,7 +65,8 @@ static bool is_open(struct queue_sampler *s)
 {
     if (s->file.fd >= 0 || !s->file.path)
         return true;
-    return queue_history_file_open(&s->file, &s->history) && !queue_history_index(&s->history);
+    return queue_history_file_open(&s->file, &s->history) &&
+           !queue_history_rebuild_index(&s->history);
 }
 
 static void poll_queues(void *state)
@@ -143,7 +144,7 @@ static void put_points(struct answer *a, uint32_t column, enum queue_history_fig
 {
     for (uint32_t i = 0; i < a->view.points; i++) {
         (void)buf_append(&a->text, i ? "," : "[", 1);
-        put_number(&a->text, queue_history_at(a->history, &a->view, i, column, figure));
+        put_number(&a->text, queue_history_value_at(a->history, &a->view, i, column, figure));
     }
     (void)buf_append(&a->text, "]", 1);
 }
@@ -188,8 +189,8 @@ static void put_queues(struct answer *a, const struct request *r)
 static bool has_others(const struct answer *a)
 {
     for (uint32_t i = 0; i < a->view.points; i++)
-        if (!isnan(queue_history_at(a->history, &a->view, i, QUEUE_HISTORY_OTHERS,
-                                    QUEUE_HISTORY_ready)))
+        if (!isnan(queue_history_value_at(a->history, &a->view, i, QUEUE_HISTORY_OTHERS,
+                                          QUEUE_HISTORY_ready)))
             return true;
     return false;
 }
@@ -205,7 +206,7 @@ static void write_answer(struct answer *a, const struct request *r)
                      a->view.points, QUEUE_HISTORY_QUEUES);
     put_queues(a, r);
     (void)buf_printf(&a->text, "],\"others\":");
-    if (!http_param(r, "queue") && grant_is_whole(&r->grant) && has_others(a)) {
+    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_others(a)) {
         (void)buf_append(&a->text, "{", 1);
         put_figures(a, QUEUE_HISTORY_OTHERS, false);
         (void)buf_append(&a->text, "}", 1);
@@ -221,7 +222,7 @@ static const struct queue_history_span *find_span(struct request *r)
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
         if (!name || strcmp(name, queue_history_spans[i].name) == 0)
             return &queue_history_spans[i];
-    problem(r, MUSTER_EINVAL, "span is 1h or 3d, not \"%.100s\"", name);
+    answer_problem(r, MUSTER_EINVAL, "span is 1h or 3d, not \"%.100s\"", name);
     return NULL;
 }
 
@@ -230,10 +231,11 @@ static bool is_figure(struct request *r, const char *name)
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
         if (!name || strcmp(name, kept[i].key) == 0)
             return true;
-    problem(r, MUSTER_EINVAL,
-            "figure is ready, blocked, running, submitted_per_s, completed_per_s, failed_per_s, "
-            "wait_ms or run_ms, not \"%.100s\"",
-            name);
+    answer_problem(
+        r, MUSTER_EINVAL,
+        "figure is ready, blocked, running, submitted_per_s, completed_per_s, failed_per_s, "
+        "wait_ms or run_ms, not \"%.100s\"",
+        name);
     return false;
 }
 
@@ -254,7 +256,7 @@ void web_history(struct request *r)
     buf_init(&a.text, TEXT_MAX);
     write_answer(&a, r);
     if (a.text.error)
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
     else
         http_answer(r, 200, "application/json", &a.text);
     buf_fini(&a.text);

@@ -21,7 +21,7 @@ void worker_history_fini(struct worker_history *r)
     r->events = NULL;
 }
 
-uint64_t worker_history_begin(const struct worker_history *r)
+uint64_t worker_history_oldest_step(const struct worker_history *r)
 {
     return r->now >= r->first + WORKER_HISTORY_STEPS ? r->now - WORKER_HISTORY_STEPS + 1 : r->first;
 }
@@ -29,7 +29,7 @@ uint64_t worker_history_begin(const struct worker_history *r)
 uint32_t worker_history_running(const struct worker_history *r,
                                 const struct worker_history_entry *w, uint64_t step)
 {
-    bool kept = step >= worker_history_begin(r) && step >= w->first && step <= w->last;
+    bool kept = step >= worker_history_oldest_step(r) && step >= w->first && step <= w->last;
     return kept ? w->running[step % WORKER_HISTORY_STEPS] : WORKER_HISTORY_ABSENT;
 }
 
@@ -50,12 +50,12 @@ static struct worker_history_entry *longest_gone(const struct worker_history *r,
     return found;
 }
 
-void worker_history_sample(struct worker_history *r, uint64_t step)
+void worker_history_begin_sample(struct worker_history *r, uint64_t step)
 {
     struct worker_history_entry *gone;
     r->first = r->first && step > r->now ? r->first : step; /* the clock may have been set back */
     r->now = step;
-    while ((gone = longest_gone(r, worker_history_begin(r))))
+    while ((gone = longest_gone(r, worker_history_oldest_step(r))))
         forget(r, gone);
 }
 

@@ -49,7 +49,7 @@ void worker_history_fini(struct worker_history *r);
 
 /* For each sample, call this with its step, then add each worker. Workers that are not added are
  * absent. A worker may be added several times, once per broker. */
-void worker_history_sample(struct worker_history *r, uint64_t step);
+void worker_history_begin_sample(struct worker_history *r, uint64_t step);
 void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
                         struct slice host, uint32_t slots, const struct worker_history_jobs *jobs);
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event);
@@ -58,6 +58,6 @@ void worker_history_add_event(struct worker_history *r, const struct worker_hist
 uint32_t worker_history_running(const struct worker_history *r,
                                 const struct worker_history_entry *w, uint64_t step);
 /* The oldest step that is stored. */
-uint64_t worker_history_begin(const struct worker_history *r);
+uint64_t worker_history_oldest_step(const struct worker_history *r);
 
 #endif

@@ -40,7 +40,7 @@ static void on_workers(void *state, int error, muster_reply_t *reply)
     if (error)
         return;
     struct field_list workers = field_list_of(reply);
-    worker_history_sample(&s->history, s->step);
+    worker_history_begin_sample(&s->history, s->step);
     for (struct slice worker; field_list_next(&workers, &worker);) {
         const struct worker_history_jobs jobs = jobs_of(worker);
         worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
@@ -112,7 +112,7 @@ static json_t *time_json(uint64_t unix_ms)
 static json_t *worker_json(const struct worker_history *r, const struct worker_history_entry *w)
 {
     json_t *running = json_array(), *lasting = json_array();
-    for (uint64_t step = worker_history_begin(r); r->now && step <= r->now; step++) {
+    for (uint64_t step = worker_history_oldest_step(r); r->now && step <= r->now; step++) {
         uint32_t number = worker_history_running(r, w, step);
         (void)json_array_append_new(running, number == WORKER_HISTORY_ABSENT
                                                  ? json_null()
@@ -145,14 +145,14 @@ void web_workers_history(struct request *r)
     const struct worker_sampler *s = r->web->samplers[SAMPLER_WORKERS];
     const struct worker_history *history = &s->history;
     size_t cursor = 0;
-    if (!token_scope_all(r, "workers are"))
+    if (!token_scope_require_all_queues(r, "workers are"))
         return;
     json_t *workers = json_array();
     for (struct worker_history_entry *w; (w = strmap_next(&history->workers, &cursor));)
         (void)json_array_append_new(workers, worker_json(history, w));
-    answer_tree(r,
-                json_pack("{s:o, s:i, s:o, s:o}", "from",
-                          time_json(worker_history_begin(history) * WORKER_HISTORY_STEP_S * 1000),
-                          "step_s", WORKER_HISTORY_STEP_S, "workers", workers, "events",
-                          events_json(history)));
+    answer_json(
+        r, json_pack("{s:o, s:i, s:o, s:o}", "from",
+                     time_json(worker_history_oldest_step(history) * WORKER_HISTORY_STEP_S * 1000),
+                     "step_s", WORKER_HISTORY_STEP_S, "workers", workers, "events",
+                     events_json(history)));
 }

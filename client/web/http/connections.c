@@ -11,7 +11,7 @@
 #define SEND_MS      120000 /* for reading an answer, except streams */
 #define STALE_MS     1000   /* some clients close their direction at once, and still wait */
 
-void connection_enter(struct list *peers, struct connection *p, enum connection_phase phase)
+void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase)
 {
     p->phase = phase;
     p->since_ms = clock_ms();
@@ -25,7 +25,7 @@ void connection_hang_up(const struct connection *p)
     (void)shutdown(p->fd, SHUT_RDWR);
 }
 
-bool connection_abandoned(const struct connection *p)
+bool connection_is_abandoned(const struct connection *p)
 {
     struct tcp_info info;
     socklen_t size = sizeof info;

@@ -22,11 +22,11 @@ struct connection {
     bool unread;                 /* it was answered before it had sent everything */
 };
 
-void connection_enter(struct list *peers, struct connection *p, enum connection_phase phase);
+void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase);
 /* Shuts the connection down. The owner of the descriptor notices and closes it. */
 void connection_hang_up(const struct connection *p);
 /* Whether the client has hung up while its request was waiting to be read. */
-bool connection_abandoned(const struct connection *p);
+bool connection_is_abandoned(const struct connection *p);
 /* If there are too many connections, closes the one that has waited longest. */
 void connections_make_room(struct list *peers);
 /* Closes connections that are slow, gone, or silent for more than `idle_ms`. */

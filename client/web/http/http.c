@@ -79,7 +79,7 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
         /* checked before it is in the list of those that could make room */
         if (++h->connection_count + SPARE > h->options.max_connections)
             connections_make_room(&h->peers);
-        connection_enter(&h->peers, p, CONNECTION_WAITS);
+        connection_set_phase(&h->peers, p, CONNECTION_WAITS);
     } else if (p) {
         if (p->unread)
             linger_add(&h->linger, p->fd);
@@ -138,7 +138,7 @@ static void on_over(void *user, struct MHD_Connection *connection, void **contex
     h->open -= e->begun && !(e->fill && e->request.endless);
     h->bodies -= e->body.cap;
     h->answers -= e->answer;
-    connection_enter(&h->peers, e->peer, CONNECTION_WAITS);
+    connection_set_phase(&h->peers, e->peer, CONNECTION_WAITS);
     buf_fini(&e->body);
     free(e->text);
     free(e);
@@ -230,7 +230,7 @@ void http_add_header(struct request *r, const char *name, const char *value)
         (void)MHD_add_response_header(e->response, name, value);
 }
 
-void http_keep(struct request *r)
+void http_cache_forever(struct request *r)
 {
     struct exchange *e = exchange_of(r);
     if (e->response)
@@ -251,7 +251,7 @@ void http_wake(struct request *r)
         return;
     e->suspended = false;
     if (!e->whole) /* the delay was caused by us */
-        connection_enter(&e->http->peers, e->peer, CONNECTION_SENDS);
+        connection_set_phase(&e->http->peers, e->peer, CONNECTION_SENDS);
     MHD_resume_connection(e->connection);
 }
 
@@ -279,7 +279,7 @@ void http_stream(struct request *r, const char *type, http_fill_fn *fill)
         (void)MHD_set_response_options(e->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
 }
 
-void http_review(struct http *h, bool (*holds)(const struct request *r))
+void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r))
 {
     LIST_FOREACH (it, &h->exchanges) {
         struct exchange *e = CONTAINER_OF(it, struct exchange, link);
@@ -295,7 +295,7 @@ static enum MHD_Result send_answer(struct exchange *e)
 {
     if (!e->response)
         return MHD_NO;
-    connection_enter(&e->http->peers, e->peer, e->fill ? CONNECTION_OURS : CONNECTION_SERVED);
+    connection_set_phase(&e->http->peers, e->peer, e->fill ? CONNECTION_OURS : CONNECTION_SERVED);
     return MHD_queue_response(e->connection, e->status, e->response);
 }
 
@@ -331,14 +331,14 @@ static enum MHD_Result begin(struct exchange *e, const char *method)
     r->method = method;
     (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header, NULL);
     r->body_size = announced(e);
-    if (query_read(query_cut_host(e->text, &e->host), r))
+    if (query_parse(query_split_host(e->text, &e->host), r))
         refuse(e, MUSTER_EINVAL);
     else
         e->http->options.begin(r);
     if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE &&
         r->body_size > e->http->options.max_body)
         refuse(e, MUSTER_ETOOBIG);
-    connection_enter(&e->http->peers, e->peer, CONNECTION_SENDS);
+    connection_set_phase(&e->http->peers, e->peer, CONNECTION_SENDS);
     e->peer->unread = answers_early(e);
     return e->peer->unread ? send_answer(e) : MHD_YES;
 }
@@ -371,7 +371,7 @@ static enum MHD_Result take_part(struct exchange *e, const char *data, size_t *s
     e->peer->received += taken;
     *size -= taken;
     if (taken < part.len && !e->status) {
-        connection_enter(&e->http->peers, e->peer, CONNECTION_OURS);
+        connection_set_phase(&e->http->peers, e->peer, CONNECTION_OURS);
         suspend(e);
     }
     /* uploads may have any length, and are answered afterwards */
@@ -383,7 +383,7 @@ static void handle(struct exchange *e)
 {
     struct request *r = &e->request;
     e->whole = true;
-    connection_enter(&e->http->peers, e->peer, CONNECTION_OURS);
+    connection_set_phase(&e->http->peers, e->peer, CONNECTION_OURS);
     if (e->status)
         return;
     r->body = buf_slice(&e->body);
@@ -405,7 +405,7 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *connection,
     if (!e || h->ending)
         return MHD_NO;
     /* Its sender may have gone on through another server, and this would come out of order. */
-    if (!e->begun && strcmp(method, "GET") != 0 && connection_abandoned(e->peer))
+    if (!e->begun && strcmp(method, "GET") != 0 && connection_is_abandoned(e->peer))
         return MHD_NO;
     if (!e->begun)
         return begin(e, method);
@@ -527,7 +527,7 @@ bool http_run(struct http *h)
     return true;
 }
 
-size_t http_open(const struct http *h)
+size_t http_open_request_count(const struct http *h)
 {
     return h->open;
 }

@@ -82,11 +82,11 @@ bool http_run(struct http *h);
 /* Call regularly: closes silent and slow connections. */
 void http_tick(struct http *h, uint64_t now_ms);
 /* Ends the endless streams for which `holds` returns false. */
-void http_review(struct http *h, bool (*holds)(const struct request *r));
-/* Accepts no more connections. http_open() then returns what is left. */
+void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r));
+/* Accepts no more connections. http_open_request_count() then returns what is left. */
 void http_quiesce(struct http *h);
 /* Number of requests without a complete answer, not counting endless streams. */
-size_t http_open(const struct http *h);
+size_t http_open_request_count(const struct http *h);
 
 /* ---- for handlers ---- */
 
@@ -106,7 +106,7 @@ void http_answer_text(struct request *r, unsigned status, const char *type, stru
 void http_add_header(struct request *r, const char *name, const char *value);
 /* Allows caching the answer forever, since the content at this address never changes. Call right
  * after answering. */
-void http_keep(struct request *r);
+void http_cache_forever(struct request *r);
 
 /* Answers with a stream. `fill` writes up to `max` bytes whenever the client can accept some, and
  * returns their number. 0: nothing now; it is called again after http_wake(). HTTP_STREAM_END: the

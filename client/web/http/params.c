@@ -16,7 +16,7 @@
 
 static bool refuse(struct request *r, const char *what, const char *text, const char *rule)
 {
-    problem(r, MUSTER_EINVAL, "%s is %s, not \"%.200s\"", what, rule, text);
+    answer_problem(r, MUSTER_EINVAL, "%s is %s, not \"%.200s\"", what, rule, text);
     return false;
 }
 
@@ -59,8 +59,9 @@ bool param_number(struct request *r, const char *name, uint64_t least, uint64_t 
         *ret = value;
         return true;
     }
-    problem(r, MUSTER_EINVAL, "%s is a number from %" PRIu64 " to %" PRIu64 ", not \"%.100s\"",
-            name, least, most, text);
+    answer_problem(r, MUSTER_EINVAL,
+                   "%s is a number from %" PRIu64 " to %" PRIu64 ", not \"%.100s\"", name, least,
+                   most, text);
     return false;
 }
 
@@ -82,8 +83,8 @@ bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint6
     if (!text || (!duration_parse(text, ret_ms) && *ret_ms <= most_ms))
         return true;
     duration_format(most_ms, most);
-    problem(r, MUSTER_EINVAL, "%s is a duration such as 10s, at most %s, not \"%.100s\"", name,
-            most, text);
+    answer_problem(r, MUSTER_EINVAL, "%s is a duration such as 10s, at most %s, not \"%.100s\"",
+                   name, most, text);
     return false;
 }
 
@@ -112,7 +113,7 @@ bool param_key(struct request *r, const char *name, const char **ret)
     *ret = http_param(r, name);
     const char *fault = *ret ? group_key_fault(*ret) : NULL;
     if (fault)
-        problem(r, MUSTER_EINVAL, "%s: %s", name, fault);
+        answer_problem(r, MUSTER_EINVAL, "%s: %s", name, fault);
     return !fault;
 }
 

@@ -89,7 +89,7 @@ static void answer(struct request *r, unsigned status, const char *code, const c
     buf_fini(&text);
 }
 
-void problem(struct request *r, int error, const char *format, ...)
+void answer_problem(struct request *r, int error, const char *format, ...)
 {
     char detail[DETAIL_BYTES] = "";
     va_list args;
@@ -99,7 +99,8 @@ void problem(struct request *r, int error, const char *format, ...)
     answer(r, problem_status(error), err_code(error), *detail ? detail : problem_text(error));
 }
 
-void problem_as(struct request *r, unsigned status, const char *code, const char *format, ...)
+void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
+                       ...)
 {
     char detail[DETAIL_BYTES] = "";
     va_list args;

@@ -6,11 +6,11 @@
 #include "client/web/http/http.h"
 
 /* Answers with an error of err.def. `format` adds details, or is "". */
-void problem(struct request *r, int error, const char *format, ...)
+void answer_problem(struct request *r, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* The same for errors that only exist in HTTP, or with another code. */
-void problem_as(struct request *r, unsigned status, const char *code, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
+                       ...) __attribute__((format(printf, 4, 5)));
 /* The HTTP status of an error. */
 unsigned problem_status(int error);
 /* Returns the text of an error as err_text() does, but for errors that say little here: it is this

@@ -23,7 +23,7 @@ int query_decode(char *text, bool plus)
     return 0;
 }
 
-char *query_cut_host(char *text, const char **ret_host)
+char *query_split_host(char *text, const char **ret_host)
 {
     if (strncasecmp(text, "http://", 7) != 0 && strncasecmp(text, "https://", 8) != 0)
         return text;
@@ -37,7 +37,7 @@ char *query_cut_host(char *text, const char **ret_host)
     return path;
 }
 
-int query_read(char *text, struct request *r)
+int query_parse(char *text, struct request *r)
 {
     r->path = text;
     char *at = strchr(text, '?');

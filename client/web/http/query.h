@@ -6,11 +6,11 @@
 
 /* Splits and decodes the text in place, and sets the request's `path` (not decoded) and `params`.
  * MUSTER_EINVAL: a % without two digits, a NUL, or too many parameters. */
-int query_read(char *text, struct request *r) MUSTER_MUSTCHECK;
+int query_parse(char *text, struct request *r) MUSTER_MUSTCHECK;
 /* Decodes %XX in place, and + as a space if `plus` is set. MUSTER_EINVAL as above. */
 int query_decode(char *text, bool plus) MUSTER_MUSTCHECK;
 /* Of an absolute address, returns the path with its parameters, and sets *ret_host; changes `text`.
  * Returns any other address as it is. */
-char *query_cut_host(char *text, const char **ret_host);
+char *query_split_host(char *text, const char **ret_host);
 
 #endif

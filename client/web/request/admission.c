@@ -30,7 +30,7 @@ int admission_begin(struct web *w, char *why, size_t why_size)
     if (o->tokens)
         return tokens_read(o->tokens, &w->rules.tokens, why, why_size);
     char *dir = options_data_dir(o);
-    int error = tokens_of_anyone(dir, &w->rules.tokens);
+    int error = tokens_new_anonymous(dir, &w->rules.tokens);
     free(dir);
     if (error)
         (void)snprintf(why, why_size, "%s", err_text(error));
@@ -51,24 +51,24 @@ void admission_reload(struct web *w)
     }
     tokens_replace(w->rules.tokens, &newer);
     log_line("info", "tokens reloaded: %zu", w->rules.tokens->by_name.count);
-    admission_review(w);
+    admission_end_revoked(w);
 }
 
-bool admission_holds(const struct request *r)
+bool admission_is_still_valid(const struct request *r)
 {
-    return !r->grant.token || grant_holds(&r->grant, now_unix());
+    return !r->grant.token || grant_is_valid(&r->grant, now_unix());
 }
 
-void admission_review(struct web *w)
+void admission_end_revoked(struct web *w)
 {
-    http_review(w->http, admission_holds);
-    pending_review(w);
+    http_end_revoked_streams(w->http, admission_is_still_valid);
+    pending_end_revoked(w);
 }
 
 int admission_may_listen(void *web, const struct sockaddr *address, char *why, size_t why_size)
 {
     struct web *w = web;
-    return access_check_start(&w->rules, address, why, why_size);
+    return access_check_listen_address(&w->rules, address, why, why_size);
 }
 
 /* ---- the log ---- */
@@ -119,7 +119,7 @@ static bool may_log(struct quota *quota, const char *who)
     return false;
 }
 
-void admission_refused(const struct request *r, const char *why)
+void admission_log_refusal(const struct request *r, const char *why)
 {
     char order[ORDER_BYTES], text[ACCESS_WHY_BYTES], user[USER_BYTES];
     if (!may_log(&r->web->refusals, "any"))
@@ -156,14 +156,14 @@ static struct slice header(const struct request *r, const char *name)
 static void find_subject(const struct request *r, struct access_request *ret)
 {
     ret->queue = slice_str(http_param(r, "queue"));
-    if (route_begins(r, "/v1/schedules") || route_begins(r, "/v1/calendar")) {
+    if (route_has_prefix(r, "/v1/schedules") || route_has_prefix(r, "/v1/calendar")) {
         ret->about = ABOUT_SCHEDULES;
         ret->schedule = slice_str(r->name);
-    } else if (route_begins(r, "/v1/session")) {
+    } else if (route_has_prefix(r, "/v1/session")) {
         ret->about = ABOUT_ITSELF;
-    } else if (route_begins(r, "/v1/queues/")) {
+    } else if (route_has_prefix(r, "/v1/queues/")) {
         ret->queue = slice_str(r->name);
-    } else if (route_begins(r, "/v1/batches/")) {
+    } else if (route_has_prefix(r, "/v1/batches/")) {
         ret->batch = slice_str(r->name);
     } else if (*r->name && job_id_parse(r->name, &ret->job)) {
         ret->job = 0;
@@ -185,12 +185,13 @@ static bool read_user(struct request *r)
             r->user[i] = (unsigned char)text[i] < ' ' ? ' ' : text[i];
         return true;
     }
-    problem(r, MUSTER_EINVAL, "Muster-User must be up to %zu bytes of UTF-8, percent-encoded",
-            sizeof r->user - 1);
+    answer_problem(r, MUSTER_EINVAL,
+                   "Muster-User must be up to %zu bytes of UTF-8, percent-encoded",
+                   sizeof r->user - 1);
     return false;
 }
 
-bool admission_judge(struct request *r)
+bool admission_check(struct request *r)
 {
     struct access_request request = {
         .host = header(r, "Host"),
@@ -204,7 +205,7 @@ bool admission_judge(struct request *r)
     };
     struct access_verdict verdict;
     find_subject(r, &request);
-    access_judge(&r->web->rules, &request, now_unix(), &verdict);
+    access_decide(&r->web->rules, &request, now_unix(), &verdict);
     r->grant = verdict.grant;
     r->any_origin = verdict.any_origin;
     if (verdict.status != 401 && !read_user(r))
@@ -216,8 +217,8 @@ bool admission_judge(struct request *r)
     /* The page finds out this way that it has to show its form, which is no incident. */
     bool anonymous = !request.authorization.len && !request.token.len;
     if (!anonymous || verdict.status != 401 || r->route->handle != web_session)
-        admission_refused(r, verdict.why);
-    problem_as(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
+        admission_log_refusal(r, verdict.why);
+    answer_problem_as(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
     if (verdict.challenge)
         http_add_header(r, "WWW-Authenticate", verdict.challenge);
     return false;

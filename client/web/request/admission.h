@@ -10,15 +10,15 @@ int admission_begin(struct web *w, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Reads the file again. Errors are logged, and the old tokens remain in use. */
 void admission_reload(struct web *w);
 /* Whether the request is still allowed. Check this repeatedly for long-lasting requests. */
-bool admission_holds(const struct request *r);
+bool admission_is_still_valid(const struct request *r);
 /* Ends the endless streams whose tokens are no longer valid. */
-void admission_review(struct web *w);
+void admission_end_revoked(struct web *w);
 listen_check_fn admission_may_listen;
 
 /* Whether r->route may be used; otherwise answers the request. Sets r->grant: handlers must check
  * whatever they find by ID or list with grant_reaches(). Logs orders. */
-bool admission_judge(struct request *r);
+bool admission_check(struct request *r);
 /* Logs that a request was refused. Handlers that refuse it later call this, too. */
-void admission_refused(const struct request *r, const char *why);
+void admission_log_refusal(const struct request *r, const char *why);
 
 #endif

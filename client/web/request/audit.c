@@ -60,7 +60,7 @@ static struct order *find(const struct request *r)
     return NULL;
 }
 
-void audit_jobs(const struct request *r, const uint64_t *ids, size_t count)
+void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count)
 {
     struct order *o = find(r);
     if (!o)
@@ -73,7 +73,7 @@ void audit_jobs(const struct request *r, const uint64_t *ids, size_t count)
     log_line("info", "audit: jobs token=%s count=%zu first=%s", o->who, count, o->name);
 }
 
-void audit_body(const struct request *r, const json_t *body)
+void audit_set_body(const struct request *r, const json_t *body)
 {
     struct order *o = find(r);
     struct buf text;
@@ -123,7 +123,8 @@ void web_orders(struct request *r)
     uint64_t limit = FIRST, kept = audit.count < KEPT ? audit.count : KEPT;
     uint32_t count = 0;
     struct buf list, array;
-    if (!param_number(r, "limit", 1, KEPT, &limit) || !token_scope_all(r, "orders are"))
+    if (!param_number(r, "limit", 1, KEPT, &limit) ||
+        !token_scope_require_all_queues(r, "orders are"))
         return;
     buf_init(&list, KEPT * (sizeof(struct order) + 128));
     buf_init(&array, KEPT * (sizeof(struct order) + 128) + 16);
@@ -136,7 +137,7 @@ void web_orders(struct request *r)
     }
     wire_array(&array, count);
     (void)buf_append(&array, list.data, list.len);
-    answer_value(r, 200, buf_slice(&array));
+    answer_msgpack(r, 200, buf_slice(&array));
     buf_fini(&array);
     buf_fini(&list);
 }

@@ -9,9 +9,9 @@
 /* Records an order that is about to be carried out. */
 void audit_add(const struct request *r);
 /* The order is for these jobs, which its body names. */
-void audit_jobs(const struct request *r, const uint64_t *ids, size_t count);
+void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count);
 /* The order has its parameters in this body. */
-void audit_body(const struct request *r, const json_t *body);
+void audit_set_body(const struct request *r, const json_t *body);
 /* The request is over; if it was an order, records how it was answered. */
 void audit_end(const struct request *r);
 

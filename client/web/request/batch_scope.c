@@ -37,7 +37,7 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, struct new
     struct slice batch = job_option_text(&job->options, JOB_OPTION_batch);
     struct slice after = job_option_text(&job->options, JOB_OPTION_after);
     char names[NAMES_BYTES];
-    if ((!batch.len && !after.len) || grant_is_whole(&r->grant))
+    if ((!batch.len && !after.len) || grant_is_unrestricted(&r->grant))
         return 0;
     job->within = &r->grant.token->queues;
     (void)snprintf(names, sizeof names, "%.*s,%.*s", SLICE_FMT(batch), SLICE_FMT(after));
@@ -56,7 +56,7 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, struct new
         (void)snprintf(why, why_size,
                        "the job names a batch of a queue that the token %s is not for",
                        grant_name(&r->grant));
-        admission_refused(r, why);
+        admission_log_refusal(r, why);
     }
     int error = s->question ? MUSTER_EFULL : s->error;
     if (!error && s->missing) /* anybody may begin that batch before the next job */

@@ -51,11 +51,11 @@ void pending_end(struct web *w, bool all)
     }
 }
 
-void pending_review(struct web *w)
+void pending_end_revoked(struct web *w)
 {
     LIST_FOREACH_SAFE (it, &w->pending) {
         struct pending *p = CONTAINER_OF(it, struct pending, link);
-        if (!p->held || admission_holds(p->request))
+        if (!p->held || admission_is_still_valid(p->request))
             continue;
         pending_remove(p);
         p->late(p, MUSTER_EDENIED);
@@ -102,7 +102,7 @@ static bool is_turn(const struct web *w, const struct turns *t)
     return !t || t->busy < most_at_once[t - w->turns];
 }
 
-void pending_note_missing(struct request *r)
+void pending_note_missing_shards(struct request *r)
 {
     struct buf *list = &r->missing_shards;
     const char *endpoint;
@@ -126,7 +126,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply);
 static int ask_now(struct asked *a, const struct ask *question)
 {
     if (question->whom == ASK_CONNECTED || question->whom == ASK_EVERYBODY)
-        pending_note_missing(a->pending.request);
+        pending_note_missing_shards(a->pending.request);
     int error =
         client_question(a->pending.request->web->client, question, on_answer, a, &a->question);
     if (!error && a->turns)
@@ -183,7 +183,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
 {
     /* an order for many jobs asks repeatedly, and its token may have been revoked in the
      * meantime */
-    bool allowed = admission_holds(r);
+    bool allowed = admission_is_still_valid(r);
     struct asked *a = allowed ? calloc(1, sizeof *a) : NULL;
     int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
     if (a) {
@@ -220,7 +220,7 @@ const char *pending_error_text(struct request *r, int error)
     if (error != MUSTER_ENOBROKER || muster_client_status(r->web->client, &status) ||
         !status.connected)
         return problem_text(error);
-    pending_note_missing(r);
+    pending_note_missing_shards(r);
     for (size_t i = 0; used < size && (endpoint = brokers_at(r->web->client, i)); i++) {
         const char *lead = used ? "," : "no answer from";
         size_t room = (size_t)(size - used);
@@ -232,7 +232,8 @@ const char *pending_error_text(struct request *r, int error)
     return used ? text : "no answer from the shard that this request needs";
 }
 
-void pending_problem(struct request *r, int error, const muster_reply_t *reply, const char *about)
+void answer_broker_error(struct request *r, int error, const muster_reply_t *reply,
+                         const char *about)
 {
     char why[512] = "";
     const char *text = muster_reply_text(reply);
@@ -242,40 +243,41 @@ void pending_problem(struct request *r, int error, const muster_reply_t *reply, 
         text = pending_error_text(r, error);
     if (*why && !r->missing_shards.len && client_put_off(r->web->client))
         text = "the broker cannot serve now";
-    problem(r, r->in_doubt ? MUSTER_ETIMEOUT : error, "%s%s%s%s%s%s", about, *about ? ": " : "",
-            text, *why ? ": " : "", why, r->in_doubt ? "; it may have been done" : "");
+    answer_problem(r, r->in_doubt ? MUSTER_ETIMEOUT : error, "%s%s%s%s%s%s", about,
+                   *about ? ": " : "", text, *why ? ": " : "", why,
+                   r->in_doubt ? "; it may have been done" : "");
 }
 
-void tell_no_job(struct request *r, int error)
+void answer_no_job(struct request *r, int error)
 {
     if (error == MUSTER_EGONE)
-        problem(r, error, "job %s: %s", r->name, problem_text(error));
+        answer_problem(r, error, "job %s: %s", r->name, problem_text(error));
     else if (error == MUSTER_ENOTFOUND)
-        problem(r, error, "no such job: %s", r->name);
+        answer_problem(r, error, "no such job: %s", r->name);
     else
-        pending_problem(r, error, NULL, r->name);
+        answer_broker_error(r, error, NULL, r->name);
 }
 
-void answer_value(struct request *r, unsigned status, struct slice value)
+void answer_msgpack(struct request *r, unsigned status, struct slice value)
 {
     struct buf text;
     buf_init(&text, ANSWER_MAX_BYTES);
-    if (value.len && !redact_for_reader(value, !grant_is_whole(&r->grant), &text) &&
+    if (value.len && !redact_for_reader(value, !grant_is_unrestricted(&r->grant), &text) &&
         !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else
-        pending_problem(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");
+        answer_broker_error(r, text.error ? MUSTER_ENOMEM : MUSTER_EPROTO, NULL, "");
     buf_fini(&text);
 }
 
-void answer_tree(struct request *r, json_t *tree)
+void answer_json(struct request *r, json_t *tree)
 {
     struct buf text;
     buf_init(&text, TREE_MAX_BYTES);
     if (tree && !json_print(tree, &text) && !buf_append(&text, "\n", 1))
         http_answer(r, 200, "application/json", &text);
     else
-        problem(r, MUSTER_ENOMEM, "%s", "");
+        answer_problem(r, MUSTER_ENOMEM, "%s", "");
     buf_fini(&text);
     json_decref(tree);
 }
@@ -283,12 +285,12 @@ void answer_tree(struct request *r, json_t *tree)
 void answer_body(struct request *r, int error, muster_reply_t *reply)
 {
     if (error)
-        pending_problem(r, error, reply, "");
+        answer_broker_error(r, error, reply, "");
     else
-        answer_value(r, 200, reply_body(reply));
+        answer_msgpack(r, 200, reply_body(reply));
 }
 
-void answer_location(struct request *r, const char *path)
+void add_location_header(struct request *r, const char *path)
 {
     const struct options *o = &r->web->options;
     struct slice base = o->base_path ? slice_str(o->base_path) : url_path(o->public_url);

@@ -10,7 +10,7 @@
 
 static const char *all_keys; /* global, like the setting */
 
-void redact_keys(const char *keys)
+void redact_set_keys(const char *keys)
 {
     all_keys = keys;
 }

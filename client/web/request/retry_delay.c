@@ -16,7 +16,7 @@ static void late(struct pending *pending, int error)
         p->again(pending->request);
 }
 
-void retry_delay_moved(struct retry_delay *p)
+void retry_delay_reset(struct retry_delay *p)
 {
     p->until_ms = 0;
 }

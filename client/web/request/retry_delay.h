@@ -15,6 +15,6 @@ struct retry_delay {
 /* Calls `again` after a pause, which is longer each time, until --timeout has passed. */
 void retry_delay_wait(struct retry_delay *p, struct request *r);
 /* After progress: the next pause is short, and the timeout starts again. */
-void retry_delay_moved(struct retry_delay *p);
+void retry_delay_reset(struct retry_delay *p);
 
 #endif

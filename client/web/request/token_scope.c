@@ -11,73 +11,74 @@
 
 #define SECOND_MS 1000
 
-bool token_scope_check(const struct request *r, struct slice queue, char *why, size_t why_size)
+bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
+                              size_t why_size)
 {
     if (grant_reaches(&r->grant, queue))
         return true;
     (void)snprintf(why, why_size, "the token %s is not for the queue %.*s", grant_name(&r->grant),
                    SLICE_FMT(queue));
-    admission_refused(r, why);
+    admission_log_refusal(r, why);
     return false;
 }
 
-bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply)
+bool token_scope_require_job(struct request *r, struct slice job, const muster_reply_t *reply)
 {
     char why[ACCESS_WHY_BYTES];
     int error = 0;
     if (field_job_check(job, reply, &error)) {
-        if (token_scope_check(r, field_text(job, "queue"), why, sizeof why))
+        if (token_scope_allows_queue(r, field_text(job, "queue"), why, sizeof why))
             return true;
         error = MUSTER_EGONE; /* as the broker answers for keys of other queues */
     }
-    tell_no_job(r, error);
+    answer_no_job(r, error);
     return false;
 }
 
 /* A watch token reaches no further than its signer: the name may be another queue's by now. */
-bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply)
+bool token_scope_require_batch(struct request *r, int error, const muster_reply_t *reply)
 {
     char why[ACCESS_WHY_BYTES];
-    if (error && (error != MUSTER_EDENIED || !reply || grant_is_whole(&r->grant))) {
-        pending_problem(r, error, reply, "");
+    if (error && (error != MUSTER_EDENIED || !reply || grant_is_unrestricted(&r->grant))) {
+        answer_broker_error(r, error, reply, "");
         return false;
     }
     if (!error && access_covers(&r->grant.token->queues, field_text(field_first(reply), "queue")))
         return true;
     (void)snprintf(why, sizeof why, "this token is not for the queue of this batch");
-    admission_refused(r, why);
-    problem(r, MUSTER_EDENIED, "%s", why);
+    admission_log_refusal(r, why);
+    answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;
 }
 
-bool token_scope_queue(struct request *r, const char *queue)
+bool token_scope_require_queue(struct request *r, const char *queue)
 {
     char why[ACCESS_WHY_BYTES];
-    if (token_scope_check(r, slice_str(queue), why, sizeof why))
+    if (token_scope_allows_queue(r, slice_str(queue), why, sizeof why))
         return true;
-    problem(r, MUSTER_EDENIED, "%s", why);
+    answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;
 }
 
 /* ---- routes without a queue ---- */
 
-bool token_scope_all(struct request *r, const char *what)
+bool token_scope_require_all_queues(struct request *r, const char *what)
 {
     char why[ACCESS_WHY_BYTES];
-    if (grant_is_whole(&r->grant))
+    if (grant_is_unrestricted(&r->grant))
         return true;
     (void)snprintf(why, sizeof why, "%s of all queues, and the token %s is not", what,
                    grant_name(&r->grant));
-    admission_refused(r, why);
-    problem(r, MUSTER_EDENIED, "%s", why);
+    admission_log_refusal(r, why);
+    answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;
 }
 
-bool token_scope_submit(const struct request *r, const struct new_job *job, char *why,
-                        size_t why_size)
+bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
+                               size_t why_size)
 {
     const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
-    return token_scope_check(r, slice_of(queue->text, queue->number), why, why_size);
+    return token_scope_allows_queue(r, slice_of(queue->text, queue->number), why, why_size);
 }
 
 /* ---- lists ---- */
@@ -90,12 +91,12 @@ static bool next_in_scope(const struct request *r, struct field_list *from, stru
     return false;
 }
 
-void token_scope_list(const struct request *r, struct slice array, struct buf *to)
+void token_scope_filter_list(const struct request *r, struct slice array, struct buf *to)
 {
     struct field_list counted = field_entries_of(array), copied = counted;
     uint32_t count = 0;
     struct slice entry;
-    if (grant_is_whole(&r->grant) || !counted.count) {
+    if (grant_is_unrestricted(&r->grant) || !counted.count) {
         wire_raw(to, array);
         return;
     }
@@ -106,7 +107,7 @@ void token_scope_list(const struct request *r, struct slice array, struct buf *t
         wire_raw(to, entry);
 }
 
-struct slice token_scope_last(const struct request *r, struct slice array)
+struct slice token_scope_last_entry(const struct request *r, struct slice array)
 {
     struct field_list entries = field_entries_of(array);
     struct slice last = SLICE_EMPTY;
@@ -117,9 +118,9 @@ struct slice token_scope_last(const struct request *r, struct slice array)
 
 /* The cursor goes back to the last possible ID of a second, or to the last job that was shown. No
  * job of the token's lies between that and the examined one, so none is shown twice. */
-uint64_t token_scope_cursor(const struct request *r, const struct id_page *page)
+uint64_t token_scope_next_cursor(const struct request *r, const struct id_page *page)
 {
-    if (grant_is_whole(&r->grant))
+    if (grant_is_unrestricted(&r->grant))
         return page->examined;
     uint64_t second = job_id_time(page->examined) / SECOND_MS + page->falling;
     uint64_t rounded = second ? job_id_at(second * SECOND_MS) - 1 : 0;
@@ -128,17 +129,17 @@ uint64_t token_scope_cursor(const struct request *r, const struct id_page *page)
     return further ? known : rounded;
 }
 
-void token_scope_answer(struct request *r, int error, muster_reply_t *reply)
+void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice all = reply_body(reply);
     struct buf list;
-    if (error || grant_is_whole(&r->grant)) {
+    if (error || grant_is_unrestricted(&r->grant)) {
         answer_body(r, error, reply);
         return;
     }
     buf_init(&list, all.len + 8);
-    token_scope_list(r, all, &list);
-    answer_value(r, 200, buf_slice(&list));
+    token_scope_filter_list(r, all, &list);
+    answer_msgpack(r, 200, buf_slice(&list));
     buf_fini(&list);
 }
 
@@ -157,7 +158,7 @@ static void put_only(struct slice from, const char *const *keys, size_t count, s
     wire_map_end(&map);
 }
 
-void token_scope_watched(struct slice job, struct buf *to)
+void token_scope_write_watched_job(struct slice job, struct buf *to)
 {
     static const char *const keys[] = {"id",         "kind",        "state",
                                        "progress",   "created_at",  "run_at",
@@ -165,7 +166,7 @@ void token_scope_watched(struct slice job, struct buf *to)
     put_only(job, keys, sizeof keys / sizeof *keys, to);
 }
 
-void token_scope_show_batch(const struct request *r, struct slice batch, struct buf *to)
+void token_scope_write_batch(const struct request *r, struct slice batch, struct buf *to)
 {
     static const char *const keys[] = {"name",   "state",     "members", "pending",
                                        "parked", "completed", "lost"};
@@ -178,7 +179,7 @@ void token_scope_show_batch(const struct request *r, struct slice batch, struct 
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);) {
         wire_str(to, key);
         if (slice_is(key, "held_by"))
-            token_scope_list(r, value, to);
+            token_scope_filter_list(r, value, to);
         else
             wire_raw(to, value);
     }

@@ -8,23 +8,24 @@
 #include "muster/client.h"
 
 /* Whether a job from a reply exists and is in one of the token's queues. */
-bool token_scope_job(struct request *r, struct slice job, const muster_reply_t *reply);
+bool token_scope_require_job(struct request *r, struct slice job, const muster_reply_t *reply);
 /* The same for the answer to a question about one batch. */
-bool token_scope_batch(struct request *r, int error, const muster_reply_t *reply);
+bool token_scope_require_batch(struct request *r, int error, const muster_reply_t *reply);
 /* For a queue that the body names. */
-bool token_scope_queue(struct request *r, const char *queue);
+bool token_scope_require_queue(struct request *r, const char *queue);
 /* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
  * are". */
-bool token_scope_all(struct request *r, const char *what);
+bool token_scope_require_all_queues(struct request *r, const char *what);
 /* Whether the token is for a queue. If not, logs that and sets `why`, but does not answer. */
-bool token_scope_check(const struct request *r, struct slice queue, char *why, size_t why_size);
+bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
+                              size_t why_size);
 /* The same for the queue of a new job. */
-bool token_scope_submit(const struct request *r, const struct new_job *job, char *why,
-                        size_t why_size);
+bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
+                               size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
-void token_scope_list(const struct request *r, struct slice array, struct buf *to);
+void token_scope_filter_list(const struct request *r, struct slice array, struct buf *to);
 /* Returns the last entry of such an array that is in scope; empty if there is none. */
-struct slice token_scope_last(const struct request *r, struct slice array);
+struct slice token_scope_last_entry(const struct request *r, struct slice array);
 
 /* A page of a list by ID, after which the broker has more. */
 struct id_page {
@@ -35,13 +36,13 @@ struct id_page {
 };
 /* Returns a cursor for the next page that is no ID of another queue's job. If that is `from`, the
  * list would not advance: ask the broker for more instead of answering. */
-uint64_t token_scope_cursor(const struct request *r, const struct id_page *page);
+uint64_t token_scope_next_cursor(const struct request *r, const struct id_page *page);
 
 /* For pending_ask(): answers with such an array, or the error. */
-void token_scope_answer(struct request *r, int error, muster_reply_t *reply);
+void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */
-void token_scope_watched(struct slice job, struct buf *to);
+void token_scope_write_watched_job(struct slice job, struct buf *to);
 /* Appends a batch's map with what the token may see of it. */
-void token_scope_show_batch(const struct request *r, struct slice batch, struct buf *to);
+void token_scope_write_batch(const struct request *r, struct slice batch, struct buf *to);
 
 #endif

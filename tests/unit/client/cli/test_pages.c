@@ -59,7 +59,7 @@ static int ledger(const char *text, uint64_t *before_ms)
     buf_init(&packed, 1024);
     assert_int_equal(json_to_msgpack(text, strlen(text), &packed, why, sizeof why), 0);
     struct field_list rows;
-    int error = ledger_page(buf_slice(&packed), before_ms, &rows);
+    int error = ledger_page_read(buf_slice(&packed), before_ms, &rows);
     buf_fini(&packed);
     return error;
 }

@@ -23,7 +23,7 @@ static struct backfill_step take_all(uint8_t verdict)
 {
     uint8_t verdicts[FIRE_MAX];
     memset(verdicts, verdict, sizeof verdicts);
-    return backfill_take(&work, slice_of(verdicts, work.count));
+    return backfill_apply_verdicts(&work, slice_of(verdicts, work.count));
 }
 
 static void test_both_ends_count(void **state)
@@ -58,7 +58,7 @@ static void test_messages_are_full_and_nothing_is_left_out(void **state)
         uint8_t column[8 * FIRE_MAX];
         uint32_t count = backfill_fill(&work);
         assert_int_equal(count, message < 2 ? FIRE_MAX : 1300 - 2 * FIRE_MAX);
-        backfill_column(&work, column);
+        backfill_write_column(&work, column);
         for (uint32_t i = 0; i < count; i++)
             assert_int_equal(slice_u64_at(slice_of(column, sizeof column), i), 1000 * next++);
         assert_int_equal(take_all(VERDICT_FIRED).judged, count);
@@ -77,7 +77,7 @@ static void test_what_was_not_judged_is_asked_again_first(void **state)
     static const int64_t left[] = {1, 3, 5, 7, 9};
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 9) * 1000);
     assert_int_equal(backfill_fill(&work), sizeof verdicts);
-    struct backfill_step step = backfill_take(&work, slice_of(verdicts, sizeof verdicts));
+    struct backfill_step step = backfill_apply_verdicts(&work, slice_of(verdicts, sizeof verdicts));
     assert_int_equal(step.judged, 5);
     assert_true(step.stale);
     assert_true(step.full);
@@ -104,7 +104,7 @@ static void test_open_ones_stay_before_new_ones(void **state)
     uint8_t verdicts[FIRE_MAX] = {[7] = VERDICT_FULL}; /* else fired */
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 9999) * 1000);
     (void)backfill_fill(&work);
-    (void)backfill_take(&work, slice_of(verdicts, FIRE_MAX));
+    (void)backfill_apply_verdicts(&work, slice_of(verdicts, FIRE_MAX));
     assert_int_equal(backfill_fill(&work), FIRE_MAX);
     assert_int_equal(work.open[0].utc, NOON + 7);
     assert_int_equal(work.open[1].utc, NOON + FIRE_MAX);
@@ -124,7 +124,7 @@ static void test_who_has_judged_what_was_asked_again(void **state)
                                        VERDICT_LATER};
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 4) * 1000);
     assert_int_equal(backfill_fill(&work), 5);
-    (void)backfill_take(&work, slice_of(verdicts, sizeof verdicts));
+    (void)backfill_apply_verdicts(&work, slice_of(verdicts, sizeof verdicts));
     assert_int_equal(work.unsure_count, 0);
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 1);
     assert_int_equal(take_all(VERDICT_KNOWN).judged, 4);

@@ -54,7 +54,7 @@ static int set_up(void **state)
     char path[] = "/tmp/muster-access-XXXXXX", why[300], hash_text[CURVE_TEXT_BYTES];
     uint8_t hash[TOKEN_HASH_BYTES];
     int fd = mkstemp(path);
-    if (fd < 0 || tokens_of_anyone(NULL, &anyone))
+    if (fd < 0 || tokens_new_anonymous(NULL, &anyone))
         return -1;
     for (size_t i = 0; known[i].line; i++) {
         char line[200] = "", *end = strstr(known[i].line, "%s") ? line : NULL;
@@ -143,7 +143,7 @@ static void check(const struct row *rows, size_t count, bool open)
             .job = row->job,
         };
         struct access_verdict verdict;
-        access_judge(&rules, &request, NOW, &verdict);
+        access_decide(&rules, &request, NOW, &verdict);
         const char *said = verdict.status ? verdict.why : grant_name(&verdict.grant);
         if (verdict.status != row->status || !strstr(said, row->said))
             fail_msg("row %zu: %u, not %u; \"%s\", not \"%s\"", i, verdict.status, row->status,
@@ -403,7 +403,7 @@ static void sessions(void **state)
     const struct slice host = slice_str("10.0.0.5:7680");
     struct grant root = {.token = token_of("root")};
     char cookie[ACCESS_COOKIE_BYTES];
-    access_cookie(&rules, host, &root, NOW, cookie);
+    access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_non_null(strstr(cookie, "; Path=/; Max-Age=2592000; HttpOnly; SameSite=Strict"));
     assert_null(strstr(cookie, "Secure"));
     *strchr(cookie, ';') = '\0';
@@ -411,12 +411,12 @@ static void sessions(void **state)
         .right = RIGHT_OPERATE, .host = "10.0.0.5:7680", .cookie = cookie, .said = "root"};
     check(&row, 1, false);
     root.until_unix = NOW + 60; /* a session cannot make itself longer */
-    access_cookie(&rules, host, &root, NOW, cookie);
+    access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_non_null(strstr(cookie, "; Max-Age=60;"));
-    access_cookie(&rules, host, NULL, NOW, cookie);
+    access_format_cookie(&rules, host, NULL, NOW, cookie);
     assert_non_null(strstr(cookie, "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     rules.public_url = "https://jobs.example";
-    access_cookie(&rules, host, &root, NOW, cookie);
+    access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_int_equal(strncmp(cookie, "__Host-muster_session_", 22),
                      0); /* no other host can set it */
     assert_non_null(strstr(cookie, "; Secure"));
@@ -452,20 +452,20 @@ static void what_a_grant_reaches(void **state)
     struct grant nobody = {0}, root = {.token = token_of("root")},
                  shop = {.token = token_of("shop")}, cron = {.token = token_of("cron")},
                  watch = {token_of("root"), 7, NOW};
-    assert_true(grant_is_whole(&root) && grant_reaches(&root, other));
-    assert_true(!grant_is_whole(&shop) && grant_reaches(&shop, mail));
+    assert_true(grant_is_unrestricted(&root) && grant_reaches(&root, other));
+    assert_true(!grant_is_unrestricted(&shop) && grant_reaches(&shop, mail));
     assert_false(grant_reaches(&shop, other));
     assert_true(grant_reaches_schedule(&shop, nightly, mail));
     assert_false(grant_reaches_schedule(&shop, nightly, other));
     assert_true(grant_reaches_schedule(&cron, nightly, other));
     assert_false(grant_reaches_schedule(&cron, other, other));
-    assert_false(grant_is_whole(&cron) || grant_reaches(&cron, mail));
-    assert_false(grant_is_whole(&watch) || grant_reaches(&watch, mail));
-    assert_false(grant_is_whole(&nobody) || grant_reaches(&nobody, mail));
-    assert_true(grant_holds(&root, NOW) && grant_holds(&watch, NOW - 1));
-    assert_false(grant_holds(&watch, NOW) || grant_holds(&nobody, NOW));
+    assert_false(grant_is_unrestricted(&cron) || grant_reaches(&cron, mail));
+    assert_false(grant_is_unrestricted(&watch) || grant_reaches(&watch, mail));
+    assert_false(grant_is_unrestricted(&nobody) || grant_reaches(&nobody, mail));
+    assert_true(grant_is_valid(&root, NOW) && grant_is_valid(&watch, NOW - 1));
+    assert_false(grant_is_valid(&watch, NOW) || grant_is_valid(&nobody, NOW));
     root.token->revoked = true;
-    assert_false(grant_holds(&root, NOW));
+    assert_false(grant_is_valid(&root, NOW));
     root.token->revoked = false;
 }
 
@@ -493,16 +493,18 @@ static void where_it_may_listen(void **state)
         const struct sockaddr_in address = {.sin_family = AF_INET,
                                             .sin_addr.s_addr = htonl(rows[i].address)};
         why[0] = '\0';
-        int error = access_check_start(&rules, (const struct sockaddr *)&address, why, sizeof why);
+        int error =
+            access_check_listen_address(&rules, (const struct sockaddr *)&address, why, sizeof why);
         assert_int_equal(error, rows[i].said ? MUSTER_EINVAL : 0);
         if (rows[i].said && !strstr(why, rows[i].said))
             fail_msg("not \"%s\": %s", rows[i].said, why);
     }
     const struct access_rules open = {NULL, true, NULL, NULL};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
-    assert_int_equal(access_check_start(&open, (struct sockaddr *)&v6, why, sizeof why), 0);
+    assert_int_equal(access_check_listen_address(&open, (struct sockaddr *)&v6, why, sizeof why),
+                     0);
     v6.sin6_addr = in6addr_any;
-    assert_int_equal(access_check_start(&open, (struct sockaddr *)&v6, why, sizeof why),
+    assert_int_equal(access_check_listen_address(&open, (struct sockaddr *)&v6, why, sizeof why),
                      MUSTER_EINVAL);
 }
 

@@ -14,7 +14,7 @@ static struct tokens *tokens;
 static int set_up(void **state)
 {
     (void)state;
-    return tokens_of_anyone(NULL, &tokens);
+    return tokens_new_anonymous(NULL, &tokens);
 }
 
 static int tear_down(void **state)
@@ -32,20 +32,20 @@ static void as_it_was_signed(void **state)
     struct signed_token read;
     char text[SIGNED_TOKEN_TEXT_BYTES];
     signed_token_write(by, SIGNED_TOKEN_WATCH, &pass, text);
-    assert_ptr_equal(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read), by);
+    assert_ptr_equal(signed_token_verify(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read), by);
     assert_true(read.job == pass.job);
     assert_true(read.until_unix == pass.until_unix);
-    assert_null(signed_token_read(tokens, SIGNED_TOKEN_SESSION, slice_str(text), &read));
-    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_of(text, 63), &read));
-    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, SLICE_EMPTY, &read));
+    assert_null(signed_token_verify(tokens, SIGNED_TOKEN_SESSION, slice_str(text), &read));
+    assert_null(signed_token_verify(tokens, SIGNED_TOKEN_WATCH, slice_of(text, 63), &read));
+    assert_null(signed_token_verify(tokens, SIGNED_TOKEN_WATCH, SLICE_EMPTY, &read));
     for (size_t i = 0; i < sizeof text - 1; i++) {
         static const char instead[] = "AZ0_-=";
         for (size_t c = 0; c < sizeof instead; c++) {
             char was = text[i];
             text[i] = instead[c];
             if (was != instead[c])
-                assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH,
-                                              slice_of(text, sizeof text - 1), &read));
+                assert_null(signed_token_verify(tokens, SIGNED_TOKEN_WATCH,
+                                                slice_of(text, sizeof text - 1), &read));
             text[i] = was;
         }
     }
@@ -57,11 +57,11 @@ static void of_another_signer(void **state)
     struct tokens *others;
     struct signed_token read;
     char text[SIGNED_TOKEN_TEXT_BYTES];
-    assert_int_equal(tokens_of_anyone(NULL, &others), 0);
+    assert_int_equal(tokens_new_anonymous(NULL, &others), 0);
     struct token *by = strmap_get(&others->by_name, SLICE_EMPTY);
     by->number = ((struct token *)strmap_get(&tokens->by_name, SLICE_EMPTY))->number;
     signed_token_write(by, SIGNED_TOKEN_WATCH, &(struct signed_token){1, 2}, text);
-    assert_null(signed_token_read(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read));
+    assert_null(signed_token_verify(tokens, SIGNED_TOKEN_WATCH, slice_str(text), &read));
     tokens_free(&others);
 }
 

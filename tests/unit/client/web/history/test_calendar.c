@@ -50,7 +50,7 @@ static void row(const char *verdict, const char *reason, int64_t at, int64_t fir
     put_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
     put_some(&map, "count", (uint64_t)count);
     wire_map_end(&map);
-    assert_int_equal(calendar_row(entry, buf_slice(&one)), 0);
+    assert_int_equal(calendar_count_row(entry, buf_slice(&one)), 0);
     buf_fini(&one);
 }
 
@@ -94,7 +94,7 @@ static void test_counted_anew(void **state)
     row("waiting", "due", 24 * HOUR, 0, 0);
     entry->read_ms = UINT64_MAX; /* those rows were there */
     entry->begin_ms = (uint64_t)(MIDNIGHT + 24 * HOUR) * 1000;
-    calendar_cut(entry, entry->begin_ms);
+    calendar_clear_from(entry, entry->begin_ms);
     row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
     row("fired", "due", 24 * HOUR, 0, 0);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
@@ -115,7 +115,7 @@ static void test_completed_runs_outlast_their_jobs(void **state)
         "[{\"date\":\"2026-03-28\",\"fired\":2,\"skipped\":0,\"missed\":0,\"waiting\":0}]";
     (void)state;
     for (int i = 0; i < 4; i++) {
-        calendar_cut(entry, (uint64_t)MIDNIGHT * 1000);
+        calendar_clear_from(entry, (uint64_t)MIDNIGHT * 1000);
         for (int run = 0; run < 2; run++) {
             job_state = readings[i][run];
             row("fired", "due", 12 * HOUR + 1 - run, 0, 0);

@@ -63,9 +63,9 @@ static void add(struct queue_history *h, const char *queue, float ready, float c
 static void sample(struct queue_history *h, uint64_t unix_s, const char *queue, float ready,
                    float completed, float wait)
 {
-    queue_history_sample(h, unix_s);
+    queue_history_begin_sample(h, unix_s);
     add(h, queue, ready, completed, wait);
-    queue_history_sampled(h);
+    queue_history_end_sample(h);
 }
 
 static uint32_t column_of(const struct queue_history *h, const char *queue)
@@ -80,7 +80,7 @@ static float at(const struct queue_history *h, const struct queue_history_view *
 {
     uint64_t point = (unix_s - view->begin_s) / view->span->step_s / view->merged;
     assert_true(unix_s >= view->begin_s && point < view->points);
-    return queue_history_at(h, view, (uint32_t)point, column_of(h, queue), figure);
+    return queue_history_value_at(h, view, (uint32_t)point, column_of(h, queue), figure);
 }
 
 /* ---- in memory ---- */
@@ -142,10 +142,10 @@ static void test_gaps(void **state)
 static void test_brokers(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
-    queue_history_sample(h, BEGIN);
+    queue_history_begin_sample(h, BEGIN);
     add(h, "mail", 10, 3, 100);
     add(h, "mail", 5, 1, 500);
-    queue_history_sampled(h);
+    queue_history_end_sample(h);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
     assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
     assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
@@ -159,19 +159,19 @@ static void test_many(void **state)
     struct queue_history *h = &((struct fixture *)*state)->history;
     char name[16];
     for (uint64_t t = BEGIN; t <= BEGIN + 3 * DAY + HOUR; t += HOUR) {
-        queue_history_sample(h, t);
+        queue_history_begin_sample(h, t);
         for (int i = 0; i < QUEUE_HISTORY_QUEUES + 100; i++) {
             bool old = i == 7 && t > BEGIN;
             (void)snprintf(name, sizeof name, "q%d", i);
             add(h, name, old ? 0 : 2, 0, 0);
         }
         add(h, "idle", 0, 0, 0); /* needs no room */
-        queue_history_sampled(h);
+        queue_history_end_sample(h);
         struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
-        assert_float_equal(
-            queue_history_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS, QUEUE_HISTORY_ready),
-            room ? 198 : 200, 0);
+        assert_float_equal(queue_history_value_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS,
+                                                  QUEUE_HISTORY_ready),
+                           room ? 198 : 200, 0);
         assert_int_equal(column_of(h, "idle"), QUEUE_HISTORY_OTHERS);
         assert_int_equal(column_of(h, "q7") == QUEUE_HISTORY_OTHERS, room);
         assert_int_equal(column_of(h, "q500") != QUEUE_HISTORY_OTHERS, room);
@@ -192,7 +192,7 @@ static void reload(struct fixture *f, struct queue_history_file *file)
     assert_int_equal(queue_history_init(&f->history), 0);
     queue_history_file_init(file, f->folder);
     assert_true(queue_history_file_open(file, &f->history));
-    assert_int_equal(queue_history_index(&f->history), 0);
+    assert_int_equal(queue_history_rebuild_index(&f->history), 0);
 }
 
 static void write_some(struct fixture *f, struct queue_history_file *file)
@@ -211,7 +211,7 @@ static size_t known(struct queue_history *h, const char *queue)
     size_t count = 0;
     for (uint32_t i = 0; i < view.points; i++)
         count += column_of(h, queue) &&
-                 queue_history_at(h, &view, i, column_of(h, queue), QUEUE_HISTORY_ready) == 3;
+                 queue_history_value_at(h, &view, i, column_of(h, queue), QUEUE_HISTORY_ready) == 3;
     return count;
 }
 
@@ -234,7 +234,7 @@ static void test_file(void **state)
     assert_false(queue_history_file_open(&other, &second));
     queue_history_file_fini(&file);
     assert_true(queue_history_file_open(&other, &second));
-    assert_int_equal(queue_history_index(&second), 0);
+    assert_int_equal(queue_history_rebuild_index(&second), 0);
     assert_int_equal(known(&second, "mail"), 30);
     queue_history_file_fini(&other);
     queue_history_fini(&second);

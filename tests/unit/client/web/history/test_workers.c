@@ -40,13 +40,13 @@ static uint32_t running(const char *session, uint64_t step)
 static void test_steps(void **state)
 {
     (void)state;
-    worker_history_sample(&history, 100);
+    worker_history_begin_sample(&history, 100);
     add("a", 1);
-    worker_history_sample(&history, 101);
-    worker_history_sample(&history, 103); /* no sample at 102 */
+    worker_history_begin_sample(&history, 101);
+    worker_history_begin_sample(&history, 103); /* no sample at 102 */
     add("a", 3);
     add("b", 0);
-    assert_int_equal(worker_history_begin(&history), 100);
+    assert_int_equal(worker_history_oldest_step(&history), 100);
     const uint32_t expected[] = {1, WORKER_HISTORY_ABSENT, WORKER_HISTORY_ABSENT, 3,
                                  WORKER_HISTORY_ABSENT};
     for (uint64_t i = 0; i < 5; i++)
@@ -54,21 +54,21 @@ static void test_steps(void **state)
     assert_int_equal(running("b", 102), WORKER_HISTORY_ABSENT);
     assert_int_equal(running("b", 103), 0);
     /* half an hour later nothing of it is left */
-    worker_history_sample(&history, 103 + WORKER_HISTORY_STEPS);
+    worker_history_begin_sample(&history, 103 + WORKER_HISTORY_STEPS);
     assert_int_equal(history.workers.count, 0);
-    assert_int_equal(worker_history_begin(&history), 104);
+    assert_int_equal(worker_history_oldest_step(&history), 104);
 }
 
 static void test_a_clock_set_back(void **state)
 {
     (void)state;
-    worker_history_sample(&history, 500);
+    worker_history_begin_sample(&history, 500);
     add("a", 1);
-    worker_history_sample(&history, 400);
+    worker_history_begin_sample(&history, 400);
     add("a", 2);
     assert_int_equal(running("a", 400), 2);
     assert_int_equal(running("a", 500), WORKER_HISTORY_ABSENT);
-    worker_history_sample(&history, 401);
+    worker_history_begin_sample(&history, 401);
     add("a", 3);
     assert_int_equal(running("a", 400), 2);
 }
@@ -79,7 +79,7 @@ static void test_too_many(void **state)
     char session[SESSION_ID_BYTES + 1];
     (void)state;
     for (unsigned step = 1; step <= 2; step++) {
-        worker_history_sample(&history, step);
+        worker_history_begin_sample(&history, step);
         for (unsigned i = 0; i < WORKER_HISTORY_WORKERS / 2 + 10; i++) {
             (void)snprintf(session, sizeof session, "%u-%u", step, i);
             add(session, i);
@@ -103,7 +103,7 @@ static void test_long_jobs(void **state)
                                                   {2, 2, {4, 5}}, {8, 2, {6, 7}}, {8, 2, {7, 8}}};
     const uint16_t expected[] = {1, 2, 2, 0, 4, 4};
     for (size_t i = 0; i < 6; i++) {
-        worker_history_sample(&history, 100 + i);
+        worker_history_begin_sample(&history, 100 + i);
         worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 8,
                            &samples[i]);
     }
@@ -119,7 +119,7 @@ static void test_several_brokers(void **state)
                                                 {1, 1, {2}},    {2, 2, {3, 4}}, {1, 1, {5}}};
     for (size_t i = 0; i < 6; i++) {
         if (i % 3 == 0)
-            worker_history_sample(&history, 100 + i / 3);
+            worker_history_begin_sample(&history, 100 + i / 3);
         worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 6, &parts[i]);
     }
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));

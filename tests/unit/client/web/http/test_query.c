@@ -14,7 +14,7 @@ static int read_line(const char *line, struct request *r)
 {
     *r = (struct request){0};
     (void)snprintf(text, sizeof text, "%s", line);
-    return query_read(text, r);
+    return query_parse(text, r);
 }
 
 static void test_parameters(void **state)

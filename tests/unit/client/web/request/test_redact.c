@@ -12,7 +12,7 @@ static void check(const char *keys, const char *given, const char *wanted)
 {
     struct buf packed, text;
     char why[200];
-    redact_keys(keys);
+    redact_set_keys(keys);
     buf_init(&packed, 1000);
     buf_init(&text, 1000);
     assert_int_equal(json_to_msgpack(given, strlen(given), &packed, why, sizeof why), 0);
