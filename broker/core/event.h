@@ -114,7 +114,7 @@ struct event {
             uint32_t count;
             struct slice arg_lengths, args, key_lengths, keys;
             struct job_keys job_keys;
-            struct batch_terms terms;
+            struct job_batch_terms terms;
             struct blob *frame;
         } submit;
         struct {

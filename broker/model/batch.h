@@ -148,7 +148,7 @@ struct end_row {
     void *job;            /* the core's own */
 };
 
-#define BATCH_CANCEL_MAX 1024 /* batches that one OP_BATCH_CANCEL changes */
+#define JOB_BATCH_CANCEL_MAX 1024 /* batches that one OP_BATCH_CANCEL changes */
 
 /* A band that has room for jobs that wait for their turn. */
 struct hungry_band {
@@ -262,7 +262,7 @@ struct op {
             bool temporary_keys, in_order;  /* as in SUBMIT */
             bool whole; /* its client cannot be told that only some jobs found the queue full */
             uint64_t max_waiting; /* the queue's, plus its jobs at workers; 0: no limit */
-            struct batch_terms terms;
+            struct job_batch_terms terms;
             uint32_t *stored_flags; /* out, in the arena, with job_keys or after: of each new job */
             bool *debounced; /* out, in the arena, with debounce: which jobs replaced a holder's
                                 args */
@@ -421,10 +421,10 @@ struct op {
         } groups;
         struct {
             struct slice name, after; /* result, for an exact name: ENOTFOUND or EDENIED */
-            uint8_t state;            /* enum job_batch_state; BATCH_STATE_COUNT: any */
+            uint8_t state;            /* enum job_batch_state; JOB_BATCH_STATE_COUNT: any */
             uint32_t limit;
-            struct job_batch_view *views; /* out */
-            struct batch_holder *holders; /* out, for an exact name; otherwise NULL */
+            struct job_batch_view *views;     /* out */
+            struct job_batch_holder *holders; /* out, for an exact name; otherwise NULL */
             uint32_t count, holder_count;
             struct slice last; /* out: the last one examined, if there are more */
         } batches;

@@ -28,12 +28,12 @@ enum job_flag {
     JOB_RESERVED = 1 << 15,     /* ready, and its group's rate keeps one start for it */
     JOB_CHARGED = 1 << 16,      /* ready, and has used that start */
     JOB_AWAITS = 1 << 17,       /* its batches have not let it go; if blocked, it waits for them */
-    JOB_BATCH_FAILED = 1 << 18, /* to be cancelled: one of them can no longer complete */
-    JOB_NOT_NEEDED = 1 << 19,   /* to be cancelled: it waits for a failure, and all completed */
-    JOB_STEPS = 1 << 20,        /* it has steps, and so a row by ID; only the store knows this */
-    JOB_ASLEEP = 1 << 21,       /* scheduled, and waiting for a step; the same */
+    JOB_AWAITED_FAILED = 1 << 18, /* to be cancelled: one of them can no longer complete */
+    JOB_NOT_NEEDED = 1 << 19,     /* to be cancelled: it waits for a failure, and all completed */
+    JOB_STEPS = 1 << 20,          /* it has steps, and so a row by ID; only the store knows this */
+    JOB_ASLEEP = 1 << 21,         /* scheduled, and waiting for a step; the same */
 };
-#define JOB_UNWANTED (JOB_BATCH_FAILED | JOB_NOT_NEEDED)
+#define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED)
 /* The store sets these, and the core follows it. */
 #define JOB_STORE_FLAGS                                                                            \
     (JOB_STARTED | JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_AWAITS |           \

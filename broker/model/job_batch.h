@@ -5,7 +5,7 @@
 
 #include "broker/model/job.h"
 #include "proto/model/access.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/model/job_batch_state.h"
 
 /* Times are Unix ms, or 0 if it has not happened. */
@@ -29,13 +29,13 @@ struct job_batch {
 };
 
 /* What a SUBMIT asks of its batches, and its jobs do not keep. */
-struct batch_terms {
+struct job_batch_terms {
     uint64_t expect, source, position;
     bool seal;
 };
 
 struct job_batch_totals {
-    uint64_t in_state[BATCH_STATE_COUNT];
+    uint64_t in_state[JOB_BATCH_STATE_COUNT];
     uint64_t oldest_ms; /* when the oldest one that has not ended was created; 0: there is none */
 };
 
@@ -46,7 +46,7 @@ struct job_batch_view {
 
 /* A member that has not completed. */
 #define HOLDERS_MAX 10
-struct batch_holder {
+struct job_batch_holder {
     uint64_t id;
     uint8_t state; /* as stored */
     struct slice queue, kind;
@@ -65,12 +65,12 @@ static inline bool job_batch_cannot_complete(const struct job_batch *b)
 static inline enum job_batch_state job_batch_state(const struct job_batch *b)
 {
     if (!b->sealed_ms)
-        return BATCH_OPEN;
+        return JOB_BATCH_OPEN;
     if (b->pending)
-        return BATCH_RUNNING;
+        return JOB_BATCH_RUNNING;
     if (job_batch_cannot_complete(b))
-        return BATCH_FAILED;
-    return b->parked ? BATCH_PARKED : BATCH_COMPLETED;
+        return JOB_BATCH_FAILED;
+    return b->parked ? JOB_BATCH_PARKED : JOB_BATCH_COMPLETED;
 }
 
 /* A filter for batches is a name, the beginning of names with a * after it, or empty for any. */
@@ -101,7 +101,7 @@ static inline bool job_batch_is_idle(const struct job_batch *b)
 /* How many batches a job is in or waits for. */
 static inline uint8_t job_batches_named(const struct job_spec *spec)
 {
-    return (uint8_t)((spec->batch.len > 0) + batch_names_count(spec->after));
+    return (uint8_t)((spec->batch.len > 0) + job_batch_names_count(spec->after));
 }
 
 /* What one batch says about a waiter. The highest answer of all its batches counts. */
@@ -117,8 +117,8 @@ static inline enum waiter_verdict job_batch_judge(const struct job_batch *b, enu
 {
     enum job_batch_state state = job_batch_state(b);
     if (run_if == RUN_IF_ENDED)
-        return state > BATCH_RUNNING ? WAITER_MAY_GO : WAITER_WAITS;
-    if (state == BATCH_COMPLETED)
+        return state > JOB_BATCH_RUNNING ? WAITER_MAY_GO : WAITER_WAITS;
+    if (state == JOB_BATCH_COMPLETED)
         return run_if == RUN_IF_FAILED ? WAITER_NOT_NEEDED : WAITER_MAY_GO;
     if (run_if == RUN_IF_FAILED)
         return b->parked || job_batch_cannot_complete(b) ? WAITER_GOES : WAITER_WAITS;

@@ -189,7 +189,7 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
     else if (op->type == OP_GROUP_LIMIT)
         add_group_changes(n, 1, GROUP_KEY_MAX);
     else if (op->type == OP_BATCH_CANCEL)
-        add_batch_changes(n, job_batch_is_exact(op->batch_cancel.name) ? 1 : BATCH_CANCEL_MAX);
+        add_batch_changes(n, job_batch_is_exact(op->batch_cancel.name) ? 1 : JOB_BATCH_CANCEL_MAX);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
     else if (op->type == OP_STEP)

@@ -100,10 +100,10 @@ static int names_text(struct parser *p, struct slice array, char *text, size_t s
     int error = wire_read(&r, &list);
     text[0] = '\0';
     for (uint32_t i = 0; !error && i < list.count; i++) {
-        char why[BATCH_WHY_SIZE];
+        char why[JOB_BATCH_WHY_SIZE];
         if (wire_read(&r, &name) || name.kind != WIRE_STR)
             return wrong(p, MUSTER_EINVAL, "not an array of strings");
-        if (batch_name_check(name.bytes, why))
+        if (job_batch_name_check(name.bytes, why))
             return wrong(p, MUSTER_EINVAL, "%s", why);
         if (i == AFTER_NAMES_MAX)
             return wrong(p, MUSTER_EINVAL, AFTER_TOO_MANY);

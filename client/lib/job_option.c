@@ -141,9 +141,9 @@ static int read_value(const struct job_option_row *row, const char *text, struct
         return read_choice(text, (const char *[3]){"completed", "ended", "failed"}, &ret->number,
                            why);
     case JOB_OPTION_IS_BATCH:
-        return batch_name_check(slice_str(text), why);
+        return job_batch_name_check(slice_str(text), why);
     case JOB_OPTION_IS_BATCHES:
-        return batch_names_check(slice_str(text), why);
+        return job_batch_names_check(slice_str(text), why);
     case JOB_OPTION_IS_BACKOFF:
         return backoff_read(text, &parsed, why);
     case JOB_OPTION_IS_KEY:

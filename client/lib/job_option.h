@@ -10,7 +10,7 @@
 #include "proto/wire/option_fields.h"
 
 #define JOB_OPTION_TEXT_BYTES (AFTER_MAX_BYTES + 1) /* the longest text */
-#define JOB_OPTION_WHY_SIZE   BATCH_WHY_SIZE
+#define JOB_OPTION_WHY_SIZE   JOB_BATCH_WHY_SIZE
 
 /* The flow options: those of groups and unique jobs, then, from JOB_OPTION_BATCHES on, those of
  * batches. JOB_OPTION_FLOW_END is exclusive. A job with any of them goes to the lowest shard. */

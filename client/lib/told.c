@@ -48,22 +48,22 @@ static bool listens(const struct outbox_batch *b)
 
 /* Says which batch or queue has refused the job, or which job has its key with other args. */
 static void explain(const struct job_options *options, enum submit_outcome outcome,
-                    struct muster_ack *ack, char text[BATCH_WHY_SIZE])
+                    struct muster_ack *ack, char text[JOB_BATCH_WHY_SIZE])
 {
     char id[MUSTER_ID_TEXT_BYTES];
-    int error = batch_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
-                              job_option_text(options, JOB_OPTION_after),
-                              options->values[JOB_OPTION_expect].number, text);
+    int error = job_batch_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
+                                  job_option_text(options, JOB_OPTION_after),
+                                  options->values[JOB_OPTION_expect].number, text);
     if (outcome == SUBMIT_QUEUE_FULL) {
         struct slice queue = job_option_text(options, JOB_OPTION_queue);
         error = MUSTER_EQUEUE_FULL;
-        (void)snprintf(text, BATCH_WHY_SIZE, QUEUE_FULL_TEXT, SLICE_FMT(queue));
+        (void)snprintf(text, JOB_BATCH_WHY_SIZE, QUEUE_FULL_TEXT, SLICE_FMT(queue));
     }
     if (error) {
         *ack = (struct muster_ack){.error = error, .text = text};
     } else if (ack->id) {
         muster_id_format(ack->id, id);
-        (void)snprintf(text, BATCH_WHY_SIZE, "%s, by job %s", ack->text, id);
+        (void)snprintf(text, JOB_BATCH_WHY_SIZE, "%s, by job %s", ack->text, id);
         ack->text = text;
     }
 }
@@ -71,7 +71,7 @@ static void explain(const struct job_options *options, enum submit_outcome outco
 /* Runs the jobs' callbacks, either all of them, or only those of muster_submit_wait(), once. */
 static int run_acks(struct outbox_batch *b, const struct verdict *v, bool waited_only)
 {
-    char copy[1025], text[BATCH_WHY_SIZE];
+    char copy[1025], text[JOB_BATCH_WHY_SIZE];
     int count = 0;
     copy[0] = '\0';
     if (v->text.len)

@@ -149,7 +149,7 @@ int job_options_conflict(struct job_options_given given, bool flags,
             return broken(&unordered, flags, why);
         has |= group | JOB_OPTION_BIT(JOB_OPTION_ordered);
     }
-    if (given.batch.len && batch_names_have(given.after, given.batch))
+    if (given.batch.len && job_batch_names_have(given.after, given.batch))
         return broken(&circle, flags, why);
     for (const struct rule *r = rules; r < rules + sizeof rules / sizeof rules[0]; r++)
         if (has & JOB_OPTION_BIT(r->first) && r->needs == !(has & JOB_OPTION_BIT(r->second)))

@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/model/job_options.h"
 
 struct backoff;

@@ -1,5 +1,5 @@
 /* wire_check.c: the rules that involve several fields of a message, as a table. */
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/wire/wire_table.h"
 
 /* A field that a rule refers to. */

@@ -59,7 +59,7 @@ static void add_reads(struct batch *b)
     op->groups.limit = ROWS;
     op = add_read(b, OP_BATCHES);
     op->batches.name = slice_str("b");
-    op->batches.state = BATCH_STATE_COUNT;
+    op->batches.state = JOB_BATCH_STATE_COUNT;
     op->batches.limit = ROWS;
     op = add_read(b, OP_BATCH_RESULTS);
     op->batch_results.name = slice_str("b");

@@ -17,7 +17,7 @@ struct submit_text {
     uint64_t delay_ms, at_ms, expires_in_ms;
     bool notify, in_order;
     struct job_spec spec;
-    struct batch_terms terms;
+    struct job_batch_terms terms;
     const struct job_text *jobs;
     uint32_t count;
 };

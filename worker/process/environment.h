@@ -9,7 +9,7 @@
 
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 
 #define PROC_PATH_BYTES    40  /* /proc/PID/fd/N */
 #define SOCKET_NAME_BYTES  108 /* as in struct sockaddr_un */

@@ -9,7 +9,7 @@
 #include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/wire/wire.h"
 #include "worker/lib/handler/job.h"
 #include "worker/lib/handler/run.h"
@@ -61,7 +61,7 @@ static int put_batches(const muster_run_t *run, struct buf *out)
         (void)buf_printf(out, ",\"batch\":\"%.*s\"", SLICE_FMT(names));
     names.data = (const uint8_t *)muster_run_after(run, &names.len);
     for (const char *before = ",\"after\":["; names.len; before = ",") {
-        struct slice name = batch_names_shift(&names);
+        struct slice name = job_batch_names_shift(&names);
         (void)buf_printf(out, "%s\"%.*s\"%s", before, SLICE_FMT(name), names.len ? "" : "]");
     }
     return out->error;

@@ -361,7 +361,7 @@ static void become_due(struct core *core, struct job *job, bool from_start)
 
 static void end_unwanted(struct core *core, struct job *job)
 {
-    bool failed = job->head.flags & JOB_BATCH_FAILED;
+    bool failed = job->head.flags & JOB_AWAITED_FAILED;
     struct run_end end = {
         .code = slice_str(failed ? "batch_failed" : "not_needed"),
         .message = slice_str(failed ? "a batch that it waited for can no longer complete"

@@ -30,7 +30,7 @@ static void put_holders(struct buf *out, const struct core *core, const struct o
 {
     wire_array(out, read->batches.holder_count);
     for (uint32_t i = 0; i < read->batches.holder_count; i++) {
-        const struct batch_holder *job = &read->batches.holders[i];
+        const struct job_batch_holder *job = &read->batches.holders[i];
         bool runs = job->state == JOB_READY && core_job_runs(core, job->id);
         struct map_writer map = wire_map_begin(out);
         put_id(put_key(&map, "id"), job->id);
@@ -58,7 +58,7 @@ static void put_batch(struct map_writer *map, const struct job_batch_view *view)
     put_number(map, "waiters", batch->waiters);
     put_number(map, "results", batch->results);
     put_number(map, "results_dropped", batch->results_dropped);
-    put_batch_names(put_key(map, "after"), batch->after);
+    put_job_batch_names(put_key(map, "after"), batch->after);
     put_id(put_key(map, "failed_job"), batch->failed_job);
     put_time(map, "failed_at", batch->failed_ms);
     put_time(map, "created_at", batch->created_ms);
@@ -93,7 +93,7 @@ static void answer_totals(struct broker *b, const struct action *a)
     bool aged = totals->oldest_ms && totals->oldest_ms < b->wall_ms;
     buf_reset(&b->body);
     struct map_writer map = wire_map_begin(&b->body);
-    for (enum job_batch_state state = 0; state < BATCH_STATE_COUNT; state++)
+    for (enum job_batch_state state = 0; state < JOB_BATCH_STATE_COUNT; state++)
         put_number(&map, job_batch_state_name(state), totals->in_state[state]);
     put_float(&map, "oldest_s", aged ? (double)(b->wall_ms - totals->oldest_ms) / 1000 : 0);
     wire_map_end(&map);
@@ -108,7 +108,7 @@ int take_batches(struct request *r)
         (void)answered_from_store(r, answer_totals, OP_BATCH_TOTALS, 1);
         return 0;
     }
-    if (m->state.len && state == BATCH_STATE_COUNT)
+    if (m->state.len && state == JOB_BATCH_STATE_COUNT)
         return refuse(r, MUSTER_EINVAL,
                       "state: a batch is open, running, parked, failed or completed");
     if (m->queues.count)

@@ -70,24 +70,24 @@ static int check_conflicts(struct request *r, const struct msg_submit *m, struct
 
 static int take_batch_options(struct request *r, const struct msg_submit *m)
 {
-    char why[BATCH_WHY_SIZE];
+    char why[JOB_BATCH_WHY_SIZE];
     struct job_spec *spec = &r->event->submit.asked.spec;
     spec->batch = m->batch;
     spec->after = m->after;
     spec->run_if = (uint32_t)m->run_if;
     spec->keep_result = (uint32_t)m->keep_result;
     r->event->submit.terms =
-        (struct batch_terms){.expect = m->has & MSG_BIT(submit, expect) ? m->expect : 1,
-                             .source = m->source,
-                             .position = m->position,
-                             .seal = m->seal != 0};
+        (struct job_batch_terms){.expect = m->has & MSG_BIT(submit, expect) ? m->expect : 1,
+                                 .source = m->source,
+                                 .position = m->position,
+                                 .seal = m->seal != 0};
     if (m->queues.count)
         narrow_access(r, &m->queues);
-    if (m->batch.len && batch_name_check(m->batch, why))
+    if (m->batch.len && job_batch_name_check(m->batch, why))
         return refuse(r, MUSTER_EINVAL, "batch: %s", why);
-    if (m->after.len && batch_names_check(m->after, why))
+    if (m->after.len && job_batch_names_check(m->after, why))
         return refuse(r, MUSTER_EINVAL, "after: %s", why);
-    if (m->source && !m->batch.len && batch_names_count(m->after) != 1)
+    if (m->source && !m->batch.len && job_batch_names_count(m->after) != 1)
         return refuse(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
     if (m->position && !m->source)
         return refuse(r, MUSTER_EINVAL, "position needs source");

@@ -40,11 +40,11 @@ static inline void put_error(struct map_writer *map, struct slice code, struct s
 }
 
 /* Names with commas between, as an array. */
-static inline void put_batch_names(struct buf *out, struct slice names)
+static inline void put_job_batch_names(struct buf *out, struct slice names)
 {
-    wire_array(out, batch_names_count(names));
+    wire_array(out, job_batch_names_count(names));
     while (names.len)
-        wire_str(out, batch_names_shift(&names));
+        wire_str(out, job_batch_names_shift(&names));
 }
 
 /* As in a limit and in a group. The hold's time is Unix ms. */

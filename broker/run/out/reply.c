@@ -250,7 +250,7 @@ static void put_batches(struct map_writer *map, const struct job_spec *spec)
     put_text(map, "batch", spec->batch);
     put_bool(map, "keep_result", spec->keep_result);
     if (spec->after.len)
-        put_batch_names(put_key(map, "after"), spec->after);
+        put_job_batch_names(put_key(map, "after"), spec->after);
     else
         put_cstr(map, "after", NULL);
     put_cstr(map, "run_if", spec->after.len ? run_if : NULL);

@@ -18,7 +18,7 @@
 #include "broker/run/pg/intake_submit.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/text.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 
 #define BUSY_MS   10    /* between two reads while jobs arrive */
 #define NOTICE_MS 500   /* after this time without a job, muster.submit() has to wake the thread */
@@ -35,8 +35,8 @@
 
 struct submit {
     struct blob *frame;
-    char kind[NAME_MAX_BYTES + 1];                                /* for the log */
-    char batch[NAME_MAX_BYTES + 1], after[BATCH_SHOWN_BYTES + 1]; /* for refusals */
+    char kind[NAME_MAX_BYTES + 1];                                    /* for the log */
+    char batch[NAME_MAX_BYTES + 1], after[JOB_BATCH_SHOWN_BYTES + 1]; /* for refusals */
     uint64_t expect;
     uint32_t first, count;  /* of x->ids and x->outcomes */
     bool follows, withheld; /* it has a row with `before`; so it was not handed over */
@@ -278,13 +278,13 @@ static int judge(struct intake *x, const struct submit *s, bool *ret_alone)
     else if (s->error)
         error = refuse(x, s, s->first, s->why);
     for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++) {
-        char why[BATCH_WHY_SIZE];
+        char why[JOB_BATCH_WHY_SIZE];
         if (x->outcomes[i] == SUBMIT_QUEUE_FULL)
             put_off(x, HELD_MS);
         else if (x->outcomes[i] == SUBMIT_CONFLICT)
             error = refuse(x, s, i, "another job of this queue has the same idempotency key");
-        else if (batch_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after), s->expect,
-                               why))
+        else if (job_batch_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after),
+                                   s->expect, why))
             error = refuse(x, s, i, why);
     }
     return error;

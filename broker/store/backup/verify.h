@@ -40,7 +40,7 @@ struct verify {
     } client; /* the last one looked up, since its rows are adjacent */
     struct {
         uint64_t pending, parked, stopping, waiters, results; /* balances: see verify_flow.c */
-        uint64_t in_state[BATCH_STATE_COUNT], unfinished;     /* and so are these */
+        uint64_t in_state[JOB_BATCH_STATE_COUNT], unfinished; /* and so are these */
     } batches;
     struct strmap schedules; /* all names so far, with their struct schedule_tally */
     struct {

@@ -18,7 +18,7 @@ static int check_blocked(struct verify *v, struct slice key, const struct record
     enum waiter_verdict all = WAITER_MAY_GO;
     bool swept = false;
     for (struct slice names = job->spec.after; names.len;) {
-        int error = job_batch_read(v->reader, batch_names_shift(&names), &b);
+        int error = job_batch_read(v->reader, job_batch_names_shift(&names), &b);
         if (!error && !job_batch_is_complete(&b))
             error = row_get(v->reader, TABLE_LINE, key_waiter(&k, b.number, job->head.id), &d);
         if (error)
@@ -39,7 +39,7 @@ int verify_job_in_batches(struct verify *v, struct slice key, const struct recor
         *(head->state == JOB_PARKED ? &v->batches.parked : &v->batches.pending) +=
             verify_weight(job->spec.batch);
     for (struct slice names = job->spec.after; names.len;)
-        v->batches.waiters += verify_weight(batch_names_shift(&names));
+        v->batches.waiters += verify_weight(job_batch_names_shift(&names));
     if (!q || !job_waits_for_batches(head))
         return 0;
     q->in_lines++;
@@ -54,7 +54,7 @@ int verify_waiter_in_line(struct verify *v, struct slice key)
     int error = job_get(v->reader, line_id(key), &job);
     struct slice names = !error && job_waits_for_batches(&job.head) ? job.spec.after : SLICE_EMPTY;
     while (names.len && !error && !good) {
-        error = job_batch_read(v->reader, batch_names_shift(&names), &b);
+        error = job_batch_read(v->reader, job_batch_names_shift(&names), &b);
         good = !error && b.number == key_u64_at(key, 0);
     }
     return verify_demand(v, TABLE_LINE, key, error, good, "no such job waits for this batch");
@@ -84,7 +84,7 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
     v->batches.waiters -= b.waiters * one;
     v->batches.results -= b.results * by_number;
     v->batches.in_state[job_batch_state(&b)]++;
-    v->batches.unfinished += job_batch_state(&b) < BATCH_FAILED ? one * by_number : 0;
+    v->batches.unfinished += job_batch_state(&b) < JOB_BATCH_FAILED ? one * by_number : 0;
     if (!b.sweep_from && !job_batch_is_idle(&b))
         return 0;
     uint64_t at_ms = b.sweep_from ? AGENDA_WAITERS_MS : b.agenda_ms;
@@ -98,7 +98,7 @@ int verify_unfinished(struct verify *v, struct slice key, struct slice value)
     if (key.len != sizeof(uint64_t) || !frame_open(TABLE_UNFINISHED, key, value, &d))
         return verify_damaged(v, TABLE_UNFINISHED, key);
     if (key_u64_at(key, 0) == 0) {
-        for (int state = 0; state < BATCH_STATE_COUNT; state++)
+        for (int state = 0; state < JOB_BATCH_STATE_COUNT; state++)
             v->batches.in_state[state] -= dec_var(&d);
     } else {
         (void)dec_var(&d);
@@ -120,7 +120,7 @@ int verify_result(struct verify *v, struct slice key, struct slice value)
 void verify_batch_counts(struct verify *v)
 {
     uint64_t totals = v->batches.unfinished;
-    for (int state = 0; state < BATCH_STATE_COUNT; state++)
+    for (int state = 0; state < JOB_BATCH_STATE_COUNT; state++)
         totals |= v->batches.in_state[state];
     if (v->batches.pending || v->batches.parked || v->batches.stopping)
         verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch miscounts its members");

@@ -47,12 +47,12 @@ void group_count_down(struct store *s, const struct group *g, uint64_t *count, c
         group_miscounted(s, g, what);
 }
 
-void job_batch_miscounted(struct store *s, const struct batch_edit *e, const char *what)
+void job_batch_miscounted(struct store *s, const struct job_batch_edit *e, const char *what)
 {
     note(s, "%s of batch %.*s in queue %.*s", what, SLICE_FMT(e->name), SLICE_FMT(e->record.queue));
 }
 
-void job_batch_count_down(struct store *s, const struct batch_edit *e, uint64_t *count,
+void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint64_t *count,
                           const char *what)
 {
     if (*count > 0)

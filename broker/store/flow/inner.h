@@ -93,12 +93,12 @@ int subline_seek(struct store *s, const struct group *g, struct subline *sub, ui
 /* ---- job_batches.c ---- */
 
 /* A batch that this transaction changes. */
-struct batch_edit {
-    struct batch_edit *next;
+struct job_batch_edit {
+    struct job_batch_edit *next;
     struct slice name;       /* owned */
     struct job_batch record; /* owns its slices */
     struct buf after;
-    enum job_batch_state stored_state; /* BATCH_STATE_COUNT: it has no row */
+    enum job_batch_state stored_state; /* JOB_BATCH_STATE_COUNT: it has no row */
     bool expires, deleted;
 };
 
@@ -110,7 +110,7 @@ int job_batch_find(struct store *s, struct slice name, struct job_batch *ret) MU
 /* Finds a batch, or creates it from `fresh`; if that is NULL, it has to exist. Writes nothing: the
  * pointer is valid until job_batches_flush() does. */
 int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
-                   struct batch_edit **ret) MUSTER_MUSTCHECK;
+                   struct job_batch_edit **ret) MUSTER_MUSTCHECK;
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
 void job_batches_forget(struct store *s);
 /* The only place where the counts change after a submit. */
@@ -146,8 +146,8 @@ int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id) M
 
 void group_miscounted(struct store *s, const struct group *g, const char *what);
 void group_count_down(struct store *s, const struct group *g, uint64_t *count, const char *what);
-void job_batch_miscounted(struct store *s, const struct batch_edit *e, const char *what);
-void job_batch_count_down(struct store *s, const struct batch_edit *e, uint64_t *count,
+void job_batch_miscounted(struct store *s, const struct job_batch_edit *e, const char *what);
+void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint64_t *count,
                           const char *what);
 
 #endif

@@ -3,7 +3,7 @@
 #include "proto/base/text/text.h"
 
 /* In the order in which they are written. */
-#define BATCH_FIELDS(FIELD)                                                                        \
+#define JOB_BATCH_FIELDS(FIELD)                                                                    \
     FIELD(number)                                                                                  \
     FIELD(low)                                                                                     \
     FIELD(created_ms)                                                                              \
@@ -27,7 +27,7 @@
 void job_batch_encode(struct enc *e, const struct job_batch *r)
 {
 #define FIELD(member) enc_var(e, r->member);
-    BATCH_FIELDS(FIELD)
+    JOB_BATCH_FIELDS(FIELD)
 #undef FIELD
     enc_var(e, r->cancelled);
     enc_bytes(e, r->queue);
@@ -37,7 +37,7 @@ void job_batch_encode(struct enc *e, const struct job_batch *r)
 bool job_batch_decode(struct dec *d, struct job_batch *ret)
 {
 #define FIELD(member) ret->member = dec_var(d);
-    BATCH_FIELDS(FIELD)
+    JOB_BATCH_FIELDS(FIELD)
 #undef FIELD
     ret->cancelled = dec_upto(d, 1) != 0;
     ret->queue = dec_raw(d, dec_upto(d, NAME_MAX_BYTES));
@@ -90,7 +90,7 @@ int job_batch_totals(struct store *s, struct job_batch_totals *ret)
     struct dec d = {0};
     *ret = (struct job_batch_totals){0};
     int error = row_get(s, TABLE_UNFINISHED, key_u64(&k, 0), &d);
-    for (int state = 0; state < BATCH_STATE_COUNT && !error; state++)
+    for (int state = 0; state < JOB_BATCH_STATE_COUNT && !error; state++)
         ret->in_state[state] = dec_var(&d);
     if (!error && !d.bad)
         error = row_first(s, TABLE_UNFINISHED, key_u64(&from, 1), 0, &k, &d);

@@ -35,7 +35,7 @@ static void refuse_if(bool wrong, enum submit_outcome why, struct admission *a)
 static int check_source(struct store *s, const struct op *op, struct admission *a)
 {
     struct job_batch b;
-    const struct batch_terms *terms = &op->submit.terms;
+    const struct job_batch_terms *terms = &op->submit.terms;
     int error = find(s, recorder(op), &b);
     bool fits = (!b.number || b.source == terms->source) && terms->position <= b.position;
     refuse_if(!fits, SUBMIT_BATCH_CONFLICT, a);
@@ -56,7 +56,7 @@ int job_batches_admit(struct store *s, const struct op *op, struct admission *re
     refuse_if(is_denied(op, &own), SUBMIT_DENIED, ret);
     refuse_if(own.cancelled || (own.sealed_ms && !own.pending), SUBMIT_BATCH_ENDED, ret);
     for (struct slice names = spec->after; names.len && !error;) {
-        struct slice name = batch_names_shift(&names);
+        struct slice name = job_batch_names_shift(&names);
         error = find(s, name, &b);
         refuse_if(is_denied(op, &b), SUBMIT_DENIED, ret);
         refuse_if(b.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
@@ -71,20 +71,21 @@ int job_batches_admit(struct store *s, const struct op *op, struct admission *re
 /* Creates it if necessary. Batches that one job creates have the same number, but all except its
  * own are empty and completed, and have no rows by number. */
 static int need(struct store *s, const struct lane *lane, struct slice name, uint64_t id,
-                struct batch_edit **ret)
+                struct job_batch_edit **ret)
 {
     const struct job_batch fresh = {
         .number = id, .low = id, .created_ms = s->now_ms, .queue = lane->queue_name};
     return job_batch_edit(s, name, &fresh, ret);
 }
 
-static int note_awaited(struct store *s, struct batch_edit *own, const struct batch_edit *awaited)
+static int note_awaited(struct store *s, struct job_batch_edit *own,
+                        const struct job_batch_edit *awaited)
 {
     struct job_batch *b = &own->record;
-    uint32_t count = batch_names_count(b->after);
+    uint32_t count = job_batch_names_count(b->after);
     if (!job_batch_is_complete(&awaited->record) && awaited->record.low < b->low)
         b->low = awaited->record.low;
-    if (count == AFTER_NAMES_MAX || batch_names_have(b->after, awaited->name))
+    if (count == AFTER_NAMES_MAX || job_batch_names_have(b->after, awaited->name))
         return 0;
     if (buf_append(&own->after, ",", count > 0) ||
         buf_append(&own->after, awaited->name.data, awaited->name.len))
@@ -96,10 +97,10 @@ static int note_awaited(struct store *s, struct batch_edit *own, const struct ba
 int job_batches_seal(struct store *s, const struct op *op, const struct lane *lane)
 {
     const struct job_spec *spec = op->submit.spec;
-    struct batch_edit *own = NULL, *e;
+    struct job_batch_edit *own = NULL, *e;
     int error = spec->batch.len ? need(s, lane, spec->batch, op->submit.first_id, &own) : 0;
     for (struct slice names = spec->after; names.len && !error;) {
-        error = need(s, lane, batch_names_shift(&names), op->submit.first_id, &e);
+        error = need(s, lane, job_batch_names_shift(&names), op->submit.first_id, &e);
         if (!error)
             job_batch_seal(s, &e->record);
         if (!error && own)
@@ -111,10 +112,10 @@ int job_batches_seal(struct store *s, const struct op *op, const struct lane *la
 static int count_jobs(struct store *s, const struct op *op, const struct lane *lane, uint64_t count)
 {
     const struct job_spec *spec = op->submit.spec;
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     int error = 0;
     for (struct slice names = spec->after; names.len && !error;) {
-        error = job_batch_edit(s, batch_names_shift(&names), NULL, &e);
+        error = job_batch_edit(s, job_batch_names_shift(&names), NULL, &e);
         if (!error)
             e->record.waiters += count;
     }
@@ -131,8 +132,8 @@ static int count_jobs(struct store *s, const struct op *op, const struct lane *l
 int job_batches_join(struct store *s, const struct op *op, const struct lane *lane,
                      const struct admission *a, uint64_t fresh)
 {
-    const struct batch_terms *terms = &op->submit.terms;
-    struct batch_edit *e;
+    const struct job_batch_terms *terms = &op->submit.terms;
+    struct job_batch_edit *e;
     bool advances = terms->source && a->known < op->submit.count;
     bool seals = terms->seal && op->submit.spec->batch.len;
     int error = fresh ? count_jobs(s, op, lane, fresh) : 0;

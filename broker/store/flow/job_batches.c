@@ -8,7 +8,7 @@
 
 /* ---- in memory ---- */
 
-static void edit_free(struct batch_edit *e)
+static void edit_free(struct job_batch_edit *e)
 {
     buf_fini(&e->after);
     free(e);
@@ -16,14 +16,14 @@ static void edit_free(struct batch_edit *e)
 
 /* Keeps it, with copies of the record's slices. */
 static int edit_add(struct store *s, struct slice name, const struct job_batch *b, bool stored,
-                    struct batch_edit **ret)
+                    struct job_batch_edit **ret)
 {
-    struct batch_edit *e = calloc(1, sizeof(*e) + name.len + b->queue.len);
+    struct job_batch_edit *e = calloc(1, sizeof(*e) + name.len + b->queue.len);
     if (!e)
         return store_nomem(s);
     struct enc text = {(uint8_t *)(e + 1)};
     e->record = *b;
-    e->stored_state = stored ? job_batch_state(b) : BATCH_STATE_COUNT;
+    e->stored_state = stored ? job_batch_state(b) : JOB_BATCH_STATE_COUNT;
     e->name = slice_of(text.at, name.len);
     enc_raw(&text, name);
     e->record.queue.data = text.at;
@@ -42,14 +42,14 @@ static int edit_add(struct store *s, struct slice name, const struct job_batch *
 
 int job_batch_find(struct store *s, struct slice name, struct job_batch *ret)
 {
-    const struct batch_edit *e = strmap_get(&s->flow.batches, name);
+    const struct job_batch_edit *e = strmap_get(&s->flow.batches, name);
     if (e)
         *ret = e->record;
     return e ? 0 : job_batch_read(s, name, ret);
 }
 
 int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
-                   struct batch_edit **ret)
+                   struct job_batch_edit **ret)
 {
     struct job_batch b;
     *ret = strmap_get(&s->flow.batches, name);
@@ -63,7 +63,7 @@ int job_batch_edit(struct store *s, struct slice name, const struct job_batch *f
 
 static void free_first(struct flow *flow)
 {
-    struct batch_edit *e = flow->edits;
+    struct job_batch_edit *e = flow->edits;
     flow->edits = e->next;
     strmap_remove(&flow->batches, e->name);
     edit_free(e);
@@ -77,7 +77,7 @@ void job_batches_forget(struct store *s)
 
 /* ---- writing ---- */
 
-static int file_on_agenda(struct store *s, struct batch_edit *e)
+static int file_on_agenda(struct store *s, struct job_batch_edit *e)
 {
     struct key k;
     struct job_batch *b = &e->record;
@@ -98,10 +98,10 @@ static int put_totals(struct store *s, const struct job_batch_totals *totals)
     struct key k;
     struct enc e;
     uint64_t any = 0;
-    int error = row_begin(s, BATCH_STATE_COUNT * VAR_BYTES_MAX, &e);
+    int error = row_begin(s, JOB_BATCH_STATE_COUNT * VAR_BYTES_MAX, &e);
     if (error)
         return error;
-    for (int state = 0; state < BATCH_STATE_COUNT; state++) {
+    for (int state = 0; state < JOB_BATCH_STATE_COUNT; state++) {
         enc_var(&e, totals->in_state[state]);
         any |= totals->in_state[state];
     }
@@ -109,7 +109,7 @@ static int put_totals(struct store *s, const struct job_batch_totals *totals)
                : row_drop(s, TABLE_UNFINISHED, key_u64(&k, 0));
 }
 
-static int put_unfinished(struct store *s, const struct batch_edit *edit)
+static int put_unfinished(struct store *s, const struct job_batch_edit *edit)
 {
     struct key k;
     struct enc e;
@@ -121,8 +121,8 @@ static int put_unfinished(struct store *s, const struct batch_edit *edit)
     return row_put(s, &e, TABLE_UNFINISHED, key_u64(&k, edit->record.number), PUT_SET);
 }
 
-/* Either state is BATCH_STATE_COUNT if the batch has no row. */
-static int change_state(struct store *s, struct batch_edit *e, enum job_batch_state from,
+/* Either state is JOB_BATCH_STATE_COUNT if the batch has no row. */
+static int change_state(struct store *s, struct job_batch_edit *e, enum job_batch_state from,
                         enum job_batch_state to)
 {
     struct key k;
@@ -130,23 +130,23 @@ static int change_state(struct store *s, struct batch_edit *e, enum job_batch_st
     int error = job_batch_totals(s, &totals);
     if (error)
         return error;
-    if (from < BATCH_STATE_COUNT)
+    if (from < JOB_BATCH_STATE_COUNT)
         job_batch_count_down(s, e, &totals.in_state[from], "batches in the state");
-    if (to < BATCH_STATE_COUNT)
+    if (to < JOB_BATCH_STATE_COUNT)
         totals.in_state[to]++;
-    e->record.ended_ms = to < BATCH_FAILED ? 0 : s->now_ms;
-    if (from < BATCH_FAILED && to >= BATCH_FAILED)
+    e->record.ended_ms = to < JOB_BATCH_FAILED ? 0 : s->now_ms;
+    if (from < JOB_BATCH_FAILED && to >= JOB_BATCH_FAILED)
         error = row_drop(s, TABLE_UNFINISHED, key_u64(&k, e->record.number));
-    else if (from >= BATCH_FAILED && to < BATCH_FAILED)
+    else if (from >= JOB_BATCH_FAILED && to < JOB_BATCH_FAILED)
         error = put_unfinished(s, e);
     return error ? error : put_totals(s, &totals);
 }
 
-static int write_batch(struct store *s, struct batch_edit *edit)
+static int write_batch(struct store *s, struct job_batch_edit *edit)
 {
     struct enc e;
     struct job_batch *b = &edit->record;
-    enum job_batch_state state = edit->deleted ? BATCH_STATE_COUNT : job_batch_state(b);
+    enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(b);
     int error = state != edit->stored_state ? change_state(s, edit, edit->stored_state, state) : 0;
     if (!error)
         error = file_on_agenda(s, edit);
@@ -196,7 +196,7 @@ static bool job_batch_adds_up(const struct job_batch *b)
 int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
                     enum member_state to)
 {
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     int error = from != to ? job_batch_edit(s, name, NULL, &e) : 0;
     if (error || from == to)
         return error;
@@ -225,9 +225,9 @@ int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member
 static int cancel(struct store *s, struct slice name, const struct access *access)
 {
     struct job_batch found;
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     int error = job_batch_find(s, name, &found);
-    if (error || found.cancelled || job_batch_state(&found) == BATCH_COMPLETED ||
+    if (error || found.cancelled || job_batch_state(&found) == JOB_BATCH_COMPLETED ||
         !access_covers(access, found.queue))
         return error == MUSTER_ENOTFOUND ? 0 : error;
     error = job_batch_edit(s, name, NULL, &e);
@@ -250,7 +250,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
     if (job_batch_is_exact(op->batch_cancel.name))
         return cancel(s, op->batch_cancel.name, op->access);
     int error = job_batches_flush(s);
-    for (int n = 0; n < LOOK_MAX && s->flow.batches.count < BATCH_CANCEL_MAX && !error; n++) {
+    for (int n = 0; n < LOOK_MAX && s->flow.batches.count < JOB_BATCH_CANCEL_MAX && !error; n++) {
         key_after(&from, key_u64(&k, last));
         error = row_first(s, TABLE_UNFINISHED, key_slice(&from), 0, &k, &d);
         if (error)
@@ -272,7 +272,7 @@ int job_batch_keep(struct store *s, struct slice name, const struct kept_result 
 {
     struct key k;
     struct enc e;
-    struct batch_edit *edit;
+    struct job_batch_edit *edit;
     int error = job_batch_edit(s, name, NULL, &edit);
     if (error)
         return error;
@@ -291,7 +291,7 @@ int job_batch_keep(struct store *s, struct slice name, const struct kept_result 
 int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
 {
     struct key k;
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     struct kept_result r = {0};
     int error = job_batch_edit(s, agenda_batch(row), NULL, &e);
     if (error)

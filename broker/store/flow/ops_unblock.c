@@ -57,7 +57,7 @@ static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t
     struct lane *lane = error ? NULL : lane_row_find(s, job.head.lane);
     if (!lane || !job_waits_for_batches(&job.head) || !job.spec.after.len)
         return store_damaged(s, TABLE_LINE, key_waiter(&k, b->number, id));
-    u->steps_left -= (uint32_t)min_u64(batch_names_count(job.spec.after), u->steps_left);
+    u->steps_left -= (uint32_t)min_u64(job_batch_names_count(job.spec.after), u->steps_left);
     struct job_head blocked = job.head;
     error = job_hold(s, &job);
     if (!error)
@@ -77,7 +77,7 @@ static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t
 /* Leaves half of the steps, so that a long line holds up no other batch or group. */
 static int sweep_line(struct unblocking *u, struct slice name)
 {
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     uint32_t leave = u->steps_left / 2;
     uint64_t id;
     int error = job_batch_edit(u->s, name, NULL, &e);

@@ -15,7 +15,7 @@ int group_rejoin(struct store *s, struct slice key, const struct group_state *ol
 /* A batch ends at the time of the commit that writes it, and alerts go by that time. */
 int job_batch_rejoin(struct store *s, struct slice name, const struct job_batch *batch)
 {
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     uint64_t now_ms = s->now_ms;
     int error = job_batch_edit(s, name, batch, &e);
     if (error)

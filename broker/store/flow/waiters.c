@@ -5,7 +5,7 @@
 /* A batch is kept as long as a waiter names it. */
 static int next_batch(struct store *s, struct slice *names, struct job_batch *ret)
 {
-    struct slice name = batch_names_shift(names);
+    struct slice name = job_batch_names_shift(names);
     int error = job_batch_find(s, name, ret);
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
 }
@@ -26,7 +26,7 @@ int waiter_judge(struct store *s, const struct job_spec *spec, struct job_head *
     if (all == WAITER_WAITS) {
         head->flags |= JOB_BLOCKED;
     } else if (all == WAITER_BATCH_FAILED || all == WAITER_NOT_NEEDED) {
-        job_make_unwanted(head, all == WAITER_NOT_NEEDED ? JOB_NOT_NEEDED : JOB_BATCH_FAILED);
+        job_make_unwanted(head, all == WAITER_NOT_NEEDED ? JOB_NOT_NEEDED : JOB_AWAITED_FAILED);
     } else {
         head->flags &= ~(uint32_t)JOB_AWAITS;
         head->state = JOB_READY;
@@ -63,10 +63,10 @@ int waiter_leave(struct store *s, struct slice names, uint64_t id)
 
 int waiter_gone(struct store *s, struct slice names)
 {
-    struct batch_edit *e;
+    struct job_batch_edit *e;
     int error = 0;
     while (names.len && !error) {
-        error = job_batch_edit(s, batch_names_shift(&names), NULL, &e);
+        error = job_batch_edit(s, job_batch_names_shift(&names), NULL, &e);
         if (error)
             break;
         job_batch_count_down(s, e, &e->record.waiters, "waiters");

@@ -18,7 +18,7 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
     struct job_batch batch, chosen = {0};
     struct slice chosen_name = SLICE_EMPTY;
     for (struct slice rest = job->spec.after; rest.len && !chosen.parked;) {
-        struct slice name = batch_names_shift(&rest);
+        struct slice name = job_batch_names_shift(&rest);
         int error = job_batch_read(s, name, &batch);
         if (error)
             return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
@@ -80,7 +80,7 @@ static int hide_awaited(struct store *s, const struct access *access, struct pag
         return store_nomem(s);
     for (struct slice rest = batch->after; rest.len;) {
         struct job_batch awaited;
-        struct slice name = batch_names_shift(&rest);
+        struct slice name = job_batch_names_shift(&rest);
         int error = job_batch_read(s, name, &awaited);
         if (error && error != MUSTER_ENOTFOUND)
             return error;
@@ -130,9 +130,9 @@ static int add_holders(struct store *s, struct op *op, struct page *page, int st
     int error = found.list.limit ? op_list(s, NULL, &found) : 0;
     for (uint32_t i = 0; i < found.list.count && !error; i++) {
         const struct job_view *job = &found.list.views[i];
-        struct batch_holder *to = &op->batches.holders[op->batches.holder_count++];
-        *to = (struct batch_holder){job->id, job->head.state, page_copy(page, job->queue),
-                                    page_copy(page, job->kind)};
+        struct job_batch_holder *to = &op->batches.holders[op->batches.holder_count++];
+        *to = (struct job_batch_holder){job->id, job->head.state, page_copy(page, job->queue),
+                                        page_copy(page, job->kind)};
     }
     blob_unref(found.memory);
     return error;
@@ -140,7 +140,8 @@ static int add_holders(struct store *s, struct op *op, struct page *page, int st
 
 static bool state_fits(const struct op *op, const struct job_batch *batch)
 {
-    return op->batches.state == BATCH_STATE_COUNT || op->batches.state == job_batch_state(batch);
+    return op->batches.state == JOB_BATCH_STATE_COUNT ||
+           op->batches.state == job_batch_state(batch);
 }
 
 static int find_one(struct store *s, struct op *op, struct page *page)

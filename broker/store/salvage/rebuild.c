@@ -295,7 +295,7 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
     idmap_fini(&r.finished);
     idmap_fini(&r.lost);
     idmap_fini(&r.lanes);
-    idmap_fini(&r.batch_numbers);
+    idmap_fini(&r.job_batch_numbers);
     free_values(&r.lane_names);
     free_values(&r.balances);
     free_values(&r.batches);

@@ -40,8 +40,8 @@ struct rebuild {
     struct idmap lanes;        /* number in the remains -> struct lane of `to` */
     struct strmap lane_names;  /* queue NUL kind -> struct named_lane */
     struct strmap balances;    /* name of a queue -> struct queue_balance */
-    struct strmap batches;     /* name -> struct batch_census, if a live job names it */
-    struct idmap batch_numbers;
+    struct strmap batches;     /* name -> struct job_batch_census, if a live job names it */
+    struct idmap job_batch_numbers;
 };
 
 /* A live job in the remains. */

@@ -6,7 +6,7 @@
 
 #include "broker/store/salvage/rebuild.h"
 
-struct batch_census {
+struct job_batch_census {
     struct slice name;  /* owned */
     struct slice queue; /* of a job that names it */
     uint64_t lowest_id; /* of a member; 0: it has none */
@@ -17,9 +17,10 @@ struct batch_census {
 
 /* ---- the census ---- */
 
-static struct batch_census *census_of(struct rebuild *r, struct slice name, const struct lane *lane)
+static struct job_batch_census *census_of(struct rebuild *r, struct slice name,
+                                          const struct lane *lane)
 {
-    struct batch_census *c = strmap_get(&r->batches, name);
+    struct job_batch_census *c = strmap_get(&r->batches, name);
     if (c)
         return c;
     c = calloc(1, sizeof *c + name.len);
@@ -33,7 +34,7 @@ static struct batch_census *census_of(struct rebuild *r, struct slice name, cons
     return NULL;
 }
 
-static void count_member(struct batch_census *c, const struct found_job *job)
+static void count_member(struct job_batch_census *c, const struct found_job *job)
 {
     const struct job_head *head = &job->record.head;
     c->parked += head->state == JOB_PARKED;
@@ -54,12 +55,12 @@ static int count_job(struct rebuild *r, enum table table, struct slice key, stru
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     for (struct slice names = spec->after; names.len;) {
-        struct batch_census *awaited = census_of(r, batch_names_shift(&names), lane);
+        struct job_batch_census *awaited = census_of(r, job_batch_names_shift(&names), lane);
         if (!awaited)
             return MUSTER_ENOMEM;
         awaited->waiters++;
     }
-    struct batch_census *own = spec->batch.len ? census_of(r, spec->batch, lane) : NULL;
+    struct job_batch_census *own = spec->batch.len ? census_of(r, spec->batch, lane) : NULL;
     if (own)
         count_member(own, &job);
     return spec->batch.len && !own ? MUSTER_ENOMEM : 0;
@@ -97,15 +98,15 @@ static int copy_results(struct rebuild *r, uint64_t old_number, struct job_batch
 /* Only empty, completed batches may share their number with another. */
 static int claim_number(struct rebuild *r, struct job_batch *b)
 {
-    if (!b->members && !b->results && job_batch_state(b) == BATCH_COMPLETED)
+    if (!b->members && !b->results && job_batch_state(b) == JOB_BATCH_COMPLETED)
         return 0;
-    if (!b->number || idmap_get(&r->batch_numbers, b->number))
+    if (!b->number || idmap_get(&r->job_batch_numbers, b->number))
         b->number = b->low = rebuild_new_id(r);
-    return idmap_put(&r->batch_numbers, b->number, r);
+    return idmap_put(&r->job_batch_numbers, b->number, r);
 }
 
 static int write_batch(struct rebuild *r, struct slice name, struct job_batch *b,
-                       struct batch_census *c, uint64_t missing)
+                       struct job_batch_census *c, uint64_t missing)
 {
     uint64_t old_number = b->number;
     c->written = true;
@@ -132,7 +133,7 @@ static int copy_batch(struct rebuild *r, enum table table, struct slice key, str
 {
     struct dec d;
     struct job_batch b;
-    struct batch_census none = {0}, *c = strmap_get(&r->batches, key);
+    struct job_batch_census none = {0}, *c = strmap_get(&r->batches, key);
     if (key.len > NAME_MAX_BYTES || memchr(key.data, 0, key.len) ||
         !frame_open(table, key, value, &d) || !job_batch_decode(&d, &b)) {
         r->dropped[table] = true;
@@ -141,7 +142,7 @@ static int copy_batch(struct rebuild *r, enum table table, struct slice key, str
     c = c ? c : &none;
     uint64_t known = b.completed + b.lost + c->current;
     uint64_t missing = b.members > known ? b.members - known : 0;
-    bool could_grow = job_batch_state(&b) < BATCH_FAILED || c->pending || c->parked;
+    bool could_grow = job_batch_state(&b) < JOB_BATCH_FAILED || c->pending || c->parked;
     if (missing) {
         rebuild_note(r, NOTE_BATCH,
                      "cannot complete: batch %.*s lacks %" PRIu64 " of its %" PRIu64 " members",
@@ -156,7 +157,7 @@ static int copy_batch(struct rebuild *r, enum table table, struct slice key, str
 }
 
 /* No member of a batch has an ID below its number. */
-static int replace_lost_batch(struct rebuild *r, struct batch_census *c)
+static int replace_lost_batch(struct rebuild *r, struct job_batch_census *c)
 {
     uint64_t now_ms = r->to->now_ms;
     struct job_batch b = {.number = c->lowest_id,
@@ -177,7 +178,7 @@ int rebuild_batches(struct rebuild *r)
         error = rebuild_each(r, TABLE_READY, count_job);
     if (!error)
         error = rebuild_each(r, TABLE_BATCH, copy_batch);
-    for (struct batch_census *c; !error && (c = strmap_next(&r->batches, &at)) != NULL;)
+    for (struct job_batch_census *c; !error && (c = strmap_next(&r->batches, &at)) != NULL;)
         error = c->written ? 0 : replace_lost_batch(r, c);
     return error;
 }
@@ -185,7 +186,7 @@ int rebuild_batches(struct rebuild *r)
 struct slice rebuild_spoiled_batch(const struct rebuild *r, struct slice names)
 {
     while (names.len) {
-        const struct batch_census *c = strmap_get(&r->batches, batch_names_shift(&names));
+        const struct job_batch_census *c = strmap_get(&r->batches, job_batch_names_shift(&names));
         if (c && c->spoiled)
             return c->name;
     }

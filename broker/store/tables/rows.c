@@ -4,7 +4,7 @@
 #include "broker/model/bug.h"
 #include "broker/store/inner.h"
 #include "proto/base/text/text.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 
 #define GATE_FLAGS (JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_AWAITS)
 
@@ -129,11 +129,11 @@ static bool fits_gate(const struct job_head *head, const struct job_spec *spec)
         allowed |= JOB_AWAITS;
     if ((needed || head->flags & JOB_AWAITS) && head->state == JOB_SCHEDULED)
         allowed |= JOB_BLOCKED;
-    char why[BATCH_WHY_SIZE];
+    char why[JOB_BATCH_WHY_SIZE];
     return (head->flags & needed) == needed && !(head->flags & GATE_FLAGS & ~allowed) &&
            spec->group_key.len <= KEY_MAX_BYTES && spec->unique_key.len <= KEY_MAX_BYTES &&
            spec->batch.len <= NAME_MAX_BYTES && spec->ordered <= 1 &&
-           (!spec->after.len || batch_names_check(spec->after, why) == 0);
+           (!spec->after.len || job_batch_names_check(spec->after, why) == 0);
 }
 
 static inline bool job_read(struct dec *d, struct record *ret)

@@ -8,7 +8,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/import/import.h"
-#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/jobs/job_batch_wait.h"
 
 #define NAME_PART_BYTES 48 /* of kind and file in the name of a batch */
 
@@ -161,7 +161,7 @@ static int import(struct import *im, int fd, const char *path)
     if (status)
         return status;
     if (im->jobs && im->values->submit.wait) {
-        status = batch_wait(im->cli, im->batch, false);
+        status = job_batch_wait(im->cli, im->batch, false);
         bool ended = status == EXIT_DONE || status == EXIT_JOBS;
         int collected = ended ? import_reject_results(im, status == EXIT_DONE) : 0;
         status = status ? status : collected;

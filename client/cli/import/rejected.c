@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "client/cli/import/import.h"
-#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/jobs/job_batch_wait.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/text/words.h"
 
@@ -168,7 +168,7 @@ static int reject_result(void *user, struct slice member)
 int import_reject_results(struct import *im, bool all_completed)
 {
     struct collector c = {.im = im};
-    int status = batch_read_results(im->cli, im->batch, reject_result, &c);
+    int status = job_batch_fetch_results(im->cli, im->batch, reject_result, &c);
     if (!status && all_completed && c.results < im->jobs)
         cli_remark(im->cli,
                    "%" PRIu64 " results were not kept, so the rows that they reject are "

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
@@ -61,7 +61,7 @@ static int run_show(struct cli *cli, const void *values, char **args, int count)
     (void)values;
     (void)count;
     int status = open_for(cli, "batch show", args[0]);
-    status = status ? status : batch_read(cli, args[0], &batch);
+    status = status ? status : job_batch_fetch(cli, args[0], &batch);
     if (!status && cli->json)
         table_print_json(batch);
     else if (!status)
@@ -128,7 +128,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     prefix.len -= prefix.len && prefix.data[prefix.len - 1] == '*';
     if (prefix.len && !name_valid(prefix))
         return cli_usage(cli, "batch list", "no name begins with \"%s\": use " NAME_RULE, args[0]);
-    if (v->state && job_batch_state_parse(slice_str(v->state)) == BATCH_STATE_COUNT)
+    if (v->state && job_batch_state_parse(slice_str(v->state)) == JOB_BATCH_STATE_COUNT)
         return cli_usage(cli, "batch list", "--state is %s, not \"%s\"", list_rows[0].help,
                          v->state);
     (void)snprintf(pattern, sizeof pattern, "%.*s*", SLICE_FMT(prefix));
@@ -165,7 +165,7 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     (void)values;
     (void)count;
     int status = open_for(cli, "batch results", args[0]);
-    status = status ? status : batch_read_results(cli, args[0], print_result, &printed);
+    status = status ? status : job_batch_fetch_results(cli, args[0], print_result, &printed);
     if (!status && !printed)
         cli_note(cli, "no results; they are kept when a member with --keep-result completes");
     return status;

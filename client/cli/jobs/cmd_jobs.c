@@ -6,7 +6,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/interrupt.h"
-#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/jobs/search_options.h"
 #include "client/cli/jobs/unknown_queue.h"
@@ -191,7 +191,7 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
         return cli_usage(cli, "wait", "wait needs either IDs or --batch");
     if (v->batch) {
         int status = cli_open(cli);
-        return status ? status : batch_wait(cli, v->batch, true);
+        return status ? status : job_batch_wait(cli, v->batch, true);
     }
     wait_display_begin(&waiting, cli, (size_t)count);
     if (wait_display_shown(&waiting) && count == 1)

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "client/cli/jobs/batch_wait.h"
+#include "client/cli/jobs/job_batch_wait.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/limits.h"
 #include "client/lib/reply_fields.h"
@@ -42,7 +42,7 @@ int search_open(struct cli *cli, const char *command, const struct search_values
     int status = check(cli, command, v);
     status = status ? status : cli_open(cli);
     if (!status && v->batch && !strchr(v->batch, '*'))
-        status = batch_read(cli, v->batch, &batch);
+        status = job_batch_fetch(cli, v->batch, &batch);
     json_decref(batch);
     return status;
 }

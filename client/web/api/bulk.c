@@ -16,7 +16,7 @@
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
-#include "client/web/request/batch_scope.h"
+#include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
@@ -80,7 +80,7 @@ struct bulk {
     bool watch_tokens;  /* only on request: they cost a quarter of the time */
     struct buf batches; /* for watch tokens: submit_batch_number() of each member */
     size_t told_batches;
-    struct batch_scope scope;
+    struct job_batch_scope scope;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
 };
@@ -264,7 +264,7 @@ static int take_job(struct bulk *b, struct slice text)
         error = check_shard(b, &line->job);
     }
     if (!error)
-        error = batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
+        error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
     if (!error) {
         line->job.temporary_key = b->temporary_keys;
         line->job.on_ack = on_ack;
@@ -454,7 +454,7 @@ static void on_end(struct request *r)
     struct bulk *b = r->state;
     pending_remove(&b->pending);
     list_remove(&b->queued.link);
-    batch_scope_fini(&b->scope);
+    job_batch_scope_fini(&b->scope);
     b->request = NULL;
     if (b->open == 0)
         bulk_free(b);

@@ -6,7 +6,7 @@
 #include "client/lib/client.h"
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
-#include "client/web/request/batch_scope.h"
+#include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
@@ -18,7 +18,7 @@
 struct submit {
     struct pending pending;
     struct queued_submit queued;
-    struct batch_scope scope;
+    struct job_batch_scope scope;
     uint64_t batch;   /* submit_batch_number() */
     bool handed_over; /* to the client's handle */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
@@ -26,7 +26,7 @@ struct submit {
 
 static void submit_free(struct submit *s)
 {
-    batch_scope_fini(&s->scope);
+    job_batch_scope_fini(&s->scope);
     list_remove(&s->queued.link);
     free(s);
 }
@@ -204,7 +204,7 @@ static bool send_job(struct submit *s, struct new_job *job)
     job->user = s;
     s->batch = submit_batch_number(r, job);
     int error = client_check_shard(r->web->client, job);
-    error = error ? error : batch_scope_check(&s->scope, r, job, why, sizeof why);
+    error = error ? error : job_batch_scope_check(&s->scope, r, job, why, sizeof why);
     error = error ? error : submit_send(r->web, job, why, sizeof why);
     if (error == MUSTER_EFULL) {
         submit_queue_wait(r->web, &s->queued);

@@ -24,7 +24,7 @@ static uint64_t set_of(struct slice names)
 {
     uint64_t set = 0;
     while (names.len)
-        set |= 1ull << (unsigned)number_of(batch_names_shift(&names)) % JOB_BATCHES;
+        set |= 1ull << (unsigned)number_of(job_batch_names_shift(&names)) % JOB_BATCHES;
     return set;
 }
 

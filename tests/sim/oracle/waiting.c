@@ -57,7 +57,7 @@ void judge_order(const struct oracle *o, const struct seen_job *j)
 static bool is_member(const struct seen_job *j, struct slice names)
 {
     while (j->origin && j->origin->options->batch.len && names.len)
-        if (slice_eq(batch_names_shift(&names), j->origin->options->batch))
+        if (slice_eq(job_batch_names_shift(&names), j->origin->options->batch))
             return true;
     return false;
 }

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/model/traceparent.h"
 #include "proto/wire/wire.h"
 #include "worker/lib/handler/report.h"
@@ -137,7 +137,7 @@ struct slice job_after(const struct job *job)
 {
     struct slice names = own_part(job, job->bundle->after_lengths, job->bundle->afters);
     for (struct slice rest = names; rest.len;)
-        if (!name_valid(batch_names_shift(&rest)))
+        if (!name_valid(job_batch_names_shift(&rest)))
             return SLICE_EMPTY;
     return names;
 }

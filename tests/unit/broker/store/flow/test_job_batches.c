@@ -10,7 +10,7 @@
 #define STORED  (JOB_BLOCKED | JOB_AWAITS | JOB_UNWANTED)
 #define WAITS   (JOB_BLOCKED | JOB_AWAITS)
 #define GOES    0
-#define FAILS   (JOB_AWAITS | JOB_BATCH_FAILED)
+#define FAILS   (JOB_AWAITS | JOB_AWAITED_FAILED)
 #define NO_NEED (JOB_AWAITS | JOB_NOT_NEEDED)
 
 static struct op *submit(struct fixture *fx, const char *batch, const char *after, uint32_t count)
@@ -256,10 +256,10 @@ static void test_refusals_change_nothing_and_duplicates_stay_duplicates(void **s
     assert_int_equal(outcome(fx, 0), SUBMIT_TOO_FEW_MEMBERS);
     submit(fx, "", "b", 1)->access = &elsewhere;
     assert_int_equal(outcome(fx, 0), SUBMIT_DENIED);
-    assert_int_equal(state_of(fx, "b"), BATCH_OPEN);
+    assert_int_equal(state_of(fx, "b"), JOB_BATCH_OPEN);
     submit(fx, "", "b,empty", 1)->submit.terms.expect = 0;
     assert_int_equal(outcome(fx, 0), SUBMIT_NEW);
-    assert_int_equal(state_of(fx, "empty"), BATCH_COMPLETED);
+    assert_int_equal(state_of(fx, "empty"), JOB_BATCH_COMPLETED);
     op = submit(fx, "b", "", 2);
     fx_keys(fx, op, (const char *[]){"old", "new"});
     assert_int_equal(outcome(fx, 0), SUBMIT_DUPLICATE);
@@ -285,7 +285,8 @@ static void test_a_sealed_batch_waits_only_for_younger_ones(void **state)
     assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CYCLE);
 }
 
-static void import(struct fixture *fx, const char *batch, struct batch_terms terms, uint32_t count)
+static void import(struct fixture *fx, const char *batch, struct job_batch_terms terms,
+                   uint32_t count)
 {
     submit(fx, batch, *batch ? "" : "b", count)->submit.terms = terms;
 }
@@ -293,19 +294,19 @@ static void import(struct fixture *fx, const char *batch, struct batch_terms ter
 static void test_an_import_adds_what_is_missing_and_nothing_twice(void **state)
 {
     struct fixture *fx = *state;
-    import(fx, "b", (struct batch_terms){.source = 7, .position = 1}, 1);
+    import(fx, "b", (struct job_batch_terms){.source = 7, .position = 1}, 1);
     assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    import(fx, "b", (struct batch_terms){.source = 7}, 2);
-    import(fx, "b", (struct batch_terms){.source = 8}, 1);
+    import(fx, "b", (struct job_batch_terms){.source = 7}, 2);
+    import(fx, "b", (struct job_batch_terms){.source = 8}, 1);
     assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    import(fx, "b", (struct batch_terms){.source = 7, .position = 3, .seal = true}, 1);
+    import(fx, "b", (struct job_batch_terms){.source = 7, .position = 3, .seal = true}, 1);
     assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    assert_int_equal(state_of(fx, "b"), BATCH_OPEN);
+    assert_int_equal(state_of(fx, "b"), JOB_BATCH_OPEN);
     for (int again = 0; again < 2; again++) {
-        import(fx, "b", (struct batch_terms){.source = 7, .seal = true}, 3);
+        import(fx, "b", (struct job_batch_terms){.source = 7, .seal = true}, 3);
         assert_int_equal(outcome(fx, 2), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
-        assert_int_equal(state_of(fx, "b"), BATCH_RUNNING);
-        import(fx, "", (struct batch_terms){.source = 7, .position = 3}, 1);
+        assert_int_equal(state_of(fx, "b"), JOB_BATCH_RUNNING);
+        import(fx, "", (struct job_batch_terms){.source = 7, .position = 3}, 1);
         assert_int_equal(outcome(fx, 0), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
     }
     assert_int_equal(fx_counters(fx, "q").submitted, 4);
@@ -326,7 +327,7 @@ static void test_batches_are_cancelled_in_slices_unless_they_have_completed(void
     char name[16];
     fx_end(fx, members(fx, "x/done", 1), 1, JOB_COMPLETED);
     members(fx, "y", 1);
-    for (int i = 0; i <= BATCH_CANCEL_MAX; i++) {
+    for (int i = 0; i <= JOB_BATCH_CANCEL_MAX; i++) {
         snprintf(name, sizeof name, "x/%d", i);
         members(fx, name, 1);
     }
@@ -335,8 +336,8 @@ static void test_batches_are_cancelled_in_slices_unless_they_have_completed(void
     assert_false(batch_of(fx, name).cancelled);
     assert_int_equal(cancel(fx, "x/*", last), 0);
     cancel(fx, "x/done", 0);
-    assert_int_equal(state_of(fx, "x/done"), BATCH_COMPLETED);
-    assert_int_equal(state_of(fx, "y"), BATCH_OPEN);
+    assert_int_equal(state_of(fx, "x/done"), JOB_BATCH_COMPLETED);
+    assert_int_equal(state_of(fx, "y"), JOB_BATCH_OPEN);
     members(fx, name, 1);
     assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_ENDED);
     unblock(fx, 8, false);
@@ -393,7 +394,7 @@ static uint64_t three_batches(struct fixture *fx)
 
 static void test_batches_are_listed_by_name_state_and_right(void **state)
 {
-    enum { ANY = BATCH_STATE_COUNT };
+    enum { ANY = JOB_BATCH_STATE_COUNT };
     static const struct {
         const char *name, *after;
         uint8_t state;
@@ -409,11 +410,11 @@ static void test_batches_are_listed_by_name_state_and_right(void **state)
         {"a*", "", ANY, 9, NULL, 0, "a1a2", "", 0},
         {"a*", "a1", ANY, 9, NULL, 0, "a2", "", 0},
         {"b*", "a1", ANY, 9, NULL, 0, "b1", "", 0},
-        {"*", "", BATCH_COMPLETED, 9, NULL, 0, "a1", "", 0},
+        {"*", "", JOB_BATCH_COMPLETED, 9, NULL, 0, "a1", "", 0},
         {"*", "", ANY, 9, &elsewhere, 0, "", "", 0},
         {"a1", "", ANY, 1, NULL, 0, "a1", "", 0},
         {"a2", "", ANY, 1, NULL, 0, "a2", "", 2},
-        {"a2", "", BATCH_COMPLETED, 1, NULL, 0, "", "", 0},
+        {"a2", "", JOB_BATCH_COMPLETED, 1, NULL, 0, "", "", 0},
         {"a2", "", ANY, 1, &elsewhere, MUSTER_EDENIED, "", "", 0},
         {"a", "", ANY, 1, NULL, MUSTER_ENOTFOUND, "", "", 0},
     };

@@ -1,14 +1,14 @@
-/* batch_names.c: lists of names, their rules, and the sentences for refusals. */
-#include "proto/model/batch_names.h"
+/* job_batch_names.c: lists of names, their rules, and the sentences for refusals. */
+#include "proto/model/job_batch_names.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #define SHOWN(text)                                                                                \
-    (int)((text).len < BATCH_SHOWN_BYTES ? (text).len : BATCH_SHOWN_BYTES), (text).data
+    (int)((text).len < JOB_BATCH_SHOWN_BYTES ? (text).len : JOB_BATCH_SHOWN_BYTES), (text).data
 
-struct slice batch_names_shift(struct slice *names)
+struct slice job_batch_names_shift(struct slice *names)
 {
     const uint8_t *comma = names->len ? memchr(names->data, ',', names->len) : NULL;
     struct slice first = slice_of(names->data, comma ? (size_t)(comma - names->data) : names->len);
@@ -16,18 +16,18 @@ struct slice batch_names_shift(struct slice *names)
     return first;
 }
 
-uint32_t batch_names_count(struct slice names)
+uint32_t job_batch_names_count(struct slice names)
 {
     uint32_t count = 0;
     for (; names.len; count++)
-        (void)batch_names_shift(&names);
+        (void)job_batch_names_shift(&names);
     return count;
 }
 
-bool batch_names_have(struct slice names, struct slice name)
+bool job_batch_names_have(struct slice names, struct slice name)
 {
     while (names.len)
-        if (slice_eq(batch_names_shift(&names), name))
+        if (slice_eq(job_batch_names_shift(&names), name))
             return true;
     return false;
 }
@@ -36,7 +36,7 @@ __attribute__((format(printf, 3, 4))) static int say(char *why, int error, const
 {
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(why, BATCH_WHY_SIZE, format, args);
+    (void)vsnprintf(why, JOB_BATCH_WHY_SIZE, format, args);
     va_end(args);
     return error;
 }
@@ -55,7 +55,7 @@ static bool is_job_id(struct slice name)
     return slice_is(name, text);
 }
 
-int batch_name_check(struct slice name, char why[BATCH_WHY_SIZE])
+int job_batch_name_check(struct slice name, char why[JOB_BATCH_WHY_SIZE])
 {
     if (!name.len)
         return say(why, MUSTER_EINVAL, "a name must not be empty");
@@ -69,17 +69,17 @@ int batch_name_check(struct slice name, char why[BATCH_WHY_SIZE])
     return 0;
 }
 
-int batch_names_check(struct slice names, char why[BATCH_WHY_SIZE])
+int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE])
 {
     if (!names.len || names.data[names.len - 1] == ',')
-        return batch_name_check(SLICE_EMPTY, why);
+        return job_batch_name_check(SLICE_EMPTY, why);
     for (unsigned count = 0; names.len; count++) {
         if (count == AFTER_NAMES_MAX)
             return say(why, MUSTER_EINVAL, AFTER_TOO_MANY);
-        struct slice name = batch_names_shift(&names);
-        if (batch_name_check(name, why))
+        struct slice name = job_batch_names_shift(&names);
+        if (job_batch_name_check(name, why))
             return MUSTER_EINVAL;
-        if (batch_names_have(names, name))
+        if (job_batch_names_have(names, name))
             return say(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
     }
     return 0;
@@ -87,7 +87,7 @@ int batch_names_check(struct slice names, char why[BATCH_WHY_SIZE])
 
 static int too_few(struct slice after, uint64_t expect, char *why)
 {
-    const char *which = batch_names_count(after) > 1 ? "one of the batches" : "batch";
+    const char *which = job_batch_names_count(after) > 1 ? "one of the batches" : "batch";
     if (expect > 1)
         return say(why, MUSTER_EEXPECT,
                    "%s %.*s has had fewer than the %" PRIu64
@@ -99,8 +99,8 @@ static int too_few(struct slice after, uint64_t expect, char *why)
                which, SHOWN(after));
 }
 
-int batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
-                  uint64_t expect, char why[BATCH_WHY_SIZE])
+int job_batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
+                      uint64_t expect, char why[JOB_BATCH_WHY_SIZE])
 {
     struct slice named = batch.len ? batch : after;
     switch (outcome) {

@@ -1,5 +1,5 @@
-/* batch_scope.c: asks for the queue of each batch that a job names, one after the other. */
-#include "client/web/request/batch_scope.h"
+/* job_batch_scope.c: asks for the queue of each batch that a job names, one after the other. */
+#include "client/web/request/job_batch_scope.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,21 +8,21 @@
 #include "client/web/request/admission.h"
 #include "client/web/web.h"
 #include "proto/base/text/words.h"
-#include "proto/model/batch_names.h"
+#include "proto/model/job_batch_names.h"
 
 #define NAMES_BYTES (NAME_MAX_BYTES + AFTER_MAX_BYTES + 2)
 
-void batch_scope_fini(struct batch_scope *s)
+void job_batch_scope_fini(struct job_batch_scope *s)
 {
     if (s->question)
         (void)client_stop_asking(s->request->web->client, s->question);
     free(s->names);
-    *s = (struct batch_scope){0};
+    *s = (struct job_batch_scope){0};
 }
 
 static void on_answer(void *user, int error, muster_reply_t *reply)
 {
-    struct batch_scope *s = user;
+    struct job_batch_scope *s = user;
     s->question = NULL;
     s->error = error == MUSTER_ENOTFOUND ? 0 : error;
     s->missing = s->missing || error == MUSTER_ENOTFOUND;
@@ -31,8 +31,8 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     muster_reply_destroy(&reply);
 }
 
-int batch_scope_check(struct batch_scope *s, const struct request *r, struct new_job *job,
-                      char *why, size_t why_size)
+int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, struct new_job *job,
+                          char *why, size_t why_size)
 {
     struct slice batch = job_option_text(&job->options, JOB_OPTION_batch);
     struct slice after = job_option_text(&job->options, JOB_OPTION_after);
@@ -42,7 +42,7 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, struct new
     job->within = &r->grant.token->queues;
     (void)snprintf(names, sizeof names, "%.*s,%.*s", SLICE_FMT(batch), SLICE_FMT(after));
     if (!s->names || strcmp(names, s->names) != 0) {
-        batch_scope_fini(s);
+        job_batch_scope_fini(s);
         s->request = r;
         s->unseen = s->names = strdup(names);
         s->error = s->names ? 0 : MUSTER_ENOMEM;
@@ -60,6 +60,6 @@ int batch_scope_check(struct batch_scope *s, const struct request *r, struct new
     }
     int error = s->question ? MUSTER_EFULL : s->error;
     if (!error && s->missing) /* anybody may begin that batch before the next job */
-        batch_scope_fini(s);
+        job_batch_scope_fini(s);
     return error;
 }

@@ -1,6 +1,6 @@
-/* batch_wait.c: asks for the batch again and again, since the broker keeps nothing in memory for
- * it. */
-#include "client/cli/jobs/batch_wait.h"
+/* job_batch_wait.c: asks for the batch again and again, since the broker keeps nothing in memory
+ * for it. */
+#include "client/cli/jobs/job_batch_wait.h"
 
 #include <string.h>
 
@@ -44,7 +44,7 @@ static int ask(const struct cli *cli, const char *name, uint64_t timeout_ms, jso
     return 0;
 }
 
-int batch_read(const struct cli *cli, const char *name, json_t **ret_batch)
+int job_batch_fetch(const struct cli *cli, const char *name, json_t **ret_batch)
 {
     muster_reply_t *reply;
     *ret_batch = NULL;
@@ -54,7 +54,8 @@ int batch_read(const struct cli *cli, const char *name, json_t **ret_batch)
     return status;
 }
 
-int batch_read_results(const struct cli *cli, const char *name, batch_result_fn *take, void *user)
+int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *take,
+                            void *user)
 {
     uint64_t after = 0;
     int status = 0;
@@ -163,7 +164,7 @@ static int tell_end(const struct cli *cli, const char *name, const json_t *batch
     return EXIT_JOBS;
 }
 
-int batch_wait(struct cli *cli, const char *name, bool print)
+int job_batch_wait(struct cli *cli, const char *name, bool print)
 {
     struct waiting w = {.cli = cli, .name = name};
     muster_reply_t *reply = NULL;

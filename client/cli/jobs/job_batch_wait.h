@@ -1,0 +1,18 @@
+/* job_batch_wait.h: reads a batch and its results, and waits for it with a bar. These functions
+ * need cli_open(), and return 0, or the exit status after reporting the error. */
+#ifndef CLIENT_CLI_JOBS_JOB_BATCH_WAIT_H
+#define CLIENT_CLI_JOBS_JOB_BATCH_WAIT_H
+
+#include "client/cli/cli.h"
+
+/* The caller owns *ret_batch, which is NULL after an error. */
+int job_batch_fetch(const struct cli *cli, const char *name, json_t **ret_batch);
+/* Passes on each {id, queue, result}, by rising ID. `take` returns 0 or the exit status. */
+typedef int job_batch_result_fn(void *user, struct slice entry);
+int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *take,
+                            void *user);
+/* Waits until no member waits or runs, for at most --timeout. EXIT_JOBS: not all have completed.
+ * With `print`, the batch then goes to standard output. */
+int job_batch_wait(struct cli *cli, const char *name, bool print);
+
+#endif
